@@ -37,7 +37,7 @@ import { registerMutants } from './replication/paxos/register/mutants.js';
 import { multiPaxosMutants } from './replication/paxos/multi-paxos/mutants.js';
 import { primaryBackupMutants } from './services/primary-backup/mutants.js';
 import { quorumMutants } from './base/quorum/mutants.js';
-import { foundMutants } from './replication/raft/found-mutants.js';
+import { overlapMutants } from './replication/raft/overlap-mutants.js';
 import { lineMutants } from './replication/raft/line-mutants.js';
 import { raftMutants } from './replication/raft/mutants.js';
 import { nodeMutants } from './replication/raft/node-mutants.js';
@@ -73,7 +73,7 @@ import { waitingMutants } from './base/waiting/mutants.js';
 /** The bugs that are known of each primitive. */
 export const allMutants: Readonly<Record<string, readonly Mutant[]>> = {
   waiting: waitingMutants,
-  raft: [...raftMutants, ...foundMutants, ...tooLargeMutants, ...nodeMutants, ...lineMutants],
+  raft: [...raftMutants, ...overlapMutants, ...tooLargeMutants, ...nodeMutants, ...lineMutants],
   zab: zabMutants,
   paxos: paxosMutants,
   registers: registerMutants,

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { create, initialState, type BroadcastOutput, type CausalBroadcastMachine } from 'quorate/clock/broadcast';
 import type { NodeId } from 'quorate/core';
 import { InvariantViolation, simulate, type NemesisWeights } from 'quorate/testing';
-import { budget } from '../../budget.js';
+import { budget, FIRST_SEED } from '../../budget.js';
 
 const nodes = ['a', 'b', 'c', 'd'];
 
@@ -35,7 +35,7 @@ function run(
   giveUpAfterMs: number,
 ): { delivered: number; misses: number } {
   const counts = { delivered: 0, misses: 0 };
-  simulate({ nodes, seeds, weights, settleMs: 2 * giveUpAfterMs }, () => {
+  simulate({ nodes, seed: FIRST_SEED, seeds, weights, settleMs: 2 * giveUpAfterMs }, () => {
     const logs = new Map<NodeId, Log>();
     let runs = 0;
     let sent = 0;
@@ -84,14 +84,14 @@ function run(
 
 describe('causal broadcast in simulations', () => {
   it('delivers everything to all in causal order while messages are lost and members are cut off', () => {
-    const { delivered, misses } = run(budget(6, 300), noCrashes, 60_000);
-    expect(delivered).toBeGreaterThan(budget(6, 300) * 300);
+    const { delivered, misses } = run(budget(3, 300), noCrashes, 60_000);
+    expect(delivered).toBeGreaterThan(budget(3, 300) * 300);
     expect(misses).toBe(0);
   });
 
   it('goes on after crashes, says when something is missed, and comes to rest', () => {
-    const { delivered, misses } = run(budget(6, 300), {}, 2000);
-    expect(delivered).toBeGreaterThan(budget(6, 300) * 100);
+    const { delivered, misses } = run(budget(3, 300), {}, 2000);
+    expect(delivered).toBeGreaterThan(budget(3, 300) * 100);
     expect(misses).toBeGreaterThan(0);
   });
 });

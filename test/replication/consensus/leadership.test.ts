@@ -3,6 +3,7 @@ import { memoryStore } from '../../../src/entries/coordination.js';
 import { PrimaryBackupNode } from '../../../src/entries/primary-backup.js';
 import { RaftNode, type RaftNodeOptions } from '../../../src/entries/raft.js';
 import { ZabNode } from '../../../src/entries/zab.js';
+import { budget } from '../../budget.js';
 import { line, many, startLogCluster, type MemberOptions } from '../log/log-cluster.js';
 
 type Options = RaftNodeOptions<string>;
@@ -23,11 +24,14 @@ const codesOf = async (calls: readonly Promise<unknown>[]): Promise<string[]> =>
     one.status === 'fulfilled' ? 'ok' : (one.reason as { code: string }).code,
   );
 
-describe.each<[string, () => Open]>([
+const protocols: [string, () => Open][] = [
   ['Raft', () => (options) => RaftNode.open(options)],
   ['Zab', () => (options) => ZabNode.open(options)],
   ['a primary with backups', backups],
-])('lead() on %s', (_, opener) => {
+];
+
+// All three inherit lead() from one class.
+describe.each(protocols.slice(0, budget(1, 3)))('lead() on %s', (_, opener) => {
   async function start(options: MemberOptions<Options> = {}) {
     const cluster = await startLogCluster<Node, Options>(opener(), options);
     return { cluster, leader: await cluster.leader() };

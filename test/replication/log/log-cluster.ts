@@ -161,15 +161,14 @@ export class LogCluster<Node extends AnyNode, All extends Options> {
 
   /** The member that leads, once all that run and are not in `without` agree on it. */
   async leader(without: readonly NodeId[] = []): Promise<Member<Node> & { readonly id: NodeId }> {
-    const heard = (): (string | null)[] => {
-      return [...this.running].filter(([id]) => !without.includes(id)).map(([, { node }]) => node.status().leader);
-    };
+    const asked = (): Node[] => [...this.running].filter(([id]) => !without.includes(id)).map(([, { node }]) => node);
     await this.until('one leader', () => {
-      const leaders = new Set(heard());
-      const [id] = leaders;
-      return leaders.size === 1 && typeof id === 'string' && this.running.has(id) && !without.includes(id);
+      const [first, ...others] = asked();
+      const id = first?.status().leader ?? null;
+      if (id === null || !this.running.has(id) || without.includes(id)) return false;
+      return others.every((node) => node.status().leader === id);
     });
-    const id = heard()[0]!;
+    const id = asked()[0]!.status().leader!;
     return { id, ...this.get(id) };
   }
 

@@ -5,7 +5,7 @@ import type { LogNodeOptions } from '../../../src/entries/host.js';
 import { MultiPaxosNode } from '../../../src/entries/paxos.js';
 import { RaftNode } from '../../../src/entries/raft.js';
 import { ZabNode } from '../../../src/entries/zab.js';
-import { budget } from '../../budget.js';
+import { seedsFor } from '../../budget.js';
 import { line, startLogCluster, write, type LogCluster } from './log-cluster.js';
 
 type Options = LogNodeOptions<string> & {
@@ -50,7 +50,7 @@ function unreliable(transport: Transport, cluster: () => Cluster | undefined, ra
 }
 
 describe.each(protocols)('%s', (_, open) => {
-  const seeds = Array.from({ length: budget(3, 200) }, (_, seed) => seed + 1);
+  const seeds = seedsFor(2, 200);
 
   it.each(seeds)('suspects no journal on a bad network, with restarts and returns (seed %i)', async (seed) => {
     const random = seededRandom(seed);

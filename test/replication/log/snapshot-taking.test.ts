@@ -8,6 +8,7 @@ import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { checkpoint, checkpointUnderWay } from '../../../src/io/driver/checkpoint.js';
 import { SnapshotTaking, type SnapshotTakingOptions } from '../../../src/replication/log/snapshot-taking.js';
+import { isThorough } from '../../budget.js';
 import { journalOptions, temporaryDirectory } from '../../io/storage/temporary-place.js';
 
 function collectGarbage(): void {
@@ -211,7 +212,8 @@ describe('taking snapshots', () => {
     expect(unhandled).not.toHaveBeenCalled();
   });
 
-  it('keeps no piece in memory that is stored', async () => {
+  // Collecting all garbage takes seconds in a process that has run many files.
+  it.runIf(isThorough)('keeps no piece in memory that is stored', async () => {
     await using journal = await openFileJournal(journalOptions(join(await temporaryDirectory(), 'journal')));
     const host = new Host(journal);
     const pieces: WeakRef<Uint8Array>[] = [];

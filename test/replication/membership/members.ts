@@ -1,20 +1,16 @@
 import { once } from 'node:events';
-import { afterEach } from 'vitest';
+import { onTestFinished } from 'vitest';
 import { messagePackCodec } from '../../../src/entries/codec.js';
 import { Membership, type MembershipOptions } from '../../../src/entries/membership.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 
-const open: Membership[] = [];
-
-afterEach(async () => {
-  await Promise.all(open.splice(0).map((membership) => membership.close()));
-});
+let started = 0;
 
 /** A member that is closed after the test, and gossips quickly. */
 export function member(network: MemoryNetwork, name: string, options: Partial<MembershipOptions> = {}): Membership {
-  const gpid = { ip: '10.0.0.1', port: 1, startTimeUs: 1_700_000_000_000_000, pid: 1 + open.length };
+  const gpid = { ip: '10.0.0.1', port: 1, startTimeUs: 1_700_000_000_000_000, pid: ++started };
   const membership = new Membership({ transport: network.transport(name), gpid, gossipIntervalMs: 5, ...options });
-  open.push(membership);
+  onTestFinished(() => membership.close());
   return membership;
 }
 

@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { messagePackCodec } from '../../../src/entries/codec.js';
 import { packMessage, parseMessage, type MembershipMessage } from '../../../src/entries/membership.js';
 import { eventBytes, MESSAGE_BYTES, updateBytes } from '../../../src/replication/membership/messages.js';
+import { budget } from '../../budget.js';
 import { memberOf, runOf, Solo } from './solo.js';
 
 const event = { name: 'é', body: new Uint8Array([1]), origin: 'b', run: runOf(1), time: 3, relays: 2 };
@@ -58,7 +59,7 @@ describe('messages of a group', () => {
       .map(([message, path, value]) => damage(packMessage(message), path, value));
     const solo = new Solo();
     let taken = 0;
-    for (const value of fc.sample(damaged, { numRuns: 3000, seed: 1 })) {
+    for (const value of fc.sample(damaged, { numRuns: budget(1000, 10_000) })) {
       const message = parseMessage(value);
       if (message === undefined) continue;
       solo.hear('b', message).pass(20);

@@ -2,7 +2,7 @@ import type { Mutant } from '../../mutants.js';
 
 const rules = 'test/replication/membership/rules.test.ts';
 const faults = 'test/replication/membership/faults.test.ts';
-const explored = 'test/replication/membership/explored.system.test.ts';
+const explored = 'test/replication/membership/explored.test.ts';
 
 /** Bugs that implementations of SWIM have had, or might. Each must be found by its suite. */
 export const membershipMutants: readonly Mutant[] = [
@@ -184,14 +184,14 @@ export const membershipMutants: readonly Mutant[] = [
   },
   {
     name: 'a process that joins under the name of a living member is not told',
-    suite: 'test/replication/membership/node/open.test.ts',
+    suite: 'test/replication/membership/node/open.system.test.ts',
     file: 'replication/membership/member-updates.ts',
     find: 'address !== null && address !== known.address',
     replace: 'address !== null && address === known.address',
   },
   {
     name: 'a process that joins under the name of a living member gets the messages to that one',
-    suite: 'test/replication/membership/node/open.test.ts',
+    suite: 'test/replication/membership/node/open.system.test.ts',
     file: 'replication/membership/send-at.ts',
     find: 'transport.setAddress(id, usual);',
     replace: 'void usual;',

@@ -7,6 +7,7 @@ import { MAX_EARLY_BYTES, MAX_EARLY_DELTAS } from '../../../src/replication/merg
 import { recordsOf, replayInto } from '../../../src/replication/merge/replica/records.js';
 import { MAX_REMOVALS, Removals } from '../../../src/replication/merge/replica/removals.js';
 import { IncomingTransfers, OutgoingTransfers } from '../../../src/replication/merge/replica/transfers.js';
+import { budget } from '../../budget.js';
 import { Group } from './group.js';
 
 const newState = (id: string): MergeState<{ tags: ReturnType<typeof set<number>> }> =>
@@ -51,7 +52,7 @@ describe('changes that overtake an earlier one', () => {
 
 describe('a replica that has missed removals', () => {
   it.each([
-    { what: 'more than its peer remembers', count: MAX_REMOVALS + 1, restarts: false },
+    ...budget([], [{ what: 'more than its peer remembers', count: MAX_REMOVALS + 1, restarts: false }]),
     { what: 'before its peer was started again', count: 3, restarts: true },
   ])('drops the values when it counts them: $what', async ({ count, restarts }) => {
     const journal = new MemoryJournal();

@@ -59,7 +59,7 @@ describe('deltas of a merged state', () => {
         const cut = next() % (shuffled.length + 1);
         expect(merged([merged(shuffled.slice(cut)), merged(shuffled.slice(0, cut))])).toEqual(whole);
       }),
-      { numRuns: budget(100, 2000) },
+      { numRuns: budget(40, 2000) },
     );
   });
 

@@ -7,8 +7,8 @@ const replica = 'test/replication/merge/replica.test.ts';
 const forgetting = 'test/replication/merge/forgetting.test.ts';
 const sessions = 'test/replication/merge/sessions.test.ts';
 const catchingUp = 'test/replication/merge/catching-up.test.ts';
-const limits = 'test/replication/merge/limits.test.ts';
-const steps = 'test/replication/merge/steps.system.test.ts';
+const limits = 'test/replication/merge/limits.system.test.ts';
+const steps = 'test/replication/merge/steps.long.test.ts';
 
 /** Bugs that libraries of mergeable values have had, and those that are easy to make. */
 export const mergeMutants: readonly Mutant[] = [
@@ -336,7 +336,7 @@ export const mergeMutants: readonly Mutant[] = [
   },
   {
     name: 'early deltas are looked through only once',
-    suite: 'test/replication/merge/limits.test.ts',
+    suite: 'test/replication/merge/limits.system.test.ts',
     file: 'replication/merge/replica/early-deltas.ts',
     find: 'count = this.#waiting.length;',
     replace: 'count = 0;',

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { Session, SessionReplica } from '../../../src/entries/session-token.js';
 import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import { budget } from '../../budget.js';
+import { budget, seedsFor } from '../../budget.js';
 import { Group, textOf, type Replica } from './group.js';
 
 describe('replicas of merged values', () => {
@@ -34,41 +34,37 @@ describe('replicas of merged values', () => {
     expect(group.all.map(textOf)).toEqual(group.all.map(() => '[["left","old","right"],null,[["x",3]]]'));
   });
 
-  it('find what was lost on the way, removals too', async () => {
-    for (let seed = 1; seed <= budget(2, 50); seed++) {
-      const group = await Group.start(['a', 'b', 'c'], {}, seed);
-      group.lossRate = 0.3;
-      for (let i = 0; i < 50; i++) {
-        const { data } = group.all[Math.floor(group.random() * 3)]!;
-        const element = Math.floor(group.random() * 10);
-        const key = String(element % 3);
-        if (group.random() < 0.5) data.tags.add(element);
-        else data.tags.delete(element);
-        if (group.random() < 0.3) data.counts.get(key).add(1);
-        if (group.random() < 0.1) data.counts.delete(key);
+  it.each(seedsFor(2, 50))('find what was lost on the way, removals too (seed %i)', async (seed) => {
+    const group = await Group.start(['a', 'b', 'c'], {}, seed);
+    group.lossRate = 0.3;
+    for (let i = 0; i < 50; i++) {
+      const { data } = group.all[Math.floor(group.random() * 3)]!;
+      const element = Math.floor(group.random() * 10);
+      const key = String(element % 3);
+      if (group.random() < 0.5) data.tags.add(element);
+      else data.tags.delete(element);
+      if (group.random() < 0.3) data.counts.get(key).add(1);
+      if (group.random() < 0.1) data.counts.delete(key);
+      await group.clock.run(group.random() * 100);
+    }
+    await group.equal();
+    for (const replica of group.all) await replica.close();
+  });
+
+  it.each(seedsFor(1, 30))('go on while one after the other is upgraded, and one goes back (seed %i)', async (seed) => {
+    const ids = ['a', 'b', 'c'];
+    const group = await Group.start(ids, {}, seed);
+    group.lossRate = 0.3;
+    for (const older of ['abc', 'bc', 'c', '', 'a']) {
+      for (const id of ids) group.older[older.includes(id) ? 'add' : 'delete'](id);
+      for (let i = 0; i < 20; i++) {
+        const { tags } = group.all[Math.floor(group.random() * 3)]!.data;
+        tags[group.random() < 0.5 ? 'add' : 'delete'](Math.floor(group.random() * 10));
         await group.clock.run(group.random() * 100);
       }
       await group.equal();
-      for (const replica of group.all) await replica.close();
     }
-  });
-
-  it('go on while one after the other is upgraded, and one goes back', async () => {
-    for (let seed = 1; seed <= budget(1, 30); seed++) {
-      const ids = ['a', 'b', 'c'];
-      const group = await Group.start(ids, {}, seed);
-      group.lossRate = 0.3;
-      for (const older of ['abc', 'bc', 'c', '', 'a']) {
-        for (const id of ids) group.older[older.includes(id) ? 'add' : 'delete'](id);
-        for (let i = 0; i < 20; i++) {
-          const { tags } = group.all[Math.floor(group.random() * 3)]!.data;
-          tags[group.random() < 0.5 ? 'add' : 'delete'](Math.floor(group.random() * 10));
-          await group.clock.run(group.random() * 100);
-        }
-        await group.equal();
-      }
-      for (const replica of group.all) await replica.close();
-    }
+    for (const replica of group.all) await replica.close();
   });
 
   it('tell an older program what does not fit into one message', async () => {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { SessionReplica, type SessionAnswer } from '../../../src/entries/session-token.js';
 import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import { budget } from '../../budget.js';
+import { seedsFor } from '../../budget.js';
 import { Group, textOf, type Replica } from './group.js';
 import { checkSessions } from './session-twins.js';
 
@@ -112,7 +112,7 @@ describe('a session on merged values', () => {
 
   it('keeps all four guarantees under loss, delays, copies, crashes and forgotten runs', async () => {
     const seen = { answers: 0, crashes: 0, parts: 0, forgotten: 0 };
-    for (let seed = 1; seed <= budget(1, 30); seed++) await checkSessions(seed, 200, seen);
+    for (const seed of seedsFor(1, 30)) await checkSessions(seed, 200, seen);
     for (const count of Object.values(seen)) expect(count).toBeGreaterThan(0);
   });
 });

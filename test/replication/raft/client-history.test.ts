@@ -1,13 +1,14 @@
 import { describe, expect, it } from 'vitest';
 import { checkLinearizability, keyValueModel } from '../../../src/entries/testing.js';
-import { budget } from '../../budget.js';
+import { isThorough, seedsFor } from '../../budget.js';
 import { clientHistory } from './client-history.js';
 import * as raft from '../../../src/entries/raft.js';
 
-const seeds = Array.from({ length: budget(10, 100) }, (_, i) => i + 1);
+const seeds = seedsFor(3, 100);
 
 function violations(options: { localReads?: boolean; forgetful?: boolean }): number {
-  const verdicts = seeds.slice(0, budget(6, 20)).map((seed) => {
+  const fixedSeeds = Array.from({ length: 20 }, (_, i) => i + 1); // not every seed shows the bug
+  const verdicts = fixedSeeds.map((seed) => {
     return checkLinearizability(clientHistory({ protocol: raft, seed, ...options }), keyValueModel()).verdict;
   });
   return verdicts.filter((verdict) => verdict === 'violation').length;
@@ -27,11 +28,11 @@ describe('what clients of a simulated replicated map see', () => {
     expect(outcomes.unknown).toBeGreaterThan(seeds.length);
   });
 
-  it('is not where servers answer reads from what they have themselves', () => {
-    expect(violations({ localReads: true })).toBeGreaterThan(budget(3, 10));
+  it.runIf(isThorough)('is not where servers answer reads from what they have themselves', () => {
+    expect(violations({ localReads: true })).toBeGreaterThan(10);
   });
 
-  it('is not where a write that was repeated is applied again', () => {
-    expect(violations({ forgetful: true })).toBeGreaterThan(budget(1, 5));
+  it.runIf(isThorough)('is not where a write that was repeated is applied again', () => {
+    expect(violations({ forgetful: true })).toBeGreaterThan(5);
   });
 });

@@ -12,6 +12,7 @@ import {
 } from '../../../src/replication/consensus/leader-log/configuration.js';
 import { nextConfiguration } from '../../../src/replication/consensus/leader-log/membership.js';
 import { parseConfiguration } from '../../../src/replication/consensus/leader-log/parse.js';
+import { budget } from '../../budget.js';
 import { configurationOf, inShort, membersOf } from './script.js';
 
 type Target = Pick<Configuration, 'voters' | 'learners'>;
@@ -192,11 +193,11 @@ function forAnyWay(check: (way: Configuration[], target: Configuration) => void)
     fc.property(anyConfiguration, anyTarget, (from, target) => {
       check(wayTo(target, from), target);
     }),
-    { seed: 10, numRuns: 2000 },
+    { numRuns: budget(60, 2000) },
   );
 }
 
-describe('any set of members to any other (seed 10)', () => {
+describe('any set of members to any other', () => {
   it('ends at the target, and in no joint configuration', () => {
     forAnyWay((way, target) => expect(way.at(-1)).toEqual(target));
   });

@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { NOTHING, seededRandom } from '../../../src/entries/core.js';
 import { create, initialState, type RaftOptions, type RaftState } from '../../../src/entries/raft.js';
-import { budget } from '../../budget.js';
+import { budget, seedsFor } from '../../budget.js';
+import { namingSeed } from '../naming-seed.js';
 import { NARROW, RandomInputs, votes } from './random-inputs.js';
 import { Server } from './script.js';
 
@@ -38,12 +39,12 @@ function run(seed: number, seen?: Seen): unknown[] {
 
 describe('a Raft machine', () => {
   it('does the same for the same inputs', () => {
-    for (let seed = 0; seed < budget(2, 20); seed++) expect(run(seed)).toEqual(run(seed));
+    for (const seed of seedsFor(2, 20)) expect(run(seed), `seed ${seed}`).toEqual(run(seed));
   });
 
   it('goes on alike from a copy of its state, at every step', () => {
     const seen: Seen = { leader: 0, reads: 0, sending: 0, receiving: 0 };
-    for (let seed = 0; seed < budget(12, 60); seed++) run(seed, seen);
+    for (const seed of seedsFor(12, 60)) namingSeed(run)(seed, seen);
     // The random inputs must have led somewhere.
     for (const count of Object.values(seen)) expect(count).toBeGreaterThan(budget(1, 20));
   });

@@ -17,6 +17,7 @@ import {
   truncateFrom,
   type LogState,
 } from '../../../src/replication/consensus/leader-log/log.js';
+import { budget } from '../../budget.js';
 
 function command(index: number, term: number, size = 1): Entry {
   return { type: 'command', index, term, data: new Uint8Array(size) };
@@ -129,7 +130,7 @@ describe('the log', () => {
           compare(twins);
         }
       }),
-      { numRuns: 300 },
+      { numRuns: budget(50, 300) },
     );
   });
 

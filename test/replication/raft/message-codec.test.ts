@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { messagePackCodec } from '../../../src/entries/codec.js';
 import { MalformedError } from '../../../src/entries/core.js';
 import { configurationOf, parseMessage, raftCodec, type RaftMessage } from '../../../src/entries/raft.js';
+import { budget } from '../../budget.js';
 import { message } from './any-message.js';
 
 const codec = raftCodec();
@@ -42,7 +43,7 @@ describe('the codec of Raft messages', () => {
       fc.property(message, (sent) => {
         expect(parseMessage(codec.decode(codec.encode(sent)))).toEqual(sent);
       }),
-      { numRuns: 2000 },
+      { numRuns: budget(130, 2000) },
     );
   });
 
@@ -114,7 +115,7 @@ describe('the codec of Raft messages', () => {
           expect(error).toBeInstanceOf(MalformedError);
         }
       }),
-      { numRuns: 3000 },
+      { numRuns: budget(200, 3000) },
     );
   });
 

@@ -1,7 +1,7 @@
 import type { Mutant } from '../../mutants.js';
 
 const members = 'test/replication/raft/node-members.test.ts';
-const queues = 'test/replication/raft/node-queues.test.ts';
+const queues = 'test/replication/raft/node-queues.system.test.ts';
 const leadership = 'test/replication/consensus/leadership.test.ts';
 
 /** Mistakes of the node that runs the machine. */

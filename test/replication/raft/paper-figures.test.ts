@@ -182,7 +182,7 @@ describe('a change of one server keeps majorities overlapping (figure 4.3 of the
         const [less, more] = [configurationOf(ids.slice(1)), configurationOf(ids)];
         expect(disjointQuorums(quorumIn(less), quorumIn(more))).toBe(null);
       }),
-      { seed: 43, numRuns: 30 },
+      { numRuns: 30 },
     );
   });
 });

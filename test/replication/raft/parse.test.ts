@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { messagePackCodec } from '../../../src/entries/codec.js';
 import { configurationOf, parseMessage, type Entry, type RaftMessage } from '../../../src/entries/raft.js';
+import { budget } from '../../budget.js';
 import { message } from './any-message.js';
 
 const voters = [
@@ -99,7 +100,7 @@ describe('parseMessage', () => {
       fc.property(message, (sent) => {
         expect(parseMessage(codec.decode(codec.encode(sent)))).toEqual(sent);
       }),
-      { numRuns: 1000 },
+      { numRuns: budget(60, 1000) },
     );
   });
 
@@ -258,7 +259,7 @@ describe('parseMessage never throws', () => {
     });
     fc.assert(
       fc.property(value, (any) => void parseMessage(any)),
-      { numRuns: 2000 },
+      { numRuns: budget(130, 2000) },
     );
   });
 
@@ -270,7 +271,7 @@ describe('parseMessage never throws', () => {
         const parsed = parseMessage({ ...base, [field]: any });
         if (parsed !== undefined) expect(parseMessage(parsed)).toEqual(parsed);
       }),
-      { numRuns: 2000 },
+      { numRuns: budget(130, 2000) },
     );
   });
 });

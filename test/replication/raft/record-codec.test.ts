@@ -9,6 +9,7 @@ import {
   encodeRecord,
   snapshotHeader,
 } from '../../../src/replication/consensus/leader-log/record-codec.js';
+import { budget } from '../../budget.js';
 import { configuration } from './any-message.js';
 
 const codec = messagePackCodec();
@@ -46,7 +47,7 @@ describe('a journal record', () => {
       fc.property(record, (written) => {
         expect(decodeRecord(within(encodeRecord('group', written)))).toEqual(written);
       }),
-      { numRuns: 1000 },
+      { numRuns: budget(60, 1000) },
     );
   });
 
@@ -104,7 +105,7 @@ describe('a journal record', () => {
           expect(error).toBeInstanceOf(MalformedError);
         }
       }),
-      { numRuns: 2000 },
+      { numRuns: budget(130, 2000) },
     );
   });
 });

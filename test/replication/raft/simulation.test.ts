@@ -1,7 +1,7 @@
 import { afterAll, describe, expect, it } from 'vitest';
 import { hashKey128 } from '../../../src/entries/hashing.js';
 import { formatEvent } from '../../../src/entries/testing.js';
-import { budget, isThorough } from '../../budget.js';
+import { isThorough, seedsFor } from '../../budget.js';
 import { plant, uproot } from '../../mutants.js';
 import { raftMutants } from './mutants.js';
 import { scenarioOf, withPrimaries, type Scenario } from './raft-scenario.js';
@@ -9,7 +9,7 @@ import { runScenario, type LogModule, type RunResult } from './raft-simulation.j
 import { shrinkScenario } from './shrink-scenario.js';
 import * as raft from '../../../src/entries/raft.js';
 
-const SEEDS = budget(12, 1000);
+const seeds = seedsFor(6, 1000);
 
 function runSeed(seed: number): RunResult {
   return runScenario(scenarioOf({ seed }), raft);
@@ -20,25 +20,23 @@ function partsOf({ faults, leaderCrashes, leaderChanges, actions }: Scenario): n
 }
 
 describe('Raft in simulation', () => {
-  it(`keeps every invariant, and recovers, for ${SEEDS} seeds`, { timeout: 240_000 }, () => {
+  it(`keeps every invariant, and recovers, for ${seeds.length} seeds`, { timeout: 240_000 }, () => {
     const total = { elections: 0, committed: 0, installed: 0, changes: 0, transfers: 0, recoverable: 0 };
-    for (let seed = 1; seed <= SEEDS; seed++) {
+    for (const seed of seeds) {
       const run = runSeed(seed);
       for (const name of Object.keys(total) as (keyof typeof total)[]) total[name] += Number(run[name]);
     }
     // The faults must have left something to check: a cluster that is always down violates nothing.
-    expect(total.elections).toBeGreaterThan(3 * SEEDS);
-    expect(total.committed).toBeGreaterThan(50 * SEEDS);
-    expect(total.installed).toBeGreaterThan(SEEDS / 4);
-    expect(total.changes).toBeGreaterThan(SEEDS / 2);
-    expect(total.transfers).toBeGreaterThan(SEEDS / 2);
-    expect(total.recoverable).toBeGreaterThan(0.9 * SEEDS);
+    expect(total.elections).toBeGreaterThan(3 * seeds.length);
+    expect(total.committed).toBeGreaterThan(50 * seeds.length);
+    expect(total.installed).toBeGreaterThan(seeds.length / 4);
+    expect(total.changes).toBeGreaterThan(seeds.length / 2);
+    expect(total.transfers).toBeGreaterThan(seeds.length / 2);
+    expect(total.recoverable).toBeGreaterThan(0.9 * seeds.length);
   });
 
   it('delivers the updates of primaries in primary order', () => {
-    const runs = Array.from({ length: budget(3, 50) }, (_, seed) =>
-      runScenario(withPrimaries(scenarioOf({ seed })), raft),
-    );
+    const runs = seedsFor(2, 50).map((seed) => runScenario(withPrimaries(scenarioOf({ seed })), raft));
     expect(runs.reduce((sum, { updates }) => sum + updates, 0)).toBeGreaterThan(20 * runs.length);
   });
 

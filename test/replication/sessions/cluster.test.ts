@@ -11,6 +11,7 @@ import {
 } from '../../../src/entries/host/sessions.js';
 import { NotLeaderError } from '../../../src/entries/raft.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
+import { seedsFor } from '../../budget.js';
 import { line, Notebook, startCluster } from '../raft/node-cluster.js';
 import { collect, Log } from './ledger.js';
 
@@ -146,7 +147,7 @@ describe('on a cluster of Raft', () => {
     await cluster.settled(session.close());
   });
 
-  const seeds = [1, 2, 3, 4, 5];
+  const seeds = seedsFor(1, 20);
   it.each(seeds)(
     'leaders that die while a client writes: each line is there once, in all members (seed %d)',
     async (seed) => {

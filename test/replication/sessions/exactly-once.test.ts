@@ -8,6 +8,7 @@ import {
   type SessionMachine,
 } from '../../../src/entries/host/sessions.js';
 import { encodeSessionCommand, type SessionCommand } from '../../../src/replication/sessions/session-command.js';
+import { budget } from '../../budget.js';
 import { bytes, collect, cut, Ledger } from './ledger.js';
 
 /** What one client does: sends a new command, repeats one, or goes on without an answer to the oldest one. */
@@ -134,7 +135,7 @@ describe('any log of repeated, reordered and lost commands', () => {
         expect(member.ledger.lines).toEqual(twin.lines);
         expect(new Set(member.ledger.lines).size).toBe(member.ledger.lines.length);
       }),
-      { numRuns: 300 },
+      { numRuns: budget(50, 300) },
     );
   });
 });
@@ -183,7 +184,7 @@ describe('members that are fed the same log', () => {
         expect(await collect(other.machine.snapshot())).toEqual(await collect(one.machine.snapshot()));
         expect(other.results).toEqual(one.results);
       }),
-      { numRuns: 500 },
+      { numRuns: budget(50, 500) },
     );
   });
 

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { resultOf, sessionLimits } from '../../../src/entries/host/sessions.js';
 import type { SessionCommand } from '../../../src/replication/sessions/session-command.js';
+import { budget } from '../../budget.js';
 import { Log, refused } from './ledger.js';
 
 const MINUTE = 60_000;
@@ -78,7 +79,7 @@ describe('a session whose client is heard of within the timeout does not end', (
     const clients = await Promise.all(Array.from({ length: 50 }, (_, i) => new Client(log).open(`c${i}`)));
     await pass(log, HOUR, 10 * MINUTE, clients);
     log.nowMs += 3 * DAY;
-    expect(await pass(log, 1000, 1, clients.slice(1))).toBe(true);
+    expect(await pass(log, budget(100, 1000), 1, clients.slice(1))).toBe(true);
     expect(await clients[0]!.isHeard()).toBe(true);
   });
 

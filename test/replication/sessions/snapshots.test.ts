@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { messagePackCodec } from '../../../src/entries/codec.js';
 import { sessionLimits, withSessions } from '../../../src/entries/host/sessions.js';
 import { encodeSessionCommand, type SessionCommand } from '../../../src/replication/sessions/session-command.js';
+import { budget } from '../../budget.js';
 import { bytes, collect, cut, Ledger, Log, refused, result } from './ledger.js';
 
 /** A log with sessions that remember something of each kind. */
@@ -160,7 +161,7 @@ describe('bytes that are no snapshot of sessions', () => {
         if (error !== undefined) expect(error).toMatchObject({ code: 'malformed' });
         else await machine.apply([{ index: 1, data: sessionLimits({ maxSessions: 1 }) }]);
       }),
-      { numRuns: 500 },
+      { numRuns: budget(50, 500) },
     );
   });
 });

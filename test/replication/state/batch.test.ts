@@ -156,7 +156,7 @@ describe('the batch of a client as an entry', () => {
     (lengths) => {
       const commands = lengths.map((length, i) => new Uint8Array(length).fill(i + 1));
       const expected = encodeBatch(commands.map((command) => stamped(command, time)));
-      expect(stampedBatch(encodeBatch(commands), time)).toEqual(expected);
+      expect(Buffer.compare(stampedBatch(encodeBatch(commands), time), expected)).toBe(0);
     },
   );
 });

@@ -19,6 +19,9 @@ export const logs: Readonly<Record<string, TestClusterOptions>> = {
 /** Options of members whose log holds calls. */
 export const CALLS = { replicate: 'calls' } as const;
 
+/** Options of members in a test that lets minutes pass: heartbeats are most of what that costs. */
+export const FEW_HEARTBEATS = { electionTimeoutMs: 5000, heartbeatIntervalMs: 2500 } as const;
+
 /** Members of a state on one virtual clock, and their clients. */
 export class StateCluster<State extends AnyState> extends VirtualTime {
   network = new MemoryNetwork({ clock: this.clock });

@@ -3,7 +3,8 @@ import type { QuorateError } from '../../../src/entries/core.js';
 import { NotLeaderError } from '../../../src/entries/host.js';
 import { counter, defineState, map, openClient } from '../../../src/entries/state.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { CALLS, ids, StateCluster } from './cluster.js';
+import { budget } from '../../budget.js';
+import { CALLS, FEW_HEARTBEATS, ids, StateCluster } from './cluster.js';
 
 const store = defineState(
   { values: map<string, number>(), adds: counter() },
@@ -198,7 +199,7 @@ describe('a client of a state', () => {
     const cluster = await StateCluster.start(store);
     const client = cluster.client(store);
     let added = 0;
-    for (let round = 0; round < 6; round++) {
+    for (let round = 0; round < budget(3, 6); round++) {
       const calls = Array.from({ length: 20 }, () => client.state.add());
       added += calls.length;
       await cluster.clock.run(3);
@@ -212,7 +213,7 @@ describe('a client of a state', () => {
   });
 
   it('finds members that came later, when those that it knew are gone', async () => {
-    const cluster = await StateCluster.start(store);
+    const cluster = await StateCluster.start(store, FEW_HEARTBEATS);
     const client = cluster.client(store);
     await cluster.settled(client.state.put('k', 1));
     for (const [old, next] of [
@@ -220,7 +221,7 @@ describe('a client of a state', () => {
       ['b', 'e'],
       ['c', 'f'],
     ] as const) {
-      await cluster.open(next, store, { members: {} });
+      await cluster.open(next, store, { ...FEW_HEARTBEATS, members: {} });
       const change = (member: object): Promise<void> =>
         cluster.settled(cluster.leader!.node.changeMembers(member as never));
       await change({ type: 'add', member: { id: next, address: null }, as: 'voter' });
@@ -278,7 +279,7 @@ describe('a client of a state', () => {
   });
 
   it('is forgotten after ten minutes when it died without a word, though nobody calls anything', async () => {
-    const cluster = await StateCluster.start(store);
+    const cluster = await StateCluster.start(store, FEW_HEARTBEATS);
     const client = cluster.client(store);
     await cluster.settled(client.state.add());
     await cluster.clock.run(60_000);
@@ -288,18 +289,19 @@ describe('a client of a state', () => {
   });
 
   it('opens another session when the log has forgotten its own', async () => {
-    const cluster = await StateCluster.start(store);
+    const cluster = await StateCluster.start(store, FEW_HEARTBEATS);
     const [client, other] = [cluster.client(store), cluster.client(store)];
     await cluster.settled(client.state.add());
-    for (let i = 0; i < 20; i++) {
+    for (let i = 0; i < 4; i++) {
       await cluster.settled(other.state.add());
-      await cluster.clock.run(220_000); // of an hour, one sixteenth counts for each command
+      await cluster.clock.run(220_000);
     }
-    expect(await cluster.settled(client.state.add())).toBe(22);
+    expect(cluster.leader!.status().sessions.sessions).toBe(4); // the members and the other client
+    expect(await cluster.settled(client.state.add())).toBe(6);
   });
 
   it('opens one session for all commands that find its own forgotten', async () => {
-    const cluster = await StateCluster.start(store);
+    const cluster = await StateCluster.start(store, FEW_HEARTBEATS);
     const client = cluster.client(store);
     await cluster.settled(client.state.add());
     await cluster.clock.run(760_000);

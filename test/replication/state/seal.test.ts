@@ -4,6 +4,7 @@ import { messagePackCodec } from '../../../src/entries/codec.js';
 import { ByteReader, ByteWriter } from '../../../src/base/codec/bytes.js';
 import { readValue, writeValue } from '../../../src/replication/state/values.js';
 import { seal } from '../../../src/replication/state/seal.js';
+import { budget } from '../../budget.js';
 
 class Money {
   readonly amount = 1;
@@ -76,5 +77,5 @@ it('a sealed value reaches other members as it is, with any texts and keys', () 
     writeValue(writer, seal(value));
     expect(JSON.stringify(seal(readValue(new ByteReader(writer.written()))))).toBe(JSON.stringify(seal(value)));
   });
-  fc.assert(property, { seed: 45, numRuns: 2000 });
+  fc.assert(property, { numRuns: budget(130, 2000) });
 });

@@ -4,6 +4,7 @@ import { map, type ReplicatedMap } from '../../../src/replication/state/collecti
 import { defineState } from '../../../src/replication/state/define.js';
 import { Store } from '../../../src/replication/state/store.js';
 import { encodeSnapshot, readSnapshot, type NamedCollection } from '../../../src/replication/state/snapshot.js';
+import { budget } from '../../budget.js';
 
 const head = { time: 5, programs: { a: ['put'] } };
 
@@ -50,7 +51,7 @@ describe('a snapshot of a state', () => {
 
   it('can be read in pieces of any size', async () => {
     const all = Buffer.concat([...encodeSnapshot(head, [valuesWith(200, 1000)])]);
-    for (const size of [1, 3, 1000, 70_000, all.length]) {
+    for (const size of [...budget([13], [1, 3]), 1000, 70_000, all.length]) {
       const read = valuesWith(0, 0);
       const pieces = Array.from({ length: Math.ceil(all.length / size) }, (_, i) =>
         all.subarray(i * size, (i + 1) * size),

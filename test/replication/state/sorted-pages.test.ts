@@ -1,3 +1,4 @@
+import { deepStrictEqual, strictEqual } from 'node:assert';
 import fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
 import { isBefore, type Range } from '../../../src/replication/state/collections/keys.js';
@@ -48,7 +49,7 @@ describe('SortedPages', () => {
       }
       end(loops);
     });
-    fc.assert(property, { numRuns: 500 });
+    fc.assert(property, { numRuns: budget(50, 500) });
   });
 
   it('copies no page for a change after a loop that has ended', () => {
@@ -73,7 +74,7 @@ describe('SortedPages', () => {
         changes.forEach((given, value) => {
           const isSet = given.do === 'set' || given.do === 'fill';
           for (const one of keysOf(given)) {
-            expect(isSet ? pages.set(one, value) : pages.delete(one)).toBe(twin.map.get(one));
+            strictEqual(isSet ? pages.set(one, value) : pages.delete(one), twin.map.get(one));
             if (isSet) twin.map.set(one, value);
             else twin.map.delete(one);
           }
@@ -84,11 +85,11 @@ describe('SortedPages', () => {
           ]);
           snapshots.push([pages.snapshot(), twin.entries()]);
         });
-        for (const one of twin.map.keys()) expect(pages.get(one)).toBe(twin.map.get(one));
-        for (const [snapshot, entries] of snapshots) expect([...entriesOf(snapshot)]).toEqual(entries);
+        for (const one of twin.map.keys()) strictEqual(pages.get(one), twin.map.get(one));
+        for (const [snapshot, entries] of snapshots) deepStrictEqual([...entriesOf(snapshot)], entries);
         expect([...entriesOf(pages.snapshot(), wished)]).toEqual(twin.entries(wished));
       }),
-      { numRuns: budget(40, 300) },
+      { numRuns: budget(10, 300) },
     );
   });
 
@@ -112,7 +113,7 @@ describe('SortedPages', () => {
       expect(wrong).toEqual([]);
       expect(Array.from(pages.entries(), ([one]) => one)).toEqual(all.filter((one) => twin.has(one)));
     });
-    fc.assert(property, { numRuns: budget(30, 300) });
+    fc.assert(property, { numRuns: budget(4, 300) });
   });
 
   it('finds texts in so many pages that their bounds are abbreviated', () => {

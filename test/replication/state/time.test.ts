@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { defineState, map } from '../../../src/entries/state.js';
 import { openTestCluster, type TestCluster } from '../../../src/entries/state/testing.js';
-import { ids } from './cluster.js';
+import { FEW_HEARTBEATS, ids } from './cluster.js';
 
 const YEAR_MS = 365 * 86_400_000;
 
@@ -54,7 +54,7 @@ it.each([1, 3])('context.time follows when the clocks of all %i members are set 
 
 describe.each(['updates', 'calls'] as const)('when all clocks were wrong for long, in a log of %s', (replicate) => {
   async function setRight(ms: number): Promise<TestCluster<typeof state>> {
-    const cluster = await openTestCluster(state, { replicate });
+    const cluster = await openTestCluster(state, { ...FEW_HEARTBEATS, replicate });
     for (const id of ids) cluster.setClockOffset(id, ms);
     await cluster.advance(15_000);
     await cluster.state.time();

@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { defineState, map, orderedMap, type Range, type StateKey } from '../../../src/entries/state.js';
 import { IntervalTree, type Span } from '../../../src/replication/state/watches/interval-tree.js';
+import { budget } from '../../budget.js';
 import { StateLog } from './state-log.js';
 
 const state = defineState(
@@ -84,7 +85,7 @@ describe('keys that are tuples', () => {
         }
       },
     );
-    await fc.assert(property, { seed: 45, numRuns: 8 });
+    await fc.assert(property, { numRuns: budget(3, 20) });
   });
 
   it('are copied, so a command may change its array', () => {
@@ -120,5 +121,5 @@ it('an interval tree finds the ranges that a list has, whatever was added and de
       expect(found.sort((a, b) => a - b)).toEqual(expected.map(({ item }) => item));
     }
   });
-  fc.assert(property, { seed: 45, numRuns: 20 });
+  fc.assert(property, { numRuns: budget(8, 50) });
 });

@@ -1,9 +1,9 @@
 import type { Mutant } from '../../mutants.js';
 
-const updates = 'test/replication/state/updates.system.test.ts';
-const simulation = 'test/replication/state/simulation.system.test.ts';
+const updates = 'test/replication/state/updates.test.ts';
+const simulation = 'test/replication/state/simulation.test.ts';
 const changeover = 'test/replication/state/changeover.test.ts';
-const versions = 'test/replication/state/versions.system.test.ts';
+const versions = 'test/replication/state/versions.test.ts';
 const agenda = 'test/replication/state/agenda.test.ts';
 const time = 'test/replication/state/time.test.ts';
 const watch = 'test/replication/state/watch.test.ts';

@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../src/entries/core.js';
 import { create, parseMessage, type ElectionMessage, type ZabState } from '../../../src/entries/zab.js';
-import { budget } from '../../budget.js';
+import { seedsFor } from '../../budget.js';
+import { namingSeed } from '../naming-seed.js';
 import { NARROW, RandomInputs, type ElectionMessages } from '../raft/random-inputs.js';
 import { Server } from './script.js';
 
@@ -47,19 +48,19 @@ function run(
 describe('a Zab machine', () => {
   it('goes on alike from a copy of its state, at every step and in every role', () => {
     const roles = new Set<string>();
-    for (let seed = 0; seed < budget(12, 30); seed++) run(seed, likely, ({ role }) => roles.add(role));
+    for (const seed of seedsFor(12, 30)) namingSeed(run)(seed, likely, ({ role }) => roles.add(role));
     expect([...roles].sort()).toEqual(['elected', 'follower', 'joining', 'leader', 'looking', 'prospective']);
   });
 
   it('keeps to its bounds under forged messages, and sends only what the others can parse', () => {
-    for (let seed = 0; seed < budget(6, 30); seed++) {
-      const done = run(seed, forged, ({ votes, election }) => {
+    for (const seed of seedsFor(6, 30)) {
+      const done = namingSeed(run)(seed, forged, ({ votes, election }) => {
         expect(['a', 'b', 'c']).toEqual(expect.arrayContaining(Object.keys(votes)));
         expect(JSON.stringify(election).length).toBeLessThan(300);
       });
       const sent = done.flat().flatMap(({ messages }) => messages.map(({ message }) => message as ElectionMessage));
       for (const message of sent.filter(({ type }) => /notification|Info|Epoch/.test(type))) {
-        expect(parseMessage(message)).toEqual(message);
+        expect(parseMessage(message), `seed ${seed}`).toEqual(message);
       }
     }
   });

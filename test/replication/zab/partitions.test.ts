@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { budget } from '../../budget.js';
+import { seedsFor } from '../../budget.js';
 import { Ensemble, FIVE, Server } from './script.js';
 
 const THREE = ['a', 'b', 'c'];
-const seeds = Array.from({ length: budget(2, 20) }, (_, seed) => seed);
+const seeds = seedsFor(2, 20);
 
 function ensembleOf(members: readonly string[], seed: number): Ensemble {
   return new Ensemble(...members.map((id) => new Server(id, { members, seed, log: [1] })));

@@ -11,12 +11,13 @@ import {
   type PrimaryBackupMessage,
   type PrimaryBackupState,
 } from '../../../src/entries/primary-backup.js';
+import { seedsFor } from '../../budget.js';
+import { namingSeed } from '../../replication/naming-seed.js';
 import { NARROW, RandomInputs } from '../../replication/raft/random-inputs.js';
 import { configurationEntry, configurationOf } from '../../replication/raft/script.js';
 
 type AnyInput = Input<PrimaryBackupMessage, PrimaryBackupCommand>;
 
-const SEEDS = 300;
 const STEPS = 600;
 
 /** What members, strangers, operators and a store might say, without keeping to any rule. `written` is the last record that it wrote. */
@@ -88,7 +89,7 @@ function run(seed: number): { roles: Set<string>; names: number } {
 
 describe('a machine that is given forged inputs', () => {
   it('does not throw in any role, and keeps nothing of strangers', { timeout: 120_000 }, () => {
-    const results = Array.from({ length: SEEDS }, (_, seed) => run(seed));
+    const results = seedsFor(100, 1000).map(namingSeed(run));
     expect(new Set(results.flatMap(({ roles }) => [...roles]))).toEqual(new Set(['follower', 'candidate', 'leader']));
     expect(Math.max(...results.map(({ names }) => names))).toBeLessThanOrEqual(4); // the members, and one that a record names
   });

@@ -1,17 +1,17 @@
 import { describe, expect, it } from 'vitest';
-import { budget } from '../../budget.js';
+import { seedsFor } from '../../budget.js';
 import { scenarioOf } from './simulation-scenario.js';
 import { runScenario, type PrimaryBackupResult } from './simulation.js';
 
-const SEEDS = budget(150, 600);
+const seeds = seedsFor(60, 600);
 
 const runSeed = (seed: number): PrimaryBackupResult => runScenario(scenarioOf({ seed }));
 
 describe('a primary and its backups in simulation', () => {
-  it(`keep every invariant, and are all in sync in the end, for ${SEEDS} seeds`, { timeout: 240_000 }, () => {
-    const runs = Array.from({ length: SEEDS }, (_, i) => runSeed(i + 1));
+  it(`keep every invariant, and are all in sync in the end, for ${seeds.length} seeds`, { timeout: 240_000 }, () => {
+    const runs = seeds.map(runSeed);
     const mean = (name: keyof PrimaryBackupResult): number =>
-      runs.reduce((sum, run) => sum + Number(run[name]), 0) / SEEDS;
+      runs.reduce((sum, run) => sum + Number(run[name]), 0) / seeds.length;
     // The faults must have left something to check: a cluster that is always down violates nothing.
     const least = {
       elections: 2,
@@ -25,10 +25,5 @@ describe('a primary and its backups in simulation', () => {
     const own = { promotions: 0.5, hiddenWrites: 0.2, calls: 4, lost: 0.05, rewinds: 0 };
     for (const [name, value] of Object.entries({ ...least, ...own }))
       expect(mean(name as keyof PrimaryBackupResult), name).toBeGreaterThan(value);
-  });
-
-  it('do the same for the same seed, and something else for another', () => {
-    expect(runSeed(7).trace).toBe(runSeed(7).trace);
-    expect(runSeed(7).trace).not.toBe(runSeed(8).trace);
   });
 });

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../../src/entries/core.js';
 import { distance, isCoordinate } from '../../../../src/replication/membership/coordinates/coordinate.js';
 import { NetworkPosition } from '../../../../src/replication/membership/coordinates/position.js';
-import { isThorough } from '../../../budget.js';
+import { budget, FIRST_SEED, isThorough } from '../../../budget.js';
 
 /** Round trips between so many processes: some regions, each process with a line of its own, and noise on each measurement. */
 function syntheticNetwork(size: number, seed: number) {
@@ -78,15 +78,15 @@ describe('positions on a map of delays', () => {
     expect(position.coordinate).toEqual(before);
   });
 
-  it.runIf(isThorough)('can be told to others, whatever one of them claims within the limits', () => {
-    const random = seededRandom(5);
+  it('can be told to others, whatever one of them claims within the limits', () => {
+    const random = seededRandom(FIRST_SEED);
     const position = new NetworkPosition(random);
     const any = (most: number): number => (random() < 0.3 ? most : (random() - 0.5) * 2 * most);
-    for (let i = 0; i < 20_000; i++) {
+    for (let i = 0; i < budget(500, 20_000); i++) {
       const place = Array.from({ length: 8 }, () => any(20_000));
       const lie = [...place, Math.max(0.01, any(20_000)), any(20_000), random() * 1.5];
       position.measured(`${i % 9}`, random() < 0.1 ? 0 : random() * 10_000, lie);
-      expect(isCoordinate(position.coordinate)).toBe(true);
+      expect(isCoordinate(position.coordinate), `seed ${FIRST_SEED}`).toBe(true);
     }
   });
 

@@ -153,9 +153,9 @@ describe('a message of a comparison', () => {
           refused++;
         }
       }),
-      { numRuns: budget(200, 20_000) },
+      { numRuns: budget(60, 20_000) },
     );
-    expect(refused).toBeGreaterThan(100);
+    expect(refused).toBeGreaterThan(budget(25, 10_000));
   });
 
   it.each([

@@ -6,6 +6,7 @@ import type { LogEntry } from '../../../../src/replication/paxos/multi-paxos/ent
 import { multiPaxosCodec } from '../../../../src/replication/paxos/multi-paxos/message-codec.js';
 import type { Accept, MultiPaxosMessage } from '../../../../src/replication/paxos/multi-paxos/messages.js';
 import { parseMultiPaxosMessage } from '../../../../src/replication/paxos/multi-paxos/parse.js';
+import { budget } from '../../../budget.js';
 import { message } from './any-message.js';
 
 const codec = multiPaxosCodec();
@@ -30,7 +31,7 @@ describe('the codec of Multi-Paxos messages', () => {
       fc.property(message, (sent) => {
         expect(parseMultiPaxosMessage(codec.decode(codec.encode(sent)))).toEqual(sent);
       }),
-      { numRuns: 2000 },
+      { numRuns: budget(130, 2000) },
     );
   });
 
@@ -97,7 +98,7 @@ describe('the codec of Multi-Paxos messages', () => {
           expect(error).toBeInstanceOf(MalformedError);
         }
       }),
-      { numRuns: 3000 },
+      { numRuns: budget(200, 3000) },
     );
   });
 

@@ -1,34 +1,34 @@
 import type { Mutant } from '../../../mutants.js';
 
-const traps = 'test/replication/paxos/multi-paxos/traps.test.ts';
-const explorer = 'test/replication/paxos/multi-paxos/explorer.system.test.ts';
+const ballots = 'test/replication/paxos/multi-paxos/ballots.test.ts';
+const explorer = 'test/replication/paxos/multi-paxos/explorer.test.ts';
 
 /** Bugs that implementations of Paxos have had, where Multi-Paxos could have them. */
 export const multiPaxosMutants: readonly Mutant[] = [
   {
     name: 'Multi-Paxos begins a ballot again after a restart',
-    suite: traps,
+    suite: ballots,
     file: 'replication/paxos/multi-paxos/state.ts',
     find: '      state.begun = record.begun;\n',
     replace: '',
   },
   {
     name: 'Multi-Paxos counts a promise that was made to another ballot',
-    suite: traps,
+    suite: ballots,
     file: 'replication/paxos/multi-paxos/election.ts',
     find: "if (state.role !== 'candidate' || !isCurrent(node, message.ballot)) return;",
     replace: "if (state.role !== 'candidate') return;",
   },
   {
     name: 'Multi-Paxos accepts without raising the promise',
-    suite: traps,
+    suite: ballots,
     file: 'replication/paxos/multi-paxos/acceptor.ts',
     find: '  promise(node, ballot);\n  enterBallot(state, ballot);',
     replace: '  enterBallot(state, ballot);',
   },
   {
     name: 'Multi-Paxos accepts only in the ballot that it has promised',
-    suite: traps,
+    suite: ballots,
     file: 'replication/paxos/multi-paxos/acceptor.ts',
     find: 'if (promised === null || compareBallots(ballot, promised) >= 0) return false;',
     replace: 'if (promised === null || compareBallots(ballot, promised) === 0) return false;',
@@ -49,35 +49,35 @@ export const multiPaxosMutants: readonly Mutant[] = [
   },
   {
     name: 'Multi-Paxos promises before that is durable',
-    suite: traps,
+    suite: ballots,
     file: 'replication/paxos/multi-paxos/context.ts',
     find: 'after: Math.max(after, state.ballotsWrite)',
     replace: 'after',
   },
   {
     name: 'Multi-Paxos says that it has accepted before that is durable',
-    suite: traps,
+    suite: ballots,
     file: 'replication/paxos/multi-paxos/acceptor.ts',
     find: 'send(node, state.leader, message, unstored.at(-1)?.write);',
     replace: 'send(node, state.leader, message, unstored.at(-1) && 0);',
   },
   {
     name: 'Multi-Paxos reports what it has accepted with the ballot in which it was proposed',
-    suite: traps,
+    suite: ballots,
     file: 'replication/paxos/multi-paxos/acceptor.ts',
     find: 'votes.push({ ballot: ballotAt(log, index)!, entry });',
     replace: 'votes.push({ ballot: entry.ballot, entry });',
   },
   {
     name: 'Multi-Paxos forgets in which ballot it has accepted when it restarts',
-    suite: traps,
+    suite: ballots,
     file: 'replication/paxos/multi-paxos/state.ts',
     find: 'vote(state.log, ballot, entry, number);',
     replace: 'vote(state.log, entry.ballot, entry, number);',
   },
   {
     name: 'Multi-Paxos adds up acceptances of several ballots',
-    suite: traps,
+    suite: ballots,
     file: 'replication/paxos/multi-paxos/rules.ts',
     find: 'if (peer === undefined || compareBallots(message.ballot, state.ballot) !== 0) return;',
     replace: 'if (peer === undefined) return;',
@@ -91,21 +91,21 @@ export const multiPaxosMutants: readonly Mutant[] = [
   },
   {
     name: 'Multi-Paxos lets a member vote that lost its journal',
-    suite: traps,
+    suite: ballots,
     file: 'replication/paxos/multi-paxos/rules.ts',
     find: 'if (node.state.admitted) takePart(node, from, message);',
     replace: 'takePart(node, from, message);',
   },
   {
     name: 'Multi-Paxos lets a member vote that is known by another journal',
-    suite: traps,
+    suite: ballots,
     file: 'replication/paxos/multi-paxos/admission.ts',
     find: 'const isKnown = noteAnswer(state, from, reply);\n  if (isKnown === false) return deny(node, from);',
     replace: 'const isKnown = noteAnswer(state, from, { ...reply, known: reply.identity });',
   },
   {
     name: 'Multi-Paxos counts a lease from the answer',
-    suite: traps,
+    suite: ballots,
     file: 'replication/consensus/lease.ts',
     find: 'export function extendLease({ state, options }: Reading, confirmed: number): void {\n  while (state.rounds.length > 0 && state.rounds[0]!.round <= confirmed) {\n    state.leaseUntil = state.rounds.shift()!.at +',
     replace:
@@ -141,7 +141,7 @@ export const multiPaxosMutants: readonly Mutant[] = [
   },
   {
     name: 'Multi-Paxos begins a log behind the commands that a former leader got through',
-    suite: traps,
+    suite: ballots,
     file: 'replication/paxos/multi-paxos/election.ts',
     find: 'let first = state.hasCommands === false ?',
     replace: 'let first = state.hasCommands === false && state.reported.length === 0 ?',

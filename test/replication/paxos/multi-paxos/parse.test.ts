@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import type { LogEntry } from '../../../../src/replication/paxos/multi-paxos/entry.js';
 import type { Accept, MultiPaxosMessage, Promised } from '../../../../src/replication/paxos/multi-paxos/messages.js';
 import { parseMultiPaxosMessage } from '../../../../src/replication/paxos/multi-paxos/parse.js';
+import { budget } from '../../../budget.js';
 import { message } from './any-message.js';
 
 const ballot = { round: 4, proposer: 'b' };
@@ -62,7 +63,7 @@ describe('parseMultiPaxosMessage', () => {
       fc.property(message, (sent) => {
         expect(parseMultiPaxosMessage(structuredClone(sent))).toEqual(sent);
       }),
-      { numRuns: 1000 },
+      { numRuns: budget(60, 1000) },
     );
   });
 
@@ -113,7 +114,7 @@ describe('parseMultiPaxosMessage', () => {
         const parsed = parseMultiPaxosMessage({ ...base, [field]: any });
         if (parsed !== undefined) expect(parseMultiPaxosMessage(parsed)).toEqual(parsed);
       }),
-      { numRuns: 2000 },
+      { numRuns: budget(130, 2000) },
     );
   });
 });

@@ -9,6 +9,7 @@ import {
   encodeRecords,
   snapshotHeader,
 } from '../../../../src/replication/paxos/multi-paxos/record-codec.js';
+import { budget } from '../../../budget.js';
 import { record } from './any-message.js';
 
 const codec = messagePackCodec();
@@ -30,7 +31,7 @@ describe('journal records', () => {
       fc.property(fc.array(record, { maxLength: 5 }), (written) => {
         expect(encodeRecords('group', written).map((one) => decodeRecord(within(one)))).toEqual(written);
       }),
-      { numRuns: 1000 },
+      { numRuns: budget(60, 1000) },
     );
   });
 
@@ -90,7 +91,7 @@ describe('journal records', () => {
           expect(error).toBeInstanceOf(MalformedError);
         }
       }),
-      { numRuns: 2000 },
+      { numRuns: budget(130, 2000) },
     );
   });
 });

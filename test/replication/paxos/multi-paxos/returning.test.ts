@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import type { NodeId } from '../../../../src/entries/core.js';
 import { calmConditions, simulate, type TimedFault } from '../../../../src/entries/testing.js';
-import { budget } from '../../../budget.js';
+import { seedsFor } from '../../../budget.js';
 import { MultiPaxosCluster, Seen } from './cluster.js';
 import * as paxos from '../../../../src/entries/paxos/core.js';
 
@@ -43,6 +43,6 @@ function isDeposed(seed: number): boolean {
 }
 
 it('a minority that was cut off for a while deposes no leader of Multi-Paxos when it is back', () => {
-  const seeds = Array.from({ length: budget(12, 40) }, (_, i) => i + 1);
+  const seeds = seedsFor(2, 40);
   expect(seeds.filter(isDeposed)).toEqual([]);
 });

@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
+import { seedsFor } from '../../../budget.js';
 import { simulateFastPaxos, simulatePaxos } from './simulation.js';
 
-const SEEDS = Array.from({ length: 15 }, (_, i) => i + 1);
+const SEEDS = seedsFor(8, 200);
 
 describe.each([
   ['Paxos', simulatePaxos],

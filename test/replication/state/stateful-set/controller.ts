@@ -15,6 +15,8 @@ import { line, Notebook } from '../../log/log-cluster.js';
 
 export const ELECTION_MS = 100;
 export const MOST_PODS = 7;
+export const LONG = 10 * ELECTION_MS;
+export const FOUNDERS = { voters: [0, 1, 2], learners: [] };
 
 type Node = RaftNode<string> | ZabNode<string>;
 
@@ -226,4 +228,13 @@ export async function startPods(replicas: number, options?: ControllerOptions): 
   await controller.scale(replicas);
   await controller.settle();
   return controller;
+}
+
+export const ordinalOfLeader = (set: Controller): number =>
+  Number(set.leaders[0]!.node.status().id.slice('app-'.length));
+
+export async function lead(set: Controller, ordinal: number): Promise<void> {
+  if (ordinalOfLeader(set) !== ordinal) void set.leaders[0]!.node.transferLeadership(`app-${ordinal}`);
+  await set.until('it leads', () => set.pods.get(ordinal)!.node.status().role === 'leader');
+  await set.settle();
 }

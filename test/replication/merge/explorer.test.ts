@@ -14,6 +14,7 @@ import {
 import type { MergeMessage } from '../../../src/replication/merge/replica/messages.js';
 import { RETIREMENTS } from '../../../src/replication/merge/retired.js';
 import { MergeStore, type Delta } from '../../../src/replication/merge/store.js';
+import { budget } from '../../budget.js';
 
 const nodes = ['a', 'b'];
 const shape = { tags: set() };
@@ -159,14 +160,16 @@ function explore({ changes, maxInFlight, crashes, lost, isOrdered = true }: Limi
 }
 
 describe('all states of two replicas of merged values', () => {
-  it.each([
+  const cases = [
     { changes: [add('x'), remove('x')], maxInFlight: 2, crashes: 0, lost: 1 },
     { changes: [add('x'), remove('x')], maxInFlight: 2, crashes: 1, lost: 0 },
     { changes: [add('x'), remove('x')], maxInFlight: 2, crashes: 1, lost: 1 },
     { changes: [add('x'), remove('x'), add('x')], maxInFlight: 2, crashes: 2, lost: 0 },
     { changes: [add('x'), remove('x')], maxInFlight: 3, crashes: 1, lost: 0 },
     { changes: [add('x'), remove('x')], maxInFlight: 2, crashes: 1, lost: 0, isOrdered: false },
-  ])('with %j bring nothing back', (limits) => {
+  ];
+
+  it.each(budget(cases.slice(0, 1), cases))('with %j bring nothing back', (limits) => {
     const result = explore(limits);
     expect(result.violation?.path && formatPath(result.violation.path)).toBeUndefined();
     expect(result.complete).toBe(true);

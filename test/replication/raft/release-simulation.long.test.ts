@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import { seededRandom, type NodeId } from '../../../src/entries/core.js';
 import type { LeaderLogOutput } from '../../../src/replication/consensus/leader-log/commands.js';
-import { budget } from '../../budget.js';
+import { seedsFor } from '../../budget.js';
 import { scenarioOf, type ClientAction, type MembershipChange, type Scenario } from './raft-scenario.js';
 import { LogCluster, runCluster, type Host, type LogModule } from './raft-simulation.js';
 import * as raft from '../../../src/entries/raft.js';
 import * as zab from '../../../src/entries/zab.js';
 
-const SEEDS = budget(20, 60);
+const seeds = seedsFor(20, 60);
 
 /**
  * The faults of the seed, but for those that lose disks. One founder is removed, wiped, started with its members and added, again and
@@ -59,13 +59,13 @@ describe.each([
   ['Raft', raft],
   ['Zab', zab as LogModule],
 ])('%s in simulation, with a founder that returns on empty journals', (_, protocol) => {
-  it(`keeps every invariant for ${SEEDS} seeds`, { timeout: 240_000 }, () => {
+  it(`keeps every invariant for ${seeds.length} seeds`, { timeout: 240_000 }, () => {
     let returns = 0;
-    for (let seed = 1; seed <= SEEDS; seed++) {
+    for (const seed of seeds) {
       const cluster = new Returns(withReturns(seed), protocol);
       runCluster(cluster);
       returns += cluster.released.size;
     }
-    expect(returns).toBeGreaterThan(SEEDS / 20);
+    expect(returns).toBeGreaterThan(seeds.length / 20);
   });
 });

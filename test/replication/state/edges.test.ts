@@ -5,7 +5,7 @@ import { Effects } from '../../../src/replication/state/calls/comparison.js';
 import { announcement, Programs } from '../../../src/replication/state/programs.js';
 import { CountingClock } from '../../io/driver/counting-clock.js';
 import { intercept } from '../../io/requests/intercept.js';
-import { ids, StateCluster } from './cluster.js';
+import { FEW_HEARTBEATS, ids, StateCluster } from './cluster.js';
 import { StateLog } from './state-log.js';
 
 const adds = defineState(
@@ -16,7 +16,7 @@ const adds = defineState(
 
 describe('a client', () => {
   it('does not send a command again in a new session, when its answer was lost and its session has expired', async () => {
-    const cluster = await StateCluster.start(adds);
+    const cluster = await StateCluster.start(adds, FEW_HEARTBEATS);
     const transport = cluster.network.transport('cut-off');
     const [client, leader] = [cluster.client(adds, { transport, callTimeoutMs: 2 ** 30 }), cluster.leader!];
     await cluster.settled(client.state.add());

@@ -1,20 +1,20 @@
 import { describe, expect, it } from 'vitest';
 import { checkLinearizability, keyValueModel } from '../../../src/entries/testing.js';
-import { budget } from '../../budget.js';
+import { seedsFor } from '../../budget.js';
 import { clientHistory } from '../raft/client-history.js';
 import { runScenario, type RunResult } from '../raft/raft-simulation.js';
 import { zabRunOf } from './scenario.js';
 import * as zab from '../../../src/entries/zab.js';
 
-const SEEDS = budget(40, 400);
+const seeds = seedsFor(6, 400);
 
 function runSeed(seed: number): RunResult {
   return runScenario(...zabRunOf({ seed }));
 }
 
 describe('Zab in simulation', () => {
-  it(`keeps every invariant, primary order among them, and recovers, for ${SEEDS} seeds`, () => {
-    const runs = Array.from({ length: SEEDS }, (_, seed) => runSeed(seed + 1));
+  it(`keeps every invariant, primary order among them, and recovers, for ${seeds.length} seeds`, () => {
+    const runs = seeds.map(runSeed);
     // The faults must have left something to check: a cluster that is always down violates nothing.
     const least = {
       elections: 3,
@@ -28,7 +28,7 @@ describe('Zab in simulation', () => {
     };
     for (const [name, mean] of Object.entries(least)) {
       const total = runs.reduce((sum, run) => sum + Number(run[name as keyof RunResult]), 0);
-      expect(total, name).toBeGreaterThan(mean * SEEDS);
+      expect(total, name).toBeGreaterThan(mean * seeds.length);
     }
   });
 
@@ -38,14 +38,14 @@ describe('Zab in simulation', () => {
   });
 
   it('shows clients a linearizable map, whatever crashes, is cut off or slow, and whoever is a member or leads', () => {
-    const seeds = budget(10, 60);
+    const few = seedsFor(2, 60);
     const outcomes = { ok: 0, failed: 0, unknown: 0 };
-    for (let seed = 1; seed <= seeds; seed++) {
+    for (const seed of few) {
       const history = clientHistory({ protocol: zab, seed });
       for (const { outcome } of history) outcomes[outcome]++;
       expect(checkLinearizability(history, keyValueModel()).verdict, `seed ${seed}`).toBe('ok');
     }
-    expect(outcomes.ok).toBeGreaterThan(100 * seeds);
-    expect(Math.min(outcomes.failed, outcomes.unknown)).toBeGreaterThan(seeds);
+    expect(outcomes.ok).toBeGreaterThan(100 * few.length);
+    expect(Math.min(outcomes.failed, outcomes.unknown)).toBeGreaterThan(few.length);
   });
 });

@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
 import { seededRandom } from '../../../../src/base/core/random.js';
-import { budget } from '../../../budget.js';
+import { budget, FIRST_SEED, isThorough } from '../../../budget.js';
 import { Controller, ELECTION_MS, MOST_PODS } from './controller.js';
 
 const FOUNDERS = 3;
-const SEEDS = Number(process.env['SEEDS'] ?? budget(4, 10));
+const SEEDS = Number(process.env['SEEDS'] ?? budget(1, 10));
 
 /** Scales, kills, wipes and cuts at random. Only one founder at a time loses its volume, and the set does not shrink meanwhile. */
 async function simulate(seed: number): Promise<Controller> {
@@ -41,7 +41,7 @@ async function simulate(seed: number): Promise<Controller> {
     for (const { node } of set.leaders) expect(node.status().members.slice(0, 3)).toEqual(['app-0', 'app-1', 'app-2']);
   };
   await set.scale(replicas);
-  for (let round = 0; round < 3; round++) {
+  for (let round = 0; round < budget(1, 3); round++) {
     await suffer([...mishaps, wipeOther, rescale, rescale], 10, keepsFounders);
     await mend();
     expect(await set.lost()).toEqual([]);
@@ -56,7 +56,7 @@ async function simulate(seed: number): Promise<Controller> {
   return set;
 }
 
-it.each(Array.from({ length: SEEDS }, (_, n) => n + 1))(
+it.each(Array.from({ length: SEEDS }, (_, n) => FIRST_SEED + n))(
   'loses no write, and ends with the pods as members, under a controller that scales, kills and wipes (seed %i)',
   async (seed) => {
     const set = await simulate(seed);
@@ -67,7 +67,7 @@ it.each(Array.from({ length: SEEDS }, (_, n) => n + 1))(
   },
 );
 
-it('does the same twice for one seed', async () => {
+it.runIf(isThorough)('does the same twice for one seed', async () => {
   const [one, other] = [await simulate(1), await simulate(1)];
   expect([other.clock.now(), other.acknowledged]).toEqual([one.clock.now(), one.acknowledged]);
 });

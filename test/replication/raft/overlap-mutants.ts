@@ -1,31 +1,31 @@
 import type { Mutant } from '../../mutants.js';
 
 /** What simulations and the explorer found in this machine, planted again. */
-export const foundMutants: readonly Mutant[] = [
+export const overlapMutants: readonly Mutant[] = [
   {
     name: 'a server that an open configuration removes does not campaign',
-    suite: 'test/replication/raft/found.test.ts',
+    suite: 'test/replication/raft/overlapping-changes.test.ts',
     file: 'replication/consensus/leader-log/roles.ts',
     find: ' || voterIdsIn(configurationBefore(server.state)).includes(server.options.id)',
     replace: '',
   },
   {
     name: 'a server that knows of its removal campaigns',
-    suite: 'test/replication/raft/found.test.ts',
+    suite: 'test/replication/raft/overlapping-changes.test.ts',
     file: 'replication/consensus/leader-log/state.ts',
     find: 'const open = configurationIndex(state) > state.commitIndex;',
     replace: 'const open = configurationIndex(state) >= state.commitIndex;',
   },
   {
     name: 'a checkpoint brings back what an earlier one has not kept',
-    suite: 'test/replication/raft/found.test.ts',
+    suite: 'test/replication/raft/overlapping-changes.test.ts',
     file: 'replication/consensus/leader-log/applying.ts',
     find: 'Math.max(firstIndex, state.log.firstIndex)',
     replace: 'firstIndex',
   },
   {
     name: 'a second checkpoint at the same index is not heard of',
-    suite: 'test/replication/raft/found.test.ts',
+    suite: 'test/replication/raft/overlapping-changes.test.ts',
     file: 'replication/consensus/leader-log/applying.ts',
     find: 'if (index < state.log.snapshotIndex || termAt(state.log, index) === undefined) return;\n  const configuration',
     replace:
@@ -33,7 +33,7 @@ export const foundMutants: readonly Mutant[] = [
   },
   {
     name: 'a founding member that is a learner is not introduced',
-    suite: 'test/replication/raft/found.test.ts',
+    suite: 'test/replication/raft/overlapping-changes.test.ts',
     file: 'replication/consensus/leader-log/admission.ts',
     find: 'if (!memberIds(server).includes(from)) return;',
     replace: 'if (!voterIds(server).includes(from)) return;',
@@ -47,14 +47,14 @@ export const foundMutants: readonly Mutant[] = [
   },
   {
     name: 'the journal of a learner is released while its acknowledgements count',
-    suite: 'test/replication/log/rejoin.test.ts',
+    suite: 'test/replication/log/rejoin.system.test.ts',
     file: 'replication/consensus/leader-log/admission.ts',
     find: 'peerOf(server, id)?.matchIndex === 0',
     replace: 'true',
   },
   {
     name: 'anybody is introduced',
-    suite: 'test/replication/raft/found.test.ts',
+    suite: 'test/replication/raft/overlapping-changes.test.ts',
     file: 'replication/consensus/leader-log/admission.ts',
     find: 'if (!memberIds(server).includes(from)) return;',
     replace: '',

@@ -1,62 +1,20 @@
 import { describe, expect, it, vi } from 'vitest';
 import { messagePackCodec } from '../../../src/entries/codec.js';
 import { plainCommand } from '../../../src/entries/host/sessions.js';
-import {
-  counter,
-  defineState,
-  map,
-  openReplica,
-  orderedMap,
-  queue,
-  type AnyState,
-} from '../../../src/entries/state.js';
+import { defineState, map, openReplica, queue, type AnyState } from '../../../src/entries/state.js';
 import { openTestCluster, openTestState } from '../../../src/entries/state/testing.js';
 import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import { stamped } from '../../../src/replication/state/calls/stamp.js';
 import { encodeCall } from '../../../src/replication/state/command.js';
-import { Primary } from '../../../src/replication/state/updates/primary.js';
 import { BEGINNING, encodePart } from '../../../src/replication/state/updates/update.js';
+import { budget } from '../../budget.js';
 import { ids, logs, StateCluster } from './cluster.js';
+import { collections, store } from './mixed-store.js';
 import { restoredFrom } from './state-log.js';
 
-const collections = {
-  values: map<string, unknown>(),
-  ordered: orderedMap<number, string>(),
-  line: queue<number>(),
-  sum: counter(),
-};
-const store = defineState(
-  collections,
-  {
-    put: ({ values }, key: string, value: unknown) => values.set(key, value),
-    add: ({ sum }) => sum.add(),
-    uuid({ values }, key: string) {
-      values.set(key, crypto.randomUUID());
-      return values.get(key);
-    },
-    shuffle({ values, ordered, line, sum }, key: string) {
-      values.delete(key);
-      values.set(key, sum.add());
-      ordered.delete(sum.value - 2);
-      ordered.set(sum.value, key);
-      line.push(sum.value);
-      if (line.size > 2) line.shift();
-    },
-    fill({ ordered }, count: number, bytes: number) {
-      for (let at = 0; at < count; at++) ordered.set(at, 'x'.repeat(bytes));
-    },
-  },
-  {
-    get: ({ values }, key: string) => values.get(key),
-    sum: ({ sum }) => sum.value,
-    filled: ({ ordered }) => ordered.size,
-    all: ({ values, ordered, line, sum }) => [[...values], [...ordered], [...line], sum.value],
-  },
-);
-
-describe.each(Object.entries(logs))('on %s', (_, options) => {
+describe.each(Object.entries(logs).slice(0, budget(1, 3)))('on %s', (_, options) => {
   it('a release that edits a command leaves what was acknowledged', async () => {
     const strict = defineState(collections, { put: () => void JSON.parse('refused') }, store.queries);
     await using cluster = await openTestCluster(store, { ...options, onWarning() {} });
@@ -73,16 +31,6 @@ describe.each(Object.entries(logs))('on %s', (_, options) => {
     await cluster.restart('a');
     await cluster.catchUp();
     expect(ids.map((id) => cluster.member(id).local.get('k'))).toEqual([drawn, drawn, drawn]);
-  });
-
-  it('a command whose changes exceed a message and the queue of proposals is applied whole', async () => {
-    await using cluster = await openTestCluster(store, options);
-    const sizes = new Set<number>();
-    for (const id of ids) cluster.member(id).replica.onApplied(() => sizes.add(cluster.member(id).local.filled()));
-    await cluster.state.fill(20, 1_000_000);
-    await cluster.catchUp();
-    expect(ids.map((id) => cluster.member(id).local.filled())).toEqual([20, 20, 20]);
-    expect([...sizes]).toEqual([0, 20]);
   });
 });
 
@@ -249,18 +197,6 @@ it('a snapshot between the parts of an update holds those that came before', asy
 });
 
 describe('a command changes nothing, and is refused', () => {
-  it('when its changes take more than 256 MiB', async () => {
-    const value = 'x'.repeat(2 ** 20);
-    const flood = defineState(
-      collections,
-      { flood: ({ ordered }) => [...Array(257).keys()].forEach((at) => ordered.set(at, value)) },
-      store.queries,
-    );
-    await using one = await openTestState(flood);
-    await expect(one.state.flood()).rejects.toMatchObject({ code: 'too-large', outcome: 'failed' });
-    expect(one.local.filled()).toBe(0);
-  });
-
   it('when it stores a value that no message can hold, and those beside it are applied', async () => {
     const wide = defineState(
       collections,
@@ -348,19 +284,6 @@ describe('a command that takes longer than an election timeout', () => {
     );
     expect(onError).toHaveBeenCalledWith(expect.objectContaining({ code: 'too-slow' }));
   });
-});
-
-it('a leader refuses commands when 64 MiB of them wait', async () => {
-  await using one = await openTestState(store);
-  await one.state.add();
-  const value = 'x'.repeat(4 * 2 ** 20);
-  const refusals: unknown[] = [];
-  const submit = vi.spyOn(Primary.prototype, 'submit');
-  await Promise.all(Array.from({ length: 18 }, () => one.state.put('k', value)));
-  for (const { value: answer } of submit.mock.results)
-    await (answer as Promise<unknown>).catch((error: unknown) => refusals.push(error));
-  submit.mockRestore();
-  expect(refusals).toContainEqual(expect.objectContaining({ code: 'overloaded' }));
 });
 
 it.each(ids)('stop lets the commands of %s end that are under way', async (id) => {

@@ -11,7 +11,7 @@ function happening(living: readonly string[], maxInFlight: number, ...happenings
   return { living, probes: { a: 1 }, script: happenings.map((what) => ['b', what]), hasHelpers: false, maxInFlight };
 }
 
-it.each<[string, Bounds]>([
+const cases: [string, Bounds][] = [
   ['two members suspect each other', { living: ['a', 'b'], probes: { a: 1, b: 1 }, maxInFlight: 2 }],
   ['one of three members suspects another', { living: three, probes: { a: 1 } }],
   [
@@ -47,7 +47,10 @@ it.each<[string, Bounds]>([
       ],
     },
   ],
-])('all learn the truth in every order of events when %s', (_, bounds) => {
+];
+const small = cases.filter(([, { living, script }]) => living.length === 2 && script?.length === 1);
+
+it.each(budget(small.slice(0, 1), cases))('all learn the truth in every order of events when %s', (_, bounds) => {
   const { complete, properties } = exploreMachines(membershipModel(bounds), { maxStates: 500_000 }); // a bug may make them endless
   expect(properties.filter(({ outcome }) => outcome !== 'holds').map(({ name }) => name)).toEqual([]);
   expect(complete).toBe(true);

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { exploreMachines } from '../../../../src/entries/testing.js';
-import { budget } from '../../../budget.js';
+import { budget, isThorough } from '../../../budget.js';
 import { multiPaxos, type MultiPaxosModelOptions } from '../../../models/multi-paxos.js';
 
 const cases: [string, MultiPaxosModelOptions][] = [
@@ -11,7 +11,14 @@ const cases: [string, MultiPaxosModelOptions][] = [
   ],
   ['three ballots, two proposals', { ballots: 3, proposals: 2, network: { maxInFlight: 2, lossy: true } }],
 ];
-it.each(cases.slice(0, budget(2, 3)))(
+it.each(cases.slice(0, 2))(
+  'Multi-Paxos chooses one value for each place, in the first 1000 states: %s',
+  (_, options) => {
+    expect(exploreMachines(multiPaxos(options), { maxStates: 1000 }).violation).toBeNull();
+  },
+);
+
+it.runIf(isThorough).each(cases)(
   'Multi-Paxos chooses one value for each place, in every order of events: %s',
   (_, options) => {
     const result = exploreMachines(multiPaxos(options));

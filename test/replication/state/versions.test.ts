@@ -12,6 +12,7 @@ import {
 } from '../../../src/entries/state.js';
 import { openTestCluster, openTestState, type TestCluster } from '../../../src/entries/state/testing.js';
 import { Outbox } from '../../../src/replication/state/updates/outbox.js';
+import { budget, seedsFor } from '../../budget.js';
 import { ids, logs, StateCluster } from './cluster.js';
 
 const { send } = Outbox.prototype;
@@ -81,8 +82,8 @@ async function booked(options = {}): Promise<Cluster> {
   return cluster;
 }
 
-describe.each(Object.entries(logs))('a release with a new version, on %s', (_, options) => {
-  it.each([1, 2, 3, 4])(
+describe.each(Object.entries(logs).slice(0, budget(1, 3)))('a release with a new version, on %s', (_, options) => {
+  it.each(seedsFor(1, 10))(
     'migrates once when most members have it, is rolled back, and serves all the time (seed %i)',
     async (seed) => {
       const onError = vi.fn();
@@ -134,24 +135,27 @@ describe('a leader whose program has another version than the data', () => {
   });
 });
 
-it.each([1, 2, 3])('a release goes through while a scheduled command is due all the time (seed %i)', async (seed) => {
-  const ticking = (options: object) =>
-    defineState(
-      { timers: schedule() },
-      { tick: ({ timers }) => timers.add('tick', [], { delayMs: 200 }) },
-      {},
-      options,
-    );
-  await using cluster = await openTestCluster(ticking({}), { seed });
-  await cluster.state.tick();
-  for (const id of ids) {
-    await cluster.stop(id).then(() => cluster.restart(id, ticking({ version: 2 })));
-    const { node } = cluster.member(await cluster.leader()).replica as unknown as { node: RaftNode };
-    if (node.status().id !== id) await cluster.run(node.transferLeadership(id));
-    await cluster.advance(1000);
-  }
-  expect(cluster.member('a').replica.status().lastIndex).toBeLessThan(200);
-});
+it.each(seedsFor(1, 10))(
+  'a release goes through while a scheduled command is due all the time (seed %i)',
+  async (seed) => {
+    const ticking = (options: object) =>
+      defineState(
+        { timers: schedule() },
+        { tick: ({ timers }) => timers.add('tick', [], { delayMs: 200 }) },
+        {},
+        options,
+      );
+    await using cluster = await openTestCluster(ticking({}), { seed });
+    await cluster.state.tick();
+    for (const id of ids) {
+      await cluster.stop(id).then(() => cluster.restart(id, ticking({ version: 2 })));
+      const { node } = cluster.member(await cluster.leader()).replica as unknown as { node: RaftNode };
+      if (node.status().id !== id) await cluster.run(node.transferLeadership(id));
+      await cluster.advance(1000);
+    }
+    expect(cluster.member('a').replica.status().lastIndex).toBeLessThan(200);
+  },
+);
 
 it('queries do not meet a revert that is not committed', async () => {
   const cluster = await StateCluster.start<AnyState>(second);

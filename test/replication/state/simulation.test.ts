@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { counter, defineState, map, orderedMap, queue, schedule } from '../../../src/entries/state.js';
 import { openTestCluster, type TestCluster } from '../../../src/entries/state/testing.js';
-import { budget } from '../../budget.js';
+import { budget, FIRST_SEED, isThorough } from '../../budget.js';
 import { logs } from './cluster.js';
 
 /** What a call has drawn, the release that ran it, and how many came before. */
@@ -66,7 +66,7 @@ interface History {
 
 async function work(cluster: TestCluster<State>, name: string, { drawn, failed, stale }: History): Promise<void> {
   const { state } = cluster.client();
-  for (let round = 0; round < 25; round++) {
+  for (let round = 0; round < budget(10, 25); round++) {
     const draw = (id: string) =>
       state.draw(id).then(
         (made) => drawn.set(id, made),
@@ -113,7 +113,7 @@ async function simulate(seed: number, options: object, versions: number): Promis
   const all = cluster.member('a').local.all();
   const draws = new Map(all.draws);
   for (const id of cluster.ids) expect(cluster.member(id).local.all()).toEqual(all);
-  expect(history.drawn.size).toBeGreaterThan(50);
+  expect(history.drawn.size).toBeGreaterThan(budget(20, 50));
   for (const [id, draw] of history.drawn) expect(draws.get(id)).toEqual(draw);
   expect([history.failed.filter((id) => draws.has(id)), history.stale, all.recent]).toEqual([[], [], []]);
   expect(all.draws.map(([, draw]) => draw[2])).toEqual(all.draws.map((_, at) => at + 1));
@@ -121,12 +121,14 @@ async function simulate(seed: number, options: object, versions: number): Promis
   expect([counts.at(-1), counts]).toEqual([draws.size, [...new Set(counts)].sort((a, b) => a - b)]);
 }
 
-const seeds = Array.from({ length: Number(process.env['SEEDS'] ?? budget(2, 12)) }, (_, at) => at + 1);
+const seeds = Array.from({ length: Number(process.env['SEEDS'] ?? budget(1, 12)) }, (_, at) => FIRST_SEED + at);
 
-describe.each(Object.entries(logs))(
+describe.each(Object.entries(logs).slice(0, budget(1, 3)))(
   'under faults on %s, all that was acknowledged holds and all members end equal',
   (_, options) => {
-    it.each(seeds)('when they run different commands (seed %i)', (seed) => simulate(seed, options, 1));
+    it.runIf(isThorough).each(seeds)('when they run different commands (seed %i)', (seed) =>
+      simulate(seed, options, 1),
+    );
     it.each(seeds)('when they also migrate and revert (seed %i)', (seed) => simulate(seed, options, 2));
   },
 );

@@ -44,7 +44,7 @@ async function stepsInto(size: number): Promise<number> {
 it('a thousand new elements take as many steps into a large set as into a small one', async () => {
   const steps = await stepsInto(1000);
   expect(steps).toBeGreaterThan(1000);
-  expect(await stepsInto(budget(100_000, 1_000_000))).toBeLessThanOrEqual(steps + 10);
+  expect(await stepsInto(budget(20_000, 1_000_000))).toBeLessThanOrEqual(steps + 10);
 });
 
 /** The steps that it takes two replicas with a set of some size to make up for a lost message, with a thousand changes. */
@@ -66,5 +66,5 @@ async function stepsAfterLoss(size: number): Promise<number> {
 
 it('a thousand changes that were lost take as many steps with a large set as with a small one', async () => {
   const steps = await stepsAfterLoss(2000);
-  expect(await stepsAfterLoss(budget(20_000, 200_000))).toBeLessThan(1.1 * steps);
+  expect(await stepsAfterLoss(budget(10_000, 200_000))).toBeLessThan(1.1 * steps);
 });

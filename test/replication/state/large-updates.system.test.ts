@@ -1,0 +1,43 @@
+import { describe, expect, it, vi } from 'vitest';
+import { defineState } from '../../../src/entries/state.js';
+import { openTestCluster, openTestState } from '../../../src/entries/state/testing.js';
+import { Primary } from '../../../src/replication/state/updates/primary.js';
+import { ids, logs } from './cluster.js';
+import { collections, store } from './mixed-store.js';
+
+describe.each(Object.entries(logs))('on %s', (_, options) => {
+  it('a command whose changes exceed a message and the queue of proposals is applied whole', async () => {
+    await using cluster = await openTestCluster(store, options);
+    const sizes = new Set<number>();
+    for (const id of ids) cluster.member(id).replica.onApplied(() => sizes.add(cluster.member(id).local.filled()));
+    await cluster.state.fill(20, 1_000_000);
+    await cluster.catchUp();
+    expect(ids.map((id) => cluster.member(id).local.filled())).toEqual([20, 20, 20]);
+    expect([...sizes]).toEqual([0, 20]);
+  });
+});
+
+it('a command changes nothing, and is refused, when its changes take more than 256 MiB', async () => {
+  const value = 'x'.repeat(2 ** 20);
+  const flood = defineState(
+    collections,
+    { flood: ({ ordered }) => [...Array(257).keys()].forEach((at) => ordered.set(at, value)) },
+    store.queries,
+  );
+  await using one = await openTestState(flood);
+  await expect(one.state.flood()).rejects.toMatchObject({ code: 'too-large', outcome: 'failed' });
+  expect(one.local.filled()).toBe(0);
+});
+
+it('a leader refuses commands when 64 MiB of them wait', async () => {
+  await using one = await openTestState(store);
+  await one.state.add();
+  const value = 'x'.repeat(4 * 2 ** 20);
+  const refusals: unknown[] = [];
+  const submit = vi.spyOn(Primary.prototype, 'submit');
+  await Promise.all(Array.from({ length: 18 }, () => one.state.put('k', value)));
+  for (const { value: answer } of submit.mock.results)
+    await (answer as Promise<unknown>).catch((error: unknown) => refusals.push(error));
+  submit.mockRestore();
+  expect(refusals).toContainEqual(expect.objectContaining({ code: 'overloaded' }));
+});
