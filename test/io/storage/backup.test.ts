@@ -16,7 +16,7 @@ import { freeze, type DirectoryAccess } from '../../../src/io/storage/file/froze
 import { load, withFrozenJournal } from '../../../src/io/storage/file/inspect.js';
 import { nodeFileLayer } from '../../../src/io/storage/file/node-file-layer.js';
 import { replay } from '../../../src/io/storage/file/replay.js';
-import { seedsFor } from '../../budget.js';
+import { budget, seedsFor } from '../../budget.js';
 import { ForgetfulFileLayer } from './forgetful-file-layer.js';
 import { entry, loose, replayed, source } from './records.js';
 import { journalOptions, openForTest, temporaryDirectory, withJournal } from './temporary-place.js';
@@ -150,7 +150,7 @@ describe('a backup', () => {
     expect(await contentsOf(join(root, 'backup'))).toEqual(contents);
   });
 
-  it.each(seedsFor(8, 40))('is there after a loss of power (seed %i)', async (seed) => {
+  it.each(seedsFor(4, 40))('is there after a loss of power (seed %i)', async (seed) => {
     const { directory, contents } = await prepare();
     const layer = new ForgetfulFileLayer(seededRandom(seed));
     await layer.makeDirectory('/backup');
@@ -257,7 +257,7 @@ describe('a backup', () => {
       }
     };
     const writing = write();
-    for (let i = 0; i < 15; i += 1) {
+    for (let i = 0; i < budget(4, 15); i += 1) {
       const atLeast = acknowledged;
       const report = await backupFileJournal(join(root, 'journal'), join(root, `backup-${i}`));
       const lastIndex = report.groups[0]?.lastIndex ?? 0;

@@ -275,4 +275,11 @@ export const storageMutants: readonly Mutant[] = [
     find: 'carry: facts.carry.map((data) => new',
     replace: 'carry: facts.carry.slice(-1).map((data) => new',
   },
+  {
+    name: 'frees a segment that holds only a vote of a quiet group',
+    suite: 'test/io/storage/file-journal-reclaim.test.ts',
+    file: 'io/storage/file/reclaim.ts',
+    find: '[group.entries, group.loose]',
+    replace: '[group.entries]',
+  },
 ];

@@ -1,22 +1,29 @@
+import Sqlite from 'libsql';
 import { afterAll, beforeAll, describe, it } from 'vitest';
 import { createStore } from '../../../src/entries/coordination.js';
 import { connectConsul } from '../../../src/entries/coordination/consul.js';
 import { etcdGateway } from '../../../src/entries/coordination/etcd-gateway.js';
 import { connectEtcd } from '../../../src/entries/coordination/etcd.js';
+import { sqlStore } from '../../../src/entries/coordination/sql.js';
 import { systemClock } from '../../../src/entries/core.js';
-import { storeCases, type StorePlace } from '../../../src/entries/testing.js';
+import { sqliteDatabase } from '../../../src/entries/sql.js';
+import { type StorePlace } from '../../../src/entries/testing.js';
 import { MemoryEngine } from '../../../src/services/coordination/memory-engine.js';
 import { FakeConsul } from '../../engines/fake-consul.js';
+import { FakeNatsBuckets } from '../../engines/fake-nats-buckets.js';
+import { FakeZooKeeper } from '../../engines/fake-zookeeper.js';
 import { runCases } from '../../tools/testing/conformance/run-cases.js';
 import { embeddedPlace } from './embedded/place.js';
+import { onFakeNats, onFakeZooKeeper } from './on-mocks.js';
 import { clientOf } from './owners.js';
+import { allStoreCases } from './store-cases.js';
 
 /** These wait in real time, or make many requests. The system tests have all cases. */
-const SLOW = /an owner that|the engine has ended|no increment|keys as they are|seen everywhere/;
+const SLOW = /an owner that|the engine has ended|no increment|seen everywhere/;
 
 function runQuickCases(place: () => StorePlace | Promise<StorePlace>): void {
   runCases(
-    storeCases({ place, maxExpiryDelayMs: 1000 }).filter(({ name }) => !SLOW.test(name)),
+    allStoreCases({ place, maxExpiryDelayMs: 1000 }).filter(({ name }) => !SLOW.test(name)),
     it.concurrent,
   );
 }
@@ -47,5 +54,27 @@ describe('the client of Consul, on a server that is played', () => {
   runQuickCases(() => {
     const prefix = `place ${++places}/`;
     return { open: () => connectConsul({ endpoints, prefix, minTtlMs: 100 }) };
+  });
+});
+
+describe('the engine for ZooKeeper, on a mock', () => {
+  runQuickCases(() => {
+    const server = new FakeZooKeeper(systemClock);
+    return { open: () => onFakeZooKeeper(server) };
+  });
+});
+
+describe('the engine for NATS, on a mock', () => {
+  runQuickCases(() => {
+    const server = new FakeNatsBuckets(systemClock);
+    return { open: () => onFakeNats(server) };
+  });
+});
+
+describe('a store in tables of SQLite', () => {
+  runQuickCases(() => {
+    const handle = new Sqlite(':memory:');
+    const database = sqliteDatabase(handle);
+    return { open: () => sqlStore({ database }), remove: () => void handle.close() };
   });
 });

@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { connectConsul, type Fetch } from '../../../../src/entries/coordination/consul.js';
-import { storeCases } from '../../../../src/entries/testing.js';
 import { Follower } from '../../../../src/tools/testing/conformance/store-bench.js';
 import { FakeConsul } from '../../../engines/fake-consul.js';
+import { allStoreCases } from '../store-cases.js';
 
 describe('a store on Consul, which is played', () => {
   const consul = new FakeConsul();
@@ -11,7 +11,7 @@ describe('a store on Consul, which is played', () => {
   afterAll(() => consul.stop());
 
   let places = 0;
-  const cases = storeCases({
+  const cases = allStoreCases({
     ttlMs: 1500,
     maxExpiryDelayMs: 3000,
     place() {

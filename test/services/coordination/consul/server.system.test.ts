@@ -1,11 +1,11 @@
 import { afterAll, beforeAll, describe, it } from 'vitest';
 import { connectConsul } from '../../../../src/entries/coordination/consul.js';
 import type { Clock } from '../../../../src/entries/core.js';
-import { storeCases } from '../../../../src/entries/testing.js';
 import { MIN_TTL_MS as minTtlMs, startConsul } from '../../../engines/consul.js';
 import { isInstalled } from '../../../engines/installed.js';
 import { runCases } from '../../../tools/testing/conformance/run-cases.js';
 import { testFaults } from '../faults.js';
+import { allStoreCases } from '../store-cases.js';
 
 describe.runIf(isInstalled('consul'))('a store on Consul', () => {
   let server: Awaited<ReturnType<typeof startConsul>>;
@@ -18,7 +18,7 @@ describe.runIf(isInstalled('consul'))('a store on Consul', () => {
     const options = { endpoints: urlOf(server.port), prefix: `place ${++places}/`, minTtlMs };
     return { open: (clock?: Clock) => connectConsul({ ...options, ...(clock && { clock }) }) };
   };
-  runCases(storeCases({ place, ttlMs: 2000, maxExpiryDelayMs: 4000 }), it.concurrent);
+  runCases(allStoreCases({ place, ttlMs: 2000, maxExpiryDelayMs: 4000 }), it.concurrent);
 
   testFaults({
     port: () => server.port,

@@ -1,15 +1,15 @@
 import { describe } from 'vitest';
-import { storeCases } from '../../../../src/entries/testing.js';
 import { runCases } from '../../../tools/testing/conformance/run-cases.js';
+import { allStoreCases } from '../store-cases.js';
 import { embeddedPlace, onMultiPaxos, onZab } from './place.js';
 
 describe('the embedded store on Raft', () => {
-  runCases(storeCases({ place: () => embeddedPlace(['a']), maxExpiryDelayMs: 1000 }));
+  runCases(allStoreCases({ place: () => embeddedPlace(['a']), maxExpiryDelayMs: 1000 }));
 });
 
 describe.each([
   ['Multi-Paxos', onMultiPaxos],
   ['Zab', onZab],
 ])('the embedded store on %s, with three members', (_, openMember) => {
-  runCases(storeCases({ place: () => embeddedPlace(['a', 'b', 'c'], openMember), maxExpiryDelayMs: 1000 }));
+  runCases(allStoreCases({ place: () => embeddedPlace(['a', 'b', 'c'], openMember), maxExpiryDelayMs: 1000 }));
 });

@@ -5,7 +5,7 @@ import { QuorateError, type NodeId } from '../../../../src/entries/core.js';
 import { accessOf } from '../../../../src/services/coordination/embedded/access.js';
 import { LeaseKeeper, type LeaseKeeperOptions } from '../../../../src/services/coordination/embedded/lease-keeper.js';
 import { storeState } from '../../../../src/services/coordination/embedded/state.js';
-import { seedsFor } from '../../../budget.js';
+import { budget, seedsFor } from '../../../budget.js';
 import { StateLog } from '../../../replication/state/state-log.js';
 import { VirtualTime } from '../../../virtual-time.js';
 import { ids, StoreCluster } from './store-cluster.js';
@@ -114,7 +114,7 @@ describe('the leases of an embedded store', () => {
       const owners: Owner[] = [];
       for (let i = 0; i < 4; i++) owners.push(await openOwner(cluster, 2000 + i * 500));
       const cuts = [...ids, ...owners.map(({ id }) => id)];
-      for (let step = 0; step < 300; step++) {
+      for (let step = 0; step < budget(150, 300); step++) {
         const id = cuts[Math.floor(cluster.random() * cuts.length)]!;
         if (cluster.random() < 0.2) cluster.cut(id, cluster.random() < 0.5);
         await cluster.clock.run(100);

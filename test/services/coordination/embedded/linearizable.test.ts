@@ -8,7 +8,7 @@ import {
   type KeyValueInput,
   type KeyValueOutput,
 } from '../../../../src/entries/testing.js';
-import { seedsFor } from '../../../budget.js';
+import { budget, seedsFor } from '../../../budget.js';
 import { ids, StoreCluster } from './store-cluster.js';
 
 const keys = ['a', 'b', 'c'];
@@ -39,7 +39,7 @@ async function work(
     } else {
       await call({ op: 'delete', key }, async () => void (await store.delete(key)));
     }
-    await pauseInBackground(cluster.clock, cluster.random() * 50);
+    await pauseInBackground(cluster.clock, cluster.random() * budget(400, 50));
   }
 }
 

@@ -5,8 +5,9 @@ import { afterAll, beforeAll, describe, it } from 'vitest';
 import { etcdGateway } from '../../../../src/entries/coordination/etcd-gateway.js';
 import { connectEtcd } from '../../../../src/entries/coordination/etcd.js';
 import { fetchListener } from '../../../../src/entries/http/node.js';
-import { storeCases, type StorePlace } from '../../../../src/entries/testing.js';
+import { type StorePlace } from '../../../../src/entries/testing.js';
 import { embeddedPlace } from '../embedded/place.js';
+import { allStoreCases } from '../store-cases.js';
 
 describe('the client of etcd on the gateway of an embedded store', () => {
   let place: StorePlace;
@@ -24,7 +25,7 @@ describe('the client of etcd on the gateway of an embedded store', () => {
   });
 
   let places = 0;
-  const cases = storeCases({
+  const cases = allStoreCases({
     maxExpiryDelayMs: 3000,
     place() {
       const { port } = server.address() as AddressInfo;

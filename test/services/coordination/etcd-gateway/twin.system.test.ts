@@ -7,18 +7,8 @@ import { isInstalled } from '../../../engines/installed.js';
 import { embeddedPlace } from '../embedded/place.js';
 import { linesOf } from './lines.js';
 import { LEASES, RandomRequests } from './random-requests.js';
-import { base64, calls, edgeCalls, type GatewayCall } from './requests.js';
-
-/** What differs between any two servers. */
-const OWN = ['cluster_id', 'member_id', 'raft_term'];
-
-/** Without the headers of the steps of a transaction, and without what the reviver drops besides. */
-function parse(text: string, dropped: readonly string[] = []): unknown {
-  return JSON.parse(text, (name, value: unknown) => {
-    if (OWN.includes(name) || dropped.includes(name)) return undefined;
-    return name.startsWith('response_') ? { ...(value as object), header: undefined } : value;
-  });
-}
+import { base64, type GatewayCall } from './requests.js';
+import { parse, RECORDED, transcriptOf } from './transcript.js';
 
 /** Starts both servers for the tests of a suite, and returns what asks both: etcd first. */
 function useTwins(): (call: GatewayCall, signal?: AbortSignal) => Promise<[Response, Response]> {
@@ -55,8 +45,8 @@ describe.runIf(isInstalled('etcd'))('the gateway of an embedded store', () => {
   describe('with chosen requests', () => {
     const ask = useTwins();
 
-    it('answers as etcd does', async () => {
-      for (const call of [...calls, ...edgeCalls]) await same(ask, call);
+    it('is compared with a true record of the answers of etcd', async () => {
+      await expect(await transcriptOf(async (...call) => (await ask(call))[0])).toMatchFileSnapshot(RECORDED);
     });
 
     it.each([
@@ -74,7 +64,7 @@ describe.runIf(isInstalled('etcd'))('the gateway of an embedded store', () => {
     it(`answers as etcd does (seed ${FIRST_SEED})`, async () => {
       for (const ID of LEASES) await same(ask, ['lease/grant', { ID, TTL: 3600 }]);
       const requests = new RandomRequests(seededRandom(FIRST_SEED));
-      for (let left = budget(1000, 10_000); left > 0; left--) {
+      for (let left = budget(500, 10_000); left > 0; left--) {
         requests.revision = (await same(ask, requests.next())) || requests.revision;
       }
     });

@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe, it } from 'vitest';
 import { connectEtcd } from '../../../../src/entries/coordination/etcd.js';
-import { storeCases } from '../../../../src/entries/testing.js';
 import { startEtcd } from '../../../engines/etcd.js';
 import { isInstalled } from '../../../engines/installed.js';
+import { allStoreCases } from '../store-cases.js';
 
 describe.runIf(isInstalled('etcd'))('a store on etcd', () => {
   let server: Awaited<ReturnType<typeof startEtcd>>;
@@ -10,7 +10,7 @@ describe.runIf(isInstalled('etcd'))('a store on etcd', () => {
   afterAll(() => server.stop());
 
   let places = 0;
-  const cases = storeCases({
+  const cases = allStoreCases({
     maxExpiryDelayMs: 3000, // etcd grants 2 s to those who ask for one
     place() {
       const options = { endpoints: `http://127.0.0.1:${server.port}`, prefix: `place-${++places}/` };

@@ -3,12 +3,12 @@ import { connect } from '@nats-io/transport-node';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { connectNats, type NatsOptions } from '../../../../src/entries/coordination/nats.js';
 import type { Clock } from '../../../../src/entries/core.js';
-import { storeCases } from '../../../../src/entries/testing.js';
 import { isInstalled } from '../../../engines/installed.js';
 import { startNats } from '../../../engines/nats.js';
 import { until } from '../../../engines/until.js';
 import { runCases } from '../../../tools/testing/conformance/run-cases.js';
 import { testFaults } from '../faults.js';
+import { allStoreCases } from '../store-cases.js';
 
 describe.runIf(isInstalled('nats'))('a store on NATS', () => {
   let server: Awaited<ReturnType<typeof startNats>>;
@@ -25,7 +25,7 @@ describe.runIf(isInstalled('nats'))('a store on NATS', () => {
     const bucket = newBucket();
     return { open: (clock?: Clock) => open({ bucket, ...(clock && { clock }) }) };
   };
-  runCases(storeCases({ place, maxExpiryDelayMs: 1500 }), it.concurrent);
+  runCases(allStoreCases({ place, maxExpiryDelayMs: 1500 }), it.concurrent);
 
   testFaults({
     port: () => server.port,

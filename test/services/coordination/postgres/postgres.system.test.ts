@@ -2,12 +2,12 @@ import postgres from 'postgres';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { connectPostgres, type PostgresOptions } from '../../../../src/entries/coordination/postgres.js';
 import type { Clock } from '../../../../src/entries/core.js';
-import { storeCases } from '../../../../src/entries/testing.js';
 import { isInstalled } from '../../../engines/installed.js';
 import { startPostgres } from '../../../engines/postgres.js';
 import { until } from '../../../engines/until.js';
 import { runCases } from '../../../tools/testing/conformance/run-cases.js';
 import { testFaults } from '../faults.js';
+import { allStoreCases } from '../store-cases.js';
 
 describe.runIf(isInstalled('postgres'))('a store on PostgreSQL', () => {
   let server: Awaited<ReturnType<typeof startPostgres>>;
@@ -32,7 +32,7 @@ describe.runIf(isInstalled('postgres'))('a store on PostgreSQL', () => {
     const schema = newSchema();
     return { open: (clock?: Clock) => open({ schema, ...(clock && { clock }) }) };
   };
-  runCases(storeCases({ place, maxExpiryDelayMs: 500 }), it.concurrent);
+  runCases(allStoreCases({ place, maxExpiryDelayMs: 500 }), it.concurrent);
 
   testFaults({
     port: () => server.port,

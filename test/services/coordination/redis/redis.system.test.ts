@@ -4,12 +4,12 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Mutex } from '../../../../src/entries/coordination.js';
 import { connectRedis, type RedisOptions } from '../../../../src/entries/coordination/redis.js';
 import type { Clock } from '../../../../src/entries/core.js';
-import { storeCases } from '../../../../src/entries/testing.js';
 import { isInstalled } from '../../../engines/installed.js';
 import { startRedis } from '../../../engines/redis.js';
 import { until } from '../../../engines/until.js';
 import { runCases } from '../../../tools/testing/conformance/run-cases.js';
 import { testFaults } from '../faults.js';
+import { allStoreCases } from '../store-cases.js';
 
 describe.runIf(isInstalled('redis'))('a store on Redis', () => {
   let server: Awaited<ReturnType<typeof startRedis>>;
@@ -26,7 +26,7 @@ describe.runIf(isInstalled('redis'))('a store on Redis', () => {
     const keyPrefix = newPrefix();
     return { open: (clock?: Clock) => open({ keyPrefix, ...(clock && { clock }) }) };
   };
-  runCases(storeCases({ place, maxExpiryDelayMs: 500 }), it.concurrent);
+  runCases(allStoreCases({ place, maxExpiryDelayMs: 500 }), it.concurrent);
 
   testFaults({
     port: () => server.port,

@@ -1,8 +1,9 @@
 import { it } from 'vitest';
 import { sqlStore } from '../../../../src/entries/coordination/sql.js';
-import { storeCases, type StoreSetup } from '../../../../src/entries/testing.js';
+import { type StoreSetup } from '../../../../src/entries/testing.js';
 import { runCases } from '../../../tools/testing/conformance/run-cases.js';
 import { onEachDatabase } from '../../transaction/databases.js';
+import { allStoreCases } from '../store-cases.js';
 
 let places = 0;
 
@@ -11,5 +12,5 @@ onEachDatabase('a store in tables', (here) => {
     const prefix = `store${places++}`;
     return { open: (clock) => sqlStore({ database: here.database, prefix, pollMs: 50, ...(clock && { clock }) }) };
   };
-  runCases(storeCases({ place, ttlMs: 2000 }), it.concurrent);
+  runCases(allStoreCases({ place, ttlMs: 2000 }), it.concurrent);
 });

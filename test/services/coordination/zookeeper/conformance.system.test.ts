@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe, it } from 'vitest';
 import { connectZooKeeper } from '../../../../src/entries/coordination/zookeeper.js';
-import { storeCases } from '../../../../src/entries/testing.js';
 import { isInstalled } from '../../../engines/installed.js';
 import { startZooKeeper } from '../../../engines/zookeeper.js';
+import { allStoreCases } from '../store-cases.js';
 
 describe.runIf(isInstalled('zookeeper'))('a store on ZooKeeper', () => {
   let server: Awaited<ReturnType<typeof startZooKeeper>>;
@@ -10,7 +10,7 @@ describe.runIf(isInstalled('zookeeper'))('a store on ZooKeeper', () => {
   afterAll(() => server.stop());
 
   let places = 0;
-  const cases = storeCases({
+  const cases = allStoreCases({
     ttlMs: 2000,
     maxExpiryDelayMs: 2000,
     place() {

@@ -1,0 +1,15 @@
+import { readFile } from 'node:fs/promises';
+import { expect, it, onTestFinished } from 'vitest';
+import { etcdGateway } from '../../../../src/entries/coordination/etcd-gateway.js';
+import { embeddedPlace } from '../embedded/place.js';
+import { RECORDED, transcriptOf } from './transcript.js';
+
+it('the gateway gives the answers that were recorded from etcd', async () => {
+  const place = await embeddedPlace(['a']);
+  onTestFinished(() => place.remove!());
+  const gateway = etcdGateway(await place.open());
+  const transcript = await transcriptOf((path, body) =>
+    gateway(new Request(`http://gateway.invalid/v3/${path}`, { method: 'POST', body })),
+  );
+  expect(transcript).toBe(await readFile(RECORDED, 'utf8'));
+});

@@ -1,0 +1,105 @@
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { connectEtcd, type Fetch } from '../../../../src/entries/coordination/etcd.js';
+import { Follower } from '../../../../src/tools/testing/conformance/store-bench.js';
+import { VirtualTime } from '../../../virtual-time.js';
+
+type Answer = (path: string) => readonly object[];
+
+/** A store with the prefix `é/`, on a mock that ends each stream after the lines of its answer. */
+async function open(answer: Answer) {
+  const time = new VirtualTime();
+  const sent: Record<string, unknown[]> = {};
+  const fetch: Fetch = async (url, { body }) => {
+    const path = url.split('/v3/')[1]!;
+    (sent[path] ??= []).push(JSON.parse(body as string));
+    return new Response(
+      answer(path)
+        .map((line) => `${JSON.stringify({ ...at(5), ...line })}\n`)
+        .join(''),
+    );
+  };
+  const store = await connectEtcd({
+    endpoints: 'a.invalid',
+    prefix: 'é/',
+    fetch,
+    clock: time.clock,
+    onError: () => {},
+  });
+  onTestFinished(() => store.close());
+  return { time, store, sent };
+}
+
+const at = (revision: number) => ({ header: { revision: `${revision}`, cluster_id: '1' } });
+const stored = (key: string): string => Buffer.from(`é/${key}`).toString('base64');
+const pair = (revision: number) => ({ key: stored(`k${revision}`), mod_revision: `${revision}` });
+const events = (...revisions: number[]) => ({ ...at(20), events: revisions.map((each) => ({ kv: pair(each) })) });
+
+it('a read stays within the prefix, and is linearizable', async () => {
+  const { store, sent } = await open(() => [{ kvs: [pair(3)] }]);
+  await store.get('k3');
+  expect((await store.list('k', { limit: 3 })).entries).toMatchObject([{ key: 'k3', revision: 3n }]);
+  const range = { key: stored('k'), range_end: stored('l'), revision: '0', limit: 3 };
+  expect(sent['kv/range']!.slice(-2)).toEqual([{ key: stored('k3') }, range]);
+});
+
+it('a session rounds its TTL up, counts on what etcd grants, and is lost by an answer without a TTL', async () => {
+  const renewals = [{ TTL: '3' }, { TTL: '3' }];
+  const ID = '9007199254740993';
+  const { time, store, sent } = await open((path) => [
+    path === 'lease/keepalive' ? (renewals.pop() ?? {}) : { ID, TTL: '3' },
+  ]);
+  const session = await store.openSession({ ttlMs: 1001 });
+  expect([sent['lease/grant'], session.validUntil]).toEqual([[{ TTL: 2 }], 2970]);
+  await time.until(() => session.signal.aborted || time.clock.now() > 5000);
+  expect(sent['lease/keepalive']).toEqual([{ ID }, { ID }, { ID }]);
+});
+
+describe('a watch whose stream ends', () => {
+  /** The first events. Reads find the last key of the streams so far, unless etcd `forgets` it. */
+  async function watch(count: number, streams: object[][], forgets = false) {
+    let kvs: object[] = [];
+    let next: object[] = [];
+    const { time, store, sent } = await open((path) => {
+      if (path !== 'watch') return [{ kvs }];
+      const lines = streams.shift() ?? [at(20)];
+      next = (lines.at(-1) as Partial<ReturnType<typeof events>>).events?.slice(-1).map(({ kv }) => kv) ?? [];
+      return lines;
+    });
+    const follower = new Follower(store.watch(''));
+    await time.until(() => {
+      if (follower.events.length > 0 && !forgets) kvs = next;
+      return follower.events.length >= count;
+    });
+    const seen = follower.events.slice(0, count).map((event) => (event.type === 'put' ? event.entry.key : event.type));
+    return { seen, sent };
+  }
+
+  it('goes on from its last event each time, and reports no event twice', async () => {
+    const { seen, sent } = await watch(5, [
+      [at(5), events(6, 7)],
+      [at(20), events(7, 8)],
+      [at(20), events(8, 9)],
+    ]);
+    expect(seen).toEqual(['resync', 'k6', 'k7', 'k8', 'k9']);
+    expect(sent['watch']).toMatchObject(
+      ['0', '7', '8'].map((start_revision) => ({ create_request: { start_revision } })),
+    );
+  });
+
+  it.each<[string, object[], boolean]>([
+    ['has compacted its revision', [at(20), { canceled: true, compact_revision: '9' }], false],
+    ['is at an earlier revision', [at(5)], false],
+    ['is another cluster', [{ header: { revision: '20', cluster_id: '2' } }], false],
+    ['has another history', [at(20)], true],
+  ])('lists again when etcd %s', async (_, lines, forgets) => {
+    const { seen } = await watch(
+      3,
+      [
+        [at(5), events(6)],
+        [...lines, events(10)],
+      ],
+      forgets,
+    );
+    expect(seen).toEqual(['resync', 'k6', 'resync']);
+  });
+});

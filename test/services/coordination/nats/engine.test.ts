@@ -1,0 +1,197 @@
+import { describe, expect, it, vi } from 'vitest';
+import { VirtualClock } from '../../../../src/entries/testing.js';
+import type { NatsEngineOptions } from '../../../../src/services/coordination/nats/engine.js';
+import { FakeNatsBuckets } from '../../../engines/fake-nats-buckets.js';
+import { VirtualTime } from '../../../virtual-time.js';
+import { onFakeNats } from '../on-mocks.js';
+import { keysOf } from '../store-cases.js';
+
+/** `silent` renews no session: its clock stands still. */
+async function open(options?: Partial<NatsEngineOptions>) {
+  const time = new VirtualTime();
+  const nats = new FakeNatsBuckets(time.clock);
+  const report = vi.fn();
+  const store = await onFakeNats(nats, { report, ...options });
+  const silent = await onFakeNats(nats, { clock: new VirtualClock() });
+  const runTo = (ms: number): Promise<void> => time.until(() => time.clock.now() >= ms);
+  const own = async (key: string, ttlMs = 1000) =>
+    silent.put(key, '', { session: await silent.openSession({ ttlMs }) });
+  return { time, nats, report, store, silent, runTo, own };
+}
+
+describe('sessions', () => {
+  it('end each by its own TTL, rounded up, unless they are renewed', async () => {
+    const { store, runTo, own } = await open();
+    for (const ttlMs of [1000, 1001, 2000, 2001, 5000]) await own(`${ttlMs}`, ttlMs);
+    await store.put('renewed', '', { session: await store.openSession({ ttlMs: 1000 }) });
+    await runTo(990);
+    expect(await keysOf(store)).toHaveLength(6);
+    await runTo(1990);
+    expect(await keysOf(store)).toEqual(['1001', '2000', '2001', '5000', 'renewed']);
+    await runTo(2000);
+    expect(await keysOf(store, '', 2)).toEqual(['2001', '5000']);
+  });
+
+  it('take no write after their end, and leave their keys to be created again', async () => {
+    const { time, store, silent } = await open();
+    const session = await silent.openSession({ ttlMs: 1000 });
+    await silent.put('a', '', { session });
+    time.clock.advance(1000);
+    await expect(silent.put('b', '', { session })).rejects.toMatchObject({ code: 'session-lost' });
+    await store.put('a', 'new', { ifRevision: 0n });
+    expect((await store.list('')).entries).toMatchObject([{ key: 'a', text: 'new' }]);
+  });
+
+  it('end a wait for their key when they expire, though nothing is written', async () => {
+    const { time, store, own } = await open();
+    await own('a');
+    await time.settled(store.untilGone('a'));
+    expect(time.clock.now()).toBeGreaterThanOrEqual(1000);
+    expect(time.clock.now()).toBeLessThan(1500);
+  });
+
+  it('leave the place before theirs in a queue when they expire', async () => {
+    const { time, store, own } = await open();
+    await store.put('q/first', '');
+    for (const key of ['q/second', 'q/third']) await own(key);
+    time.clock.advance(1000);
+    expect((await store.enqueue('q/', 'last', '')).previous?.key).toBe('q/first');
+  });
+
+  it.each(['before', 'during'])('are not revived when they expire %s a renewal', async (when) => {
+    const { nats, store, runTo } = await open();
+    const { signal } = await store.openSession({ ttlMs: 1000 });
+    const expire = async () => nats.stream('KV_quorate_sessions_1').messages.pop();
+    if (when === 'before') await expire();
+    else nats.beforeWrite.push(expire);
+    await runTo(500);
+    expect(signal.reason).toMatchObject({ code: 'session-lost' });
+  });
+});
+
+describe('a value that another client writes at the last moment', () => {
+  it('survives a deletion of the revision before', async () => {
+    const { nats, store, silent } = await open();
+    const ifRevision = await store.put('a', '');
+    nats.beforeWrite.push(() => silent.put('a', 'new'));
+    await expect(store.delete('a', { ifRevision })).rejects.toMatchObject({ code: 'conflict' });
+    expect((await store.get('a'))?.text).toBe('new');
+  });
+
+  it('survives the removal of an expired key', async () => {
+    const { time, nats, store, silent, own } = await open();
+    await own('a');
+    time.clock.advance(1000);
+    nats.beforeWrite.push(() => silent.put('a', 'new'));
+    expect((await store.get('a'))?.text).toBe('new');
+  });
+});
+
+describe('a bucket', () => {
+  it('and those of its sessions have the replicas that the first client chose, and only leaders answer', async () => {
+    const { nats, own } = await open({ replicas: 3 });
+    await own('a');
+    const config = { num_replicas: 3, allow_direct: false, discard: 'new', max_msgs_per_subject: 1 };
+    expect([...nats.streams.values()]).toMatchObject([{ config }, { config }]);
+  });
+
+  it.each([
+    { max_age: 1e9 },
+    { retention: 'workqueue' },
+    { mirror: {} },
+    { subjects: ['other.>'] },
+    { no_ack: true },
+    { discard_new_per_subject: true },
+    { discard: 'old', max_bytes: 1000 },
+    { discard: 'old', max_msgs: 1000 },
+  ])('is refused with %j', async (settings) => {
+    const { nats } = await open();
+    Object.assign(nats.stream().config, settings);
+    await expect(onFakeNats(nats)).rejects.toMatchObject({ code: 'not-supported' });
+  });
+
+  it('causes warnings when it is in memory, and has too few replicas', async () => {
+    const { nats } = await open();
+    nats.stream().config.storage = 'memory';
+    const warn = vi.fn();
+    await onFakeNats(nats, { warn, replicas: 3 });
+    expect(warn.mock.calls).toEqual([[expect.stringContaining('1 of 3')], [expect.stringContaining('in memory')]]);
+  });
+
+  it.each([1, 5])('with a history of %i keeps nothing of a deleted key, and all other keys', async (history) => {
+    const { nats, store, runTo } = await open();
+    nats.stream().config.max_msgs_per_subject = history;
+    for (const key of ['a', 'b', 'b', 'c']) await store.put(key, '');
+    await store.delete('b');
+    await runTo(100);
+    expect(nats.stream().messages.map(({ subject }) => subject)).toEqual(['$KV.quorate.a', '$KV.quorate.c']);
+  });
+
+  it('keeps a tenth of its bytes free, also from writes that come together', async () => {
+    const { nats } = await open();
+    nats.stream().config.max_bytes = 100_000;
+    const store = await onFakeNats(nats);
+    const put = (key: string): Promise<bigint> => store.put(key, new Uint8Array(31_000));
+    const written = { status: 'fulfilled' };
+    expect(await Promise.allSettled(['a', 'b', 'c'].map(put))).toMatchObject([
+      written,
+      written,
+      { reason: { code: 'store-full' } },
+    ]);
+    await store.put('d', new Uint8Array(27_000));
+  });
+
+  it('that was replaced is reported, is another cluster, and ends the sessions', async () => {
+    const { nats, store, report, runTo } = await open();
+    const session = await store.openSession({ ttlMs: 1000 });
+    await store.put('lock', '', { session });
+    const { cluster } = store;
+    nats.streams.delete('KV_quorate');
+    await runTo(900);
+    expect(session.signal.reason).toMatchObject({ code: 'session-lost' });
+    expect(report.mock.calls).toMatchObject([[{ code: 'went-back' }]]);
+    expect(store.cluster).not.toBe(cluster);
+  });
+
+  it.each(['list', 'put'])('that has lost its last write is reported by %s', async (call) => {
+    const { nats, store, report } = await open();
+    for (const key of ['a', 'b', 'c']) await store.put(key, '');
+    nats.stream().last = nats.stream().messages.pop()!.seq - 1;
+    await (call === 'list' ? store.list('') : store.put('d', ''));
+    expect(report.mock.calls).toMatchObject([[{ code: 'went-back' }]]);
+  });
+
+  it('is not listed by a replica that lacks the last write', async () => {
+    const { nats, store } = await open({ replicas: 3 });
+    await store.put('a', '');
+    nats.stream().last--;
+    await expect(store.list('')).rejects.toMatchObject({ code: 'unavailable' });
+  });
+});
+
+it('the first keys of a long list follow each change', async () => {
+  const { nats, store } = await open();
+  const stream = nats.stream();
+  const empty = { data: new Uint8Array(), header: undefined, storedAt: 0 };
+  for (let n = 2000; n < 3010; n++)
+    stream.messages.push({ ...empty, subject: `$KV.quorate.q.${n}`, seq: ++stream.last });
+  expect(await keysOf(store, 'q/', 2)).toEqual(['q/2000', 'q/2001']);
+  for (const key of ['q/1001', 'q/1000', 'a', 'q/9']) await store.put(key, '');
+  await store.delete('q/2000');
+  expect(await keysOf(store, 'q/', 3)).toEqual(['q/1000', 'q/1001', 'q/2001']);
+  await store.put('q/2000', '');
+  expect(await keysOf(store, 'q/', 3)).toEqual(['q/1000', 'q/1001', 'q/2000']);
+});
+
+it.each([
+  ['timeout', undefined, 'unavailable', 'unknown'],
+  ['internal error', 500, 'unavailable', 'unknown'],
+  ['bad request', 400, 'unavailable', 'failed'],
+  ['Permissions Violation for Publish', undefined, 'unauthorized', 'failed'],
+  ['maximum bytes exceeded', 503, 'store-full', 'failed'],
+  ['message size exceeds maximum allowed', 400, 'too-large', 'failed'],
+])('a write that meets "%s" (%s) is not repeated: %s, %s', async (message, status, code, outcome) => {
+  const { nats, store } = await open();
+  nats.beforeWrite.push(() => Promise.reject(Object.assign(new Error(message), { status })));
+  await expect(store.put('a', '')).rejects.toMatchObject({ code, outcome });
+});

@@ -1,0 +1,97 @@
+import { expect, it, vi } from 'vitest';
+import { connectPostgres, type PostgresRow } from '../../../../src/entries/coordination/postgres.js';
+import { VirtualTime } from '../../../virtual-time.js';
+
+/** A store whose statements all get `row`. `calls` has the name and the values of each function that a server would run. */
+async function open() {
+  const time = new VirtualTime();
+  const row: Record<string, unknown> = {
+    is_there: true,
+    format: 1,
+    incarnation: '1',
+    revision: '5',
+    key: null,
+    id: 's',
+    is_alive: true,
+  };
+  const texts: string[] = [];
+  const calls: unknown[][] = [];
+  const query = async (text: string, values: readonly unknown[]): Promise<PostgresRow[]> => {
+    const name = /FROM "shop"\.(\w+)\(/.exec(text)?.[1];
+    texts.push(text);
+    if (name !== undefined && values.at(-1) === row['incarnation']) calls.push([name, ...values.slice(0, -1)]);
+    return name === 'put' && 'wait_event' in row
+      ? new Promise(() => {})
+      : [{ ...row, store_revision: row['revision'] }];
+  };
+  const onError = vi.fn();
+  const store = await connectPostgres({ query, schema: 'shop', clock: time.clock, callTimeoutMs: 1000, onError });
+  return { time, store, row, texts, calls, onError };
+}
+
+it('a write sends its session, revision and guard, also the revision 0', async () => {
+  const { store, calls } = await open();
+  const session = await store.openSession({ ttlMs: 1500.2 });
+  const guard = { key: 'lock', token: 4n };
+  await store.put('k', Uint8Array.of(1), { session, ifRevision: 0n, guard });
+  await store.delete('k', { ifRevision: 3n, guard });
+  await session.close();
+  expect(calls).toEqual([
+    ['open_session', '1501'],
+    ['put', 'k', Uint8Array.of(1), 's', '0', 'lock', '4'],
+    ['delete', 'k', '3', 'lock', '4'],
+    ['lock', 's'],
+  ]);
+});
+
+it('a place in a queue belongs to its session, and has a revision other than the place before', async () => {
+  const { store, row, calls } = await open();
+  Object.assign(row, { place: '9', key: 'q/a', value: new Uint8Array() });
+  const place = await store.enqueue('q/', 'b', Uint8Array.of(1), { session: await store.openSession() });
+  expect(place).toMatchObject({ revision: 9n, previous: { key: 'q/a', revision: 5n } });
+  expect(calls.at(-1)!.slice(0, 5)).toEqual(['put', 'q/b', Uint8Array.of(1), 's', 'q/']);
+});
+
+it('a read of one key asks for no longer key, and a row without a key is not an entry', async () => {
+  const { store, calls } = await open();
+  expect(await store.get('k')).toBeNull();
+  expect(calls).toEqual([['list', 'k', 'k\u0001', '1']]);
+  expect(await store.previous('q/', 3n)).toBeNull();
+});
+
+it('a session is renewed for its whole TTL, until the server says that it is over', async () => {
+  const { time, store, row, calls } = await open();
+  const { signal } = await store.openSession({ ttlMs: 3000 });
+  await time.until(() => calls.length === 3);
+  row['is_alive'] = false;
+  await time.until(() => signal.aborted || calls.length > 4);
+  expect(calls.slice(1)).toEqual(Array(3).fill(['renew_session', 's', '3000']));
+});
+
+it.each([
+  ['9', []],
+  ['8', ['1000009']],
+])('after revision 9, a server that restarts at %s skips to %j, and gets the write once', async (revision, leaps) => {
+  const { store, row, texts, calls, onError } = await open();
+  for (const seen of ['9', '7']) {
+    row['revision'] = seen;
+    await store.list('');
+  }
+  Object.assign(row, { incarnation: '2', revision, comment: 'quorate store other' });
+  await store.put('k', '');
+  expect(calls.map(([name]) => name)).toEqual(['list', 'list', 'put']);
+  expect(texts.flatMap((text) => /greatest\(revision, (\d+)/.exec(text)?.[1] ?? [])).toEqual(leaps);
+  expect(onError.mock.calls).toMatchObject(leaps.map(() => [{ code: 'went-back' }]));
+  expect(store.cluster).toBe('other');
+});
+
+it('no write is sent while one that was given up still waits for the standby', async () => {
+  const { time, store, row, calls } = await open();
+  row['wait_event'] = 'SyncRep';
+  expect(await time.rejection(store.put('a', ''))).toMatchObject({ code: 'timeout', outcome: 'unknown' });
+  for (const key of ['b', 'c']) expect(await time.rejection(store.put(key, ''))).toMatchObject({ outcome: 'failed' });
+  await store.get('d');
+  delete row['wait_event'];
+  await store.put('e', '');
+  expect(calls.map(([, key]) => key)).toEqual(['a', 'd', 'e']);
+});

@@ -1,0 +1,99 @@
+import { expect } from 'vitest';
+import type { CoordinationStore } from '../../../src/entries/coordination.js';
+import { storeCases, type ConformanceCase, type StoreSetup } from '../../../src/entries/testing.js';
+import { countKeys } from '../../../src/services/coordination/create-store.js';
+import { StoreBench } from '../../../src/tools/testing/conformance/store-bench.js';
+
+const LASTING = { ttlMs: 60_000 };
+
+/** The keys of a listing. */
+export async function keysOf(store: CoordinationStore, prefix = '', limit?: number): Promise<string[]> {
+  return (await store.list(prefix, limit === undefined ? {} : { limit })).entries.map(({ key }) => key);
+}
+
+const ownCases: Readonly<Record<string, (store: CoordinationStore, bench: StoreBench) => Promise<void>>> = {
+  async 'ends all keys of one session among three, by the last write of each key'(store) {
+    const first = await store.openSession(LASTING);
+    const second = await store.openSession(LASTING);
+    const third = await store.openSession(LASTING);
+    await store.put('adopted', '');
+    for (const key of ['adopted', 'twice', 'twice', 'moved', 'reborn']) await store.put(key, '', { session: second });
+    await store.put('moved', '', { session: third });
+    await store.delete('reborn');
+    await store.put('reborn', '');
+    await store.enqueue('q/', 'place', '', { session: first });
+    await second.close();
+    expect(await keysOf(store)).toEqual(['moved', 'q/place', 'reborn']);
+    await first.close();
+    expect(await keysOf(store)).toEqual(['moved', 'reborn']);
+    await third.close();
+    expect(await keysOf(store)).toEqual(['reborn']);
+  },
+
+  async 'takes only the exact revision as a condition'(store) {
+    const revision = await store.put('a', 'kept');
+    await expect(store.put('a', '', { ifRevision: revision + 1n })).rejects.toMatchObject({ code: 'conflict' });
+    for (const ifRevision of [0n, revision + 1n])
+      await expect(store.delete('a', { ifRevision })).rejects.toMatchObject({ code: 'conflict' });
+    expect(await store.delete('b', { ifRevision: revision })).toBe(false);
+    expect(await store.get('a')).toMatchObject({ text: 'kept', revision });
+  },
+
+  async 'takes a guard again and again, until its lock is deleted'(store) {
+    if (!store.caps.guards) return;
+    const guard = { key: 'lock', token: await store.put('lock', '') };
+    for (const key of ['a', 'b']) await store.put(key, '', { guard });
+    expect(await store.delete('a', { guard })).toBe(true);
+    await store.delete('lock');
+    await expect(store.put('c', '', { guard })).rejects.toMatchObject({ code: 'not-held' });
+    await expect(store.delete('b', { guard })).rejects.toMatchObject({ code: 'not-held' });
+    expect(await keysOf(store)).toEqual(['b']);
+  },
+
+  async 'keeps apart keys that begin with each other'(store) {
+    const keys = ['a', 'a-', 'a/b', 'a/b/c', 'a/c', 'ab'];
+    for (const key of ['b', ...keys].reverse()) await store.put(key, '');
+    for (const limit of [1, 3, 4, 7]) expect(await keysOf(store, 'a', limit)).toEqual(keys.slice(0, limit));
+    await store.delete('a');
+    expect(await store.get('a')).toBeNull();
+    expect(await keysOf(store, 'a')).toEqual(keys.slice(1));
+  },
+
+  async 'orders a queue by its revisions, beside other queues'(store) {
+    const before: (string | undefined)[] = [];
+    let last = 0n;
+    for (const name of ['b', 'd', 'a', 'c']) {
+      await store.put(`q2/${name}`, '');
+      const place = await store.enqueue('q/', name, '');
+      before.push(place.previous?.key);
+      last = place.revision;
+    }
+    expect(before).toEqual([undefined, 'q/b', 'q/d', 'q/a']);
+    expect((await countKeys(store, 'q/')) ?? 4).toBe(4); // an engine need not count
+    await store.put('q/a', 'now the last');
+    expect((await store.previous('q/', last))?.key).toBe('q/d');
+    expect((await store.previous('q', last))?.key).toBe('q2/c');
+  },
+
+  async 'reports a write of the same value, and a key in a new folder'(store, bench) {
+    await store.put('a/1', 'same');
+    const follower = await bench.follow(store, 'a/');
+    const revision = await store.put('a/1', 'same');
+    await follower.until(() => follower.events.length === 2, 'the same value');
+    await store.put('a/b/c', '');
+    await follower.until(() => follower.events.length === 3, 'the new key');
+    expect(follower.events.slice(1)).toMatchObject([{ entry: { key: 'a/1', revision } }, { entry: { key: 'a/b/c' } }]);
+  },
+};
+
+/** The cases of the exported kit, and further ones that all our engines pass. */
+export function allStoreCases(setup: StoreSetup): readonly ConformanceCase[] {
+  const own = Object.entries(ownCases).map(([name, check]) => ({
+    name,
+    async run(): Promise<void> {
+      const bench = new StoreBench(await setup.place(), setup);
+      await check(await bench.open(), bench).finally(() => bench.end());
+    },
+  }));
+  return [...storeCases(setup), ...own];
+}

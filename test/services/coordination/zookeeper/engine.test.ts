@@ -1,0 +1,153 @@
+import { describe, expect, it, vi } from 'vitest';
+import { Mutex, type CoordinationStore } from '../../../../src/entries/coordination.js';
+import { VirtualClock } from '../../../../src/entries/testing.js';
+import { FakeZooKeeper } from '../../../engines/fake-zookeeper.js';
+import { VirtualTime } from '../../../virtual-time.js';
+import { onFakeZooKeeper } from '../on-mocks.js';
+import { keysOf } from '../store-cases.js';
+
+async function open() {
+  const time = new VirtualTime();
+  const server = new FakeZooKeeper(time.clock);
+  return { time, server, store: await onFakeZooKeeper(server), other: await onFakeZooKeeper(server) };
+}
+
+describe.each<[string, (store: CoordinationStore) => Promise<unknown>]>([
+  ['written', (store) => store.put('f/a', 'theirs')],
+  [
+    'deleted and created again',
+    (store) =>
+      store
+        .delete('f/a')
+        .then(() => store.list(''))
+        .then(() => store.put('f/a', 'theirs')),
+  ],
+])('a key that is %s just before a commit', (_, interfere) => {
+  it.each<[string, string, (store: CoordinationStore, revision: bigint) => Promise<unknown>]>([
+    ['a write', 'conflict', (store, ifRevision) => store.put('f/a', 'ours', { ifRevision })],
+    ['a deletion', 'conflict', (store, ifRevision) => store.delete('f/a', { ifRevision })],
+    ['a guarded write', 'not-held', (store, token) => store.put('b', '', { guard: { key: 'f/a', token } })],
+  ])('fails %s with %s', async (_, code, write) => {
+    const { server, store, other } = await open();
+    const revision = await store.put('f/a', '');
+    server.beforeCommit.push(() => interfere(other));
+    await expect(write(store, revision)).rejects.toMatchObject({ code });
+    expect((await store.list('')).entries).toMatchObject([{ key: 'f/a', text: 'theirs' }]);
+  });
+});
+
+it('a write does not end with a session that took its key just before the commit', async () => {
+  const { server, store, other } = await open();
+  await store.put('a', '');
+  const session = await other.openSession();
+  server.beforeCommit.push(() => other.put('a', 'theirs', { session }));
+  await store.put('a', 'ours');
+  await session.close();
+  expect((await store.get('a'))?.text).toBe('ours');
+});
+
+it.each<[string, (store: CoordinationStore, revision: bigint) => Promise<unknown>]>([
+  ['get', async (store) => (await store.get('a')) !== null],
+  ['list', async (store) => (await keysOf(store)).length === 1],
+  ['previous', async (store, revision) => (await store.previous('', revision + 1n)) !== null],
+  ['delete', (store) => store.delete('a')],
+  ['put', async (store, ifRevision) => (await store.put('a', '', { ifRevision })) > ifRevision],
+])('%s sees a key that its follower did not have yet', async (_, sees) => {
+  const { server, store, other } = await open();
+  server.clients[0]!.lag();
+  expect(await sees(store, await other.put('a', ''))).toBe(true);
+});
+
+it('a key is not gone because a follower lacks it, or because it is written again', async () => {
+  const { time, server, store, other } = await open();
+  server.clients[0]!.lag();
+  await other.put('a', '');
+  const gone = vi.fn();
+  const waiting = store.untilGone('a').then(gone);
+  for (const value of ['1', '2', '3']) await time.settled(other.put('a', value));
+  expect(gone).not.toHaveBeenCalled();
+  await other.delete('a');
+  await waiting;
+});
+
+describe('a session', () => {
+  it('counts on no more time than the server grants, and is renewed within it', async () => {
+    const { time, server, store } = await open();
+    server.maxSessionTimeoutMs = 2000;
+    const session = await store.openSession({ ttlMs: 60_000 });
+    expect(session.validUntil).toBe(1980);
+    await store.put('a', '', { session });
+    await time.until(() => time.clock.now() >= 700);
+    expect(session.validUntil, 'the leader may not know of the first renewal yet').toBe(1980);
+    await time.until(() => time.clock.now() >= 7000);
+    session.requireValid();
+    expect(await keysOf(store)).toEqual(['a']);
+  });
+
+  it('is not kept alive by the driver when its owner stops renewing it', async () => {
+    const { time, server, other } = await open();
+    const silent = await onFakeZooKeeper(server, { clock: new VirtualClock() });
+    const session = await silent.openSession({ ttlMs: 2000 });
+    await silent.put('a', '', { session });
+    time.clock.advance(2000);
+    await expect(silent.put('b', '', { session })).rejects.toMatchObject({ code: 'session-lost' });
+    expect(await keysOf(other)).toEqual([]);
+  });
+
+  it('is lost at its next renewal when the root was replaced, which is another cluster', async () => {
+    const { time, server, store } = await open();
+    const { signal } = await store.openSession({ ttlMs: 3000 });
+    const { cluster } = store;
+    time.clock.advance(5);
+    server.deleteAll();
+    await store.get('a');
+    expect(store.cluster).not.toBe(cluster);
+    await time.until(() => time.clock.now() > 1100);
+    expect(signal.reason).toMatchObject({ code: 'session-lost' });
+  });
+});
+
+it('a store connects again each time that its own session has expired', async () => {
+  const { server, other } = await open();
+  for (const key of ['a', 'b', 'c']) {
+    server.clients.at(-1)!.expire();
+    await other.put(key, '');
+  }
+  expect(await keysOf(other)).toEqual(['a', 'b', 'c']);
+});
+
+it('a user logs in on each connection, and all nodes are for that user alone', async () => {
+  const server = new FakeZooKeeper(new VirtualClock());
+  const store = await onFakeZooKeeper(server, { user: { name: 'ann', password: 'swordfish' } });
+  await store.put('a b/c?', '', { session: await store.openSession() });
+  expect(server.clients.map(({ credentials }) => credentials)).toEqual(['ann:swordfish', 'ann:swordfish']);
+  const own = [...server.tree.nodes].filter(([, { access }]) => access === server.ACL.CREATOR_ALL_ACL);
+  expect(own.map(([path]) => path)).toEqual([
+    '/apps',
+    '/apps/shop',
+    '/apps/shop/now',
+    '/apps/shop/+a%20b',
+    '/apps/shop/+a%20b/=c%3F',
+  ]);
+});
+
+describe('an empty folder', () => {
+  it('of a lock goes with its release', async () => {
+    const { server, store } = await open();
+    await new Mutex(store, 'job').run(() => {});
+    expect(server.tree.children('/apps/shop/+locks')).toEqual([]);
+  });
+
+  it('of other keys goes an hour after a listing has found it', async () => {
+    const { time, server, store } = await open();
+    await store.put('a/b', '');
+    await store.delete('a/b');
+    const isThere: boolean[] = [];
+    for (const ms of [7_200_000, 3_599_999, 1]) {
+      time.clock.advance(ms);
+      await store.list('');
+      isThere.push(server.tree.nodes.has('/apps/shop/+a'));
+    }
+    expect(isThere).toEqual([true, true, false]);
+  });
+});
