@@ -27,14 +27,17 @@ export function creationCases(here: DatabasesHere): void {
     expect([...verbs]).toEqual(['SELECT']);
   });
 
-  it('does not wait for an open transaction, even if an index is missing', async () => {
-    if (here.dialect !== 'postgres') return; // the others have the index in the table's statement, or one writer
-    const fence = new BranchFence(here.database, { table: 'busy' });
-    const indexes = () => here.database.connection((query) => query("SELECT to_regclass('busy_created') AS name"));
-    await here.database.connection((query) => query(fence.schema[0]!));
-    await fence.run({ transaction: 't1', branch: 'a', operation: 'run' }, () => fence.createTable());
-    expect(await indexes()).toEqual([{ name: null }]);
-    await fence.createTable();
-    expect(await indexes()).toEqual([{ name: 'busy_created' }]);
-  });
+  // The others have the index in the table's statement, or one writer.
+  it.runIf(here.dialect === 'postgres')(
+    'does not wait for an open transaction, even if an index is missing',
+    async () => {
+      const fence = new BranchFence(here.database, { table: 'busy' });
+      const indexes = () => here.database.connection((query) => query("SELECT to_regclass('busy_created') AS name"));
+      await here.database.connection((query) => query(fence.schema[0]!));
+      await fence.run({ transaction: 't1', branch: 'a', operation: 'run' }, () => fence.createTable());
+      expect(await indexes()).toEqual([{ name: null }]);
+      await fence.createTable();
+      expect(await indexes()).toEqual([{ name: 'busy_created' }]);
+    },
+  );
 }

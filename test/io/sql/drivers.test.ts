@@ -1,6 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { mysqlDatabase, postgresDatabase, sqliteDatabase, TransactionTable } from '../../../src/entries/transaction.js';
+import { writeAlone } from '../../../src/io/sql/autocommit.js';
 import { changedRows, rowsOf, withWrittenNames } from '../../../src/io/sql/query.js';
+import { afterCommit } from '../../../src/io/sql/statements.js';
 import { cut } from '../../services/transaction/intercept.js';
 
 /** A pool of each driver that notes statements, and how each connection came back. */
@@ -27,6 +29,30 @@ describe.each(['pg', 'mysql'] as const)('a pool of %s', (driver) => {
     const { log, [driver]: database } = pools(() => []);
     await expect(database.transaction(() => Promise.reject(new Error('no')))).rejects.toThrow('no');
     expect(log.slice(1)).toEqual(['ROLLBACK', 'kept']);
+  });
+
+  it('rolls back and begins again after each deadlock, and tells only the listeners of the last attempt', async () => {
+    const deadlock = Object.assign(new Error('deadlock'), driver === 'pg' ? { code: '40P01' } : { errno: 1213 });
+    const { log, [driver]: database } = pools((text) => (/UPDATE [12]/.test(text) ? Promise.reject(deadlock) : []));
+    let attempts = 0;
+    await database.transaction(async (query) => {
+      const attempt = ++attempts;
+      afterCommit(query, () => log.push(`told ${attempt}`));
+      await query(`UPDATE ${attempt}`);
+    });
+    const begin = driver === 'pg' ? 'BEGIN' : 'START TRANSACTION';
+    expect(log.join()).toBe(
+      ['1,ROLLBACK', '2,ROLLBACK', '3,COMMIT,told 3'].map((rest) => `${begin},UPDATE ${rest},kept`).join(),
+    );
+  });
+
+  it('does not commit after a statement has failed that nobody waited for', async () => {
+    const { log, [driver]: database } = pools((text) => (text === 'UPDATE 2' ? Promise.reject(cut()) : []));
+    const work = database.transaction((query) => {
+      for (const n of [1, 2, 3]) query(`UPDATE ${n}`).catch(() => {});
+    });
+    await expect(work).rejects.toMatchObject({ code: 'database-unavailable' });
+    expect(log.filter((text) => /UPDATE|COMMIT/.test(text))).toEqual(['UPDATE 1', 'UPDATE 2']);
   });
 
   it('does not call a single write failed whose answer was lost', async () => {
@@ -63,4 +89,19 @@ it('reads the results of each driver', async () => {
 
 it.each([mysqlDatabase, postgresDatabase, sqliteDatabase])('%o refuses what is not of its driver', (open) => {
   expect(() => open('postgres://localhost' as never)).toThrow(expect.objectContaining({ code: 'invalid-option' }));
+});
+
+it('writes nothing more in MySQL after the work has swallowed a deadlock', async () => {
+  const deadlock = Object.assign(new Error('deadlock'), { errno: 1213 });
+  const { log, mysql } = pools(() => (log.length === 2 ? Promise.reject(deadlock) : []));
+  await mysql.transaction(async (query) => {
+    for (const text of ['UPDATE a', 'UPDATE b']) await query(text).catch(() => {});
+  });
+  expect(log.join()).toBe('START TRANSACTION,UPDATE a,ROLLBACK,kept,START TRANSACTION,UPDATE a,UPDATE b,COMMIT,kept');
+});
+
+it('turns autocommit of MySQL on for a single write, and off again also if that fails', async () => {
+  const { log, mysql } = pools((text) => (text === 'UPDATE' ? Promise.reject(new Error('no')) : [{ autocommit: 0 }]));
+  await expect(writeAlone(mysql, (query) => query('UPDATE'))).rejects.toThrow('no');
+  expect(log.slice(1, 4)).toEqual(['SET autocommit = 1', 'UPDATE', 'SET autocommit = 0']);
 });

@@ -4,13 +4,13 @@ import { pauseInBackground } from '../../../src/base/waiting/index.js';
 import { Jobs, type Job, type JobEngine, type JobState, type QueueOptions } from '../../../src/entries/jobs.js';
 import { memoryJobs } from '../../../src/entries/jobs/embedded.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
-import { seedsFor } from '../../budget.js';
+import { budget, seedsFor } from '../../budget.js';
 import { drive } from './drive.js';
 import { FaultyLink, freezable, type ProcessClock } from './faults.js';
 import { ModelEngine, overlay } from './model-engine.js';
 import { never, range } from './world.js';
 
-const [TTL_MS, SLOT_MS, STORM_MS] = [900, 1000, 15_000];
+const [TTL_MS, SLOT_MS, STORM_MS] = [900, 1000, budget(8000, 15_000)];
 const EPOCH = 1.8e12;
 const RATE = { limit: 5, windowMs: 250 };
 const RULES = {
@@ -203,10 +203,12 @@ async function check(storm: Storm): Promise<void> {
   ).toEqual([]);
 }
 
-describe.each([
-  ['the model', (clock: VirtualClock) => new ModelEngine(clock)],
+const ENGINES = [
   ['the embedded engine', (clock: VirtualClock) => memoryJobs({ clock }).engine],
-])('under all faults, on %s', (_, open) => {
+  ['the model', (clock: VirtualClock) => new ModelEngine(clock)],
+] as const;
+
+describe.each(ENGINES.slice(0, budget(1, 2)))('under all faults, on %s', (_, open) => {
   const reported = new Set<unknown>();
 
   it.each(seedsFor(1, 60))(
@@ -215,7 +217,7 @@ describe.each([
       const storm = new Storm(open, seed);
       await storm.run();
       await check(storm);
-      expect(storm.acknowledged.size).toBeGreaterThan(50);
+      expect(storm.acknowledged.size).toBeGreaterThan(STORM_MS / 300);
       for (const code of storm.reported) reported.add(code);
       await storm.server.close();
     },

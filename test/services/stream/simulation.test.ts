@@ -7,13 +7,13 @@ import { sqliteDatabase } from '../../../src/entries/sql.js';
 import { storeGroups, Streams, type StreamEngine, type StreamRecord } from '../../../src/entries/stream.js';
 import { createStore } from '../../../src/services/coordination/create-store.js';
 import { MemoryEngine } from '../../../src/services/coordination/memory-engine.js';
-import { seedsFor } from '../../budget.js';
+import { budget, seedsFor } from '../../budget.js';
 import { SimulatedProcess } from '../coordination/simulated-process.js';
 import { drive } from '../jobs/drive.js';
 import { away, never, range } from '../jobs/world.js';
 import { collect, overlay, World } from './world.js';
 
-const [STORM_MS, TTL_MS, PARTITIONS] = [12_000, 1000, 3];
+const [STORM_MS, TTL_MS, PARTITIONS] = [budget(5000, 12_000), 1000, 3];
 
 /** Processes that append, follow and consume in two groups, while they are killed, frozen and cut off, and requests are lost or late. */
 class Simulation {
@@ -52,7 +52,7 @@ class Simulation {
       if (dice < 0.3) this.#start(at);
       else void later.then(() => (process.resume(), (process.isCutOff = false)));
     }
-    await this.world.sleep(10_000);
+    await this.world.sleep(budget(3000, 10_000));
     const stream = this.world.open({ groups: storeGroups(createStore(this.#store)) }).stream('s');
     for (const group of ['plain', 'exact']) await stream.group(group).untilCaughtUp({ timeoutMs: 120_000 });
     await this.world.sleep(6000); // for followers whose wake was lost

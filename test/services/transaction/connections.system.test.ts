@@ -32,8 +32,8 @@ onEachServer('connections', (here) => {
     await write();
   });
 
-  it('survives the end of a connection that does nothing', async () => {
-    if (here.dialect !== 'postgres') return; // the pools of others say nothing of it
+  // The pools of others say nothing of it.
+  it.runIf(here.dialect === 'postgres')('survives the end of a connection that does nothing', async () => {
     const pool = new pg.Pool({ host: '127.0.0.1', port: here.server!.port, user: 'postgres', max: 1 });
     const database = postgresDatabase(pool);
     const idOf = async () => {
@@ -48,30 +48,31 @@ onEachServer('connections', (here) => {
     await pool.end();
   });
 
-  it('understands pools that rename columns, and passes those of your own statements on as they are', async () => {
-    if (here.dialect !== 'postgres') return;
-    for (const transform of [postgres.camel, postgres.pascal, postgres.kebab]) {
-      const sql = postgres({
-        host: '127.0.0.1',
-        port: here.server!.port,
-        user: 'postgres',
-        transform,
-        onnotice() {},
-      });
-      const database = postgresDatabase(sql);
-      const fence = new BranchFence(database);
-      await fence.createTable();
-      const operation = { transaction: 't1', branch: transform.column.from('the_branch'), operation: 'try' };
-      const work = async (query: Query) => Object.keys((await query('SELECT 1 AS my_column'))[0]!);
-      const result = [transform.column.from('my_column')];
-      expect(await fence.run(operation, work)).toEqual({ verdict: 'first', result });
-      expect(await fence.run(operation, work)).toEqual({ verdict: 'repeated', result });
-      await sql.end();
-    }
-  });
+  it.runIf(here.dialect === 'postgres')(
+    'understands pools that rename columns, and passes those of your own statements on as they are',
+    async () => {
+      for (const transform of [postgres.camel, postgres.pascal, postgres.kebab]) {
+        const sql = postgres({
+          host: '127.0.0.1',
+          port: here.server!.port,
+          user: 'postgres',
+          transform,
+          onnotice() {},
+        });
+        const database = postgresDatabase(sql);
+        const fence = new BranchFence(database);
+        await fence.createTable();
+        const operation = { transaction: 't1', branch: transform.column.from('the_branch'), operation: 'try' };
+        const work = async (query: Query) => Object.keys((await query('SELECT 1 AS my_column'))[0]!);
+        const result = [transform.column.from('my_column')];
+        expect(await fence.run(operation, work)).toEqual({ verdict: 'first', result });
+        expect(await fence.run(operation, work)).toEqual({ verdict: 'repeated', result });
+        await sql.end();
+      }
+    },
+  );
 
-  it('needs no more than one connection', async () => {
-    if (here.dialect !== 'postgres') return;
+  it.runIf(here.dialect === 'postgres')('needs no more than one connection', async () => {
     const pool = new pg.Pool({ host: '127.0.0.1', port: here.server!.port, user: 'postgres', max: 1 });
     const database = postgresDatabase(pool);
     const [store, fence] = [new TransactionTable(database), new BranchFence(database)];

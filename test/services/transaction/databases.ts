@@ -5,7 +5,13 @@ import Sqlite from 'libsql';
 import { createPool } from 'mysql2/promise';
 import pg from 'pg';
 import { beforeAll, describe } from 'vitest';
-import { mysqlDatabase, postgresDatabase, sqliteDatabase, type Database, type SqlDialect } from '../../../src/entries/transaction.js';
+import {
+  mysqlDatabase,
+  postgresDatabase,
+  sqliteDatabase,
+  type Database,
+  type SqlDialect,
+} from '../../../src/entries/transaction.js';
 import { budget } from '../../budget.js';
 import { isInstalled } from '../../engines/installed.js';
 import { startMariadb } from '../../engines/mariadb.js';
@@ -154,7 +160,7 @@ export function onDatabases(names: readonly DatabaseName[], title: string, tests
   }
 }
 
-/** For a quick file. Cases that hold on servers too are in a file `*-cases.ts`, which a system file also runs. */
+/** Needs no server. Cases that hold on servers too are in a file `*-cases.ts`, which a system file also runs. */
 export function onSqlite(title: string, tests: Tests): void {
   onDatabases(['sqlite'], title, tests);
 }

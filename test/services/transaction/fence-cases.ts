@@ -130,6 +130,26 @@ export function fenceCases(here: DatabasesHere): void {
     expect([await aside.clean(0, 3), await aside.clean(0, 3), await aside.clean(0, 3)]).toEqual([3, 2, 0]);
   });
 
+  it('keeps rows that are a little younger than asked for', async () => {
+    const aside = new BranchFence(here.database, { table: 'aging_fence' });
+    await aside.createTable();
+    await aside.run(tried(), () => null);
+    const earlier = here.dialect === 'sqlite' ? "datetime(created, '-50 minutes')" : "created - INTERVAL '50' MINUTE";
+    await here.database.transaction((query) => query(`UPDATE aging_fence SET created = ${earlier}`));
+    expect([await aside.clean(55 * 60_000), await aside.clean(49 * 60_000)]).toEqual([0, 1]);
+  });
+
+  it('repeats the result of each branch and operation of a transaction, whatever came before it', async () => {
+    const { transaction } = tried();
+    const results = [0, 0, 'x'.repeat(200), null, undefined, false];
+    const operations = results.map((_, at) => ({ transaction, branch: `b${at % 3}`, operation: `o${at % 2}` }));
+    for (const [at, operation] of operations.entries()) await fence.run(operation, () => results[at]);
+    for (const [at, operation] of operations.entries())
+      expect(await fence.run(operation, () => 'again')).toEqual({ verdict: 'repeated', result: results[at] });
+    await fence.settle({ transaction, branch: 'never begun', operation: 'try' });
+    expect(new Set(await fence.doneIn(transaction))).toEqual(new Set(operations));
+  });
+
   it('says how to create a table that is missing', async () => {
     const without = new BranchFence(here.database, { table: 'nowhere' });
     await expect(without.run(tried(), () => null)).rejects.toMatchObject({

@@ -27,8 +27,8 @@ onEachServer('time', (here) => {
     expect(await inbox.clean(0)).toBe(1);
   });
 
-  it('passes evenly when local clocks are set forward or back', async () => {
-    if (here.dialect !== 'mysql') return; // PostgreSQL reckons in UTC
+  // PostgreSQL reckons in UTC.
+  it.runIf(here.dialect === 'mysql')('passes evenly when local clocks are set forward or back', async () => {
     await here.database.connection(async (query: Query, discard) => {
       discard();
       for (const text of [...ZONE, "SET time_zone = 'Test/Berlin'"]) await query(text);

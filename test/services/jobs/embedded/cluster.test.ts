@@ -9,7 +9,7 @@ import { VirtualClock } from '../../../../src/entries/testing.js';
 import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
 import { EmbeddedEngine } from '../../../../src/services/jobs/embedded/engine.js';
 import { jobsState } from '../../../../src/services/jobs/embedded/state.js';
-import { seedsFor } from '../../../budget.js';
+import { budget, seedsFor } from '../../../budget.js';
 import { drive } from '../drive.js';
 import { claimOf, newJob, newJobs } from './drafts.js';
 
@@ -102,7 +102,7 @@ it.each(seedsFor(1, 10))(
     const all = [open(0.25), open(0.5)];
     const queues = all.map((jobs) => jobs.queue<number, number>('q', { maxAttempts: 1000 }));
     const starts: number[][] = [[], [], []];
-    const numbers = Array.from({ length: 45 }, (_, n) => n);
+    const numbers = Array.from({ length: budget(15, 45) }, (_, n) => n);
     for (const queue of queues) {
       const handler = ({ input }: { input: number }) => (
         starts[input % 3]!.push(input),
@@ -118,7 +118,8 @@ it.each(seedsFor(1, 10))(
     expect(await cluster.withFaults(() => cluster.run(workload), { onFault })).toEqual(numbers);
     expect(onFault.mock.calls.length).toBeGreaterThan(2);
     for (const ofKey of starts) expect(ofKey).toEqual([...ofKey].sort((a, b) => a - b));
-    for (const id of cluster.ids) expect(cluster.member(id).local.counts('q')).toMatchObject({ done: 45, running: 0 });
+    for (const id of cluster.ids)
+      expect(cluster.member(id).local.counts('q')).toMatchObject({ done: numbers.length, running: 0 });
     await cluster.run(Promise.all(all.map((jobs) => jobs.close())));
   },
 );

@@ -4,6 +4,7 @@ import { systemClock, type Clock } from '../../../../src/entries/core.js';
 import { sqlJobs } from '../../../../src/entries/jobs/sql.js';
 import { Database, sqliteDatabase, type Query } from '../../../../src/entries/sql.js';
 import { deferred } from '../../../../src/base/waiting/index.js';
+import type { ConformanceCase } from '../../../../src/entries/testing.js';
 import { JobBench } from '../../../../src/tools/testing/conformance/job-bench.js';
 
 let benches = 0;
@@ -57,3 +58,7 @@ export function sqliteAt(clock: Clock): Database {
     text.replaceAll("julianday('now')", `julianday('${new Date(clock.wall()).toISOString()}')`);
   return intercepted(sqliteDatabase(new Sqlite(':memory:')), (_, send) => send(), atClock);
 }
+
+/** Whether a case of a kit has many records or many callers. On SQLite those are left to the gate. */
+export const isHeavy = ({ name }: ConformanceCase): boolean =>
+  /1,000|MiB|long history|same time|strands|several producers|two writers/.test(name);

@@ -5,8 +5,14 @@ import { budget } from '../../../budget.js';
 import { isInstalled } from '../../../engines/installed.js';
 import { postgresUrl, startPgbouncer, startPostgres, type PostgresServer } from '../../../engines/postgres.js';
 import { runCases } from '../../../tools/testing/conformance/run-cases.js';
-import { onEachServer } from '../../transaction/databases.js';
+import { onEachServer, onSqlite } from '../../transaction/databases.js';
 import { compareWithModel } from '../twin.js';
+import { isHeavy } from './bench.js';
+
+onSqlite('the engine of jobs', (here) => {
+  const open = () => sqlJobs({ database: here.database }).engine;
+  runCases(jobEngineCases({ place: () => ({ open }) }).filter(isHeavy));
+});
 
 onEachServer('the engine of jobs', (here) => {
   const open = () => sqlJobs({ database: here.database }).engine;

@@ -5,10 +5,11 @@ import { budget } from '../../../budget.js';
 import { runCases } from '../../../tools/testing/conformance/run-cases.js';
 import { onSqlite } from '../../transaction/databases.js';
 import { compareWithModel } from '../twin.js';
+import { isHeavy } from './bench.js';
 
 onSqlite('the engine of jobs', (here) => {
   const open = () => sqlJobs({ database: here.database }).engine;
-  runCases(jobEngineCases({ place: () => ({ open }) }));
+  runCases(jobEngineCases({ place: () => ({ open }) }).filter((one) => !isHeavy(one)));
 
   it('answers random calls as the model does', async () => {
     await using jobs = sqlJobs({ database: here.database });

@@ -3,6 +3,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { sqlJobs } from '../../../../src/entries/jobs/sql.js';
 import { sqliteDatabase } from '../../../../src/entries/sql.js';
 import { until } from '../../../engines/until.js';
+import { cut } from '../../transaction/intercept.js';
 import { begin, benchOn, intercepted } from './bench.js';
 
 const inMemory = () => sqliteDatabase(new Sqlite(':memory:'));
@@ -98,5 +99,15 @@ describe('jobs in SQLite', () => {
     );
     isCut = true;
     await expect(bench.add('a')).rejects.toMatchObject({ code: 'unavailable', outcome });
+  });
+
+  it('creates its tables at a later call when the database was away at the first', async () => {
+    let isAway = true;
+    const { engine } = sqlJobs({
+      database: intercepted(inMemory(), (_, send) => (isAway ? Promise.reject(cut()) : send())),
+    });
+    await expect(engine.queues()).rejects.toMatchObject({ code: 'unavailable', outcome: 'failed' });
+    isAway = false;
+    expect(await engine.queues()).toEqual([]);
   });
 });

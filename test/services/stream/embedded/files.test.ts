@@ -48,6 +48,45 @@ describe('a lone member', () => {
     expect(await add(19, 21)).toMatchObject({ added: 1, next: 21 });
   });
 
+  it('has the records, versions, ids and sizes of each stream and partition from its snapshot', async () => {
+    await using world = await World.open(['a'], SMALL);
+    const { engine } = world.client();
+    const places: [StreamInfo, number][] = [];
+    for (const name of ['x', 'plain', 'y']) {
+      const stream = await world.run(
+        engine.open(definition(name, { partitions: 3, versioned: name !== 'plain', maxBytes: 1e6 })),
+      );
+      for (const partition of [0, 1, 2]) places.push([stream, partition]);
+    }
+    const inEach = <Value>(call: (stream: StreamInfo, partition: number, at: number) => Promise<Value>) =>
+      world.run(Promise.all(places.map((place, at) => call(...place, at))));
+    const fill = (more: number) =>
+      inEach((stream, partition, at) =>
+        append(
+          engine,
+          stream,
+          ids(0, at + more).map((id, n) => record(id, n === 0 ? 'gone' : 'k')),
+          partition,
+        ),
+      );
+    const contents = () =>
+      inEach((stream, partition) =>
+        Promise.all([readAll(engine, stream, partition), engine.bounds(stream), engine.list()]),
+      );
+    await fill(2);
+    await inEach((stream, partition) =>
+      stream.versioned ? engine.erase(stream, partition, 'gone') : engine.trim(stream, partition, partition),
+    );
+    const before = await contents();
+    await world.snapshot('a');
+    await world.crash('a', () => 0);
+    await world.start('a');
+    expect(await contents()).toEqual(before);
+    expect(await fill(3)).toEqual(
+      places.map(([{ versioned }], at) => ({ added: 1, next: at + 3, version: versioned ? at + 2 : null })),
+    );
+  });
+
   it('reads no records at a start, and cuts off what is beyond its snapshot', async () => {
     await using scene = await opened(['a']);
     const { world, add } = scene;
@@ -269,6 +308,17 @@ describe('one of three members', () => {
     await world.run(pause(world.clock, RECLAIM_MS + 500));
     await world.start('c');
     expect(await read(await world.lead('c'))).toEqual(ids(15, 20));
+  });
+
+  it('gives no outdated end as a leader that is cut off', async () => {
+    await using scene = await opened(['a', 'b', 'c']);
+    const { world, stream } = scene;
+    const former = await world.lead('a');
+    for (const id of ['b', 'c']) world.network.disconnect('a', id);
+    const bounds = former.bounds(stream);
+    await world.run(append(world.running.get('b')!.engine, stream, [record('new')]));
+    for (const id of ['b', 'c']) world.network.connect('a', id);
+    expect(await world.run(bounds)).toMatchObject([{ end: 1 }]);
   });
 
   it('wakes a client after the leader has crashed', async () => {

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { KNOWN_MS } from '../../../../src/services/stream/engine.js';
 import { encodeRecords } from '../../../../src/services/stream/embedded/frames.js';
 import { parseRequest } from '../../../../src/services/stream/embedded/protocol.js';
-import { KNOWN_IDS, KnownIds, type Digest } from '../../../../src/services/stream/embedded/tables.js';
+import { Keys, KNOWN_IDS, KnownIds, type Digest } from '../../../../src/services/stream/embedded/tables.js';
 import { append, definition, record, World } from './world.js';
 
 const digest = (n: number): Digest => [Math.imul(n, 0x9e37_79b1) >>> 0, n, 0];
@@ -14,6 +14,32 @@ it('knows an id for two minutes', () => {
   expect(known.versionOf(digest(1))).toBe(7);
   known.expire(KNOWN_MS + 1);
   expect(known.versionOf(digest(1))).toBeUndefined();
+});
+
+it('knows each id of the last two minutes while others keep coming, also from what it has saved', () => {
+  let known = new KnownIds();
+  for (let n = 0; n < 40; n++) {
+    known = new KnownIds(known.save());
+    known.expire(n * 17_003);
+    known.add(digest(n), n, n * 17_003);
+    if (n >= 7) expect(known.versionOf(digest(n - 7))).toBe(n - 7);
+  }
+});
+
+it('keeps positions beyond 4 GiB, and saves keys as they were at that moment', () => {
+  const keys = new Keys();
+  const positionOf = (version: number) => version * (2 ** 31 + 7);
+  for (let version = 1; version <= 515; version++) keys.extend([1, 2, 3], positionOf(version), 3);
+  const saved = new Keys(keys.save());
+  keys.erase([1, 2, 3], 9);
+  expect(saved.get([1, 2, 3])).toEqual({
+    version: 515,
+    last: positionOf(515),
+    leap: positionOf(512),
+    bytes: 1545,
+    erasedAt: 0,
+  });
+  expect([saved.get([1, 2, 4]).version, saved.get([1, 4, 3]).version]).toEqual([0, 0]);
 });
 
 it('knows an id until so many others have come, and not much longer', () => {

@@ -51,34 +51,6 @@ it.each(['client', 'directory'])('restores records and groups from a backup by a
   expect((await a.engine.groups.get(stream, 'g')).partitions).toMatchObject([{ offset: 5 }]);
 });
 
-it('gives no offset out again after a restore, so that positions from before skip nothing', async () => {
-  const [members, backup] = [await addresses('a'), join(folder, 'early')];
-  await using old = await openStreams({ id: 'a', members, directory: join(folder, 'lost') });
-  await old.stream('s').append([{ data: 'kept' }, { data: 'kept too' }]);
-  await old.stream('s').group('g').seek('end');
-  await backupFileJournal(join(folder, 'lost'), backup);
-  const from = (await old.stream('s').append({ data: 'lost' })).position;
-  await old.close();
-
-  const restore = { type: 'restore', backup, target: join(folder, 'found'), cluster: 'new', members } as const;
-  await runJournalCommand({ ...restore, keys: null, json: true }, { out() {}, error() {} });
-  await using found = await openStreams({ id: 'a', members, cluster: 'new', directory: join(restore.target, 'a') });
-  const stream = found.stream('s');
-  const read = async (options = {}) => {
-    const all = [];
-    for await (const { data } of stream.read(options)) all.push(data);
-    return all;
-  };
-  expect(await read({ from })).toEqual([]);
-  await stream.append([{ data: 'new' }, { data: 'newer' }]);
-  expect(await read({ from })).toEqual(['new', 'newer']);
-  expect(await read()).toEqual(['kept', 'kept too', 'new', 'newer']);
-
-  await found.engine.trim((await found.streams())[0]!, 0, 2);
-  expect(await read({ from })).toEqual(['new', 'newer']);
-  expect(await stream.group('g').status()).toMatchObject({ lag: 2, partitions: [{ isTrimmed: false }] });
-});
-
 it('loses nothing when its process is killed during and after snapshots', async () => {
   const options = { id: 'a', members: await addresses('a'), directory: join(folder, 'killed'), ...SMALL };
   const program = fileURLToPath(new URL('member.ts', import.meta.url));

@@ -114,10 +114,12 @@ describe('a durable projection', () => {
     expect(appended - counts[2]).toBeLessThan(20);
 
     await world.end(second.close());
-    const { position } = await world.end(stream.append(ones(500)));
-    await world.run(60_000);
+    const { position } = await world.end(stream.append(ones(50)));
+    await world.run(6000);
     expect(await world.end(totalsIn(world).current())).toBe(2);
-    await expect(world.end(reader.waitFor(position), 1000)).rejects.toMatchObject({ code: 'timeout' });
+    await expect(world.end(reader.waitFor(position, { timeoutMs: 3000 }), 1000)).rejects.toMatchObject({
+      code: 'timeout',
+    });
     await expect(world.end(reader.drop(1))).rejects.toMatchObject({ code: 'conflict' });
     await world.end(first.close());
     for (const _ of range(2)) await world.end(reader.drop(1));

@@ -4,7 +4,13 @@ import { streamEngineCases } from '../../../../src/entries/testing.js';
 import { isInstalled } from '../../../engines/installed.js';
 import { postgresUrl, startPgbouncer, startPostgres, type PostgresServer } from '../../../engines/postgres.js';
 import { runCases } from '../../../tools/testing/conformance/run-cases.js';
-import { onEachServer } from '../../transaction/databases.js';
+import { isHeavy } from '../../jobs/sql/bench.js';
+import { onEachServer, onSqlite } from '../../transaction/databases.js';
+
+onSqlite('the engine of streams', (here) => {
+  const open = () => sqlStreams({ database: here.database }).engine;
+  runCases(streamEngineCases({ place: () => ({ open }) }).filter(isHeavy));
+});
 
 onEachServer('the engine of streams', (here) => {
   const open = () => sqlStreams({ database: here.database }).engine;

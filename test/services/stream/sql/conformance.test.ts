@@ -1,9 +1,10 @@
 import { sqlStreams } from '../../../../src/entries/stream/sql.js';
 import { streamEngineCases } from '../../../../src/entries/testing.js';
 import { runCases } from '../../../tools/testing/conformance/run-cases.js';
+import { isHeavy } from '../../jobs/sql/bench.js';
 import { onSqlite } from '../../transaction/databases.js';
 
 onSqlite('the engine of streams', (here) => {
   const open = () => sqlStreams({ database: here.database }).engine;
-  runCases(streamEngineCases({ place: () => ({ open }) }));
+  runCases(streamEngineCases({ place: () => ({ open }) }).filter((one) => !isHeavy(one)));
 });

@@ -103,6 +103,20 @@ export function branchCases(here: DatabasesHere): void {
       }
     });
 
+    it('ends apart from the other branches of its transaction, and is undone once', async () => {
+      const transaction = await coordinator.begin();
+      const of = (id: number) => coordinator.context(transaction, `${id}`);
+      const insert = at.branch((query, { branch }) => query(`INSERT INTO accounts VALUES (${branch}, 0, '')`));
+      for (const id of [3, 4, 5]) await insert.run(of(id));
+      await insert.confirm(of(4));
+      await insert.cancel(of(3));
+      expect(await run('SELECT branch FROM quorate_lock_accounts')).toEqual([{ branch: '5' }]);
+      await insert.cancel(of(5));
+      await run("INSERT INTO accounts VALUES (5, 0, '')");
+      await insert.cancel(of(5));
+      expect((await rowsOf('accounts')).map(([id]) => id)).toEqual([1, 2, 4, 5]);
+    });
+
     it('undoes what upserts changed', async () => {
       const before = await rowsOf('accounts');
       const upsert = here.dialect === 'mysql' ? 'ON DUPLICATE KEY UPDATE' : 'ON CONFLICT (id) DO UPDATE SET';

@@ -3,7 +3,7 @@ import pg from 'pg';
 import { beforeAll, expect, it, onTestFinished } from 'vitest';
 import { seededRandom } from '../../../../src/base/core/random.js';
 import { AtBranches, mysqlDatabase, postgresDatabase, type Database } from '../../../../src/entries/transaction.js';
-import { budget, seedsFor } from '../../../budget.js';
+import { budget, isThorough, seedsFor } from '../../../budget.js';
 import type { DatabasesHere } from '../databases.js';
 import { tablesOf } from './tables.js';
 
@@ -150,21 +150,12 @@ export function logicCases(here: DatabasesHere): void {
     await expectUndone([table], [`UPDATE ${table} SET ${column} = 3`, `DELETE FROM ${table} WHERE id = 2`]);
   });
 
-  it('restores more rows than one statement names', async () => {
+  // On servers it takes seconds.
+  it.runIf(dialect === 'sqlite' || isThorough)('restores more rows than one statement names', async () => {
     const rows = Array.from({ length: 501 }, (_, id) => `(${id})`);
     await run('CREATE TABLE many (id int PRIMARY KEY)', `INSERT INTO many VALUES ${rows.join(', ')}`);
     await at.install('many');
     await expectUndone(['many', 'quorate_undo_many', 'quorate_lock_many'], ['DELETE FROM many']);
-  });
-
-  it('takes a wide table', async () => {
-    const columns = Array.from({ length: 60 }, (_, place) => `c${place} varchar(255)`);
-    await run(
-      `CREATE TABLE wide (id int PRIMARY KEY, ${columns.join(', ')})${dialect === 'mysql' ? ' CHARSET utf8mb4' : ''}`,
-      "INSERT INTO wide (id, c7) VALUES (1, 'a ')",
-    );
-    await at.install('wide');
-    await expectUndone(['wide'], ['DELETE FROM wide']);
   });
 
   it('restores odd types and keys', async () => {
@@ -240,6 +231,16 @@ export function logicCases(here: DatabasesHere): void {
     for (const table of ['quotas', 'drafts']) await at.install(table);
     if (dialect === 'mysql') expect(warnings.at(-1)).toMatch(/use_quota may break a constraint of quotas/);
     else await expectUndone(['quotas', 'drafts'], ['INSERT INTO drafts VALUES (1)']);
+  });
+
+  it('takes a wide table', async () => {
+    const columns = Array.from({ length: 60 }, (_, place) => `c${place} varchar(255)`);
+    await run(
+      `CREATE TABLE wide (id int PRIMARY KEY, ${columns.join(', ')})${dialect === 'mysql' ? ' CHARSET utf8mb4' : ''}`,
+      "INSERT INTO wide (id, c7) VALUES (1, 'a ')",
+    );
+    await at.install('wide');
+    await expectUndone(['wide'], ['DELETE FROM wide']);
   });
 
   if (dialect === 'sqlite') return;

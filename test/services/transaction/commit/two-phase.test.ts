@@ -1,5 +1,6 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { twoPhaseCommit, type CommitNode } from '../../../../src/entries/transaction/commit.js';
+import { Moment } from '../moment.js';
 import { Cluster } from './cluster.js';
 
 const quick = { protocol: twoPhaseCommit({ prepareTimeoutMs: 1000, retryMs: 100 }) };
@@ -101,13 +102,25 @@ describe('two-phase commit', () => {
   });
 
   it('decisions that come again change nothing', async () => {
-    const { cluster, c } = await open();
-    cluster.network.disconnect('a', 'c');
+    const received: string[] = [];
+    const parseMessage = (given: unknown) => {
+      const message = quick.protocol.parseMessage(given);
+      received.push(message!.type);
+      return message;
+    };
+    const cluster = new Cluster();
+    await cluster.open('a', { protocol: { ...quick.protocol, parseMessage } });
+    await cluster.open('b', quick);
+    const c = await cluster.open('c', quick);
     const call = c.commit('t', ['a', 'b']);
-    cluster.network.connect('a', 'c');
+    // The coordinator repeats its decision for as long as the commit of `a` takes.
+    const answer = new Moment();
+    const commit = vi.spyOn(cluster.ledgers.a!, 'commit').mockReturnValue(answer.comes as never);
     expect(await cluster.within(500, call)).toBe('committed');
+    expect(received.filter((type) => type === 'decision').length).toBeGreaterThanOrEqual(3);
+    answer.come();
     await cluster.clock.run(5000);
-    expect(cluster.ledgers.a!.calls.filter((called) => called === 'commit t')).toHaveLength(1);
+    expect(commit).toHaveBeenCalledOnce();
   });
 
   it('a participant that decided by other means is reported', async () => {

@@ -87,8 +87,8 @@ export function jointCases(here: DatabasesHere): void {
     await coordinator.close();
   });
 
-  it('abort when COMMIT finds that a key forbids the change', async () => {
-    if (here.dialect === 'mysql') return; // it has no keys that wait for COMMIT
+  // MySQL has no keys that wait for COMMIT.
+  it.runIf(here.dialect !== 'mysql')('abort when COMMIT finds that a key forbids the change', async () => {
     await here.database.connection(async (query) => {
       if (here.dialect === 'sqlite') await query('PRAGMA foreign_keys = ON');
       await query('CREATE TABLE parents (id integer PRIMARY KEY)');

@@ -99,3 +99,22 @@ it('held branches refuse SQLite, which has one writer', () => {
   const database = sqliteDatabase(new Sqlite(':memory:'));
   expect(() => new HeldBranches(database, { store: knowing('open') })).toThrow(/use AtBranches/);
 });
+
+it('the held branches of one transaction end apart', async () => {
+  const held = open();
+  const contexts = ['x', 'y', 'z'].map((name) => ({ ...of('t'), branch: name }));
+  const branch = held.branch((query, context) => server.note(context.branch)(query));
+  for (const context of contexts) expect(await server.settle(branch.run(context))).toBe(context.branch);
+  await server.settle(branch.cancel(contexts[0]!));
+  await server.settle(branch.confirm(contexts[1]!));
+  expect([server.notes, held.size]).toEqual([['y'], 1]);
+});
+
+it('a held branch asks again until there is a decision', async () => {
+  const states: TransactionState[] = ['open', 'open', 'committing'];
+  await open({ store: { get: async () => ({ state: states.shift()! }) } })
+    .branch(server.note('a'))
+    .run(of('a'));
+  await server.clock.run(24_001);
+  expect([server.notes, errors]).toEqual([['a'], []]);
+});

@@ -44,8 +44,8 @@ onEachDatabase('money is counted after a kill at each write', (here) => {
     await new AtBranches(database).install('accounts');
   });
 
-  it.each(['saga', 'AT', 'XA'] as const)('by %s', { timeout: 600_000 }, async (kind) => {
-    if (kind === 'XA' && here.dialect === 'sqlite') return;
+  const kinds = (['saga', 'AT', 'XA'] as const).filter((kind) => kind !== 'XA' || here.dialect !== 'sqlite');
+  it.each(kinds)('by %s', { timeout: 600_000 }, async (kind) => {
     const accounts = [0, 1, 2];
     await here.database.transaction(async (query) => {
       await query('DELETE FROM accounts');

@@ -9,7 +9,14 @@ import {
   type Step,
 } from '../../../../src/entries/transaction.js';
 import { budget, FIRST_SEED } from '../../../budget.js';
-import { onEachDatabase, serversHere, startDatabase, type DatabaseHost, type DatabasesHere } from '../databases.js';
+import {
+  ALL_SERVERS,
+  onDatabases,
+  startDatabase,
+  type DatabaseHost,
+  type DatabaseName,
+  type DatabasesHere,
+} from '../databases.js';
 import { TestCoordinator } from '../test-coordinator.js';
 import { findAnomalies, type Anomaly, type ListOperation, type ListTransaction } from './checker.js';
 import { Lists, type Kind, type ListStep, type MakeListBranch } from './lists.js';
@@ -225,5 +232,7 @@ function testKinds(here: DatabasesHere, tested: typeof kinds): void {
   });
 }
 
-onEachDatabase('lists in two databases', (here) => testKinds(here, kinds), serversHere);
-onEachDatabase('lists in two databases', (here) => testKinds(here, kinds.slice(0, 3)), ['sqlite']);
+onDatabases(budget<readonly DatabaseName[]>(['postgres'], ALL_SERVERS), 'lists in two databases', (here) =>
+  testKinds(here, kinds),
+);
+onDatabases(['sqlite'], 'lists in two databases', (here) => testKinds(here, kinds.slice(0, 3)));

@@ -130,8 +130,8 @@ export function halfMessageCases(here: DatabasesHere): void {
     expect((await outcome()).sent).toEqual([first, second]);
   });
 
-  it('reports a transaction that stays open, and does not wait for it', async () => {
-    if (here.dialect === 'sqlite') return; // one transaction after another
+  // SQLite runs one transaction after another.
+  it.runIf(here.dialect !== 'sqlite')('reports a transaction that stays open, and does not wait for it', async () => {
     const errors: unknown[] = [];
     await producer().send({ id: `order-${number}`, key: 'a', body: 1 }, async () => {
       clock.advance(6000);
@@ -140,6 +140,23 @@ export function halfMessageCases(here: DatabasesHere): void {
     });
     expect(errors).toMatchObject([{ code: 'branch-busy' }]);
     expect((await outcome()).sent).toEqual([`order-${number}`]);
+  });
+
+  it('leaves a message alone until its check is due, also when a later one of its key is sent', async () => {
+    const { half, waits, begin } = slowProducer();
+    const slow = half.send({ id: `slow-${number}`, key: 'a', body: { n: 2 } }, () => {});
+    await waits.comes;
+    await producer().send({ id: `quick-${number}`, key: 'a', body: { n: 1 } }, () => {});
+    clock.advance(5999);
+    await using check = producer().check();
+    await check.idle();
+    expect((await half.status()).waiting).toBe(1);
+    begin.come();
+    await slow;
+    const sent: unknown[] = [];
+    await using relay = outbox.relay(({ key, body }) => void sent.push([key, body]));
+    await relay.idle();
+    expect(sent).toEqual([1, 2].map((n) => ['a', { n }]));
   });
 
   it('runs no transaction when the message cannot be stored', async () => {

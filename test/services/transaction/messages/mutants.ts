@@ -142,7 +142,7 @@ export const messagesMutants: readonly Mutant[] = [
   },
   {
     name: 'relays with different targets share the messages',
-    suite: 'test/services/transaction/messages/targets.test.ts',
+    suite: 'test/services/transaction/messages',
     file: 'services/transaction/messages/target.ts',
     find: 'if (rival !== undefined) return',
     replace: 'if (false) return',

@@ -148,4 +148,25 @@ export function notificationCases(here: DatabasesHere): void {
     await relay.idle();
     expect(await notifications.clean(0)).toBe(1);
   });
+
+  it('sends each attempt after its own pause, to the same place, with a new time and signature', async () => {
+    await add('paid');
+    const sent: string[] = [];
+    const refuse = ({ to, attempt, headers }: Notice) => (
+      sent.push(`${attempt} ${to} ${headers['webhook-signature']}`),
+      { ok: false }
+    );
+    await using relay = notifications.relay(refuse, {
+      pausesMs: [3000, 7000],
+      sign: (content) => content,
+      onAlarm() {},
+    });
+    for (const ms of [0, 2999, 1, 6999, 1]) {
+      clock.advance(ms);
+      await relay.idle();
+    }
+    expect(sent).toEqual(
+      [0, 3, 10].map((seconds, at) => `${at + 1} https://shop.example paid.${1_700_000_000 + seconds}.{"id":"paid"}`),
+    );
+  });
 }

@@ -4,6 +4,7 @@ import { halfMessageCases } from './half-message-cases.js';
 import { inboxCases } from './inbox-cases.js';
 import { notificationCases } from './notification-cases.js';
 import { outboxCases } from './outbox-cases.js';
+import { targetCases } from './target-cases.js';
 import { traceCases } from './trace-cases.js';
 
 onSqlite('a connection is cut at any statement', cutCases);
@@ -12,3 +13,4 @@ onSqlite('an inbox', inboxCases);
 onSqlite('notifications', notificationCases);
 onSqlite('an outbox', outboxCases);
 onSqlite('the trace of a message', traceCases);
+onSqlite('relays of several processes', targetCases);

@@ -125,6 +125,23 @@ export function outboxCases(here: DatabasesHere): void {
     expect(sent).toEqual(['a2']);
   });
 
+  it('drops and retries only the failing message that is named, which stays ahead of its key', async () => {
+    await add('a1', 'b1', 'c1', 'a2', 'b2', 'c2');
+    let isUp = false;
+    await using relay = outbox.relay((message: Message<string>) => (isUp ? send(message) : { ok: false }), {
+      onError() {},
+    });
+    await relay.idle();
+    const ids = new Map((await outbox.failing()).map(({ key, id }) => [key, id]));
+    isUp = true;
+    await outbox.drop(ids.get('b')!);
+    await outbox.retry(ids.get('c')!);
+    await relay.idle();
+    expect([...'abc'].map(sentOf)).toEqual([[], ['b2'], ['c1', 'c2']]);
+    clock.advance(37);
+    expect(await outbox.status()).toEqual({ waiting: 2, failing: 1, oldestMs: 37 });
+  });
+
   it('keeps a message whose error quotes bytes that databases refuse', async () => {
     await add('a1');
     await using relay = outbox.relay(() => {
@@ -222,28 +239,31 @@ export function outboxCases(here: DatabasesHere): void {
       expect(Math.min(...counts)).toBeGreaterThan(0);
     });
 
-    it('takes over from a process that froze after any statement on the leases, and says so', async () => {
-      if (here.dialect === 'sqlite') return; // a frozen writer stops all others
-      const log = vi.fn();
-      await using healthy = outbox.relay(send, { ttlMs: 3000, log });
-      for (const at of [1, 2, 3, 4]) {
-        const [frozen, thawed] = [new Moment(), new Moment()];
-        let count = 0;
-        const freeze: Interceptor = async (text, run) => {
-          const rows = await run();
-          if (text.includes('_owners') && ++count === at) await (frozen.come(), thawed.comes);
-          return rows;
-        };
-        const other = new Outbox(intercept(here.database, freeze, new VirtualClock()), { table }).relay(send);
-        await frozen.comes;
-        await add(...keys);
-        for (let i = 0; i < 5; i++) await (clock.advance(1000), healthy.idle());
-        expect(sent.splice(0).sort()).toEqual(keys);
-        thawed.come();
-        await other.close();
-      }
-      expect(log).toHaveBeenCalledWith('warn', expect.stringContaining('take over'), { code: 'relay-lost' });
-    });
+    // In SQLite a frozen writer stops all others.
+    it.runIf(here.dialect !== 'sqlite')(
+      'takes over from a process that froze after any statement on the leases, and says so',
+      async () => {
+        const log = vi.fn();
+        await using healthy = outbox.relay(send, { ttlMs: 3000, log });
+        for (const at of [1, 2, 3, 4]) {
+          const [frozen, thawed] = [new Moment(), new Moment()];
+          let count = 0;
+          const freeze: Interceptor = async (text, run) => {
+            const rows = await run();
+            if (text.includes('_owners') && ++count === at) await (frozen.come(), thawed.comes);
+            return rows;
+          };
+          const other = new Outbox(intercept(here.database, freeze, new VirtualClock()), { table }).relay(send);
+          await frozen.comes;
+          await add(...keys);
+          for (let i = 0; i < 5; i++) await (clock.advance(1000), healthy.idle());
+          expect(sent.splice(0).sort()).toEqual(keys);
+          thawed.come();
+          await other.close();
+        }
+        expect(log).toHaveBeenCalledWith('warn', expect.stringContaining('take over'), { code: 'relay-lost' });
+      },
+    );
 
     it('takes over from a process that died', async () => {
       let isDead = false;
@@ -283,19 +303,21 @@ export function outboxCases(here: DatabasesHere): void {
     expect((await outbox.status()).waiting).toBe(1);
   });
 
-  it('deletes what was sent while another transaction is adding a message', async () => {
-    if (here.dialect === 'sqlite') return; // one transaction after another
-    await add(...'abcdefghijklmnopqrstuvwxy');
-    await database.transaction(async (query) => {
-      await outbox.add(query, { key: 'z', body: 'z' });
-      await using relay = outbox.relay(send);
-      await relay.idle();
-    });
-    expect((await outbox.status()).waiting).toBe(1);
-  });
+  // SQLite runs one transaction after another.
+  it.runIf(here.dialect !== 'sqlite')(
+    'deletes what was sent while another transaction is adding a message',
+    async () => {
+      await add(...'abcdefghijklmnopqrstuvwxy');
+      await database.transaction(async (query) => {
+        await outbox.add(query, { key: 'z', body: 'z' });
+        await using relay = outbox.relay(send);
+        await relay.idle();
+      });
+      expect((await outbox.status()).waiting).toBe(1);
+    },
+  );
 
-  it('sends each message once where autocommit is off', async () => {
-    if (here.dialect !== 'mysql') return;
+  it.runIf(here.dialect === 'mysql')('sends each message once where autocommit is off', async () => {
     await database.connection((query) => query('SET GLOBAL autocommit = 0'));
     try {
       await using relay = new Outbox(withClock(here.open(), clock), { table }).relay(send);
@@ -306,25 +328,31 @@ export function outboxCases(here: DatabasesHere): void {
     }
   });
 
-  it('lets PostgreSQL read the failing keys once, and a backlog only up to the next batch', async () => {
-    if (here.dialect !== 'postgres') return;
-    const looks: string[] = [];
-    const noting = intercept(here.database, (text, run) => (text.includes('UNION') && looks.push(text), run()), clock);
-    await using relay = new Outbox(noting, { table }).relay(send);
-    await relay.idle();
-    const plan = await database.transaction(async (query) => {
-      await query(`INSERT INTO ${table} (message_id, message_key, key_range, body, added, due)
+  it.runIf(here.dialect === 'postgres')(
+    'lets PostgreSQL read the failing keys once, and a backlog only up to the next batch',
+    async () => {
+      const looks: string[] = [];
+      const noting = intercept(
+        here.database,
+        (text, run) => (text.includes('UNION') && looks.push(text), run()),
+        clock,
+      );
+      await using relay = new Outbox(noting, { table }).relay(send);
+      await relay.idle();
+      const plan = await database.transaction(async (query) => {
+        await query(`INSERT INTO ${table} (message_id, message_key, key_range, body, added, due)
         SELECT n, repeat('k', 60) || n, n % 16, '1', 0, n % 2 * 9e12 FROM generate_series(1, 10000) n`);
-      await query(`ANALYZE ${table}`);
-      await query("SET LOCAL work_mem = '64kB'");
-      return JSON.stringify(await query(`EXPLAIN ${looks[0]!}`));
-    });
-    expect(plan).toContain(`Index Scan using ${table}_pkey`);
-    expect(plan).not.toMatch(/SubPlan|Nested Loop/);
-  });
+        await query(`ANALYZE ${table}`);
+        await query("SET LOCAL work_mem = '64kB'");
+        return JSON.stringify(await query(`EXPLAIN ${looks[0]!}`));
+      });
+      expect(plan).toContain(`Index Scan using ${table}_pkey`);
+      expect(plan).not.toMatch(/SubPlan|Nested Loop/);
+    },
+  );
 
-  it('sends what was added early and committed late', async () => {
-    if (here.dialect === 'sqlite') return; // one transaction after another
+  // SQLite runs one transaction after another.
+  it.runIf(here.dialect !== 'sqlite')('sends what was added early and committed late', async () => {
     await using relay = outbox.relay(send);
     const late = new Moment();
     const added = new Moment();

@@ -1,7 +1,7 @@
 import Sqlite from 'libsql';
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { VirtualClock } from '../../../../src/entries/testing.js';
-import { Inbox, Outbox, sqliteDatabase } from '../../../../src/entries/transaction.js';
+import { FinalError, Inbox, Outbox, sqliteDatabase } from '../../../../src/entries/transaction.js';
 import {
   consumeRabbitMq,
   toRabbitMq,
@@ -41,6 +41,36 @@ describe('a RabbitMQ target', () => {
     for (const confirm of lines[0]!.confirms) confirm(null);
     expect(await Promise.all(sent)).toMatchObject(['sent', { code: 'not-found', outcome: 'failed' }]);
     expect(lines.map(({ calls }) => calls)).toEqual([['publish a', 'publish b']]);
+  });
+
+  it.each([
+    [{ queue: 'orders' }, '', 'orders'],
+    [{ exchange: 'shop' }, 'shop', 'k'],
+    [{ exchange: 'shop', routingKey: '' }, 'shop', ''],
+  ])('sends persistent, mandatory messages to %j, also on a later connection', async (route, exchange, routingKey) => {
+    const publish = vi.spyOn(MockAmqp.prototype, 'publish');
+    onTestFinished(() => publish.mockRestore());
+    const send = toRabbitMq(connect, { ...route, clock });
+    const headers = { 'quorate-key': 'k', traceparent: 'trace' };
+    const properties = { messageId: 'm', headers, contentType: 'application/json', persistent: true, mandatory: true };
+    for (const at of [0, 1]) {
+      const sent = outcome(send({ id: 'm', key: 'k', body: ['é'], attempt: at + 1, traceparent: 'trace' }));
+      await pass(200);
+      expect(publish.mock.calls[at]!.slice(0, 4)).toEqual([exchange, routingKey, Buffer.from('["é"]'), properties]);
+      lines[at]!.emit('close');
+      expect(await sent).toMatchObject({ code: 'unavailable', outcome: 'unknown' });
+    }
+  });
+
+  it('fails a message that is refused, and one that is not confirmed, whose connection it closes', async () => {
+    const send = toRabbitMq(connect, { queue: 'orders', clock, timeoutMs: 500 });
+    const sent = ['a', 'b', 'c'].map((id) => outcome(send(message(id))));
+    await pass();
+    lines[0]!.confirms[2]!(null);
+    lines[0]!.confirms[1]!(new Error('nack'));
+    await pass(700);
+    expect(await Promise.all(sent)).toMatchObject([{ code: 'timeout' }, { code: 'not-received' }, 'sent']);
+    expect(lines).toMatchObject([{ isClosed: true }]);
   });
 
   it('writes nothing while it is blocked, and keeps its connection', async () => {
@@ -141,6 +171,32 @@ describe('a RabbitMQ consumer', () => {
     expect(handled).toEqual(['a1 1', 'b1 1', 'a1 2', 'a1 3', 'a2 1']);
     expect(lines[0]!.calls).toEqual(['prefetch 32', 'ack b1', 'reject a1', 'ack a2']);
     expect(onError.mock.lastCall).toMatchObject([{ message: 'poison' }, { id: 'a1', attempt: 3, isDead: true }]);
+  });
+
+  it('handles a repeated delivery once in each queue, and acknowledges each', async () => {
+    for (const queue of ['orders', 'bills', 'orders']) await consume(note, { queue });
+    for (const line of lines) line.deliver('a1', 'a1');
+    await pass();
+    expect(handled).toEqual(['a1', 'a1']);
+    expect(lines.map(({ calls }) => calls.slice(1).join())).toEqual(Array(3).fill('ack a1,ack a1'));
+  });
+
+  it('keeps a later delivery behind the second message of its key', async () => {
+    await consume(({ id, attempt }) =>
+      id === 'a2' && attempt === 1 ? Promise.reject(new Error('once')) : handled.push(id),
+    );
+    lines[0]!.deliver('a1', 'a2');
+    await pass();
+    lines[0]!.deliver('a3');
+    await pass(1100);
+    expect(handled).toEqual(['a1', 'a2', 'a3']);
+  });
+
+  it('rejects at once a message without an id, and one that its handler refuses for good', async () => {
+    await consume(() => Promise.reject(new FinalError('no')));
+    lines[0]!.deliver('', 'a1');
+    await pass();
+    expect(lines[0]!.calls).toEqual(['prefetch 32', 'reject ', 'reject a1']);
   });
 
   it('makes no dead letters while the database is away', async () => {

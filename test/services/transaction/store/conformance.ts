@@ -100,6 +100,10 @@ export function storeConformance(title: string, open: () => StoreScene | Promise
       ['committed', 'aborted', false],
       ['committed', 'open', false],
       ['aborted', 'committed', false],
+      ['committing', 'open', false],
+      ['committed', 'aborting', false],
+      ['aborted', 'committing', false],
+      ['aborting', 'aborting', true],
     ];
     it.each(decisions)('the first decision wins: %s, then %s', async (first, second, isAllowed) => {
       await create();
@@ -135,6 +139,46 @@ export function storeConformance(title: string, open: () => StoreScene | Promise
       expect(await store.update(id, token, { state: 'committing', steps: [pay] })).toBe(true);
       expect(await store.update(id, token, { state: 'aborting', steps: [{ name: 'other', value: '1' }] })).toBe(false);
       expect(await store.get(id)).toMatchObject({ state: 'committing', steps: [pay] });
+    });
+
+    it.each([1, 3, 9])(
+      'adds %i results of a claim to their own transaction, and none of a former claim',
+      async (length) => {
+        const ids = ['x', 'y', 'z'].map((end) => id + end);
+        const stepsOf = (value: string) => Array.from({ length }, (_, at) => ({ name: `step ${at}`, value }));
+        for (const one of ids) await create(one);
+        await claim('a');
+        for (const one of ids) {
+          expect(await store.update(one, 1, { steps: stepsOf('former') })).toBe(false);
+          expect(await store.update(one, 2, { steps: stepsOf(one), dueInMs: 0 })).toBe(true);
+        }
+        const claimed = (await claim('b')).map(({ id, steps }) => [id, new Set(steps)] as const);
+        expect(new Map(claimed)).toEqual(new Map(ids.map((one) => [one, new Set(stepsOf(one))])));
+      },
+    );
+
+    it('renews each claim of a call, and none that has ended', async () => {
+      const ids = ['w', 'x', 'y', 'z'].map((end) => id + end);
+      for (const one of ids) await create(one);
+      await claim('a', 0);
+      await store.update(ids[1]!, 2, { dueInMs: 0 });
+      await store.update(ids[2]!, 2, { state: 'aborted' });
+      await store.renew('a', ids, 60_000);
+      expect(await claim('b')).toMatchObject([{ id: ids[1] }]);
+      expect(await store.get(ids[2]!)).toMatchObject({ dueInMs: null });
+    });
+
+    it('cleans by the time since the end, and keeps what is decided and not finished', async () => {
+      const states = ['aborted', 'committing', 'aborting', 'committed'] as const;
+      for (const state of states) await create(id + state);
+      for (const state of states) {
+        if (state === 'committed') await scene.pass(30_000);
+        await store.update(id + state, 1, { state, steps: [{ name: 'pay', value: '1' }] });
+      }
+      await store.clean(29_000);
+      const left = await Promise.all(states.map(async (state) => (await store.get(id + state))?.steps.length));
+      expect(left).toEqual([undefined, 1, 1, 1]);
+      expect((await claim('a')).map(({ state }) => state).sort()).toEqual(['aborting', 'committing']);
     });
 
     it('ends a claim with the time of the next attempt', async () => {

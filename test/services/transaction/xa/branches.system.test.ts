@@ -236,8 +236,8 @@ onDatabases(ALL_SERVERS, 'a branch by XA', (here) => {
     });
   });
 
-  it('says how to allow prepared transactions', async () => {
-    if (here.dialect !== 'postgres') return; // MariaDB always allows them
+  // MariaDB always allows them.
+  it.runIf(here.dialect === 'postgres')('says how to allow prepared transactions', async () => {
     await here.database.connection((query) => query('ALTER SYSTEM SET max_prepared_transactions = 0'));
     await here.database.connection((query) => query('CHECKPOINT')); // or it would not start: its log still has some
     await here.server!.restart();

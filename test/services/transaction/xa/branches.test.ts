@@ -46,6 +46,32 @@ describe.each(['postgres', 'mysql'] as const)('a branch by XA on a mock of %s', 
     expect([server.notes, await xa.prepared()]).toEqual([notes, []]);
   });
 
+  it('ends apart from the other branches of its transaction', async () => {
+    const contexts = ['x', 'y', 'z'].map((name) => ({ ...of('t'), branch: name }));
+    const branch = xa.branch((query, context) => server.note(context.branch)(query));
+    for (const context of contexts) expect(await server.settle(branch.run(context))).toBe(context.branch);
+    await server.settle(branch.cancel(contexts[0]!));
+    await server.settle(branch.confirm(contexts[1]!));
+    expect([server.notes, await xa.prepared()]).toMatchObject([['y'], [{ branch: 'z' }]]);
+  });
+
+  it('is not recovered while the store of decisions fails', async () => {
+    await leave('a');
+    await expect(xa.recover({ store: { get: () => Promise.reject(cut()) }, olderThanMs: 0 })).rejects.toThrow('cut');
+    expect(await xa.prepared()).toHaveLength(1);
+  });
+
+  it('limits its waits for locks, and ends its work before it prepares', async () => {
+    const sent: string[] = [];
+    server.before = (text) => void sent.push(text);
+    await leave('a', new XaBranches(server.database, { coordinator, lockTimeoutMs: 1250 }));
+    expect(sent.join()).toMatch(
+      dialect === 'mysql'
+        ? /lock_wait_timeout = 2,XA START.*XA END.*XA PREPARE/s
+        : /BEGIN.*'lock_timeout', '1250', true.*PREPARE/s,
+    );
+  });
+
   it('does no work after an early cancel', async () => {
     await server.settle(noting('a').cancel(of('a')));
     expect(await codeOf(noting('a').run(of('a')))).toBe('branch-ended');

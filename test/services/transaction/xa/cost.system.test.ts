@@ -38,8 +38,8 @@ onEachServer('two branches by XA', (here) => {
     expect(statements).toHaveLength(here.dialect === 'postgres' ? 17 : 24);
   });
 
-  it('leave later commits of their connections forced', async () => {
-    if (here.dialect !== 'postgres') return; // MariaDB forces all
+  // MariaDB forces all.
+  it.runIf(here.dialect === 'postgres')('leave later commits of their connections forced', async () => {
     expect(statements.at(-1)).toContain('synchronous_commit');
     const show = () => here.database.connection((query) => query('SHOW synchronous_commit'));
     const settings = await Promise.all(Array.from({ length: 8 }, show));

@@ -72,8 +72,7 @@ onDatabases(ALL_SERVERS, 'XA on a server as people run it', (here) => {
     expect((await outbox.status()).waiting).toBe(1);
   });
 
-  it('branches are listed and ended where autocommit is off', async () => {
-    if (here.dialect !== 'mysql') return;
+  it.runIf(here.dialect === 'mysql')('branches are listed and ended where autocommit is off', async () => {
     await run('SET GLOBAL autocommit = 0');
     try {
       const [database, before] = [here.open(), await moneyOf(0)];

@@ -1,0 +1,48 @@
+import { expect, it, vi } from 'vitest';
+import { Database } from '../../../src/entries/sql.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import type { Listen } from '../../../src/io/sql/listen.js';
+import { Wakes } from '../../../src/io/sql/wakes.js';
+
+/** Wakes on a mock of PostgreSQL, which gives each notification to the listeners of its channel. */
+function setUp() {
+  const clock = new VirtualClock();
+  const listeners = new Map<(text: string) => void, string>();
+  const query = (_: string, [channel, list]: unknown[]) => {
+    for (const message of JSON.parse(list as string) as string[])
+      for (const [listener, heard] of listeners) if (heard === channel) listener(message);
+    return [];
+  };
+  const listen = vi.fn<Listen>(async (channel, listener) => {
+    listeners.set(listener, channel);
+    return async () => listeners.delete(listener);
+  });
+  const database = new Database({ dialect: 'postgres', clock, connect: () => ({ query, release() {} }) });
+  const woken: string[] = [];
+  const receiver = new Wakes({ database, listen }, 'Jobs');
+  const cancels = [...'abc'].map((message) => receiver.watch(message, () => woken.push(message)));
+  const wokenIn = async (ms: number) => (await clock.run(ms), woken.splice(0).join(''));
+  return { listeners, listen, cancels, wokenIn, sender: new Wakes({ database, listen }, 'Jobs') };
+}
+
+it('another process wakes the watchers of its messages, also of those that it announces while it sends', async () => {
+  const { sender, wokenIn, cancels, listeners } = setUp();
+  await wokenIn(100);
+  for (const message of 'acc') sender.announce(message);
+  expect(await wokenIn(20_000)).toBe('ac');
+  cancels[0]!();
+  sender.announce('a', 'b');
+  expect(await wokenIn(100)).toBe('b');
+  for (const cancel of cancels) cancel();
+  expect([await wokenIn(100), listeners.size]).toEqual(['', 0]);
+});
+
+it('watchers poll each time that their connection goes silent, until another one hears', async () => {
+  const { wokenIn, listeners, listen } = setUp();
+  await wokenIn(100);
+  for (const connections of [2, 3]) {
+    listeners.clear();
+    expect(await wokenIn(12_000)).toMatch(/^(abc){4,6}$/);
+    expect([await wokenIn(1000), listen.mock.calls.length]).toEqual(['', connections]);
+  }
+});

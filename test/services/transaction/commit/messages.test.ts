@@ -1,0 +1,207 @@
+import { describe, expect, it } from 'vitest';
+import {
+  threePhaseCommit,
+  twoPhaseCommit,
+  type AnyCommitProtocol,
+  type CommitCommand,
+} from '../../../../src/entries/transaction/commit.js';
+
+const participants = ['a', 'b', 'd'];
+
+/** One machine, and what it does at each input, as lines. `durably` marks what waits for the writes of the same step. */
+function machineOf(protocol: AnyCommitProtocol, id: string) {
+  const journal: unknown[] = [];
+  let machine = protocol.create(id, protocol.initialState(id));
+  let written = 0;
+  let now = 0;
+  const words = (item: unknown): string => {
+    const { type, vote, decision, standing } = item as Record<string, string | undefined>;
+    return [type, vote ?? decision ?? standing].join(' ').trim();
+  };
+  const step = (input: Parameters<typeof machine.step>[0]): string[] => {
+    machine.step(input, now);
+    const { writes, messages, outputs } = machine.take();
+    journal.push(...writes);
+    written += writes.length;
+    const when = (after: number): string => (writes.length > 0 && after === written ? ' durably' : '');
+    return [
+      ...messages.map(({ to, message, after }) => `${to}: ${words(message)}${when(after)}`),
+      ...outputs.map(({ output, after }) => words(output) + when(after)),
+    ];
+  };
+  const usual = { transaction: 't', attempt: 2, participants, coordinator: 'c', heuristic: null };
+  step({ type: 'wake' });
+  return {
+    receive: (from: string, type: string, more = {}) =>
+      step({ type: 'message', from, message: { type, ...usual, ...more } }),
+    command: (type: string, more = {}) =>
+      step({ type: 'command', command: { type, ...usual, ...more } as CommitCommand }),
+    wake: () => ((now = machine.wakeAt), step({ type: 'wake' })),
+    /** Starts again from a checkpoint of its journal. */
+    restart(): string[] {
+      const replayed = (records: Iterable<unknown>) => {
+        const state = protocol.initialState(id);
+        for (const record of records) protocol.replay(state, protocol.parseRecord(record));
+        return state;
+      };
+      machine = protocol.create(id, replayed(protocol.recordsOf(replayed(journal))));
+      written = 0;
+      return step({ type: 'wake' });
+    },
+  };
+}
+
+const yes = { vote: 'yes' };
+const committed = { decision: 'committed' };
+const aborted = { decision: 'aborted' };
+const toAll = (line: string): string[] => participants.map((id) => `${id}: ${line}`);
+
+function prepared(protocol: AnyCommitProtocol) {
+  const participant = machineOf(protocol, 'a');
+  participant.receive('c', 'prepare');
+  expect(participant.command('voted', yes)).toEqual(['c: vote yes durably']);
+  return participant;
+}
+
+function voting(protocol: AnyCommitProtocol) {
+  const coordinator = machineOf(protocol, 'c');
+  coordinator.command('commit');
+  for (const id of 'aab') expect(coordinator.receive(id, 'vote', yes)).toEqual([]);
+  return coordinator;
+}
+
+describe.each([twoPhaseCommit(), threePhaseCommit()])('in $name', (protocol) => {
+  it('a coordinator counts no vote twice, and none of an earlier attempt', () => {
+    const coordinator = voting(protocol);
+    coordinator.receive('d', 'vote', { ...yes, attempt: 1 });
+    expect([coordinator.wake(), coordinator.wake()]).toEqual([[], ['d: prepare']]);
+    expect(coordinator.receive('d', 'vote', { vote: 'no' })).toEqual(
+      expect.arrayContaining(['a: decision aborted', 'b: decision aborted', 'decided aborted']),
+    );
+  });
+
+  it('a participant repeats its vote after a restart, and keeps its prepared work', () => {
+    const participant = prepared(protocol);
+    participant.restart();
+    expect(participant.command('found')).toEqual([]);
+    expect(participant.receive('c', 'decision', { ...aborted, attempt: 1 })).toEqual([]);
+    expect(participant.receive('c', 'prepare', { attempt: 3 })).not.toContain('c: vote yes');
+    expect(participant.receive('c', 'prepare')).toEqual(['c: vote yes']);
+  });
+
+  it('a participant finishes a commit after a restart, whatever arrives later', () => {
+    const participant = prepared(protocol);
+    participant.receive('c', 'decision', committed);
+    expect(participant.restart()).toEqual(['end committed']);
+    expect(participant.command('found')).toEqual([]);
+    for (const late of [committed, aborted]) expect(participant.receive('c', 'decision', late)).toEqual([]);
+  });
+});
+
+describe('in two-phase commit', () => {
+  it('a coordinator repeats its decision to those who have not acknowledged, and remembers it afterwards', () => {
+    const coordinator = voting(twoPhaseCommit());
+    expect(coordinator.receive('a', 'ask')).toEqual([]);
+    expect(coordinator.receive('d', 'vote', yes)).toEqual([
+      ...toAll('decision committed durably'),
+      'decided committed durably',
+    ]);
+    expect(coordinator.restart()).toEqual(toAll('decision committed'));
+    for (const id of 'aad') coordinator.receive(id, 'ack', committed);
+    expect(coordinator.receive('a', 'settle', { transactions: ['t'] })).toEqual([]);
+    expect(coordinator.wake()).toEqual(['b: decision committed']);
+    coordinator.receive('b', 'ack', committed);
+    expect(coordinator.restart()).toEqual([]);
+    expect([2, 1].flatMap((attempt) => coordinator.receive('a', 'ask', { attempt }))).toEqual([
+      'a: decision committed',
+      'a: decision aborted',
+    ]);
+    expect(coordinator.command('commit', { attempt: 3 })).toEqual(['decided committed']);
+  });
+
+  it('a participant acknowledges each repeat of a decision, and commits once', () => {
+    const participant = prepared(twoPhaseCommit());
+    expect(participant.receive('c', 'decision', committed)).toEqual(['end committed']);
+    expect(participant.command('ended')).toEqual(['c: ack committed']);
+    expect(participant.receive('c', 'decision', committed)).toEqual(['c: ack committed']);
+    participant.receive('c', 'settled', { transactions: ['t'] });
+    expect(participant.receive('c', 'decision', committed)).toEqual(['c: ack committed']);
+  });
+
+  it('a participant that has refused votes no, also after a restart', () => {
+    const participant = machineOf(twoPhaseCommit(), 'a');
+    expect(participant.receive('b', 'ask')).toContain('b: decision aborted durably');
+    participant.restart();
+    expect(participant.receive('c', 'prepare')).toEqual(['c: vote no']);
+  });
+
+  it('a participant that has only read refuses nothing, also after a restart', () => {
+    const participant = machineOf(twoPhaseCommit(), 'a');
+    participant.receive('c', 'prepare');
+    expect(participant.command('voted', { vote: 'read-only' })).toEqual(['c: vote read-only durably']);
+    participant.restart();
+    expect(participant.receive('b', 'ask')).toEqual([]);
+  });
+
+  it('the only participant commits once that is durable, and its coordinator never aborts for it', () => {
+    const protocol = twoPhaseCommit({ prepareTimeoutMs: 2, retryMs: 1 });
+    const alone = { participants: ['a'] };
+    const coordinator = machineOf(protocol, 'c');
+    coordinator.command('commit', alone);
+    expect([coordinator.wake(), coordinator.wake(), coordinator.wake()].flat()).toEqual(['a: prepare']);
+    const participant = machineOf(protocol, 'a');
+    participant.receive('c', 'prepare', alone);
+    expect(participant.command('voted', yes)).toEqual(['c: committed durably', 'end committed durably']);
+    participant.restart();
+    expect(participant.receive('c', 'prepare', { ...alone, attempt: 3 })).toEqual(['c: committed']);
+  });
+
+  it.each(['yes', 'no', 'read-only'])(
+    'a coordinator has room again after each transaction with the vote %s',
+    (vote) => {
+      const coordinator = machineOf(twoPhaseCommit({ maxTransactions: 1 }), 'c');
+      for (const transaction of 'xyz') {
+        expect(coordinator.command('commit', { transaction })).toEqual(toAll('prepare'));
+        expect(coordinator.command('commit')).toEqual(['refused']);
+        for (const id of participants) coordinator.receive(id, 'vote', { transaction, vote });
+        for (const id of participants) coordinator.receive(id, 'ack', { transaction, ...committed });
+      }
+    },
+  );
+});
+
+describe('in three-phase commit', () => {
+  it('a coordinator commits when a quorum of different participants is ready in this attempt', () => {
+    const coordinator = voting(threePhaseCommit());
+    expect(coordinator.receive('d', 'vote', yes)).toEqual(toAll('pre committed'));
+    const ready = { standing: 'pre-committed' };
+    for (const id of 'aa') expect(coordinator.receive(id, 'standing', ready)).toEqual([]);
+    expect(coordinator.receive('b', 'standing', { standing: 'pre-aborted' })).toEqual([]);
+    expect(coordinator.receive('d', 'standing', { ...ready, attempt: 1 })).toEqual([]);
+    expect(coordinator.receive('d', 'standing', ready)).toEqual([...toAll('decision committed'), 'decided committed']);
+  });
+
+  it.each([
+    ['committed', 'aborted'],
+    ['aborted', 'committed'],
+  ])('a participant stays pre-%s through a restart, and decides with a quorum', (decision, other) => {
+    const participant = prepared(threePhaseCommit());
+    const standing = `pre-${decision}`;
+    expect(participant.receive('b', 'pre', { decision })).toEqual([`b: standing ${standing} durably`]);
+    participant.restart();
+    expect(participant.receive('d', 'pre', { decision: other })).toEqual([`d: standing ${standing}`]);
+    expect(participant.receive('d', 'standing', { standing: `pre-${other}` })).toEqual([]);
+    expect(participant.receive('b', 'standing', { standing, attempt: 1 })).toEqual([]);
+    expect(participant.receive('b', 'standing', { standing })).toContain(`end ${decision} durably`);
+  });
+
+  it('a participant that is polled before its vote aborts, and never votes yes', () => {
+    const participant = machineOf(threePhaseCommit(), 'a');
+    participant.receive('c', 'prepare');
+    expect(participant.receive('b', 'poll', { standing: 'prepared' })).toContain('b: standing aborted durably');
+    expect(participant.command('voted', yes)).toEqual([]);
+    participant.command('ended');
+    participant.receive('b', 'standing', { standing: 'aborted' });
+    expect(participant.receive('c', 'prepare')).toEqual(['c: standing aborted']);
+  });
+});

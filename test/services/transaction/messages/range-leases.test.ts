@@ -1,0 +1,52 @@
+import Sqlite from 'libsql';
+import { beforeEach, expect, it } from 'vitest';
+import { VirtualClock } from '../../../../src/entries/testing.js';
+import { sqliteDatabase } from '../../../../src/entries/transaction.js';
+import { leaseTable, RangeLeases } from '../../../../src/services/transaction/messages/range-leases.js';
+
+const RANGES = Array.from({ length: 16 }, (_, range) => range);
+
+let clock: VirtualClock;
+let relays: RangeLeases[];
+
+beforeEach(async () => {
+  clock = new VirtualClock();
+  const database = sqliteDatabase(new Sqlite(':memory:'), { clock });
+  await leaseTable(database, 'leases').create();
+  relays = ['a', 'b', 'c'].map((name) => new RangeLeases(database, 'leases', name, 1000));
+});
+
+/** Lets some relays renew in turns, and checks after each renewal that no range has two holders. */
+async function renew(rounds: number, which = relays, busy: readonly number[] = []): Promise<void> {
+  for (let round = 0; round < rounds; round++) {
+    clock.advance(347);
+    for (const relay of which) {
+      await relay.renew((range) => busy.includes(range));
+      expect(RANGES.filter((range) => relays.filter((one) => one.has(range)).length > 1)).toEqual([]);
+    }
+  }
+}
+
+const shares = () => relays.map(({ open }) => open.length);
+
+it('a range moves only when its last message is sent, and gets no new ones meanwhile', async () => {
+  await renew(6, relays, [4, 5]);
+  expect([shares(), relays[0]!.has(4), relays[0]!.has(5)]).toEqual([[6, 4, 4], true, true]);
+  await renew(1);
+  expect(shares()).toEqual([6, 5, 5]);
+});
+
+it('the ranges of a frozen relay go to the others, and come back when it goes on', async () => {
+  await renew(2);
+  await renew(5, relays.slice(1));
+  expect(shares()).toEqual([0, 8, 8]);
+  await renew(3);
+  expect(shares()).toEqual([6, 5, 5]);
+});
+
+it('a relay that closes gives up its own ranges at once, and no others', async () => {
+  await renew(2);
+  await relays[2]!.release();
+  await renew(2, relays.slice(0, 2));
+  expect(shares()).toEqual([8, 8, 0]);
+});
