@@ -65,8 +65,12 @@ export class DividedRateLimiter implements Policy {
   }
 
   /** Like `RateLimiter.allow`, but checks this member's share. */
-  allow(key?: string, calls?: number, now?: number): boolean {
-    return this.#limiter.allow(key, calls, now);
+  allow(key?: string, calls = 1, now?: number): boolean {
+    const { limit, windowMs, burst } = this.#share;
+    const allowed = this.#limiter.allow(key, calls, now);
+    // A call above the share leaves a debt of several windows, which must outlast a pause of its key.
+    if (allowed && calls > burst) this.#limiter.keepKeysFor((calls * windowMs) / limit);
+    return allowed;
   }
 
   /** Like `RateLimiter.consume`. The result describes this member's share. */

@@ -12,8 +12,8 @@ const FIRST_KEYS = 4;
  */
 export class KeyedNumbers {
   readonly #width: number;
-  readonly #keepMs: number;
   readonly #maxPerGeneration: number;
+  #keepMs: number;
   #newer: Generation;
   #older: Generation;
   #since = -Infinity;
@@ -41,6 +41,11 @@ export class KeyedNumbers {
   /** The numbers of the keys that were used; {@link placeOf} says where those of a key begin. Another array after each call of it. */
   get numbers(): Float64Array {
     return this.#newer.numbers;
+  }
+
+  /** Keeps keys for at least this long from now on. */
+  keepFor(ms: number): void {
+    this.#keepMs = Math.max(this.#keepMs, ms);
   }
 
   /** Where the numbers of a key begin. O(1). */

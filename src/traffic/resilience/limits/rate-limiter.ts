@@ -169,6 +169,11 @@ export class RateLimiter implements Policy {
     this.#algorithm.count(this.#keys.numbers, at, -calls, now);
   }
 
+  /** Remembers unused keys for at least this long from now on. @internal */
+  keepKeysFor(ms: number): void {
+    this.#keys.keepFor(ms);
+  }
+
   /** Returns the counters. */
   status(): RateLimiterStatus {
     const { size: keys, forgotten } = this.#keys;

@@ -68,3 +68,13 @@ it('DividedRateLimiter keeps its share when a registry lists no members, and rep
   expect([errors.length, limiter.status()]).toMatchObject([1, { allowed: 2, refused: 1 }]);
   expect(() => limiter.setMembers(-1)).toThrow('members is -1');
 });
+
+it('keeps the debt of a call above the share while its key is quiet and others call', () => {
+  const limiter = new DividedRateLimiter({ limit: 1000, windowMs: 1000, members: 10 });
+  const passedAt: number[] = [];
+  for (let now = 0; now < 30_000; now += 500) {
+    limiter.allow('other', 1, now);
+    if (now % 3000 === 0 && limiter.allow('large', 1000, now)) passedAt.push(now);
+  }
+  expect(passedAt).toEqual([0, 12_000, 24_000]);
+});
