@@ -191,4 +191,11 @@ export const clockMutants: readonly Mutant[] = [
     find: 'if (kept.length > this.#options.maxKept) kept.shift();',
     replace: 'if (kept.length > this.#options.maxKept) kept.pop();',
   },
+  {
+    name: 'a wrong wall time is believed when it comes a second time',
+    suite: 'test/base/clock/steady.test.ts',
+    file: 'base/clock/steady.ts',
+    find: 'this.#jump = null;',
+    replace: '',
+  },
 ];

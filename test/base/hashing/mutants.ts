@@ -156,4 +156,25 @@ export const hashingMutants: readonly Mutant[] = [
     find: 'if (bits !== 0 || typeof hash',
     replace: 'if (bits === 0 || typeof hash',
   },
+  {
+    name: 'maps with other seeds have the same shards',
+    suite: 'test/base/hashing/sharding/shard-map.test.ts',
+    file: 'base/hashing/sharding/partition.ts',
+    find: ' && other.seed === this.seed',
+    replace: '',
+  },
+  {
+    name: 'a removal has only the attempts that its copy has left',
+    suite: 'test/base/hashing/sharding/rebalancer.test.ts',
+    file: 'base/hashing/sharding/rebalancer.ts',
+    find: 'move.from }, attempts: 0',
+    replace: 'move.from }, attempts: open.attempts',
+  },
+  {
+    name: 'Maglev places keys elsewhere than the last release',
+    suite: 'test/base/hashing/placements.test.ts',
+    file: 'base/hashing/maglev.ts',
+    find: 'own ^ SKIP',
+    replace: 'own',
+  },
 ];

@@ -100,4 +100,11 @@ export const quorumMutants: readonly Mutant[] = [
     find: 'isRefusal(error) ? this.#no : this.#unknown',
     replace: 'this.#no',
   },
+  {
+    name: 'the write back ignores the signal',
+    suite: 'test/base/quorum/read-repair.test.ts',
+    file: 'base/quorum/read-repair.ts',
+    find: '    ...shared,\n',
+    replace: '    ...shared,\n    signal: undefined,\n',
+  },
 ];

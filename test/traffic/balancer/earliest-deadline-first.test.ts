@@ -55,7 +55,7 @@ describe('EarliestDeadlineFirst', () => {
     expect(other).toBe(0);
   });
 
-  it.each([0.1, 7, 29, 99.9, 1e-9, 1e9, 1e-200, 1e200])(
+  it.each([29, 99.9, 1e-200, 1e200, ...budget([], [0.1, 7, 1e-9, 1e9])])(
     'is round robin when all have a weight of %d, over many times that time is set back',
     (weight) => {
       const balancer = new EarliestDeadlineFirst(equal(3, weight));

@@ -3,6 +3,7 @@ import { seededRandom } from 'quorate/core';
 import { LatencyQuantile, PeakEwma, type Balancer } from 'quorate/balancer';
 import { VirtualClock } from 'quorate/testing';
 import { learnQuantile } from '../../../src/traffic/balancer/latency-quantile.js';
+import { budget } from '../../budget.js';
 import { latencySuite } from './latency-suite.js';
 
 latencySuite(
@@ -23,7 +24,7 @@ const distributions: readonly { name: string; inverse: (p: number) => number }[]
 
 describe('the estimate of a quantile', () => {
   const cases = distributions.flatMap((distribution) =>
-    [0.5, 0.9, 0.95, 0.99].map((quantile) => ({ ...distribution, quantile })),
+    budget([0.5, 0.95], [0.5, 0.9, 0.95, 0.99]).map((quantile) => ({ ...distribution, quantile })),
   );
 
   it.each(cases)(
@@ -68,21 +69,24 @@ describe('the estimate of a quantile', () => {
     }
   });
 
-  it.each([1, 2, 3])('seed %d: follows a rise to ten times within 60 requests, and a fall within 1000', (seed) => {
-    const random = seededRandom(seed);
-    const estimate = { latency: 0, requests: 0 };
-    const latency = (): number => 0.5 + random();
-    const requestsUntil = (scale: number, reached: () => boolean): number => {
-      for (let i = 0; ; i++) {
-        if (reached()) return i;
-        learnQuantile(estimate, scale * latency(), 1, 0.95);
-      }
-    };
-    for (let i = 0; i < 2000; i++) learnQuantile(estimate, latency(), 1, 0.95);
-    expect(requestsUntil(10, () => estimate.latency > 10)).toBeLessThan(60);
-    for (let i = 0; i < 2000; i++) learnQuantile(estimate, 10 * latency(), 1, 0.95);
-    expect(requestsUntil(1, () => estimate.latency < 2)).toBeLessThan(1000);
-  });
+  it.each(budget([1], [1, 2, 3]))(
+    'seed %d: follows a rise to ten times within 60 requests, and a fall within 1000',
+    (seed) => {
+      const random = seededRandom(seed);
+      const estimate = { latency: 0, requests: 0 };
+      const latency = (): number => 0.5 + random();
+      const requestsUntil = (scale: number, reached: () => boolean): number => {
+        for (let i = 0; ; i++) {
+          if (reached()) return i;
+          learnQuantile(estimate, scale * latency(), 1, 0.95);
+        }
+      };
+      for (let i = 0; i < 2000; i++) learnQuantile(estimate, latency(), 1, 0.95);
+      expect(requestsUntil(10, () => estimate.latency > 10)).toBeLessThan(60);
+      for (let i = 0; i < 2000; i++) learnQuantile(estimate, 10 * latency(), 1, 0.95);
+      expect(requestsUntil(1, () => estimate.latency < 2)).toBeLessThan(1000);
+    },
+  );
 
   it('follows at once what comes after it has forgotten', () => {
     const estimate = { latency: 0, requests: 0 };
@@ -111,7 +115,7 @@ describe('LatencyQuantile', () => {
     return picked / 10_000;
   };
 
-  it.each([1, 2, 3])('seed %d: prefers nodes with the same mean and a better tail', (seed) => {
+  it.each(budget([1], [1, 2, 3]))('seed %d: prefers nodes with the same mean and a better tail', (seed) => {
     const clock = new VirtualClock();
     const options = { random: seededRandom(seed, 1), now: () => clock.now() };
     const nodes = ['tail', 'steady', 'steady too'];

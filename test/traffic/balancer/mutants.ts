@@ -115,5 +115,26 @@ export const balancerMutants: readonly Mutant[] = [
     find: 'covered / clients);',
     replace: 'Math.ceil(covered / clients));',
   },
+  {
+    name: 'zones after the eighth are never tried',
+    suite: 'test/traffic/balancer/layers/prefer-local.test.ts',
+    file: 'traffic/balancer/layers/prefer-local.ts',
+    find: 'yield* left.keys();',
+    replace: '',
+  },
+  {
+    name: 'only the first new server serves a waiting request at once',
+    suite: 'test/traffic/balancer/layers/connection-limits.test.ts',
+    file: 'traffic/balancer/layers/connection-limits.ts',
+    find: 'this.#willServe = false;',
+    replace: '',
+  },
+  {
+    name: 'a draining server makes room for new requests',
+    suite: 'test/traffic/balancer/consistent-hashing.test.ts',
+    file: 'traffic/balancer/consistent-hashing.ts',
+    find: 'member.available && member.weight > 0',
+    replace: 'member.available',
+  },
   ...loadMutants,
 ];

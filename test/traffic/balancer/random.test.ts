@@ -53,7 +53,7 @@ describe.each([
   ['Random', (nodes: Nodes, random?: () => number) => new Random(nodes, random && { random })],
   ['WeightedRandom', (nodes: Nodes, random?: () => number) => new WeightedRandom(nodes, random && { random })],
 ])('%s', (_, make) => {
-  it.each([1, 2, 3])('gives all the same chance, but for chance (seed %d)', (seed) => {
+  it.each(budget([1], [1, 2, 3]))('gives all the same chance, but for chance (seed %d)', (seed) => {
     const nodes = Array.from({ length: 100 }, (_, i) => `n${i}`);
     expectChance(
       chiSquare(
@@ -100,7 +100,7 @@ describe.each([
 });
 
 describe('WeightedRandom', () => {
-  it.each([1, 2, 3])('gives each of a thousand its chance, but for chance (seed %d)', (seed) => {
+  it.each(budget([1], [1, 2, 3]))('gives each of a thousand its chance, but for chance (seed %d)', (seed) => {
     const balancer = new WeightedRandom(thousand, { random: seededRandom(seed) });
     expectChance(chiSquare(tally(balancer, PICKS), thousand), 1000);
   });

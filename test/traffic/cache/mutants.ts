@@ -2,7 +2,7 @@ import type { Mutant } from '../../mutants.js';
 
 const policies = 'test/traffic/cache/policies.test.ts';
 const cache = 'test/traffic/cache/cache.test.ts';
-const traps = 'test/traffic/cache/traps.test.ts';
+const sharedLoads = 'test/traffic/cache/shared-loads.test.ts';
 const fleet = 'test/traffic/cache/fleet.test.ts';
 const bloom = 'test/traffic/cache/bloom-filter.test.ts';
 
@@ -59,42 +59,42 @@ export const cacheMutants: readonly Mutant[] = [
   },
   {
     name: 'the first caller that aborts ends the load of all',
-    suite: traps,
+    suite: sharedLoads,
     file: 'traffic/cache/cache.ts',
     find: 'if (--load.waiters === 0 && this.#end(load))',
     replace: 'if (--load.waiters >= 0 && this.#end(load))',
   },
   {
     name: 'a new caller joins a load that was cancelled',
-    suite: traps,
+    suite: sharedLoads,
     file: 'traffic/cache/cache.ts',
     find: '    if (this.#current.get(load.key) === load) this.#current.delete(load.key);\n',
     replace: '',
   },
   {
     name: 'what was loaded before a delete is kept after it',
-    suite: traps,
+    suite: sharedLoads,
     file: 'traffic/cache/cache.ts',
     find: 'if (this.#current.get(key) === load) store(',
     replace: 'if (this.#underWay.has(load)) store(',
   },
   {
     name: 'a caller after a delete gets what was being loaded before it',
-    suite: traps,
+    suite: sharedLoads,
     file: 'traffic/cache/cache.ts',
     find: '  delete(key: Key): boolean {\n    this.#loads?.void(key);\n',
     replace: '  delete(key: Key): boolean {\n',
   },
   {
     name: 'a loader that throws keeps its place among the loads',
-    suite: traps,
+    suite: sharedLoads,
     file: 'traffic/cache/cache.ts',
     find: '    if (!this.#end(load)) return;\n',
     replace: '',
   },
   {
     name: 'the background loads a key once for each call',
-    suite: traps,
+    suite: sharedLoads,
     file: 'traffic/cache/cache.ts',
     find: 'if (this.#loads === null || this.#loads.has(key)) return;',
     replace: 'if (this.#loads === null || this.#loads.has(key)) this.#loads?.void(key);',
@@ -209,6 +209,13 @@ export const cacheMutants: readonly Mutant[] = [
     suite: 'test/traffic/cache/rare-cases.test.ts',
     file: 'traffic/cache/fleet/fleet-cache.ts',
     find: 'this.#awaySince.delete(owner);',
+    replace: '',
+  },
+  {
+    name: 'a missed delete replaces those before it',
+    suite: 'test/traffic/cache/fleet.test.ts',
+    file: 'traffic/cache/fleet/fleet-cache.ts',
+    find: '...(missed ?? []), ',
     replace: '',
   },
 ];

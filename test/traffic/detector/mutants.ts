@@ -128,4 +128,11 @@ export const detectorMutants: readonly Mutant[] = [
     find: '  const first = firstThatMayCome(link, intervalMs, shiftMs, last);',
     replace: '  const first = Math.min(0, firstThatMayCome(link, intervalMs, shiftMs, last));',
   },
+  {
+    name: 'rounding makes a variance negative, and a dead peer is never suspected',
+    suite: 'test/traffic/detector/stability.test.ts',
+    file: 'traffic/detector/windowed-detector.ts',
+    find: 'Math.max(0, ',
+    replace: 'Math.max(-Infinity, ',
+  },
 ];

@@ -142,10 +142,15 @@ describe('a process that uses dnsEndpoints', () => {
     await using server = await DnsServer.listen('silence');
     // The resolver of Node itself gives up after some seconds, however long it is told to wait.
     const use = `
+      const { prototype } = (await import('node:dns/promises')).Resolver;
+      const { resolve4 } = prototype;
+      prototype.resolve4 = function (...question) {
+        const answer = resolve4.apply(this, question);
+        answer.catch(({ code }) => console.log(code));
+        return answer;
+      };
       void source.next();
-      await source.close();
-      const closed = performance.now();
-      process.on('exit', () => console.log(performance.now() - closed < 2000));`;
-    expect(await run(program(server, use))).toBe('true');
+      await source.close();`;
+    expect(await run(program(server, use))).toBe('ECANCELLED');
   });
 });

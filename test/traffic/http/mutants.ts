@@ -226,4 +226,11 @@ export const httpMutants: readonly Mutant[] = [
     find: "this.#mayHaveHappened ||= error?.outcome !== 'failed';",
     replace: '',
   },
+  {
+    name: 'the second drain of a server does not wait',
+    suite: 'test/traffic/http/balanced-fetch.test.ts',
+    file: 'traffic/http/server.ts',
+    find: 'server.idle = undefined;',
+    replace: '',
+  },
 ];

@@ -381,4 +381,25 @@ export const resilienceMutants: readonly Mutant[] = [
     find: 'find((cause) => isQuorateError(cause))',
     replace: 'findLast((cause) => isQuorateError(cause))',
   },
+  {
+    name: 'the debt of a large call is forgotten',
+    suite: 'test/traffic/resilience/fleet/divided-rate-limiter.test.ts',
+    file: 'traffic/resilience/fleet/divided-rate-limiter.ts',
+    find: 'allowed && calls > burst',
+    replace: 'false',
+  },
+  {
+    name: 'a sweep removes the counts of busy keys',
+    suite: 'test/traffic/resilience/fleet/sqlite.test.ts',
+    file: 'traffic/resilience/fleet/sql-store.ts',
+    find: ' AND full_at <= (SELECT ${NOW[dialect]})',
+    replace: '',
+  },
+  {
+    name: 'a sliding counter forgets the previous window of a quiet key',
+    suite: 'test/traffic/resilience/limits/rate-limiter.test.ts',
+    file: 'traffic/resilience/limits/sliding-counter.ts',
+    find: 'keepMs: 2 * windowMs',
+    replace: 'keepMs: windowMs',
+  },
 ];

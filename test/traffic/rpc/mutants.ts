@@ -280,6 +280,20 @@ const bugs: Readonly<Record<string, readonly (readonly [string, string, string, 
     ['a call that is cut at the close says failed', 'grpc/incoming-call.ts', 'this.#hasBegun = true;', ''],
     ['the health says SERVING during the close', 'grpc/health.ts', ' && this.#isOpen()', ''],
   ],
+  attempts: [
+    [
+      'a further attempt loses the key of its call',
+      'attempts.ts',
+      '(balancer, key, rules)',
+      '(balancer, undefined, rules)',
+    ],
+  ],
+  'side-by-side': [
+    ['a server closes when the first of its calls ends', 'server.ts', '--this.#running === 0', '--this.#running >= 0'],
+  ],
+  'grpc/end-to-end': [
+    ['a client takes any certificate', 'grpc/connection.ts', 'rejectUnauthorized: true', 'rejectUnauthorized: false'],
+  ],
 };
 
 /** Bugs that clients and servers of calls have had, or might. Each must be found by its suite. */

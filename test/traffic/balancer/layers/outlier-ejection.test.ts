@@ -11,6 +11,7 @@ import { HealthGate, LayerOrderError, OutlierEjection, SlowStart } from 'quorate
 import { seededRandom } from 'quorate/core';
 import type { OutlierDetectorOptions } from 'quorate/health';
 import { sequence } from '../active-nodes.js';
+import { budget } from '../../../budget.js';
 
 /** Nodes in turn, and a clock that is set by hand. */
 function setUp(nodes: string, options: OutlierDetectorOptions = {}) {
@@ -181,18 +182,21 @@ describe('OutlierEjection', () => {
     expect(() => new SlowStart(new OutlierEjection(new LeastConnections()))).toThrow('around SlowStart');
   });
 
-  it.each([1, 2, 3])('finds one of ten nodes that fails a third of its requests, and no other; seed %d', (seed) => {
-    const random = seededRandom(seed);
-    const ejections: string[] = [];
-    const { time, balancer } = setUp('abcdefghij', {
-      consecutiveFailures: 20, // not what is looked for here
-      onEjection: (node, reason) => ejections.push(`${node} ${reason}`),
-    });
-    for (; time.now <= 120_000; time.now += 5) {
-      const { node, done } = balancer.pick();
-      done({ failed: random() < (node === 'd' ? 1 / 3 : 0.01) });
-    }
-    // From 10 to 40 s, from 50 to 110 s, and from 120 s on.
-    expect(ejections).toEqual(['d success-rate', 'd success-rate', 'd success-rate']);
-  });
+  it.each(budget([1], [1, 2, 3]))(
+    'finds one of ten nodes that fails a third of its requests, and no other; seed %d',
+    (seed) => {
+      const random = seededRandom(seed);
+      const ejections: string[] = [];
+      const { time, balancer } = setUp('abcdefghij', {
+        consecutiveFailures: 20, // not what is looked for here
+        onEjection: (node, reason) => ejections.push(`${node} ${reason}`),
+      });
+      for (; time.now <= 120_000; time.now += 5) {
+        const { node, done } = balancer.pick();
+        done({ failed: random() < (node === 'd' ? 1 / 3 : 0.01) });
+      }
+      // From 10 to 40 s, from 50 to 110 s, and from 120 s on.
+      expect(ejections).toEqual(['d success-rate', 'd success-rate', 'd success-rate']);
+    },
+  );
 });

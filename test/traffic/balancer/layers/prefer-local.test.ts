@@ -103,7 +103,7 @@ describe('PreferLocal', () => {
     expect(balancer.localShare).toBe(0.75);
   });
 
-  it.each([1, 2, 3])('draws by shares, but for chance (seed %d)', (seed) => {
+  it.each(budget([1], [1, 2, 3]))('draws by shares, but for chance (seed %d)', (seed) => {
     const balancer = zones({ random: seededRandom(seed) });
     addNodes(balancer, 'a', 2);
     addNodes(balancer, 'b', 1);

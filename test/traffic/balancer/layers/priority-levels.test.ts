@@ -12,6 +12,7 @@ import {
 import { InvalidOptionError, seededRandom } from 'quorate/core';
 import { tally } from '../active-nodes.js';
 import { events, play } from '../balancer-suite.js';
+import { budget } from '../../../budget.js';
 import { addNodes, groupsSuite, onlyAvailable, shares, sweep } from './groups.js';
 
 const priorityOf = (node: string): number => node.charCodeAt(0) - 'a'.charCodeAt(0);
@@ -47,7 +48,7 @@ describe('PriorityLevels', () => {
     expect(shares(fleet([25, 25, 20]), 100)).toEqual({ a: 0.34, b: 0.33, c: 0.33 });
   });
 
-  it.each([1, 2, 3])('draws levels by their loads, but for chance (seed %d)', (seed) => {
+  it.each(budget([1], [1, 2, 3]))('draws levels by their loads, but for chance (seed %d)', (seed) => {
     const counts = shares(fleet([50, 100], { random: seededRandom(seed) }), 40_000);
     expect(Math.abs(counts.a! - 0.7)).toBeLessThan(5 * Math.sqrt((0.7 * 0.3) / 40_000));
   });

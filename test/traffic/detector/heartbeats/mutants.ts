@@ -212,4 +212,11 @@ export const heartbeatMutants: readonly Mutant[] = [
     find: '.includes(true)',
     replace: '[1]!',
   },
+  {
+    name: 'a peer that is watched stays a guest',
+    suite: 'test/traffic/detector/heartbeats/monitor.test.ts',
+    file: 'traffic/detector/heartbeats/monitor.ts',
+    find: 'peer.guest = false;',
+    replace: '',
+  },
 ];
