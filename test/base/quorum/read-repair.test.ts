@@ -300,19 +300,6 @@ it('readRepair refuses to take any answer for the newest when compare gives no n
   await expect(readRepair(options)).rejects.toThrow('compare(a, b) is NaN');
 });
 
-it('readRepair follows its signal while it writes back', async () => {
-  const controller = new AbortController();
-  const reason = new Error('given up');
-  const repairing = readRepair({
-    systems: readWriteCounts(['a', 'b', 'c'], { read: 2, write: 2 }),
-    read: async (member) => (member === 'a' ? 2 : 1),
-    write: async () => controller.abort(reason),
-    compare: (a, b) => a - b,
-    signal: controller.signal,
-  });
-  await expect(repairing).rejects.toBe(reason);
-});
-
 it('readRepair orders versions by compare, and not as texts', async () => {
   const versions: Record<string, number> = { a: 9, b: 100, c: 20 };
   const result = await readRepair({

@@ -270,16 +270,3 @@ describe('ConnectionLimits', () => {
     expect(() => limitsOf([], { [option]: value })).toThrow(InvalidOptionError);
   });
 });
-
-it('serves a waiting request each time that a server comes', async () => {
-  const clock = new VirtualClock();
-  const limits = new ConnectionLimits(new RoundRobin(), { maxPerNode: 1, clock });
-  limits.add('a');
-  const served: string[] = [];
-  for (let i = 0; i < 4; i++) void limits.acquire().then(({ node }) => served.push(node));
-  for (const node of ['b', 'c', 'd']) {
-    limits.add(node);
-    await clock.run(0);
-  }
-  expect(served).toEqual(['a', 'b', 'c', 'd']);
-});

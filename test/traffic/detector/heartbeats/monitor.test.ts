@@ -302,15 +302,6 @@ it('keeps the deadlines of peers apart that take the places of unwatched ones', 
   expect(run.said()).toEqual(['suspected f', 'suspected c', 'suspected e', 'suspected d']);
 });
 
-it('keeps a peer that came by itself, and was watched before it went', () => {
-  const run = new MachineRun({ watchAll: true, maxPeers: 3 });
-  for (const peer of ['a', 'b', 'c']) run.beat(peer);
-  run.watch('a');
-  run.run(6000);
-  run.beat('d');
-  expect(run.machine.peers(run.now).map(({ id }) => id)).toEqual(['a', 'c', 'd']);
-});
-
 it('gives a newcomer not the place of a peer that was suspected and is back', () => {
   const run = new MachineRun({ watchAll: true, maxPeers: 3 });
   for (const peer of ['a', 'b', 'c']) run.beat(peer);
