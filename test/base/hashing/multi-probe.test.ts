@@ -37,7 +37,7 @@ describe('multi-probe hashing', () => {
 
   it('makes the second the first when the first goes', () => {
     const hash = new MultiProbe(names(20));
-    for (let i = 0; i < 200; i++) {
+    for (let i = 0; i < budget(20, 200); i++) {
       const [first, ...others] = hash.getN(`key-${i}`, 20);
       expect(new MultiProbe(names(20).filter((node) => node !== first)).getN(`key-${i}`, 20)).toEqual(others);
     }
@@ -59,7 +59,10 @@ describe('multi-probe hashing', () => {
     const peak = (probes: number): number => {
       const hash = new MultiProbe(names(100), { probes });
       const counts = new Map<string, number>();
-      for (let i = 0; i < 50_000; i++) counts.set(hash.get(`key-${i}`)!, (counts.get(hash.get(`key-${i}`)!) ?? 0) + 1);
+      for (let i = 0; i < 50_000; i++) {
+        const node = hash.get(`key-${i}`)!;
+        counts.set(node, (counts.get(node) ?? 0) + 1);
+      }
       return Math.max(...counts.values()) / 500;
     };
     expect(peak(1)).toBeGreaterThan(2);

@@ -1,10 +1,17 @@
 import { expect, it } from 'vitest';
-import { choose, disjointQuorums, dual } from '../../../src/entries/quorum.js';
+import { choose, disjointQuorums, dual, weighted } from 'quorate/quorum';
+import { failureProbability, resilience } from 'quorate/quorum/analysis';
 
-it('disjointQuorums gives up with an error where it would have to remember too much', () => {
-  // Every member in several overlapping parts: few assignments leave the same to be decided.
-  const ids = [...'abcdefghijklmnopqrst'];
-  const overlapping = ids.map((_, i) => choose(2, ...[0, 1, 2].map((k) => ids[(i * 3 + k * k * 7) % 20]!)));
-  const mixed = choose(10, ...overlapping);
-  expect(() => disjointQuorums(mixed, dual(mixed))).toThrow(expect.objectContaining({ code: 'quorums-too-complex' }));
+const ids = Array.from({ length: 40 }, (_, i) => `n${i}`);
+// Every member is in several overlapping parts, so few assignments leave the same to be decided.
+const parts = ids.slice(0, 20).map((_, i) => choose(2, ...[0, 1, 2].map((k) => ids[(i * 3 + k * k * 7) % 20]!)));
+const mixed = choose(10, ...parts);
+const manySums = weighted(ids.map((id, i) => [id, Math.floor(1e6 * (1 + Math.sqrt(i + 2)))] as const));
+
+it.each([
+  ['disjointQuorums', () => disjointQuorums(mixed, dual(mixed))],
+  ['resilience', () => resilience(mixed)],
+  ['failureProbability', () => failureProbability(manySums, 0.1)],
+])('%s gives up with an error where it would have to remember too much', (_, search) => {
+  expect(search).toThrow(expect.objectContaining({ code: 'quorums-too-complex' }));
 });

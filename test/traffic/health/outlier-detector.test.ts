@@ -344,6 +344,8 @@ describe('OutlierDetector', () => {
       ms: fc.oneof({ weight: 6, arbitrary: fc.constantFrom(0, 0, 1) }, { weight: 1, arbitrary: fc.nat({ max: 45 }) }),
     });
     const reasons = new Set<string>();
+    // Long histories that reach each reason, whatever the seed of the others is.
+    const examples = fc.sample(fc.tuple(fc.array(event, { minLength: 250, maxLength: 250 })), { seed: 1, numRuns: 5 });
     fc.assert(
       fc.property(fc.array(event, { minLength: 20, maxLength: 250 }), (events) => {
         const { minNodes, minRequests, stdevFactor, threshold, ...others } = options;
@@ -387,7 +389,7 @@ describe('OutlierDetector', () => {
         }
         for (const line of told) reasons.add(line.split(' ')[1]!);
       }),
-      { numRuns: budget(60, 1000) },
+      { examples, numRuns: budget(25, 1000) },
     );
     expect([...reasons].sort()).toEqual(['consecutive-failures', 'failure-percentage', 'returns', 'success-rate']);
   });

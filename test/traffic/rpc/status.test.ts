@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { codePoint } from '../../code-point.js';
 import { ERRORS } from '../../../src/base/core/error-table.js';
 import { RequestError } from '../../../src/entries/rpc.js';
 import { envelope, EnvelopeReader } from '../../../src/traffic/rpc/envelopes.js';
@@ -57,7 +58,7 @@ describe('an error as a status', () => {
   });
 
   it('keeps any short message', () => {
-    const texts = fc.string({ unit: 'binary', minLength: 1, maxLength: 50 });
+    const texts = fc.string({ unit: codePoint, minLength: 1, maxLength: 50 });
     const property = fc.property(texts, (text) => sent(new RequestError('a', text)).message === text);
     fc.assert(property);
   });

@@ -88,13 +88,6 @@ describe('resilience', () => {
     const fatal = heaviestFirst.findIndex((weight) => (left -= weight) < system.threshold) + 1;
     expect(resilience(system)).toBe(fatal - 1);
   });
-
-  it('gives up with an error where too many sets differ in what they leave', () => {
-    const ids = letters(20);
-    const overlapping = ids.map((_, i) => choose(2, ...[0, 1, 2].map((k) => ids[(i * 3 + k * k * 7) % 20]!)));
-    const system = choose(10, ...overlapping);
-    expect(() => resilience(system)).toThrow(expect.objectContaining({ code: 'quorums-too-complex' }));
-  });
 });
 
 describe('failureProbability', () => {
@@ -139,13 +132,6 @@ describe('failureProbability', () => {
     const system = weighted(Object.fromEntries(ids.map((id, i) => [id, 2 ** i])));
     expect(failureProbability(system, 0.5)).toBeCloseTo(0.5, 12); // the heaviest decides alone
     expect(failureProbability(system, 0.1)).toBeCloseTo(0.1, 12);
-  });
-
-  it('gives up with an error where members have too many sums of weights', () => {
-    const heavy = Object.fromEntries(letters(40).map((id, i) => [id, Math.floor(1e6 * (1 + Math.sqrt(i + 2)))]));
-    expect(() => failureProbability(weighted(heavy), 0.1)).toThrow(
-      expect.objectContaining({ code: 'quorums-too-complex' }),
-    );
   });
 
   it('refuses a Map of probabilities, and what is no system', () => {

@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import protobuf from 'protobufjs';
 import { describe, expect, it } from 'vitest';
+import { codePoint } from '../../../code-point.js';
 import { MalformedError } from '../../../../src/base/core/errors.js';
 import { messageCodec, type Fields } from '../../../../src/traffic/rpc/protobuf/messages.js';
 import { budget } from '../../../budget.js';
@@ -36,7 +37,7 @@ const scalars = {
   small: fc.integer(),
   signed: int64,
   unsigned: fc.bigInt(0n, 2n ** 64n - 1n),
-  text: fc.string({ unit: 'binary' }),
+  text: fc.string({ unit: codePoint }),
   data: fc.uint8Array({ maxLength: 200, size: 'max' }),
   numbers: fc.array(int64, { minLength: 1 }),
 };
