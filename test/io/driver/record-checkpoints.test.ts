@@ -26,3 +26,23 @@ describe('the next checkpoint of records', () => {
     expect(await checkpointsAfter([1000, 5000, 4999, 1000], 10_000)).toEqual([1, 1, 1, 2]);
   });
 });
+
+it('checkpoints of records are written one at a time, and go on after each failure, which is reported', async () => {
+  const journal = new MemoryJournal();
+  const written = vi.spyOn(journal, 'checkpoint').mockRejectedValue(new Error('no room'));
+  const report = vi.fn();
+  const checkpoints = new RecordCheckpoints({
+    journal,
+    group: 'g',
+    everyBytes: 10,
+    chunks: () => recordChunks([]),
+    report,
+  });
+  const record = { group: 'g', index: 0, data: new Uint8Array(4) };
+  for (const count of [1, 2, 3]) {
+    checkpoints.appended([record, record, record]);
+    checkpoints.appended([record, record, record]);
+    await Promise.allSettled(written.mock.results.map(({ value }) => value as Promise<void>));
+    expect([written.mock.calls.length, report.mock.calls.length]).toEqual([count, count]);
+  }
+});

@@ -11,3 +11,11 @@ it('no nonce comes twice with a key: the same bytes are never sealed alike, by o
   );
   expect(new Set(encrypted).size).toBe(600);
 });
+
+it('a sealed packet does not open when any byte is changed, also of its plain prefix', () => {
+  const sealer = new Sealer(new Keys(new Uint8Array(32).map((_, i) => i)));
+  const sealed = sealer.seal(Uint8Array.of(1, 2, 3), Buffer.from('news'));
+  expect(sealer.open(sealed, 3)?.toString()).toBe('news');
+  const opens = (at: number): boolean => sealer.open(Buffer.from(sealed.with(at, sealed[at]! ^ 1)), 3) !== null;
+  expect([...sealed.keys()].filter(opens)).toEqual([]);
+});

@@ -1,5 +1,6 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { pauseInBackground } from '../../../src/base/waiting/index.js';
+import { unavailableError } from '../../../src/entries/coordination.js';
 import { busyClock } from '../../busy-clock.js';
 import { EngineCalls } from '../../../src/services/coordination/engine-calls.js';
 import { Owners } from './owners.js';
@@ -79,5 +80,50 @@ describe('a session on an engine that has as many calls as it takes', () => {
     for (let n = 0; n < 10_000; n++) void calls.run(undefined, () => new Promise(() => {}));
     await owners.run(2000, 100);
     expect(session.signal.aborted).toBe(false);
+  });
+});
+
+describe('a session of 3 s', () => {
+  async function open(renew: () => Promise<boolean>) {
+    const owners = new Owners();
+    const end = vi.fn(async () => {});
+    const store = owners.open({ openSession: async (ttlMs) => ({ id: 'a', ttlMs, renew, end }) });
+    return { owners, store, end, session: await store.openSession({ ttlMs: 3000 }) };
+  }
+
+  it('outlasts renewals that fail or hang, again and again', async () => {
+    let renewals = 0;
+    const { owners, session } = await open(async () => {
+      if (++renewals % 3 === 1) throw unavailableError('memory', 'it is away');
+      return renewals % 3 === 0 || new Promise(() => {});
+    });
+    await owners.clock.run(20_000);
+    expect(session.signal.aborted).toBe(false);
+  });
+
+  it('is lost when its time is over, is ended at the engine, and is not revived by a late answer', async () => {
+    let answer = (_: boolean): void => {};
+    const { owners, session, end } = await open(() => new Promise((resolve) => (answer = resolve)));
+    await owners.clock.run(2969);
+    session.requireValid();
+    await owners.clock.run(6);
+    expect(session.signal.reason).toMatchObject({ code: 'session-lost' });
+    answer(true);
+    await owners.clock.run(10);
+    expect([session.validUntil, end.mock.calls.length]).toEqual([2970, 1]);
+  });
+
+  it.each(['put', 'enqueue'])('is lost at once when the engine does not know it at a %s', async (call) => {
+    const { store, session } = await open(async () => true);
+    const writing = call === 'put' ? store.put('a', '', { session }) : store.enqueue('q/', 'a', '', { session });
+    await expect(writing).rejects.toMatchObject({ code: 'session-lost' });
+    expect([session.signal.aborted, session.validUntil]).toEqual([true, 0]);
+  });
+
+  it('ends with its store, as do others that are open or still opening', async () => {
+    const { store, end } = await open(async () => true);
+    await store.openSession();
+    await Promise.all([store.openSession(), store.close()]);
+    expect(end).toHaveBeenCalledTimes(3);
   });
 });

@@ -261,3 +261,40 @@ describe('ownerOf', () => {
     expect(await world.settled(restarted.ownerOf('key'))).toMatchObject({ id: 'new', isLocal: true });
   });
 });
+
+it('a shard is given back only after the last of three calls, and takes no new one meanwhile', async () => {
+  const world = new World();
+  const a = await world.join('a', { count: 1 });
+  await world.has(a, 1);
+  const b = await world.join('b', { count: 1 });
+  await a.runOwned('key', () => {});
+  const calls = [100, 500, 300].map((ms) => a.runOwned('key', () => pause(world.clock, ms).then(() => ms)));
+  const closing = a.close();
+  await expect(a.runOwned('key', () => {})).rejects.toMatchObject({ code: 'not-owner' });
+  await world.run(490);
+  expect(b.status().owned).toEqual([]);
+  await world.run(200);
+  expect(b.status().owned).toEqual([0]);
+  expect(await Promise.all(calls)).toEqual([100, 500, 300]);
+  await closing;
+});
+
+it('a process forgets the members and owners that left while it was cut off', async () => {
+  const world = new World();
+  const a = await world.join('a');
+  const { store, cut, mend } = world.openCuttable();
+  const observer = await world.join('observer', { owns: false }, store);
+  await world.until(() => !observer.status().owners.includes(null));
+  cut();
+  await world.settled(a.close());
+  mend();
+  await world.run(2000);
+  expect(observer.status()).toEqual({ members: [], owners: [null, null, null, null], owned: [] });
+});
+
+it('of three processes that start at once with different counts, one opens', async () => {
+  const world = new World();
+  const results = await Promise.allSettled([3, 5, 7].map((count) => world.join(`${count}`, { count })));
+  const refused = { reason: { code: 'layout-differs' } };
+  expect(results).toMatchObject([{ status: 'fulfilled' }, refused, refused]);
+});

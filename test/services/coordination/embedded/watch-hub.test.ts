@@ -15,3 +15,14 @@ it('a watch misses no change on a member that is stopping, when another watch as
     { changes: [], revision: 1 },
   ]);
 });
+
+it('all waiting watches are told to list again when a snapshot has replaced their changes', async () => {
+  let revision = 3;
+  const local = { head: () => ({ revision }), changesAfter: (after: number) => (after < revision ? null : []) };
+  const hub = new WatchHub(local as never, new VirtualClock());
+  const waiting = ['a', 'b', 'c'].map((from) => hub.changes({ from, after: 3 }));
+  revision = 9;
+  hub.applied();
+  hub.close();
+  expect(await Promise.all(waiting)).toEqual(Array(3).fill({ changes: null, revision: 9 }));
+});

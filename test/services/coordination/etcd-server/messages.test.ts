@@ -1,0 +1,36 @@
+import { createRequire } from 'node:module';
+import { loadSync } from '@grpc/proto-loader';
+import { expect, it } from 'vitest';
+import { MESSAGES, type Messages } from '../../../../src/services/coordination/etcd-server/messages.js';
+
+interface Descriptor {
+  readonly name: string;
+  readonly field: readonly { name: string; number: number; type: string; typeName: string; label: string }[];
+}
+
+const definitions = loadSync(createRequire(import.meta.url).resolve('etcd3/proto/rpc.proto'), { keepCase: true });
+const descriptorOf = (name: string): Descriptor =>
+  (definitions[`etcdserverpb.${name}`] ?? definitions[`mvccpb.${name.split('.').at(-1)}`])!.type as Descriptor;
+
+/** Types that are the same on the wire have one name. */
+const onWire = (type: string): string =>
+  type.replace('TYPE_', '').toLowerCase().replace('enum', 'int32').replace('string', 'bytes');
+
+/** The fields whose number, type or repetition differs, also in nested messages. */
+function differences(fields: Messages[0], message: string): string[] {
+  return Object.entries(fields).flatMap(([name, [number, type, repeated]]) => {
+    const theirs = descriptorOf(message).field.find((field) => field.name === name);
+    const isSame =
+      theirs?.number === number &&
+      onWire(theirs.type) === (typeof type === 'string' ? onWire(type) : 'message') &&
+      (theirs.label === 'LABEL_REPEATED') === (repeated !== undefined);
+    if (!isSame) return [`${message}.${name}`];
+    return typeof type === 'object' ? differences(type, theirs.typeName) : [];
+  });
+}
+
+it.each(Object.keys(MESSAGES))('%s has its fields as the definitions of the package etcd3 have them', (method) => {
+  const [request, answer] = MESSAGES[method]!;
+  const name = method === 'Compact' ? 'Compaction' : method;
+  expect([...differences(request, `${name}Request`), ...differences(answer, `${name}Response`)]).toEqual([]);
+});

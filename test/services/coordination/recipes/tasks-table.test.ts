@@ -1,0 +1,59 @@
+import { describe, expect, it } from 'vitest';
+import type { TaskRecord } from '../../../../src/services/coordination/recipes/tasks/record.js';
+import { TaskTable } from '../../../../src/services/coordination/recipes/tasks/table.js';
+import { Owners } from '../owners.js';
+
+const { signal } = new AbortController();
+const record: TaskRecord = { id: 'a', input: null, state: 'waiting', attempts: 0, due: 70 };
+
+// Workers find tasks by their reminders alone, so a task without one is lost.
+describe.each([true, false])('on a store with guards: %s', (guards) => {
+  function open() {
+    const owners = new Owners();
+    const client = owners.client();
+    const beforeRecord: (() => Promise<unknown>)[] = [];
+    const store = owners.open({
+      caps: { ...client.caps, guards },
+      async put(key, value, conditions) {
+        if (key === 'tasks/jobs/tasks/a') await beforeRecord.shift()?.();
+        return client.put(key, value, conditions);
+      },
+    });
+    return { table: new TaskTable(store, 'jobs', () => {}), beforeRecord };
+  }
+
+  it('a new task has its reminder, though workers remove that before the task is written', async () => {
+    const { table, beforeRecord } = open();
+    const remove = (): Promise<void> => table.forget(table.reminderOf(record), null, signal);
+    beforeRecord.push(remove, remove);
+    await table.schedule(record, 0n, signal);
+    expect(await table.reminders(9)).toMatchObject([{ name: 'a', due: 70, isStart: true }]);
+  });
+
+  it.each(['no task', 'an earlier revision'])('a task keeps its reminder from a worker that saw %s', async (saw) => {
+    const { table } = open();
+    const earlier = (await table.schedule(record, 0n, signal))!;
+    await table.schedule({ ...record, attempts: 1 }, earlier.revision, signal);
+    await table.forget(table.reminderOf(record), saw === 'no task' ? null : earlier, signal);
+    expect(await table.reminders(9)).toMatchObject([{ name: 'a', due: 70 }]);
+  });
+
+  it('a task that has changed is neither updated nor removed by its earlier revision', async () => {
+    const { table } = open();
+    const earlier = (await table.schedule(record, 0n, signal))!;
+    const later = await table.update(earlier, { ...record, attempts: 1 }, signal);
+    expect(await table.update(earlier, { ...record, attempts: 1 }, signal)).toBeNull();
+    expect(await table.remove(earlier, signal)).toBe(false);
+    expect(await table.read('a')).toEqual(later);
+  });
+
+  it.each([
+    ['failed', ['a']],
+    ['done', []],
+  ] as const)('a task that another worker has left %s is listed as failed: %j', async (state, listed) => {
+    const { table } = open();
+    await table.schedule({ ...record, state }, 0n, signal);
+    await table.givingUp(record, signal, async () => false);
+    expect(await table.markedFailed({})).toEqual(listed);
+  });
+});

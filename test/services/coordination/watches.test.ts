@@ -1,0 +1,53 @@
+import { expect, it } from 'vitest';
+import { deferred } from '../../../src/base/waiting/index.js';
+import { createStore, type WatchEvent } from '../../../src/entries/coordination.js';
+import { Follower } from '../../../src/tools/testing/conformance/store-bench.js';
+import { Owners } from './owners.js';
+
+function shown(event: WatchEvent): string {
+  if (event.type === 'put') return `put ${event.entry.key} ${event.entry.revision}`;
+  return `${event.type === 'delete' ? `delete ${event.key}` : 'resync'} ${event.revision}`;
+}
+
+it('a watch reports the writes around its first listing once each', async () => {
+  const owners = new Owners();
+  const writer = owners.open();
+  const store = owners.open({
+    async list(prefix) {
+      for (const key of ['a', 'b']) await writer.put(key, '');
+      const listing = await writer.list(prefix);
+      for (const key of ['c', 'd']) await writer.put(key, '');
+      return listing;
+    },
+  });
+  const follower = new Follower(store.watch(''));
+  await owners.run(100);
+  expect(follower.events.map(shown)).toEqual(['resync 2', 'put c 3', 'put d 4']);
+});
+
+it('a watch that polls reports changes by their revisions, and lists again once for another cluster', async () => {
+  const owners = new Owners();
+  const { subscribe, ...client } = owners.client();
+  let change = deferred();
+  const engine = { ...client, cluster: 'first', changed: () => (change = deferred()).promise };
+  const store = createStore(engine);
+  const poll = (): Promise<void> => (change.resolve(), owners.run(100));
+  for (const key of ['x', 'y', 'z']) await store.put(key, '');
+  const follower = new Follower(store.watch(''));
+  await poll();
+  for (const key of ['x', 'z']) await store.delete(key);
+  for (const key of ['b', 'c', 'a']) await store.put(key, '');
+  await poll();
+  engine.cluster = 'second';
+  await poll();
+  await poll();
+  expect(follower.events.map(shown)).toEqual([
+    'resync 3',
+    'put b 6',
+    'put c 7',
+    'put a 8',
+    'delete x 8',
+    'delete z 8',
+    'resync 8',
+  ]);
+});
