@@ -175,15 +175,6 @@ describe('MemoryNetwork', () => {
     expect(() => new MemoryNetwork().transport('a', { maxMessageBytes: 100 })).toThrow('codec is undefined');
   });
 
-  it('has listeners on 65,536 channels at most', () => {
-    const a = new MemoryNetwork().transport('a');
-    const stops = Array.from({ length: 65_536 }, (_, i) => a.channel(`c${i}`).listen({ message() {} }));
-    const listen = (): unknown => a.channel('one-more').listen({ message() {} });
-    expect(listen).toThrow(expect.objectContaining({ code: 'too-many-channels' }));
-    stops[7]!();
-    expect(listen).not.toThrow();
-  });
-
   it('remembers 255 channels to which nobody listens', () => {
     const a = new MemoryNetwork().transport('a');
     const [first, second] = [a.channel('first'), a.channel('second')];

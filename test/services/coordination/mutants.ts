@@ -6,7 +6,7 @@ const fence = 'test/services/coordination/recipes/fence.test.ts';
 const leases = 'test/services/coordination/embedded/leases.test.ts';
 const history = 'test/services/coordination/embedded/history.test.ts';
 const reports = 'test/services/coordination/reports.test.ts';
-const rare = 'test/services/coordination/recipes/rare-cases.test.ts';
+const lostAnswers = 'test/services/coordination/recipes/lost-answers.test.ts';
 
 /** Bugs by which a lock has two owners or none, or a resource lets the wrong one in. Most were found in other libraries. */
 export const coordinationMutants: readonly Mutant[] = [
@@ -209,7 +209,7 @@ export const coordinationMutants: readonly Mutant[] = [
   },
   {
     name: 'sorts versions of settings as texts',
-    suite: rare,
+    suite: 'test/services/coordination/recipes/settings.test.ts',
     file: 'services/coordination/recipes/settings.ts',
     find: "`${version}`.padStart(16, '0')",
     replace: 'version',
@@ -223,14 +223,14 @@ export const coordinationMutants: readonly Mutant[] = [
   },
   {
     name: "takes another process's task for its own after a lost answer",
-    suite: rare,
+    suite: lostAnswers,
     file: 'services/coordination/recipes/tasks/table.ts',
     find: 'entry?.text === text ?',
     replace: 'entry !== null ?',
   },
   {
     name: "takes another process's number for its own",
-    suite: rare,
+    suite: lostAnswers,
     file: 'services/coordination/recipes/node-numbers.ts',
     find: 'entry?.text === value ? entry.revision : null',
     replace: 'entry?.revision ?? null',
@@ -321,70 +321,70 @@ export const coordinationMutants: readonly Mutant[] = [
   },
   {
     name: 'a fence forgets its cluster after a token without one',
-    suite: 'test/services/coordination/recipes/second-times.test.ts',
+    suite: 'test/services/coordination/recipes/fence.test.ts',
     file: 'services/coordination/recipes/fence.ts',
     find: 'this.#cluster ??= cluster;',
     replace: 'this.#cluster = cluster;',
   },
   {
     name: 'an earlier reader lowers the highest token of a fence',
-    suite: 'test/services/coordination/recipes/second-times.test.ts',
+    suite: 'test/services/coordination/recipes/fence.test.ts',
     file: 'services/coordination/recipes/fence.ts',
     find: 'if (token > this.#highest) this.#highest = token;',
     replace: 'this.#highest = token;',
   },
   {
     name: 'several locks count as held while the first one is',
-    suite: 'test/services/coordination/recipes/second-times.test.ts',
+    suite: 'test/services/coordination/recipes/lock-all.test.ts',
     file: 'services/coordination/recipes/lock-all.ts',
     find: 'for (const grant of this.grants) grant.requireHeld();',
     replace: 'this.grants[0]!.requireHeld();',
   },
   {
     name: 'a watch skips new settings whose version it has seen before',
-    suite: 'test/services/coordination/recipes/second-times.test.ts',
+    suite: 'test/services/coordination/recipes/settings.test.ts',
     file: 'services/coordination/recipes/settings.ts',
     find: ' && found.changedAt === last.changedAt',
     replace: '',
   },
   {
     name: 'a watch goes back to the initial settings when the store has lost them',
-    suite: 'test/services/coordination/recipes/second-times.test.ts',
+    suite: 'test/services/coordination/recipes/settings.test.ts',
     file: 'services/coordination/recipes/settings.ts',
     find: 'return last ?? this.#first;',
     replace: 'return this.#first;',
   },
   {
     name: 'settings that are null cannot be read',
-    suite: 'test/services/coordination/recipes/second-times.test.ts',
+    suite: 'test/services/coordination/recipes/settings.test.ts',
     file: 'services/coordination/recipes/settings.ts',
     find: 'value !== undefined &&',
     replace: 'value !== undefined && value !== null &&',
   },
   {
     name: 'a semaphore gives a permit whose key is gone',
-    suite: 'test/services/coordination/recipes/second-times.test.ts',
+    suite: 'test/services/coordination/recipes/semaphore.test.ts',
     file: 'services/coordination/recipes/semaphore.ts',
     find: "if (!entries.some(({ key }) => key === place.key)) throw new SessionLostError('the engine has ended it');",
     replace: '',
   },
   {
     name: 'ids are given again when the store loses only later blocks',
-    suite: 'test/services/coordination/recipes/second-times.test.ts',
+    suite: 'test/services/coordination/recipes/id-blocks.test.ts',
     file: 'services/coordination/recipes/id-blocks.ts',
     find: 'this.#end = Math.max(this.#end, end);',
     replace: 'this.#end ||= end;',
   },
   {
     name: 'a watch keeps instances that left during an outage',
-    suite: 'test/services/coordination/recipes/second-times.test.ts',
+    suite: 'test/services/coordination/recipes/registry.test.ts',
     file: 'services/coordination/recipes/instances.ts',
     find: 'this.#byKey = new Map();\n    this.#byAddress = new Map();',
     replace: '',
   },
   {
     name: 'each change of a service prolongs the grace of a dead server',
-    suite: 'test/services/coordination/recipes/second-times.test.ts',
+    suite: 'test/services/coordination/recipes/registry.test.ts',
     file: 'services/coordination/recipes/registry-endpoints.ts',
     find: 'isKnown = !isFollowed(event);',
     replace:
@@ -434,7 +434,7 @@ export const coordinationMutants: readonly Mutant[] = [
   },
   {
     name: 'a task that is retried by hand has no attempts left',
-    suite: 'test/services/coordination/recipes/second-times.test.ts',
+    suite: 'test/services/coordination/recipes/tasks-attempts.test.ts',
     file: 'services/coordination/recipes/tasks/tasks.ts',
     find: '{ ...task.record, attempts: 0 }',
     replace: 'task.record',
@@ -455,28 +455,28 @@ export const coordinationMutants: readonly Mutant[] = [
   },
   {
     name: 'a split uses up an attempt',
-    suite: 'test/services/coordination/recipes/second-times.test.ts',
+    suite: 'test/services/coordination/recipes/tasks-attempts.test.ts',
     file: 'services/coordination/recipes/tasks/rules.ts',
     find: 'worker: undefined, attempts: 0, parts,',
     replace: 'worker: undefined, parts,',
   },
   {
     name: 'a task waits for ever for a part that was removed',
-    suite: 'test/services/coordination/recipes/second-times.test.ts',
+    suite: 'test/services/coordination/recipes/tasks-attempts.test.ts',
     file: 'services/coordination/recipes/tasks/rules.ts',
     find: 'part !== null && !isOver(part.record)',
     replace: 'part === null || !isOver(part.record)',
   },
   {
     name: 'a checkpoint has changes that were made after the call',
-    suite: 'test/services/coordination/recipes/second-times.test.ts',
+    suite: 'test/services/coordination/recipes/tasks-attempts.test.ts',
     file: 'services/coordination/recipes/tasks/task.ts',
     find: "JSON.parse(toJson('checkpoint', value));",
     replace: "(toJson('checkpoint', value), value);",
   },
   {
     name: 'a new leader with the same name is not told',
-    suite: 'test/services/coordination/recipes/second-times.test.ts',
+    suite: 'test/services/coordination/recipes/election.test.ts',
     file: 'services/coordination/recipes/election.ts',
     find: 'leader?.token !== last?.token',
     replace: 'leader?.owner !== last?.owner',

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { deferred } from '../../../src/base/waiting/index.js';
-import { createStore, type WatchEvent } from '../../../src/entries/coordination.js';
+import { createStore, unavailableError, type WatchEvent } from '../../../src/entries/coordination.js';
 import { Follower } from '../../../src/tools/testing/conformance/store-bench.js';
 import { Owners } from './owners.js';
 
@@ -50,4 +50,26 @@ it('a watch that polls reports changes by their revisions, and lists again once 
     'delete z 8',
     'resync 8',
   ]);
+});
+
+it('a reader that is too slow gets a listing in place of the changes that it has missed', async () => {
+  const store = new Owners().open();
+  const events = store.watch('')[Symbol.asyncIterator]();
+  for (let times = 0; times < 2; times++) {
+    expect((await events.next()).value).toMatchObject({ type: 'resync', revision: BigInt(times * 1025) });
+    for (let count = 0; count < 1025; count++) await store.put('a', '');
+  }
+  expect((await events.next()).value).toMatchObject({ type: 'resync', revision: 2050n });
+});
+
+it('a watch that polls lists at once after each failure, since the engine may have lost its data', async () => {
+  const owners = new Owners();
+  const { subscribe: _, ...engine } = owners.client();
+  const store = createStore({ ...engine, changed: () => Promise.reject(unavailableError('memory', 'it restarts')) });
+  const events = store.watch('')[Symbol.asyncIterator]();
+  await events.next();
+  for (const key of ['a', 'b']) {
+    await store.put(key, '');
+    expect((await owners.settled(events.next())).value).toMatchObject({ type: 'put', entry: { key } });
+  }
 });

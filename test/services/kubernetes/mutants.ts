@@ -1,6 +1,6 @@
 import type { Mutant } from '../../mutants.js';
 
-const [protocol, mutex, election, simulation] = ['protocol', 'mutex', 'election', 'simulation.system'].map(
+const [protocol, mutex, election, simulation] = ['protocol', 'mutex', 'election', 'simulation'].map(
   (name) => `test/services/kubernetes/${name}.test.ts`,
 ) as [string, string, string, string];
 
@@ -50,7 +50,7 @@ export const leaseMutants: readonly Mutant[] = [
   },
   {
     name: 'a write counts although admission has changed it',
-    suite: 'test/services/kubernetes/in-between.test.ts',
+    suite: 'test/services/kubernetes/intermediaries.test.ts',
     file: 'services/kubernetes/remote-lease.ts',
     find: 'if (stored !== null) checkStored',
     replace: 'if (false) checkStored',

@@ -3,6 +3,7 @@ import { seededRandom } from '../../../src/base/core/random.js';
 import { pause, pauseInBackground } from '../../../src/base/waiting/index.js';
 import { systemClock } from '../../../src/entries/core.js';
 import { connectKubernetes, LeaseMutex, type LeaseOptions } from '../../../src/entries/kubernetes.js';
+import { budget } from '../../budget.js';
 import { isInstalled } from '../../engines/installed.js';
 import { startKubernetes, type KubernetesServer } from '../../engines/kubernetes.js';
 import { LeaseServer, type Answer, type LeaseObject, type Method } from './api-server.js';
@@ -12,7 +13,7 @@ const LEASES = '/apis/coordination.k8s.io/v1/namespaces/default/leases';
 const VERBS = ['get', 'create', 'update'];
 
 /** Each side is frozen in one of four rounds, and cut off in another. */
-const ROUNDS = Number(process.env['ROUNDS'] ?? 4);
+const ROUNDS = Number(process.env['ROUNDS'] ?? budget(2, 4));
 
 let server: KubernetesServer;
 

@@ -1,6 +1,6 @@
 import type { Mutant } from '../../mutants.js';
 
-const [plan, shards, calls, simulation] = ['plan', 'shards', 'calls', 'simulation.system'].map(
+const [plan, shards, calls, simulation] = ['plan', 'shards', 'calls', 'simulation'].map(
   (name) => `test/services/shards/${name}.test.ts`,
 ) as [string, string, string, string];
 

@@ -234,15 +234,6 @@ describe('ownerOf', () => {
     await expect(gateway.ownerOf(7 as never)).rejects.toMatchObject({ code: 'invalid-option' });
   });
 
-  it('lets 10,000 calls wait, and refuses the next', async () => {
-    const world = new World();
-    const gateway = await world.join('g', { owns: false });
-    const waiting = Array.from({ length: 10_000 }, () => gateway.ownerOf('key'));
-    await expect(gateway.ownerOf('key')).rejects.toMatchObject({ code: 'overloaded', outcome: 'failed' });
-    await world.join('a');
-    await Promise.all(waiting);
-  });
-
   it('does not name this process while it hands the shard over', async () => {
     const world = new World();
     const a = await world.join('a', { run: never });

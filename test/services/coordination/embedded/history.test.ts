@@ -72,18 +72,6 @@ describe('the history of an embedded store', () => {
     expect(restored.query('range', { from: '', revision })).toMatchObject({ rows: [['a', ['', 2, 2, 1, '']]] });
   });
 
-  it('forgets the oldest changes beyond its limit, and says so', () => {
-    const log = new StateLog(storeState);
-    for (let round = 0; round < 11; round++) {
-      log.apply(Array.from({ length: 1000 }, (_, at) => log.callOf('put', 'a', `${round} ${at}`)));
-    }
-    const { revision, compacted } = log.query('head') as Record<string, number>;
-    expect(revision! - compacted!).toBe(10_000);
-    expect(log.query('changesAfter', compacted! - 1)).toBeNull();
-    expect(log.query('changesAfter', compacted!)).toHaveLength(10_000);
-    expect(() => log.query('range', { from: '', revision: compacted! - 1 })).toThrow(/forgotten/);
-  });
-
   it('has its revisions back when the command fails that changed them', () => {
     const state = defineState(
       { history: history() },

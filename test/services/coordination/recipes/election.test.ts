@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { Election, type Holder } from '../../../../src/entries/coordination.js';
 import { Owners } from '../owners.js';
+import { collect } from './collect.js';
 
 const candidate = (owners: Owners, owner: string): Election => new Election(owners.open(), 'scheduler', { owner });
 
@@ -87,4 +88,15 @@ describe('an election', () => {
     controller.abort(new Error('enough'));
     await expect(next).rejects.toThrow('enough');
   });
+});
+
+it('an election tells of a new leader that has the name of the one before', async () => {
+  const owners = new Owners();
+  const election = (): Election => new Election(owners.open(), 'a', { owner: 'web' });
+  const first = await election().campaign();
+  const [seen, next] = [collect(election().observe()), election().campaign()];
+  await owners.run(20);
+  await first.release();
+  await owners.run(20);
+  expect(seen.map((leader) => leader?.token)).toEqual([first.token, (await next).token]);
 });

@@ -103,3 +103,18 @@ describe('a fence', () => {
     expect(() => new Fence('etcd' as never)).toThrow('stored is "etcd"');
   });
 });
+
+describe('a fence, after several tokens,', () => {
+  it('keeps its cluster after a token that names none', () => {
+    const fence = new Fence();
+    fence.check({ engine: 'etcd', cluster: 'a', token: 1n });
+    fence.check({ engine: 'etcd', token: 2n });
+    expect(() => fence.check({ engine: 'etcd', cluster: 'b', token: 3n })).toThrow('cannot be compared');
+  });
+
+  it('refuses a writer before the latest reader, also after an earlier reader', () => {
+    const fence = new Fence();
+    for (const token of [9n, 3n]) fence.check({ engine: 'etcd', token, isShared: true });
+    expect(() => fence.check({ engine: 'etcd', token: 5n })).toThrow('too old');
+  });
+});

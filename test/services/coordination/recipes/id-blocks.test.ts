@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { IdBlocks } from '../../../../src/entries/coordination.js';
+import { IdBlocks, NodeNumbers } from '../../../../src/entries/coordination.js';
 import { QuorateError } from '../../../../src/entries/core.js';
 import { deferred } from '../../../../src/base/waiting/index.js';
 import { Owners } from '../owners.js';
@@ -138,4 +138,19 @@ describe('id blocks on an engine that may lose writes', () => {
     await owners.run(10);
     expect((await take()).first).toBeGreaterThan(newer.last);
   });
+});
+
+it('ids are refused when the store has lost only the second block', async () => {
+  const store = new Owners().open();
+  const ids = new IdBlocks(store, 'a', { size: 10 });
+  await ids.take();
+  await ids.take();
+  await store.put('ids/a', '11');
+  await expect(ids.take()).rejects.toMatchObject({ code: 'went-back' });
+});
+
+it('ten and more numbers and blocks of ids are given once, in order', async () => {
+  const store = new Owners().open();
+  const [numbers, ids] = [new NodeNumbers(store, 'a'), new IdBlocks(store, 'a', { size: 1, first: 0 })];
+  for (let at = 0; at < 12; at++) expect([(await numbers.take()).number, await ids.next()]).toEqual([at, at]);
 });

@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
 import { Mutex, ReadWriteLock } from '../../../../src/entries/coordination.js';
-import { LocalLine, MOST_WAITERS } from '../../../../src/services/coordination/recipes/local-line.js';
 import { Owners } from '../owners.js';
 
 describe('the waiters of one process', () => {
@@ -73,13 +72,5 @@ describe('the waiters of one process', () => {
     for (let n = 0; n < 40; n++) void read.lock();
     await owners.run(20);
     expect((await store.list('read-write-locks/job/readers/')).entries).toHaveLength(16);
-  });
-
-  it('are refused beyond their limit', async () => {
-    const line = LocalLine.of(new Owners().open(), 'job');
-    const { signal } = new AbortController();
-    const enter = () => line.enter(false, signal, () => new Promise(() => {}));
-    for (let n = 0; n <= MOST_WAITERS; n++) void enter();
-    await expect(enter()).rejects.toMatchObject({ code: 'overloaded' });
   });
 });

@@ -62,3 +62,10 @@ describe('several locks', () => {
     expect(() => lockAll([read, new Mutex(owners.open(), 'a')])).toThrow('locks of the same store');
   });
 });
+
+it('several locks are not held once the last of them is released', async () => {
+  const store = new Owners().open();
+  const held = await lockAll([new Mutex(store, 'a'), new Mutex(store, 'b')]);
+  await held.grants[1]!.release();
+  expect(() => held.requireHeld()).toThrow(/closed/);
+});

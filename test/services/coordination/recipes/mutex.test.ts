@@ -1,5 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { Mutex, type EngineSession, type Grant, type StoreEngine } from '../../../../src/entries/coordination.js';
+import {
+  Mutex,
+  SessionLostError,
+  type EngineSession,
+  type Grant,
+  type StoreEngine,
+} from '../../../../src/entries/coordination.js';
 import { QuorateError } from '../../../../src/entries/core.js';
 import { Owners } from '../owners.js';
 
@@ -173,4 +179,13 @@ describe('a mutex', () => {
     expect(() => new Mutex(store, 'job')).toThrow(expect.objectContaining({ code: 'no-fencing' }));
     expect(new Mutex(store, 'job', { unsafe: true })).toBeInstanceOf(Mutex);
   });
+});
+
+it('a lock pauses between sessions that the engine refuses one after the other', async () => {
+  const owners = new Owners();
+  let puts = 0;
+  const put: StoreEngine['put'] = () => (puts++, Promise.reject(new SessionLostError('it is unknown')));
+  const error = await owners.rejection(new Mutex(owners.open({ put }), 'a').lock({ timeoutMs: 3000 }));
+  expect(error).toMatchObject({ code: 'timeout', cause: { code: 'session-lost' } });
+  expect(puts).toBeLessThan(15);
 });

@@ -229,3 +229,47 @@ it('a registry gets a change that was made while the one before was being writte
   await owners.settled(Promise.all([first, registration.drain()]));
   expect(await new Registry(owners.open()).list('api')).toMatchObject([{ weight: 2, isDraining: true }]);
 });
+
+describe('a registry that is watched for long', () => {
+  it('tells after an outage that an instance has left meanwhile', async () => {
+    const owners = new Owners();
+    const { store, cut, mend } = owners.openCuttable();
+    const registration = await new Registry(owners.open()).register('api', { address: 'a:1' });
+    const seen = collect(new Registry(store).watch('api'));
+    await owners.run(20);
+    cut();
+    await registration.close();
+    mend();
+    await owners.run(500, 50);
+    expect(seen.map(({ length }) => length)).toEqual([1, 0]);
+  });
+
+  it('drops a lost server after its grace, though others change meanwhile', async () => {
+    const owners = new Owners();
+    const store = owners.open();
+    const registry = new Registry(store);
+    await store.put('services/api/lost', JSON.stringify({ address: 'a:1' }));
+    const seen = collect(registry.endpoints('api', { graceMs: 1000 }));
+    await owners.run(20);
+    await store.delete('services/api/lost');
+    await owners.run(600, 100);
+    await registry.register('api', { address: 'b:1' });
+    await owners.run(600, 100);
+    expect(seen.at(-1)).toEqual([{ node: 'b:1' }]);
+  });
+});
+
+it('a registration comes back after each outage', async () => {
+  const owners = new Owners();
+  const { store, cut, mend } = owners.openCuttable();
+  await new Registry(store, { ttlMs: 1000 }).register('api', { address: 'a:1' });
+  const count = async (): Promise<number> => (await new Registry(owners.open()).list('api')).length;
+  for (let times = 0; times < 10; times++) {
+    cut();
+    await owners.clock.run(1500);
+    expect(await count()).toBe(0);
+    mend();
+    await owners.clock.run(3000);
+    expect(await count()).toBe(1);
+  }
+});

@@ -57,3 +57,15 @@ describe('a semaphore', () => {
     expect(() => new Semaphore(new Owners().open(), 'downloads', 0)).toThrow('permits is 0');
   });
 });
+
+it('a semaphore gives no permit to a waiter whose key is gone', async () => {
+  const owners = new Owners();
+  const store = owners.open();
+  const semaphore = new Semaphore(store, 'a', 1);
+  const first = await semaphore.acquire();
+  const waiting = semaphore.acquire({ timeoutMs: 500 }).catch((error: unknown) => error);
+  await owners.run(20);
+  const { entries } = await store.list('semaphores/a/permits/');
+  await store.delete(entries.find(({ key }) => key !== first.key)!.key);
+  expect(await owners.settled(waiting)).toMatchObject({ code: 'timeout' });
+});

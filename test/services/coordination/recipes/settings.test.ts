@@ -6,6 +6,7 @@ import {
   type SettingsVersion,
 } from '../../../../src/entries/coordination.js';
 import { Owners } from '../owners.js';
+import { collect } from './collect.js';
 
 interface Shop {
   readonly limit: number;
@@ -23,7 +24,7 @@ const open = (store: CoordinationStore, options: Partial<SettingsOptions<Shop>> 
   new Settings(store, 'shop', { initial, check, ...options });
 
 /** What a process sees: limits by version. */
-function collect(source: AsyncIterable<SettingsVersion<Shop>>): (readonly [number, number])[] {
+function versionsOf(source: AsyncIterable<SettingsVersion<Shop>>): (readonly [number, number])[] {
   const seen: (readonly [number, number])[] = [];
   const read = async (): Promise<void> => {
     for await (const { version, value } of source) seen.push([version, value.limit]);
@@ -56,7 +57,7 @@ describe('settings', () => {
 
   it('change in all processes', async () => {
     const owners = new Owners();
-    const seen = [collect(open(owners.open()).watch()), collect(open(owners.open()).watch())];
+    const seen = [versionsOf(open(owners.open()).watch()), versionsOf(open(owners.open()).watch())];
     await owners.clock.run(1);
     await open(owners.open()).set({ limit: 2 });
     await owners.clock.run(1);
@@ -82,7 +83,7 @@ describe('settings', () => {
   it('keep the last good ones when others arrive that the check refuses', async () => {
     const owners = new Owners();
     const errors: unknown[] = [];
-    const seen = collect(open(owners.open(), { onError: (error) => errors.push(error) }).watch());
+    const seen = versionsOf(open(owners.open(), { onError: (error) => errors.push(error) }).watch());
     await owners.clock.run(1);
     const careless = new Settings<unknown>(owners.open(), 'shop', { initial });
     await careless.set({ limit: 'many' });
@@ -154,7 +155,7 @@ describe('settings', () => {
     await open(owners.open()).set({ limit: 3 });
     const restarted = open(store, { cache });
     expect(await owners.settled(restarted.get())).toMatchObject({ version: 1, value: { limit: 2 } });
-    const seen = collect(restarted.watch());
+    const seen = versionsOf(restarted.watch());
     await owners.clock.run(3000);
     mend();
     await owners.clock.run(10_000);
@@ -191,4 +192,48 @@ describe('settings', () => {
     await owners.clock.run(1);
     expect(errors).toMatchObject([{ code: 'malformed' }, { message: 'the disk is full' }]);
   });
+});
+
+describe('stored settings', () => {
+  it('can be null', async () => {
+    const settings = new Settings<number | null>(new Owners().open(), 'a', { initial: 1 });
+    await settings.set(null);
+    expect(await settings.get()).toMatchObject({ version: 1, value: null });
+  });
+
+  it('are told when their versions begin anew', async () => {
+    const owners = new Owners();
+    const store = owners.open();
+    const settings = new Settings(store, 'a', { initial: 0 });
+    await settings.set(1);
+    const seen = collect(settings.watch());
+    await owners.run(20);
+    await store.delete('settings/a/current');
+    await settings.set(2);
+    await owners.run(20);
+    expect(seen.map(({ value }) => value)).toEqual([1, 2]);
+  });
+
+  it('stay as they were when the store comes back without them', async () => {
+    const owners = new Owners();
+    const { store, cut, mend } = owners.openCuttable();
+    const settings = new Settings(store, 'a', { initial: 0 });
+    await settings.set(1);
+    const seen = collect(settings.watch());
+    await owners.run(20);
+    cut();
+    await owners.open().delete('settings/a/current');
+    mend();
+    await owners.run(500, 50);
+    expect(seen.map(({ value }) => value)).toEqual([1]);
+  });
+});
+
+it('settings have their history in order, and forget the oldest versions', async () => {
+  const settings = new Settings(new Owners().open(), 'a', { initial: 0, historyLimit: 11 });
+  for (let value = 1; value <= 14; value++) await settings.set(value);
+  expect((await settings.history()).map(({ version }) => version)).toEqual([14, 13, 12, 11, 10, 9, 8, 7, 6, 5, 4, 3]);
+  await expect(settings.rollback(2)).rejects.toMatchObject({ code: 'not-found' });
+  await expect(settings.rollback(10, { ifVersion: 13 })).rejects.toMatchObject({ code: 'conflict' });
+  expect(await settings.rollback(10, { note: 'why' })).toMatchObject({ version: 15, value: 10, note: 'why' });
 });

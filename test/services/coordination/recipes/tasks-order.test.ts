@@ -2,7 +2,6 @@ import { describe, expect, it } from 'vitest';
 import { pauseInBackground } from '../../../../src/base/waiting/index.js';
 import { Tasks, type CoordinationStore, type Task } from '../../../../src/entries/coordination.js';
 import { seededRandom } from '../../../../src/entries/core.js';
-import { Turns } from '../../../../src/services/coordination/recipes/tasks/turns.js';
 import { FIRST_SEED } from '../../../budget.js';
 import { Owners } from '../owners.js';
 
@@ -69,12 +68,6 @@ describe('the order of tasks', () => {
     await owners.run(200);
     expect(begun).toEqual(['b', 'a']);
   });
-
-  it('delays a task by ten seconds at most', () => {
-    const turns = new Turns();
-    for (let n = 0; n < 161_000; n++) turns.take(5);
-    expect(turns.take(5).due).toBe(10_005);
-  });
 });
 
 describe('the cost of tasks', () => {
@@ -128,4 +121,24 @@ describe('the cost of tasks', () => {
     counted.requests = 0;
     expect([await tasks.add('a', 1, { runAt: 6000 }), counted.requests]).toEqual([false, 1]);
   });
+});
+
+it('parts of a task keep their order, also beyond one batch', async () => {
+  const owners = new Owners();
+  const tasks = new Tasks<number, unknown>(owners.open(), 'jobs');
+  const inputs = Array.from({ length: 34 }, (_, at) => at);
+  await tasks.add('all', -1);
+  void tasks.work(async (task) => (task.input >= 0 ? task.input : ((await task.gather()) ?? task.split(inputs))));
+  while ((await tasks.get('all'))?.state !== 'done' && owners.clock.now() < 30_000) await owners.run(100);
+  expect((await tasks.get('all'))?.result).toEqual(inputs.map((value) => ({ status: 'fulfilled', value })));
+});
+
+it('tasks are run by their times, however many digits those have', async () => {
+  const owners = new Owners();
+  const tasks = new Tasks(owners.open(), 'jobs');
+  const run: unknown[] = [];
+  for (const runAt of [10_000, 900, 2000]) await tasks.add(`${runAt}`, null, { runAt });
+  void tasks.work(() => void run.push(owners.clock.now()));
+  await owners.run(11_000, 50);
+  expect(run).toEqual([900, 2000, 10_000]);
 });

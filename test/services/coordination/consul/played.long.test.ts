@@ -1,0 +1,22 @@
+import { afterAll, beforeAll, describe, it } from 'vitest';
+import { connectConsul } from '../../../../src/entries/coordination/consul.js';
+import { FakeConsul } from '../../../engines/fake-consul.js';
+import { allStoreCases } from '../store-cases.js';
+
+describe('a store on Consul, which is played', () => {
+  const consul = new FakeConsul();
+  let endpoints = '';
+  beforeAll(async () => void (endpoints = await consul.start()));
+  afterAll(() => consul.stop());
+
+  let places = 0;
+  const cases = allStoreCases({
+    ttlMs: 1500,
+    maxExpiryDelayMs: 3000,
+    place() {
+      const options = { endpoints, prefix: `place ${++places}/`, minTtlMs: 100 };
+      return { open: (clock) => connectConsul({ ...options, ...(clock && { clock }) }) };
+    },
+  });
+  for (const { name, run } of cases) it.concurrent(name, run);
+});

@@ -1,0 +1,32 @@
+import { expect, it } from 'vitest';
+import { storeState } from '../../../src/services/coordination/embedded/state.js';
+import { LocalLine, MOST_WAITERS } from '../../../src/services/coordination/recipes/local-line.js';
+import { Turns } from '../../../src/services/coordination/recipes/tasks/turns.js';
+import { StateLog } from '../../replication/state/state-log.js';
+import { Owners } from './owners.js';
+
+it('the waiters of one process are refused beyond their limit', async () => {
+  const line = LocalLine.of(new Owners().open(), 'job');
+  const { signal } = new AbortController();
+  const enter = () => line.enter(false, signal, () => new Promise(() => {}));
+  for (let n = 0; n <= MOST_WAITERS; n++) void enter();
+  await expect(enter()).rejects.toMatchObject({ code: 'overloaded' });
+});
+
+it('the order of tasks delays a task by ten seconds at most', () => {
+  const turns = new Turns();
+  for (let n = 0; n < 161_000; n++) turns.take(5);
+  expect(turns.take(5).due).toBe(10_005);
+});
+
+it('an embedded store forgets the oldest changes beyond its limit, and says so', () => {
+  const log = new StateLog(storeState);
+  for (let round = 0; round < 11; round++) {
+    log.apply(Array.from({ length: 1000 }, (_, at) => log.callOf('put', 'a', `${round} ${at}`)));
+  }
+  const { revision, compacted } = log.query('head') as Record<string, number>;
+  expect(revision! - compacted!).toBe(10_000);
+  expect(log.query('changesAfter', compacted! - 1)).toBeNull();
+  expect(log.query('changesAfter', compacted!)).toHaveLength(10_000);
+  expect(() => log.query('range', { from: '', revision: compacted! - 1 })).toThrow(/forgotten/);
+});

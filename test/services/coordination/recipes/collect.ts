@@ -1,0 +1,8 @@
+/** The values that have come so far. */
+export function collect<Value>(values: AsyncIterable<Value>): Value[] {
+  const seen: Value[] = [];
+  void (async () => {
+    for await (const value of values) seen.push(value);
+  })();
+  return seen;
+}

@@ -1,0 +1,101 @@
+import { describe, expect, it } from 'vitest';
+import {
+  Barrier,
+  NodeNumbers,
+  Settings,
+  Tasks,
+  unavailableError,
+  type CoordinationStore,
+} from '../../../../src/entries/coordination.js';
+import { Owners } from '../owners.js';
+
+/** A store whose first `put` of a key with this part gets no answer. `meanwhile` decides what has happened. */
+function losingPut(
+  owners: Owners,
+  part: string,
+  meanwhile: (put: () => Promise<bigint>) => Promise<unknown>,
+): CoordinationStore {
+  const engine = owners.client();
+  let isLost = false;
+  return owners.open({
+    async put(...args) {
+      if (isLost || !args[0].includes(part)) return engine.put(...args);
+      isLost = true;
+      await meanwhile(() => engine.put(...args));
+      throw unavailableError('memory', 'the answer was lost');
+    },
+  });
+}
+
+describe('after a write without an answer', () => {
+  it('a task counts as new if that write has added it', async () => {
+    const owners = new Owners();
+    const store = losingPut(owners, '/tasks/a', (put) => put());
+    expect(await owners.settled(new Tasks(store, 'jobs').add('a', 1))).toBe(true);
+  });
+
+  it('a task does not count as new if another process has added it', async () => {
+    const owners = new Owners();
+    const other = new Tasks(owners.open(), 'jobs');
+    const store = losingPut(owners, '/tasks/a', () => other.add('a', 2));
+    expect(await owners.settled(new Tasks(store, 'jobs').add('a', 1))).toBe(false);
+    expect(await other.get('a')).toMatchObject({ input: 2 });
+  });
+
+  it('a number is not taken for its own if another process with the same name has it', async () => {
+    const owners = new Owners();
+    const take = (store: CoordinationStore) => new NodeNumbers(store, 'a', { owner: 'web' }).take();
+    const store = losingPut(owners, 'numbers/', () => take(owners.open()));
+    expect((await owners.settled(take(store))).number).toBe(1);
+  });
+
+  it.each([
+    ['its own is removed', 0],
+    ["another's stays", 1],
+  ])('a number that is given up leaves no key: %s', async (_, left) => {
+    const [owners, stop] = [new Owners(), new AbortController()];
+    const store = losingPut(owners, 'numbers/', async (put) => {
+      await (left === 0 ? put() : new NodeNumbers(owners.open(), 'a').take());
+      stop.abort();
+    });
+    await owners.rejection(new NodeNumbers(store, 'a').take({ signal: stop.signal }));
+    await owners.run(50);
+    expect((await store.list('')).entries).toHaveLength(left);
+  });
+
+  it('settings are not set a second time', async () => {
+    const owners = new Owners();
+    const settings = new Settings(
+      losingPut(owners, 'current', (put) => put()),
+      'a',
+      { initial: 0 },
+    );
+    expect(await owners.rejection(settings.set(1))).toMatchObject({ outcome: 'unknown' });
+    expect(await settings.get()).toMatchObject({ version: 1, value: 1 });
+  });
+
+  it('a barrier opens for one round', async () => {
+    const owners = new Owners();
+    const barrier = new Barrier(
+      losingPut(owners, 'gate', (put) => put()),
+      'a',
+      2,
+    );
+    await owners.settled(Promise.all([barrier.wait(), barrier.wait()]));
+    expect(await owners.rejection(barrier.wait({ timeoutMs: 500 }))).toMatchObject({ code: 'timeout' });
+  });
+
+  it('a release leaves the number alone that another process has taken since', async () => {
+    const owners = new Owners();
+    const [engine, numbers] = [owners.client(), new NodeNumbers(owners.open(), 'a')];
+    const store = owners.open({
+      async delete(...args) {
+        await engine.delete(...args);
+        await numbers.take();
+        throw unavailableError('memory', 'the answer was lost');
+      },
+    });
+    await owners.settled((await new NodeNumbers(store, 'a').take()).release());
+    expect((await store.list('')).entries).toMatchObject([{ key: 'numbers/a/0' }]);
+  });
+});

@@ -1,0 +1,79 @@
+import { describe, expect, it } from 'vitest';
+import { Tasks } from '../../../../src/entries/coordination.js';
+import { Owners } from '../owners.js';
+
+describe('a task', () => {
+  const fail = (): Promise<never> => Promise.reject(new Error('no'));
+
+  it('has all its attempts again when it is retried by hand', async () => {
+    const owners = new Owners();
+    const tasks = new Tasks(owners.open(), 'jobs', { maxAttempts: 2, retryMs: 10 });
+    const attempts: number[] = [];
+    await tasks.add('a', 1);
+    void tasks.work(({ attempt }) => (attempts.push(attempt), fail()));
+    await owners.run(300, 50);
+    await tasks.retry('a');
+    await owners.run(300, 50);
+    expect(attempts).toEqual([1, 2, 1, 2]);
+  });
+
+  it('has all its attempts again after its parts', async () => {
+    const owners = new Owners();
+    const tasks = new Tasks(owners.open(), 'jobs');
+    await tasks.add('a', 1);
+    void tasks.work(async (task) => ((await task.gather()) ? task.attempt : task.split([])));
+    await owners.run(300, 50);
+    expect(await tasks.get('a')).toMatchObject({ state: 'done', result: 1 });
+  });
+
+  it('goes on when one of its parts was removed', async () => {
+    const owners = new Owners();
+    const tasks = new Tasks(owners.open(), 'jobs');
+    await tasks.add('a', 1);
+    void tasks.work(async (task) => {
+      const parts = await task.gather();
+      if (parts !== null) return parts.map(({ status }) => status);
+      await task.split([1]);
+      return tasks.remove('a/0');
+    });
+    await owners.run(300, 50);
+    expect(await tasks.get('a')).toMatchObject({ state: 'done', result: ['rejected'] });
+  });
+
+  it('is split again by the next attempt when it fails after its split', async () => {
+    const owners = new Owners();
+    const tasks = new Tasks(owners.open(), 'jobs', { retryMs: 10 });
+    await tasks.add('a', 1);
+    void tasks.work(async (task) => {
+      if (task.id !== 'a' || (await task.gather()) !== null) return;
+      await task.split([1]);
+      if (task.attempt === 1) await fail();
+    });
+    await owners.run(500, 50);
+    expect(await tasks.get('a')).toMatchObject({ state: 'done' });
+  });
+
+  it('keeps a checkpoint as it was at the call', async () => {
+    const owners = new Owners();
+    const tasks = new Tasks(owners.open(), 'jobs', { maxAttempts: 1 });
+    await tasks.add('a', 1);
+    void tasks.work((task) => {
+      const progress = { done: 1 };
+      const writing = task.checkpoint(progress);
+      progress.done = 2;
+      return writing.then(fail);
+    });
+    await owners.run(100, 50);
+    expect(await tasks.get('a')).toMatchObject({ checkpoint: { done: 1 } });
+  });
+
+  it('takes no place among the failed ones once it is removed', async () => {
+    const owners = new Owners();
+    const tasks = new Tasks(owners.open(), 'jobs', { maxAttempts: 1 });
+    for (const id of ['a', 'b']) await tasks.add(id, 1);
+    void tasks.work(fail);
+    await owners.run(200, 50);
+    await tasks.remove('a');
+    expect(await tasks.failed({ limit: 1 })).toMatchObject([{ id: 'b' }]);
+  });
+});

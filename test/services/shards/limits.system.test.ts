@@ -1,0 +1,11 @@
+import { expect, it } from 'vitest';
+import { World } from './world.js';
+
+it('ownerOf lets 10,000 calls wait, and refuses the next', async () => {
+  const world = new World();
+  const gateway = await world.join('g', { owns: false });
+  const waiting = Array.from({ length: 10_000 }, () => gateway.ownerOf('key'));
+  await expect(gateway.ownerOf('key')).rejects.toMatchObject({ code: 'overloaded', outcome: 'failed' });
+  await world.join('a');
+  await Promise.all(waiting);
+});
