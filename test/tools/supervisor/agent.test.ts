@@ -124,6 +124,18 @@ describe('an agent that starts no process', () => {
     expect(readdirSync(join(directory, 'programs/missing'))).toHaveLength(1);
   });
 
+  it.each(['close', 'leave'] as const)('is not running for a client after %s, though its process is', async (end) => {
+    const options = versioned();
+    const agent = await agents.open(options);
+    agent.setPrograms({});
+    const client = new AgentClient(options.directory);
+    await agent[end]();
+    expect(client.status().running).toBe(false);
+    await expect(client.deploy('2')).rejects.toMatchObject({ code: 'no-agent' });
+    (await agents.open(options)).setPrograms({});
+    expect(client.status().running).toBe(true);
+  });
+
   it('answers a client, and gets no request that was given up', async () => {
     const options = versioned();
     const agent = await agents.open(options);

@@ -48,8 +48,8 @@ export class AgentClient {
    * @throws QuorateError with code `state-damaged` if the agent's status file is not valid JSON
    */
   status(): FoundStatus {
-    const { agent, status } = readJson(join(this.#directory, STATUS_FILE)) as PublishedStatus;
-    return { running: isAlive(agent), ...status };
+    const { agent, status, hasLeft = false } = readJson(join(this.#directory, STATUS_FILE)) as PublishedStatus;
+    return { running: !hasLeft && isAlive(agent), ...status };
   }
 
   /**

@@ -297,7 +297,7 @@ export class Agent implements AsyncDisposable {
   #publish(): void {
     const published: PublishedStatus = { agent: this.#id, status: this.status() };
     const text = JSON.stringify(published);
-    if (text === this.#published) return;
+    if (text === this.#published || this.#isLeaving) return;
     writeJson(join(this.#directory, STATUS_FILE), published);
     this.#published = text;
     this.#tellChanges(published.status);
@@ -457,8 +457,15 @@ export class Agent implements AsyncDisposable {
     this.#isLeaving = true;
     this.#cancel();
     this.#assignments.close();
+    errorsOf(() => this.#publishEnd()); // a full disk must not keep the folder locked
     await this.#unlock();
     this.#release();
+  }
+
+  #publishEnd(): void {
+    if (this.#published === '') return;
+    const published: PublishedStatus = { agent: this.#id, status: this.status(), hasLeft: true };
+    writeJson(join(this.#directory, STATUS_FILE), published);
   }
 
   /** The same as `close`, for `await using`. */

@@ -49,6 +49,8 @@ export interface AgentStatus {
 export interface PublishedStatus {
   readonly agent: ProcessId;
   readonly status: AgentStatus;
+  /** Set once the agent has stopped, since its process may live on. */
+  readonly hasLeft?: true;
 }
 
 /** The file in the folder of an agent that says how it is. */
