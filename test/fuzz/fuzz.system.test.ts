@@ -1,6 +1,6 @@
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
-import { budget } from '../budget.js';
+import { budget, FIRST_SEED } from '../budget.js';
 import { Corpus, readInput } from './corpus.js';
 import { minimise } from './minimise.js';
 import { fuzzBlock, Inputs, tryInput } from './run.js';
@@ -10,11 +10,12 @@ import { targets } from './targets/index.js';
 const corpus = new Corpus(fileURLToPath(new URL('kept', import.meta.url)));
 /** Some inputs of each decoder; `npm run fuzz` tries a million. */
 const INPUTS = budget(120, 2000);
+const SEED = FIRST_SEED + 6;
 
 describe.each([...targets.values()])('$name', (target) => {
   it('keeps its promises for damaged and random bytes', async () => {
-    const { finding, rejected } = await fuzzBlock(target, { seed: 7, first: 0, count: INPUTS });
-    expect(finding).toBeNull();
+    const { finding, rejected } = await fuzzBlock(target, { seed: SEED, first: 0, count: INPUTS });
+    expect(finding, `seed ${SEED}`).toBeNull();
     expect(rejected).toBeGreaterThan(INPUTS / 10); // else the inputs are too good
     expect(rejected).toBeLessThan(INPUTS * 0.99); // or too bad
   });

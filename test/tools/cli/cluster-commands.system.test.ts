@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { isThorough } from '../../budget.js';
 import { bundledForTests } from '../../process/bundle.js';
 import { MEMBERS, onCall, Operator, PATIENCE } from './operator.js';
 
@@ -16,7 +17,7 @@ async function alone(flags = ''): Promise<Operator> {
 }
 
 describe('quorate cluster', { timeout: 120_000 }, () => {
-  it('goes on when nobody reads its output any more', async () => {
+  it.runIf(isThorough)('goes on when nobody reads its output any more', async () => {
     const operator = await onCall(program('main'));
     for (const { child } of operator.members.values())
       for (const stream of [child.stdout, child.stderr]) stream!.destroy();
@@ -25,21 +26,21 @@ describe('quorate cluster', { timeout: 120_000 }, () => {
     await operator.expectWell(MEMBERS);
   });
 
-  it('refuses to remove a live member while another is dead', async () => {
+  it.runIf(isThorough)('refuses to remove a live member while another is dead', async () => {
     const operator = await onCall(program('main'));
     await operator.kill('c');
     const { code, text } = await operator.run('quorate cluster remove b');
     expect([code, text]).toEqual([1, expect.stringContaining('start or remove c first')]);
   });
 
-  it('refuses to rejoin under the name of a member that works', async () => {
+  it.runIf(isThorough)('refuses to rejoin under the name of a member that works', async () => {
     const operator = await onCall(program('main'));
     const second = `QUORATE_MEMBERS=${MEMBERS.replace('10.0.0.3', '10.0.0.4')} ${START_C}-again --rejoin`;
     expect(await operator.run(second)).toMatchObject({ code: 1, text: expect.stringContaining('[member-running]') });
     await operator.expectWell(MEMBERS);
   });
 
-  it('starts with --rejoin without the others, while the member has its journal', async () => {
+  it.runIf(isThorough)('starts with --rejoin without the others, while the member has its journal', async () => {
     const operator = await onCall(program('main'));
     await operator.kill('a', 'b', 'c');
     await operator.type(`${START_C} --rejoin`);
@@ -47,7 +48,7 @@ describe('quorate cluster', { timeout: 120_000 }, () => {
     expect(await operator.run('quorate kv get greeting')).toEqual({ code: 0, text: 'hello\n' });
   });
 
-  it('makes a voter of a member whose return was interrupted', async () => {
+  it.runIf(isThorough)('makes a voter of a member whose return was interrupted', async () => {
     const operator = await onCall(program('main'));
     await operator.type('quorate cluster add c=10.0.0.3:4100 --learner');
     await operator.kill('c');
@@ -55,7 +56,7 @@ describe('quorate cluster', { timeout: 120_000 }, () => {
     await operator.expectWell(MEMBERS);
   });
 
-  it('leaves a directory empty when --rejoin has a wrong name of the cluster', async () => {
+  it.runIf(isThorough)('leaves a directory empty when --rejoin has a wrong name of the cluster', async () => {
     const operator = await onCall(program('main'));
     await operator.kill('c');
     await operator.type('rm -r /var/lib/quorate/c');
@@ -67,7 +68,7 @@ describe('quorate cluster', { timeout: 120_000 }, () => {
     await operator.expectWell(MEMBERS);
   });
 
-  it('says that the cluster has a wrong address of a member', async () => {
+  it.runIf(isThorough)('says that the cluster has a wrong address of a member', async () => {
     const operator = await onCall(program('main'));
     await operator.type('quorate cluster add c=10.0.0.9:4100');
     const told = operator.here('the other members connect to it at 10.0.0.9:4100');
@@ -75,7 +76,7 @@ describe('quorate cluster', { timeout: 120_000 }, () => {
     await expect.poll(() => operator.members.get('c')!.text, PATIENCE).toContain(told);
   });
 
-  it('says that a given member is none', async () => {
+  it.runIf(isThorough)('says that a given member is none', async () => {
     const operator = await onCall(program('main'));
     await operator.type('quorate cluster remove c');
     expect((await operator.run('quorate cluster status')).text).toContain(
@@ -111,7 +112,7 @@ describe('quorate cluster', { timeout: 120_000 }, () => {
 });
 
 describe('quorate lock --wait', { timeout: 60_000 }, () => {
-  it('gives up on a store that is away', async () => {
+  it.runIf(isThorough)('gives up on a store that is away', async () => {
     const operator = await Operator.open(program('main'));
     const { code, text } = await operator.run('quorate lock job --wait 0.1 --member a=10.0.0.1:4100 -- true');
     expect([code, text]).toEqual([1, expect.stringContaining('check that the store runs')]);

@@ -1,5 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
+import { isThorough } from '../../budget.js';
 import { bundledForTests } from '../../process/bundle.js';
 import { MEMBERS, onCall, PATIENCE, type Operator } from './operator.js';
 
@@ -15,7 +16,7 @@ async function takeToken(operator: Operator): Promise<bigint> {
 }
 
 describe('the commands of the guide', { timeout: 180_000 }, () => {
-  it('replace a member that lost its disk, under its name and under another', async () => {
+  it.runIf(isThorough)('replace a member that lost its disk, under its name and under another', async () => {
     const operator = await onCall(program('main'));
     const next = operator.read('disasters/lost-disk');
     await operator.kill('c');
@@ -31,7 +32,7 @@ describe('the commands of the guide', { timeout: 180_000 }, () => {
     await expectData(operator);
   });
 
-  it('found a cluster on the one member that is left', async () => {
+  it.runIf(isThorough)('found a cluster on the one member that is left', async () => {
     const operator = await onCall(program('main'));
     const next = operator.read('disasters/lost-majority');
     await operator.kill('b', 'c');
@@ -55,7 +56,7 @@ describe('the commands of the guide', { timeout: 180_000 }, () => {
     expect(await takeToken(operator)).toBeGreaterThan(last);
   });
 
-  it('bring back a member that could not write, and make room in the store', async () => {
+  it.runIf(isThorough)('bring back a member that could not write, and make room in the store', async () => {
     const operator = await onCall(program('main'));
     const next = operator.read('disasters/full-disk');
     await operator.kill('c');
@@ -71,7 +72,7 @@ describe('the commands of the guide', { timeout: 180_000 }, () => {
     expect((await operator.run('quorate cluster status')).text).toContain('of at most 1000000000');
   });
 
-  it('notice a member on an old copy, and give it the log anew', async () => {
+  it.runIf(isThorough)('notice a member on an old copy, and give it the log anew', async () => {
     const operator = await onCall(program('main'));
     const next = operator.read('disasters/old-copy');
     await operator.kill('c');
@@ -92,7 +93,7 @@ describe('the commands of the guide', { timeout: 180_000 }, () => {
     await operator.expectWell(MEMBERS);
   });
 
-  it('move one member, and then all', async () => {
+  it.runIf(isThorough)('move one member, and then all', async () => {
     const operator = await onCall(program('main'));
     const next = operator.read('disasters/new-addresses');
     await operator.kill('c');
@@ -104,7 +105,7 @@ describe('the commands of the guide', { timeout: 180_000 }, () => {
     await expectData(operator);
   });
 
-  it('notice a wrong clock, and that it is right again', async () => {
+  it.runIf(isThorough)('notice a wrong clock, and that it is right again', async () => {
     const operator = await onCall(program('main'));
     const next = operator.read('disasters/wrong-clock');
     const clock = `const { now } = Date; let ms = 3600000; Date.now = () => now() + ms; process.on('SIGUSR2', () => (ms = 0));`;

@@ -8,13 +8,7 @@ import { readKeyFile } from '../../../src/entries/storage/encrypted.js';
 import { runCommand } from '../../../src/tools/cli/run.js';
 import { temporaryDirectory } from '../../io/storage/temporary-place.js';
 import { freePorts } from '../../process/free-ports.js';
-
-/** Runs a command in this process. */
-async function quorate(...args: readonly string[]): Promise<{ code: number; out: string; error: string }> {
-  let [out, error] = ['', ''];
-  const code = await runCommand(args, { out: (text) => void (out += text), error: (text) => void (error += text) });
-  return { code, out, error };
-}
+import { quorate } from './in-process.js';
 
 describe('the backup of an encrypted journal', () => {
   const state = defineState(

@@ -42,3 +42,8 @@ it('takes an option before the environment, and does not guess between two varia
   expect(parseJobsCommand([], { ...environment, QUORATE_MEMBERS: '' })?.at).toEqual({ database: 'sqlite:x' });
   expect(() => parseJobsCommand([], environment)).toThrow('QUORATE_MEMBERS and QUORATE_DATABASE name two engines');
 });
+
+it('takes --delay in seconds', () => {
+  const call = parseJobsCommand('add mail 1 --delay 1.5 --store redis://x'.split(' '), {});
+  expect(call).toMatchObject({ mayBeNew: false, action: { input: 1, options: { delayMs: 1500, priority: 0 } } });
+});

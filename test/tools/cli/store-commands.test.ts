@@ -7,6 +7,7 @@ import type { StoreMember } from '../../../src/entries/coordination/embedded.js'
 import { openStore } from '../../../src/entries/coordination/node.js';
 import { runCommand } from '../../../src/tools/cli/run.js';
 import { freePorts } from '../../process/free-ports.js';
+import { quorate as run, start } from './in-process.js';
 
 describe('the commands that use a store', () => {
   let member: string;
@@ -30,12 +31,7 @@ describe('the commands that use a store', () => {
     await rm(folder, { recursive: true });
   });
 
-  async function quorate(...args: readonly string[]): Promise<{ code: number; out: string; error: string }> {
-    let [out, error] = ['', ''];
-    const streams = { out: (text: string) => void (out += text), error: (text: string) => void (error += text) };
-    const [noun, ...others] = args;
-    return { code: await runCommand([noun!, '--member', member, ...others], streams), out, error };
-  }
+  const quorate = (...[noun, ...others]: readonly string[]) => run(noun!, '--member', member, ...others);
 
   it('store, read, list and delete keys', async () => {
     expect(await quorate('kv', 'put', 'greeting', 'hello')).toEqual({ code: 0, out: '', error: '' });
@@ -76,6 +72,25 @@ describe('the commands that use a store', () => {
     const mutex = new Mutex(store, 'owned', { owner: 'ann\x1b[2J\nquorate: done' });
     const { error } = await mutex.run(() => quorate('lock', 'owned', '--wait', '0', '--', 'true'));
     expect(error).toBe('quorate: another process holds owned: ann\\u001b[2J\\nquorate: done\n');
+  });
+
+  it('list all keys of a prefix, and delete only the key that is named', async () => {
+    for (const key of ['p/a', 'p/ab', 'p/b', 'p/c', 'q']) await store.put(key, '1');
+    expect((await quorate('kv', 'delete', 'p/a')).code).toBe(0);
+    expect((await quorate('kv', 'delete', 'p/a')).code).toBe(1);
+    expect((await quorate('kv', 'list', 'p/')).out).toBe('p/ab\t1\np/b\t1\np/c\t1\n');
+  });
+
+  it('watch a prefix until their output is closed', async () => {
+    for (const key of ['w/a', 'w/b']) await store.put(key, '1');
+    const closed = new AbortController();
+    const { printed, code } = start(['kv', 'watch', 'w/', '--member', member], closed.signal);
+    await expect.poll(() => printed.out).not.toBe('');
+    for (const key of ['x', 'w/c']) await store.put(key, '2');
+    await store.delete('w/a');
+    await expect.poll(() => printed.out).toBe('is\tw/a\t1\nis\tw/b\t1\nput\tw/c\t2\ndelete\tw/a\n');
+    closed.abort();
+    expect(await code).toBe(0);
   });
 
   it('tell an empty value from a missing key', async () => {

@@ -8,9 +8,11 @@ import { openStore } from '../../../src/entries/coordination/node.js';
 import { AgentClient } from '../../../src/entries/supervisor.js';
 import { runCommand } from '../../../src/tools/cli/run.js';
 import { readProcess } from '../../../src/tools/supervisor/run/processes.js';
+import { budget, isThorough } from '../../budget.js';
 import { bundledForTests } from '../../process/bundle.js';
 import { freePorts } from '../../process/free-ports.js';
 import { Agents } from '../supervisor/agents.js';
+import { quorate } from './in-process.js';
 
 const agents = new Agents();
 const program = bundledForTests(['src/tools/cli/main.ts']);
@@ -23,13 +25,6 @@ afterEach(async () => {
     await once(child, 'exit');
   }
 });
-
-/** Runs a command in this process. */
-async function quorate(...args: readonly string[]): Promise<{ code: number; out: string; error: string }> {
-  let [out, error] = ['', ''];
-  const code = await runCommand(args, { out: (text) => void (out += text), error: (text) => void (error += text) });
-  return { code, out, error };
-}
 
 /** A configuration with two versions of two programs. */
 function configure(changes: object = {}): { folder: string; config: string } {
@@ -132,7 +127,7 @@ describe('quorate supervise', () => {
     expect({ code, error }).toEqual({ code: 2, error: expect.stringContaining(message) });
   });
 
-  it('names what it ignores in a configuration, and where it belongs', async () => {
+  it.runIf(isThorough)('names what it ignores in a configuration, and where it belongs', async () => {
     const a = { command: ['sleep', '1000'], outputBytes: 100, restarts: 3, retries: 3 };
     const { config } = configure({ programs: { a }, canaryMs: 5 });
     const child = spawn(process.execPath, [program('main'), 'supervise', config], {
@@ -166,7 +161,7 @@ describe('quorate supervise', () => {
 });
 
 describe('quorate deploy', () => {
-  it('upgrades the programs and shows how', async () => {
+  it.runIf(isThorough)('upgrades the programs and shows how', async () => {
     // The command looks now and then, and can miss a short step: this one lasts until it was shown.
     const shown = join(agents.folder(), 'shown');
     const { config } = configure({ gate: ['sh', '-c', 'test -e "$0" || exit 75', shown] });
@@ -198,7 +193,7 @@ describe('quorate deploy', () => {
     expect((await quorate('deploy', 'status', '--config', config)).out).toMatch(/^a +ready +1 /m);
   });
 
-  it('says why the gate cannot run', async () => {
+  it.runIf(isThorough)('says why the gate cannot run', async () => {
     const { folder, config } = configure({ gate: ['./gate.sh', '--password=hunter2'] });
     writeFileSync(join(folder, 'gate.sh'), '#!/bin/sh\n', { mode: 0o644 });
     await supervise(config).said('b is ready');
@@ -207,7 +202,8 @@ describe('quorate deploy', () => {
     expect(out).not.toContain('hunter2');
   });
 
-  it.each(['SIGTERM', 'SIGKILL', 'its answer'] as const)('leaves nothing of a gate after %s', async (end) => {
+  const ends = ['its answer', 'SIGTERM', 'SIGKILL'] as const;
+  it.each(ends.slice(0, budget(1, 3)))('leaves nothing of a gate after %s', async (end) => {
     const check = `sh -c 'trap "" TERM; echo $$ >>pids; exec sleep 1000' &`;
     const wait = end === 'its answer' ? 'until [ -e go ]; do sleep 0.05; done; exit 75' : 'wait';
     const gate = ['sh', '-c', `env -i ${check} setsid ${check} ${wait}`];
@@ -254,25 +250,28 @@ describe('quorate deploy', () => {
     expect((await deployed).code).toBe(1);
   });
 
-  it('shows an upgrade as standing still when its agent was killed, and goes on with the next one', async () => {
-    const { config } = configure({ rollout: { canaryMs: 1500, settleMs: 0, watchMs: 0 } });
-    const first = supervise(config);
-    await first.said('b is ready');
-    const lines = new EventEmitter();
-    const say = (text: string): void => void lines.emit(text.includes('; paused') ? 'still' : 'other', text);
-    const standsStill = once(lines, 'still');
-    const deployed = runCommand(['deploy', '2', '--config', config], { out: say, error: say });
-    await first.said('a starts with version 2');
-    first.child.kill('SIGKILL');
-    await once(first.child, 'exit');
-    const { code, out } = await quorate('deploy', 'status', '--config', config);
-    expect({ code, out }).toEqual({ code: 1, out: expect.stringContaining('NO AGENT RUNS') });
-    expect(await standsStill).toEqual([expect.stringContaining('paused, because no agent is running')]);
-    supervise(config);
-    expect(await deployed).toBe(0);
-  });
+  it.runIf(isThorough)(
+    'shows an upgrade as standing still when its agent was killed, and goes on with the next one',
+    async () => {
+      const { config } = configure({ rollout: { canaryMs: 1500, settleMs: 0, watchMs: 0 } });
+      const first = supervise(config);
+      await first.said('b is ready');
+      const lines = new EventEmitter();
+      const say = (text: string): void => void lines.emit(text.includes('; paused') ? 'still' : 'other', text);
+      const standsStill = once(lines, 'still');
+      const deployed = runCommand(['deploy', '2', '--config', config], { out: say, error: say });
+      await first.said('a starts with version 2');
+      first.child.kill('SIGKILL');
+      await once(first.child, 'exit');
+      const { code, out } = await quorate('deploy', 'status', '--config', config);
+      expect({ code, out }).toEqual({ code: 1, out: expect.stringContaining('NO AGENT RUNS') });
+      expect(await standsStill).toEqual([expect.stringContaining('paused, because no agent is running')]);
+      supervise(config);
+      expect(await deployed).toBe(0);
+    },
+  );
 
-  it.each([
+  it.runIf(isThorough).each([
     ['3', 'no-such-version'],
     ['../2', 'invalid-option'],
   ])('refuses the version %s', async (version, reason) => {
@@ -290,7 +289,7 @@ describe('quorate deploy', () => {
     });
   });
 
-  it('says of an agent that has ended only that', async () => {
+  it.runIf(isThorough)('says of an agent that has ended only that', async () => {
     const { config } = configure();
     const { child, said } = supervise(config);
     await said('a is ready');

@@ -141,3 +141,22 @@ it.each([
   const store = { keys: 3, bytes, maxBytes };
   expect(viewOf('log', says('a', 'b'), [{ ...says('b', 'b'), store }])).toMatchObject({ store, verdict });
 });
+
+it('learners do not count towards how many members may fail', () => {
+  const status = { id: 'a', leader: 'a', members: ['a', 'b', 'c'], learners: ['d'] };
+  expect(viewOf('log', readLogStatus({ log: { status } }, 'log')!, []).mayFail).toBe(1);
+});
+
+it('says that half of the voters are no majority, whatever the learners do', () => {
+  const problems = ['c', 'd'].map((member) => ({ member, reason: 'not-listening' }));
+  const view = viewOf('log', says('a', 'a', { members: [...members, 'd'], learners: ['e'], problems }), []);
+  expect(view.verdict).toBe('The cluster is down: only 2 of 4 voting members are well.');
+});
+
+it.each([
+  ['b', 0],
+  ['c', 1],
+])('with a and b in sync and %s away, %i more may fail', (gone, mayFail) => {
+  const primary = { ...says('a', 'a', away(gone)), inSync: { members: ['a', 'b'], mayFail: 1 } };
+  expect(viewOf('log', primary, [])).toMatchObject({ level: 'warning', mayFail });
+});

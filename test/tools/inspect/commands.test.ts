@@ -110,3 +110,18 @@ it('tells commands to give up when it is closed', async () => {
   expect(await answer).toMatchObject({ status: 504, json: { error: { code: 'closed' } } });
   expect(records).toMatchObject([{ outcome: 'unknown' }]);
 });
+
+it('commands that have failed leave their places to later ones', async () => {
+  const commands = { go: { description: 'Fails.', run: (): Promise<void> => Promise.reject(new Error('no')) } };
+  await using inspection = inspect({ part: { status: () => null, commands } }, { token: TOKEN });
+  for (let i = 0; i < MAX_RUNNING; i++) await command(inspection, 'part/go');
+  expect((await command(inspection, 'part/go')).json).toMatchObject({ error: { message: 'no' } });
+});
+
+it('a text of more than 1024 characters is refused as an argument', async () => {
+  const args = { why: { type: 'text', description: 'the reason' } } as const;
+  const commands = { go: { description: 'Does nothing.', args, run: () => null } };
+  await using inspection = inspect({ part: { status: () => null, commands } }, { token: TOKEN });
+  expect((await command(inspection, 'part/go', { why: 'x'.repeat(1024) })).status).toBe(200);
+  expect((await command(inspection, 'part/go', { why: 'x'.repeat(1025) })).status).toBe(400);
+});

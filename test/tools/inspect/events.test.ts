@@ -114,3 +114,11 @@ it('follows a part no further once it is closed', async () => {
   tell('one');
   expect((await ask(inspection, '/events')).json).toEqual([]);
 });
+
+it('a part that opens after the inspection was closed is not followed', async () => {
+  let followed = 0;
+  const late = Promise.resolve({ status: () => null, events: () => (followed++, () => {}) });
+  await inspect({ late }).close();
+  await late;
+  expect(followed).toBe(0);
+});

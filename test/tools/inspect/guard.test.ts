@@ -118,3 +118,14 @@ it('leads from its path without a slash to the one with it, so that relative add
 it('answers HEAD as GET, without a body', async () => {
   expect(await ask(inspect({ part }), '/status', { method: 'HEAD' })).toMatchObject({ status: 200, text: '' });
 });
+
+it('a token that is too short is refused also beside a good one', () => {
+  expect(() => inspect({ part }, { token: { ann: TOKEN, bob: 'short' } })).toThrow('at least 16');
+});
+
+it('runs nothing for a path with more behind the command', async () => {
+  const counter = counting();
+  await using inspection = inspect({ counter }, { token: TOKEN });
+  expect((await command(inspection, 'counter/reset/more')).json).toMatchObject({ outcome: 'failed' });
+  expect(counter.run).not.toHaveBeenCalled();
+});

@@ -47,8 +47,9 @@ it.each([
   onTestFinished(() => node.close());
   const inspection = open({ node });
   expect(await statusOf(inspection, 'node')).toMatchObject({ kind: 'log', status: { id: 'a', members: ['a', 'b'] } });
-  const { json } = await command(inspection, `node/${name}`);
-  expect(['done', 'failed']).toContain(json.outcome); // it knows the command, whatever comes of it without a majority
+  const { status, json } = await command(inspection, `node/${name}`);
+  expect(['done', 'failed']).toContain(json.outcome);
+  expect(status).not.toBe(404); // it knows the command, whatever comes of it without a majority
 });
 
 it('shows a member of a store as a log, and asks the others by its transport', async () => {
@@ -77,6 +78,19 @@ it('shows who has a lock and who waits, and who offers a service', async () => {
   expect(status).toEqual({
     locks: [{ name: 'locks/reports', owner: 'ann', waiting: 0 }],
     services: [{ service: 'shop', address: '10.0.0.7:80', isDraining: false }],
+  });
+});
+
+it('takes the oldest entry of each lock and election for its owner, whatever its key is', async () => {
+  await using store = memoryStore();
+  for (const key of ['locks/a/2', 'locks/a/3', 'locks/a/1', 'locks/b/4', 'elections/c/5'])
+    await store.put(key, key.at(-1)!);
+  expect((await statusOf(open({ locks: coordinationPart(store) }), 'locks')).status).toMatchObject({
+    locks: [
+      { name: 'locks/a', owner: '2', waiting: 2 },
+      { name: 'locks/b', owner: '4', waiting: 0 },
+      { name: 'elections/c', owner: '5', waiting: 0 },
+    ],
   });
 });
 
@@ -114,10 +128,12 @@ it('changes the weights of a balancer, adds servers and removes them', async () 
   const inspection = open({ servers: balancerPart(new RoundRobin(['a', 'b'])) });
   await command(inspection, 'servers/set-weight', { server: 'a', weight: 0 });
   await command(inspection, 'servers/add-server', { server: 'c' });
+  await command(inspection, 'servers/add-server', { server: 'd', weight: 3 });
   await command(inspection, 'servers/remove-server', { server: 'b' });
   expect((await statusOf(inspection, 'servers')).status).toEqual([
     { node: 'a', weight: 0, available: true },
     { node: 'c', weight: 1, available: true },
+    { node: 'd', weight: 3, available: true },
   ]);
 });
 
@@ -128,6 +144,27 @@ it('shows transactions, and lets operators settle them', async () => {
   expect(await statusOf(inspection, 'sagas')).toMatchObject({ kind: 'transactions', status: { running: 0 } });
   const { json } = await command(inspection, 'sagas/abort', { id: '7', reason: 'it is a test' });
   expect(json).toMatchObject({ outcome: 'failed', error: { code: 'unknown-transaction' } });
+});
+
+it('retries, aborts and settles the transaction that is named', async () => {
+  const operator = { retry: vi.fn(), abort: vi.fn(), settle: vi.fn() };
+  const sagas = { status: () => ({}), operator };
+  const inspection = open({ sagas });
+  await command(inspection, 'sagas/retry', { id: '1' });
+  await command(inspection, 'sagas/abort', { id: '2', reason: 'sold out' });
+  await command(inspection, 'sagas/settle', { id: '3' });
+  expect(Object.values(operator).map(({ mock }) => mock.calls)).toEqual([[['1']], [['2', 'sold out']], [['3']]]);
+});
+
+it('gives a commit node the decision of the operator, and only a valid one', async () => {
+  const node = { status: () => ({}), settle: vi.fn(), settlements: vi.fn() };
+  const inspection = open({ node });
+  for (const decision of ['abort', 'maybe', 'commit'])
+    await command(inspection, 'node/settle', { id: '7', decision, reason: 'lost' });
+  expect(node.settle.mock.calls).toEqual([
+    ['7', 'abort', 'lost'],
+    ['7', 'commit', 'lost'],
+  ]);
 });
 
 it('shows policies such as a circuit breaker by their status', async () => {
@@ -161,6 +198,8 @@ it('tells of a node that fails, and the error is uncaught all the same where nob
 it.each([
   [{ programs: [{ name: 'a', state: 'ready' }], rollout: null }, 'well', 'All programs are ready.'],
   [{ programs: [{ name: 'a', state: 'waiting' }], rollout: null }, 'warning', 'Not ready: a.'],
+  [{ problem: 'no space' }, 'warning', 'The supervisor cannot do its work: no space.'],
+  [{ change: { phase: 'reverted' } }, 'warning', 'New options of the programs were rolled back: correct them.'],
   [{ missing: ['berlin/a'], rollout: null }, 'warning', 'Not ready: berlin/a.'],
   [{ programs: [], rollout: { to: '2', phase: 'forward' } }, 'well', 'Version 2 is being deployed.'],
   [{ programs: [], rollout: { to: '2', phase: 'back' } }, 'warning', 'Version 2 is being rolled back.'],
@@ -192,6 +231,31 @@ describe('a log of your own', () => {
       { type: 'add', member: { id: 'c', address: null }, as: 'learner' },
       { type: 'remove', member: 'b' },
     ]);
+  });
+
+  it.each([
+    ['add-member', { id: 'c' }, 'a'],
+    ['remove-member', { id: 'b' }, 'a'],
+    ['promote', {}, 'b'],
+  ])('is forced to %s only when that is asked for', async (name, args, leader) => {
+    const run = vi.fn();
+    const inspection = open({ node: Object.assign(logWith({ leader }), { changeMembers: run, promote: run }) });
+    for (const more of [{ force: true }, {}, { force: false }])
+      await command(inspection, `node/${name}`, { ...args, ...more });
+    expect(run.mock.calls.map((call): unknown => call.at(-1).force)).toEqual([true, false, false]);
+  });
+
+  it('gets the address of a new voter, and the name of the next leader', async () => {
+    const node = Object.assign(logWith({ members: ['a', 'b', 'c'] }), { transferLeadership: vi.fn() });
+    const inspection = open({ node });
+    await command(inspection, 'node/add-member', { id: 'd', address: 'd:4' });
+    await command(inspection, 'node/transfer', { to: 'c' });
+    expect(node.changeMembers.mock.lastCall![0]).toEqual({
+      type: 'add',
+      member: { id: 'd', address: 'd:4' },
+      as: 'voter',
+    });
+    expect(node.transferLeadership.mock.lastCall![0]).toBe('c');
   });
 
   it('is not ready as a learner', async () => {

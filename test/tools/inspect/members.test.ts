@@ -78,7 +78,7 @@ it('says since when a member is away, and makes events of its going and its retu
   await inspections.get(gone)!.close();
   const crashedAt = cluster.clock.wall();
   await cluster.crash(gone);
-  await cluster.clock.run(60_000); // nobody looks at the page
+  await cluster.clock.run(15_000); // nobody looks at the page
   expect(await told()).toEqual([`member-away ${gone}`]);
   expect(Math.abs(Date.parse((await member()).awaySince!) - crashedAt)).toBeLessThan(1000);
   await cluster.open(gone, state);

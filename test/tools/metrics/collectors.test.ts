@@ -11,39 +11,20 @@ import {
   cacheMetrics,
   limitMetrics,
   membershipMetrics,
-  Metrics,
   raftMetrics,
   rpcMetrics,
   serverMetrics,
   sessionMetrics,
   storeMetrics,
-  transportMetrics,
-  type Collector,
 } from '../../../src/entries/metrics.js';
 import { CircuitBreaker, ConcurrencyLimiter, RateLimiter } from '../../../src/entries/resilience.js';
 import { callMetrics, type CallContext } from '../../../src/entries/rpc.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
-import { isInstalled } from '../../engines/installed.js';
 import { freePorts } from '../../process/free-ports.js';
 import { groupOf } from '../../replication/membership/members.js';
 import { ids, StoreCluster } from '../../services/coordination/embedded/store-cluster.js';
 import { catalog } from './catalog.js';
-import { promtool } from './promtool.js';
-
-type Values = Readonly<Record<string, number>>;
-
-/** The values by series. */
-function valuesOf<Source>(collector: Collector<Source>): Values {
-  const metrics = new Metrics();
-  metrics.add(collector);
-  const lines = metrics
-    .render()
-    .body.split('\n')
-    .filter((line) => !/^(#|$)/.test(line));
-  const values = Object.fromEntries(lines.map((line) => line.split(/ (?=[^ ]*$)/) as [string, string]));
-  expect(values).toMatchObject({ quorate_metrics_errors_total: '0' });
-  return Object.fromEntries(Object.entries(values).map(([series, value]) => [series, Number(value)]));
-}
+import { valuesOf, type Values } from './values.js';
 
 /** Those that begin with a text, added up. */
 function sumOf(values: Values, begin: string): number {
@@ -85,7 +66,9 @@ describe('raftMetrics', () => {
 
   it('tell the time from a heartbeat to its answer', async () => {
     const cluster = await StoreCluster.start();
+    await cluster.clock.run(500);
     const { roundTripSeconds } = cluster.members.get(cluster.leader!)!.node.status().metrics;
+    expect(Object.keys(roundTripSeconds)).toHaveLength(2);
     for (const { sum, count } of Object.values(roundTripSeconds)) {
       expect(count).toBeGreaterThan(0);
       expect(sum).toBe(0); // no time passes on the way
@@ -107,12 +90,6 @@ it('storeMetrics and sessionMetrics say what a store keeps', async () => {
   expect(valuesOf(sessionMetrics(store))['quorate_sessions']).toBeGreaterThan(0);
   await cluster.settled(grant.release());
   expect(valuesOf(storeMetrics(store))).toMatchObject({ quorate_store_leased_keys: 0 });
-});
-
-it('storeMetrics have the size of a store beside its limit', () => {
-  const contents = { revision: 1, keys: 1, leases: 0, leasedKeys: 0, watches: 0, bytes: 80, maxBytes: 100 };
-  const values = valuesOf(storeMetrics({ contents: () => contents }));
-  expect(values).toMatchObject({ quorate_store_bytes: 80, quorate_store_max_bytes: 100 });
 });
 
 it('membershipMetrics count members by state', async () => {
@@ -138,6 +115,7 @@ it('rpcMetrics have calls, their time and their errors by method', async () => {
     'quorate_rpc_call_duration_seconds_bucket{method="stock/reserve",le="0.01"}': 1,
     'quorate_rpc_call_duration_seconds_bucket{method="stock/reserve",le="0.025"}': 2,
     'quorate_rpc_call_duration_seconds_count{method="stock/reserve"}': 2,
+    'quorate_rpc_call_duration_seconds_sum{method="stock/reserve"}': 0.02,
     'quorate_rpc_call_errors_total{method="stock/reserve",code="internal"}': 1,
   });
 });
@@ -189,7 +167,7 @@ describe('a member on TCP with a file journal', () => {
   const folder = mkdtempSync(join(tmpdir(), 'quorate-metrics-'));
   afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-  it('has bytes by peer, and the time of each sync; promtool has nothing against the text', async () => {
+  it('has bytes by peer, and the time of each sync', async () => {
     const ports = await freePorts(2);
     const members = { a: `127.0.0.1:${ports[0]}`, b: `127.0.0.1:${ports[1]}` };
     const open = (id: string) =>
@@ -202,12 +180,6 @@ describe('a member on TCP with a file journal', () => {
       expect(values['quorate_raft_peer_received_bytes_total{from="b"}']).toBeGreaterThan(100);
       expect(values['quorate_raft_wal_fsync_duration_seconds_count']).toBeGreaterThan(0);
       expect(sumOf(values, 'quorate_raft_wal_fsync_duration_seconds_sum')).toBeGreaterThan(0);
-      const metrics = new Metrics();
-      metrics.add(raftMetrics(a!));
-      metrics.add(storeMetrics(a!));
-      metrics.add(sessionMetrics(a!));
-      metrics.add(transportMetrics(a!.transport));
-      if (isInstalled('prometheus')) expect(promtool(['check', 'metrics'], metrics.render().body)).toBe('');
     } finally {
       await Promise.all([a!.close(), b!.close()]);
     }

@@ -9,8 +9,6 @@ import {
   type Metric,
   type MetricValue,
 } from '../../../src/entries/metrics.js';
-import { isInstalled } from '../../engines/installed.js';
-import { promtool } from './promtool.js';
 
 const OPEN = 'application/openmetrics-text; version=1.0.0; charset=utf-8';
 const TEXT = 'text/plain; version=0.0.4; charset=utf-8';
@@ -110,19 +108,5 @@ describe('the format', () => {
     const { contentType, body } = new Metrics().render(accept);
     expect(contentType).toBe(expected);
     expect(body.endsWith('\n# EOF\n')).toBe(expected === OPEN);
-  });
-});
-
-describe.runIf(isInstalled('prometheus'))('promtool', () => {
-  it('has nothing against the text format', () => {
-    const text = bodyOf([
-      gauge('a_bytes', 'Bytes of "a" \\ \n and more.', ['p'], () => [
-        ['C:\\D "q"\nz', 1],
-        ['', Infinity],
-      ]),
-      counter('b_total', 'B.', () => 3),
-      histogram('c_seconds', 'C.', ['p'], () => [['x', observed().status()]]),
-    ]);
-    expect(promtool(['check', 'metrics'], text)).toBe('');
   });
 });

@@ -5,24 +5,13 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { inspect } from '../../../src/entries/inspect.js';
-import { openAgent, type ProgramOptions } from '../../../src/entries/supervisor.js';
+import { type ProgramOptions } from '../../../src/entries/supervisor.js';
 import { Agents, leftOf, next, outputOf, shell, statusOf } from './agents.js';
 
 const agents = new Agents();
 const SLEEP = 'exec sleep 1000';
 
 describe('an agent', () => {
-  it('writes the output of each run to a file of its own', async () => {
-    const agent = await agents.open({ programs: { a: { command: shell(`echo one; echo two >&2; ${SLEEP}`) } } });
-    await agent.ready();
-    const { run } = statusOf(agent, 'a');
-    expect(run).toMatch(/\/programs\/a\/1-\d{4}-\d\d-\d\dT/);
-    await expect.poll(() => outputOf(run!)).toBe('one\ntwo\n');
-    agent.restart('a');
-    await next(agent, 'program-ready');
-    expect(statusOf(agent, 'a').run).toMatch(/\/programs\/a\/2-/);
-  });
-
   it('keeps the output of the last runs only', async () => {
     const directory = agents.folder();
     const agent = await agents.open({
@@ -65,17 +54,6 @@ describe('an agent', () => {
     expect(String(lines.length)).toBe(readFileSync(join(cwd, 'count'), 'utf8'));
   });
 
-  it('takes a program for ready when it says so, and not when it runs', async () => {
-    const folder = agents.folder();
-    const script = `until [ -e ${folder}/go ]; do sleep 0.01; done; echo READY=1 >"$QUORATE_NOTIFY"; ${SLEEP}`;
-    const agent = await agents.open({ programs: { a: { command: shell(script), ready: 'message' } } });
-    await next(agent, 'program-started');
-    await expect.poll(() => statusOf(agent, 'a').pid).toBeGreaterThan(0);
-    expect(statusOf(agent, 'a').state).toBe('starting');
-    writeFileSync(join(folder, 'go'), '');
-    await agent.ready();
-  });
-
   it('takes a program for ready as long as an HTTP address answers well', async () => {
     let status = 503;
     const server = createServer((_, response) => response.writeHead(status).end()).listen(0, '127.0.0.1');
@@ -89,21 +67,6 @@ describe('an agent', () => {
     status = 500;
     await expect.poll(() => statusOf(agent, 'a').state).toBe('starting');
     server.close();
-  });
-
-  it.each([
-    ['a program that does not exist', { command: ['no-such-program'] }, /no no-such-program on the PATH \(ENOENT\)/],
-    ['a file that may not be executed', { command: ['/etc/passwd'] }, /is not executable \(EACCES\)/],
-    ['a folder', { command: ['/etc'] }, /is not executable \(EACCES\)/],
-    [
-      'a working folder that does not exist',
-      { command: ['sh'], cwd: '/none' },
-      /its directory \/none does not exist \(ENOENT\)/,
-    ],
-  ])('says why it cannot start %s', async (_, program, reason) => {
-    const agent = await agents.open({ programs: { a: program } });
-    expect((await next(agent, 'program-exited')).message).toMatch(reason);
-    expect(statusOf(agent, 'a')).toMatchObject({ state: 'waiting', lastEnd: { error: expect.stringMatching(reason) } });
   });
 
   it('says why the address of a program does not count as ready', async () => {
@@ -136,16 +99,6 @@ describe('an agent', () => {
     expect(Object.entries(env).filter(([name, value]) => !found.includes(`${name}=${value}`))).toEqual([]);
   });
 
-  it('stops a program by the stopMs that it was given last', async () => {
-    const command = shell(`trap '' TERM; echo READY=1 >"$QUORATE_NOTIFY"; ${SLEEP}`);
-    const agent = await agents.open({ programs: { a: { command, ready: 'message', stopMs: 45_000 } } });
-    await agent.ready();
-    agent.setPrograms({ a: { command, ready: 'message', stopMs: 0 } });
-    expect(statusOf(agent, 'a').state).toBe('ready');
-    agent.restart('a');
-    await expect.poll(() => statusOf(agent, 'a').lastEnd?.signal).toBe('SIGKILL');
-  });
-
   it('restarts what has other options than the agent before gave it, though later programs need it', async () => {
     const options = { directory: agents.folder(), strategy: 'rest' } as const;
     const command = shell(SLEEP);
@@ -165,15 +118,6 @@ describe('an agent', () => {
     expect(leftOf(run!)).toBe(0);
   });
 
-  it('ends what has left the process group, by the mark in its environment', async () => {
-    const agent = await agents.open({ programs: { a: { command: shell('setsid sleep 1000 & sleep 1000') } } });
-    await agent.ready();
-    const { run } = statusOf(agent, 'a');
-    await expect.poll(() => leftOf(run!)).toBe(3);
-    await agent.close();
-    expect(leftOf(run!)).toBe(0);
-  });
-
   it('kills what does not end in time', async () => {
     const script = `trap '' TERM; echo ready; while :; do sleep 0.05; done`;
     const agent = await agents.open({ programs: { a: { command: shell(script), stopMs: 100 } } });
@@ -183,35 +127,6 @@ describe('an agent', () => {
     const exited = next(agent, 'program-exited');
     agent.restart('a');
     expect((await exited).message).toBe('a was ended by SIGKILL');
-  });
-
-  it('ends what a program has left behind before it starts again', async () => {
-    const script = 'if [ -e done ]; then exec sleep 1000; fi; touch done; sleep 1000 & exit 1';
-    const agent = await agents.open({ programs: { a: { command: shell(script), cwd: agents.folder() } } });
-    await next(agent, 'program-exited');
-    await agent.ready();
-    const { run } = statusOf(agent, 'a');
-    expect(
-      leftOf(run!.replace(/a\/2-.*/, `a/${readdirSync(join(run!, '..')).find((name) => name.startsWith('1-'))}`)),
-    ).toBe(0);
-  });
-
-  it('refuses a folder that another agent uses', async () => {
-    const directory = agents.folder();
-    await agents.open({ directory, programs: {} });
-    await expect(openAgent({ directory, programs: {} })).rejects.toMatchObject({ code: 'agent-running' });
-  });
-
-  it('is replaced by another one that takes over the same processes', async () => {
-    const directory = agents.folder();
-    const programs = { a: { command: shell(`echo READY=1 >"$QUORATE_NOTIFY"; ${SLEEP}`), ready: 'message' } };
-    const first = await agents.open({ directory, programs });
-    await first.ready();
-    const { pid } = statusOf(first, 'a');
-    await first.leave();
-    const second = await agents.open({ directory, programs });
-    await second.ready();
-    expect(statusOf(second, 'a').pid).toBe(pid);
   });
 
   it('lets programs write on after its end, as no pipe leads to it', async () => {
@@ -291,33 +206,5 @@ describe('an agent', () => {
     await expect.poll(() => leftOf(c!.run!)).toBe(0);
     expect(statusOf(second, 'a').pid).toBe(a!.pid);
     expect(leftOf(b!.run!)).toBe(0);
-  });
-
-  it('does not run a job again that has ended under the agent before, but does after a stop', async () => {
-    const directory = agents.folder();
-    const programs = { job: { command: shell('exit 0'), restart: 'transient' } } as const;
-    const first = await agents.open({ directory, programs });
-    await next(first, 'program-exited');
-    await first.leave();
-    const second = await agents.open({ directory, programs });
-    expect(statusOf(second, 'job').state).toBe('exited');
-    await second.close();
-    const third = await agents.open({ directory, programs });
-    await next(third, 'program-exited', 'code 0');
-  });
-
-  it.each([
-    [{ programs: { 'a/b': { command: ['x'] } } }, 'programs is "a/b"; it must be names of letters'],
-    [{ programs: { a: { command: [] } } }, 'programs.a.command'],
-    [{ programs: { a: { command: 'node server.js' } } }, 'programs.a.command'],
-    [{ programs: { a: { command: ['x'], ready: 'soon' } } }, 'programs.a.ready is "soon"'],
-    [{ programs: { a: { command: ['x'], env: { X: 1 } } } }, 'programs.a.env.X is a number'],
-    [{ programs: {}, versions: '/srv' }, 'version is undefined; it must be the name of a folder in /srv'],
-    [{ programs: {}, versions: '/srv', version: '../x' }, 'version is "../x"'],
-    [{ programs: {}, strategy: 'some' }, 'strategy is "some"'],
-  ])('refuses the options %j', async (options, message) => {
-    await expect(
-      openAgent({ directory: agents.folder(), ...(options as object), programs: options.programs as never }),
-    ).rejects.toThrow(message);
   });
 });

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { isThorough } from '../../budget.js';
+import { budget } from '../../budget.js';
 import { bundledForTests } from '../../process/bundle.js';
 import { Agents } from './agents.js';
 
@@ -48,7 +48,7 @@ describe('an agent that is killed', () => {
     async () => {
       const moments = (await run(place())) as number;
       expect(moments).toBeGreaterThan(100);
-      const step = isThorough ? 3 : 41;
+      const step = budget(61, 3);
       const crashes = Array.from({ length: Math.floor(moments / step) }, (_, i) => 1 + i * step);
       const check = async (): Promise<void> => {
         for (let at = crashes.shift(); at !== undefined; at = crashes.shift()) {

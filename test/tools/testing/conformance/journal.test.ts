@@ -4,7 +4,7 @@ import { EncryptedJournal } from '../../../../src/entries/storage/encrypted.js';
 import { openFileJournal, type FileJournal } from '../../../../src/entries/storage/file.js';
 import { MemoryJournal, MemoryStore } from '../../../../src/entries/storage/memory.js';
 import { journalCases, type JournalPlace } from '../../../../src/entries/testing.js';
-import { budget, isThorough } from '../../../budget.js';
+import { FIRST_SEED, isThorough, seedsFor } from '../../../budget.js';
 import { ForgetfulFileLayer } from '../../../io/storage/forgetful-file-layer.js';
 import { runCases } from './run-cases.js';
 
@@ -24,24 +24,28 @@ function forgetfulDisk(seed: number): JournalPlace {
   };
 }
 
+/** The gate runs the case with the largest records on a real disk. */
+const casesOf: typeof journalCases = (...setup) =>
+  journalCases(...setup).filter(({ name }) => isThorough || !name.includes('records of a megabyte'));
+
 describe('the memory journal', () => {
   const place = (): JournalPlace => {
     const store = new MemoryStore();
     return { open: () => new MemoryJournal({ store }) };
   };
-  runCases(journalCases({ place }, { persistent: true, exclusive: false, crashes: false }));
+  runCases(casesOf({ place }, { persistent: true, exclusive: false, crashes: false }));
 });
 
-describe.runIf(isThorough)('an encrypted journal', () => {
+describe('an encrypted journal', () => {
   const place = (): JournalPlace => {
     const store = new MemoryStore();
     return { open: () => new EncryptedJournal(new MemoryJournal({ store }), { keys: [new Uint8Array(32)] }) };
   };
-  runCases(journalCases({ place }, { persistent: true, exclusive: false, crashes: false }));
+  runCases(casesOf({ place }, { persistent: true, exclusive: false, crashes: false }));
 });
 
-describe.each([1, 2, 3, 4, 5].slice(0, budget(1, 5)))('the file journal on a disk that forgets, seed %i', (seed) => {
+describe.each(seedsFor(1, 5))('the file journal on a disk that forgets, seed %i', (seed) => {
   const place = (): JournalPlace => forgetfulDisk(seed);
-  const cases = journalCases({ place }, { persistent: true, exclusive: true, crashes: true });
-  runCases(seed === 1 ? cases : cases.filter(({ name }) => name.includes('power')));
+  const cases = casesOf({ place }, { persistent: true, exclusive: true, crashes: true });
+  runCases(seed === FIRST_SEED ? cases : cases.filter(({ name }) => name.includes('power')));
 });

@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { FixedTimeout, type FailureDetector } from 'quorate/detector';
 import { measureDetector, type HeartbeatTrace } from 'quorate/testing';
+import { budget } from '../../../budget.js';
 import { detectors } from '../../../traffic/detector/all-detectors.js';
 import { pollDetector } from './poller.js';
 
@@ -51,7 +52,7 @@ describe('measureDetector sees what a poller sees that asks every millisecond', 
         expect(measured.detectionTimeMs.value).toBeCloseTo(mean(polled.detectionTimesMs), 6);
         expect(measured.maxDetectionTimeMs).toBe(Math.max(...polled.detectionTimesMs));
       }),
-      { numRuns: 25 },
+      { numRuns: budget(4, 50) },
     );
   });
 });

@@ -10,7 +10,7 @@ import {
   type Model,
   type Property,
 } from '../../../../src/entries/testing.js';
-import { isThorough } from '../../../budget.js';
+import { budget, isThorough } from '../../../budget.js';
 import { paxos } from '../../../models/paxos.js';
 import { twoPhaseCommit } from '../../../models/two-phase-commit.js';
 import { canonical, naiveExplore } from './naive.js';
@@ -111,7 +111,7 @@ describe('the search', () => {
   });
 
   it('does the same each time', () => {
-    const run = (): unknown => explore(paxos({ ballots: 3, bug: 'noRaise' }), { maxStates: 5000 });
+    const run = (): unknown => explore(paxos({ ballots: 3, bug: 'noRaise' }), { maxStates: budget(300, 5000) });
     expect(run()).toEqual(run());
   });
 

@@ -3,7 +3,6 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { isThorough } from '../../../budget.js';
 import { bundle } from '../../../process/bundle.js';
 
 let folder: string;
@@ -32,7 +31,7 @@ async function print(machine: string): Promise<string> {
 }
 
 describe('the machine of the core guide, explored as the guide says', () => {
-  it.runIf(isThorough)('has the states that the guide names, and violates nothing', async () => {
+  it('has the states that the guide names, and violates nothing', async () => {
     expect(await print(block('core.md', 'class Highest'))).toBe('94 true undefined');
   });
 

@@ -188,10 +188,10 @@ function mutantOf({ name, file, find, replace }: Bug): Mutant {
   return { name: `explored primary - ${name}`, suite, file, find, replace };
 }
 
-describe('the explorer finds a member that', () => {
+describe.runIf(isThorough)('the explorer finds a member that', () => {
   afterAll(() => bugs.map(mutantOf).forEach(uproot));
 
-  it.each(isThorough ? bugs : bugs.slice(0, 1))('$name', async (bug) => {
+  it.each(bugs)('$name', async (bug) => {
     const { create } = (await import(
       `${plant(mutantOf(bug))}services/primary-backup/machine.ts`
     )) as ExploredPrimaryBackup;

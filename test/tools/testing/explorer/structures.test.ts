@@ -4,6 +4,7 @@ import { compareValues } from '../../../../src/tools/testing/explorer/compare.js
 import { FingerprintSet } from '../../../../src/tools/testing/explorer/fingerprint-set.js';
 import { Interner } from '../../../../src/tools/testing/explorer/interner.js';
 import { TupleTable } from '../../../../src/tools/testing/explorer/tuple-table.js';
+import { budget } from '../../../budget.js';
 import { canonical } from './naive.js';
 
 const words = fc.array(fc.oneof(fc.nat(3), fc.nat(0xffff_ffff)), { maxLength: 6 });
@@ -93,7 +94,7 @@ describe('Interner', () => {
         }
         expect(new Set(texts.values()).size).toBe(texts.size);
       }),
-      { numRuns: 500 },
+      { numRuns: budget(150, 2000) },
     );
   });
 
@@ -114,7 +115,7 @@ describe('compareValues', () => {
         expect(compareValues(a, b) === 0).toBe(canonical(a) === canonical(b));
         if (compareValues(a, b) <= 0 && compareValues(b, c) <= 0) expect(compareValues(a, c)).toBeLessThanOrEqual(0);
       }),
-      { numRuns: 1000 },
+      { numRuns: budget(300, 4000) },
     );
   });
 });

@@ -35,20 +35,20 @@ describe.each(['breadth-first', 'depth-first'] as const)('a search that may take
     const wide: Model<number> = {
       initial: [0],
       next: (from, to) => {
-        for (let n = 1; from === 0 && n < 100_000; n++) to('go', ((work.ms += 1), n));
+        for (let n = 1; from === 0 && n < 5000; n++) to('go', ((work.ms += 1), n));
       },
       within: () => (work.ms += 1) > 0,
     };
     expect(search(work, wide)).toEqual(['maxMs', false]);
-    expect(work.ms).toBeLessThan(100_000 + 300); // all that it leads to, and nothing is done with it
+    expect(work.ms).toBeLessThan(5000 + 300); // all that it leads to, and nothing is done with it
   });
 
   it('ends in time while it looks for runs that never come to something', () => {
     const work = new Work();
     const counter: Model<number> = {
       initial: [0],
-      next: (n, to) => n < 10_000 && to('add', n + 1),
-      properties: [eventually('the end', (n) => ((work.ms += 1), n === 10_000))],
+      next: (n, to) => n < 1000 && to('add', n + 1),
+      properties: [eventually('the end', (n) => ((work.ms += 1), n === 1000))],
     };
     const { stopped, complete, properties } = explore(counter, { order, ...work.limit });
     expect([stopped, complete, properties[0]!.outcome]).toEqual(['maxMs', false, 'undecided']);

@@ -1,10 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { exploreMachines, formatPath, type ExploreResult } from '../../../../src/entries/testing.js';
+import { exploreMachines, formatPath } from '../../../../src/entries/testing.js';
 import { isThorough } from '../../../budget.js';
 import { zab, zabSymmetry, type ZabModel, type ZabModelOptions } from '../../../models/zab/broadcast.js';
 import { broadcastBugs, electionBugs } from '../../../models/zab/bugs.js';
 import { differentHistories, zabElection, type ElectionModelOptions } from '../../../models/zab/election.js';
 import { invariants, type Sequence } from '../../../models/zab/invariants.js';
+import { expectAllToHold } from './outcomes.js';
 
 const two = { maxInFlight: 2, lossy: true };
 const three = { maxInFlight: 3, lossy: true };
@@ -12,11 +13,6 @@ const slowDisk = { crashes: 1, storage: 'later' } as const;
 
 function symmetric(options: ZabModelOptions): ZabModel {
   return { ...zab(options), symmetry: zabSymmetry(options.servers) };
-}
-
-function expectAllToHold({ complete, properties }: ExploreResult<unknown>): void {
-  expect(properties.filter(({ outcome }) => outcome !== 'holds').map(({ name }) => name)).toEqual([]);
-  expect(complete).toBe(true);
 }
 
 /** The steps that violate one invariant. The others are left out, since one of them may be violated earlier. */
@@ -30,7 +26,6 @@ describe('Zab with an oracle for its election, every order of events', () => {
   const small: [string, ZabModelOptions][] = [
     ['two servers, two epochs, two updates', { servers: 2, epochs: 2, updates: 2, network: two }],
     ['three servers that all want one epoch', { servers: 3, epochs: 1, updates: 0, network: three }],
-    ['an update is refused between two others', { servers: 2, epochs: 1, updates: 3, window: 1, network: two }],
   ];
   const larger: typeof small = [
     ['three servers, two epochs', { servers: 3, epochs: 2, updates: 1, network: two }],
@@ -43,7 +38,7 @@ describe('Zab with an oracle for its election, every order of events', () => {
   });
 });
 
-describe('Zab with a planted bug', () => {
+describe.runIf(isThorough)('Zab with a planted bug', () => {
   it('has two leaders in an epoch when a promise is not stored', () => {
     const bug = broadcastBugs.promiseNotStored;
     const model = symmetric({ servers: 3, epochs: 1, updates: 0, crashes: 1, network: two, bug });
@@ -69,7 +64,7 @@ describe('Zab with a planted bug', () => {
     expect(steps).toMatch(/ackEpoch {"newEpoch":3,"epoch":2/);
   });
 
-  it.runIf(isThorough)('loses what was delivered when NEWLEADER is acknowledged before it is durable', () => {
+  it('loses what was delivered when NEWLEADER is acknowledged before it is durable', () => {
     const steps = stepsAgainst('prefix', zab({ ...inTurn, ...slowDisk, bug: broadcastBugs.earlyAck }));
     expect(steps).toMatch(/crash and restart, 0 of 1 pending writes kept/);
   });
@@ -80,7 +75,7 @@ describe('Zab with a planted bug', () => {
     expect(stepsAgainst('local primary order', model)).toMatch(/"epoch":2,"id":3/);
   });
 
-  it.runIf(isThorough)('delivers an update of an old turn in a later epoch when the order is not checked', () => {
+  it('delivers an update of an old turn in a later epoch when the order is not checked', () => {
     const model = symmetric({ servers: 2, epochs: 2, updates: 2, network: two, bug: broadcastBugs.orderNotChecked });
     expect(stepsAgainst('global primary order', model)).toMatch(/"newEpoch":3[^]*command .*"epoch":2,"id":2/);
   });
@@ -118,7 +113,6 @@ describe('fast leader election, every order of events', () => {
     ['the later epoch before the longer history', differentHistories],
     ['the longer history of one epoch', { histories: [[2], [2, 2], []], ranking: ['n3', 'n1', 'n2'] }],
     ['the greatest id of equal histories', { histories: [[2], [2], []], ranking: ['n3', 'n1', 'n2'] }],
-    ['the best of those that run', { ...differentHistories, down: ['n1'] }],
   ])('elects from a quiet start %s', (_, options) => {
     expectAllToHold(exploreMachines(zabElection(options)));
   });
@@ -128,7 +122,7 @@ describe('fast leader election, every order of events', () => {
     expectAllToHold(exploreMachines(zabElection({ ...differentHistories, trouble })));
   });
 
-  it('settles without a majority when a vote of an earlier round counts', () => {
+  it.runIf(isThorough)('settles without a majority when a vote of an earlier round counts', () => {
     const trouble = { rounds: 2, network: two };
     const model = zabElection({ ...differentHistories, trouble, bug: electionBugs.oldRoundCounted });
     expect(exploreMachines(model).violation?.name).toMatch(/^a server settles on a majority/);

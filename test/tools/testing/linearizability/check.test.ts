@@ -131,9 +131,9 @@ describe.each(Object.entries(kinds))('checkLinearizability of a %s', (name, [kin
         const placed = new Set([...result.orders.values()].flat());
         for (const [i, { outcome }] of history.entries()) if (outcome === 'ok') expect(placed.has(i)).toBe(true);
       }),
-      { numRuns: 100 },
+      { numRuns: budget(12, 100) },
     );
-    expect(undecided).toBeLessThan(10);
+    expect(undecided).toBeLessThan(budget(4, 10));
   });
 
   it('agrees on longer histories with a search that knows nothing of the model', () => {
@@ -143,8 +143,8 @@ describe.each(Object.entries(kinds))('checkLinearizability of a %s', (name, [kin
         const simulated = simulateHistory({ ...kind, ...drawn });
         const right = isRounded ? rounded(simulated) : simulated;
         const history = outputs.reduce<History<unknown, unknown>>((one, [from, to]) => corrupted(one, from, to), right);
-        const plain = checkLinearizability(history, whole(model), { maxSteps: 20_000 });
-        const result = checkLinearizability(history, model, { maxSteps: 20_000 });
+        const plain = checkLinearizability(history, whole(model), { maxSteps: budget(3000, 20_000) });
+        const result = checkLinearizability(history, model, { maxSteps: budget(3000, 20_000) });
         if (plain.verdict === 'unknown' || result.verdict === 'unknown') return;
         expect(result.verdict).toBe(plain.verdict);
         if (result.verdict !== 'violation' || plain.verdict !== 'violation') return;

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { nemesis, type Fault, type NemesisWeights } from '../../../../src/entries/testing.js';
+import { seedsFor } from '../../../budget.js';
 
 const nodes = ['a', 'b', 'c', 'd', 'e'];
 
@@ -67,21 +68,21 @@ it('spreads crashes over the steps, as far as runs go', () => {
 });
 
 it('never loses so many disks that no majority is left, and never flips the last record', () => {
-  for (let seed = 1; seed <= 20; seed++) {
+  for (const seed of seedsFor(20, 200)) {
     const drawn = faults({ lostDiskEveryMs: 100 }, 10_000, seed);
     const lost = drawn.filter((fault) => fault.type === 'bitFlip' || fault.type === 'diskFailure');
-    expect(new Set(lost.map(({ node }) => node)).size).toBe(2);
-    expect(lost).toHaveLength(2);
+    expect(new Set(lost.map(({ node }) => node)).size, `seed ${seed}`).toBe(2);
+    expect(lost, `seed ${seed}`).toHaveLength(2);
     for (const fault of lost) if (fault.type === 'bitFlip') expect(fault.where).toBeLessThan(1);
   }
 });
 
 it('counts wiped disks with the lost ones', () => {
-  for (let seed = 1; seed <= 20; seed++) {
+  for (const seed of seedsFor(20, 200)) {
     const drawn = faults({ lostDiskEveryMs: 2000, wipeEveryMs: 100 }, 10_000, seed);
     const gone = drawn.flatMap((fault) => (fault.type === 'crash' || !('node' in fault) ? [] : fault.node));
-    expect(gone).toHaveLength(2);
-    expect(new Set(gone).size).toBe(2);
+    expect(gone, `seed ${seed}`).toHaveLength(2);
+    expect(new Set(gone).size, `seed ${seed}`).toBe(2);
   }
 });
 

@@ -10,6 +10,7 @@ import {
   type SimulateOptions,
   type SimulateResult,
 } from '../../../../src/entries/testing.js';
+import { FIRST_SEED } from '../../../budget.js';
 
 const nodes: readonly NodeId[] = ['n1', 'n2', 'n3'];
 
@@ -108,9 +109,10 @@ describe('simulate with a model', () => {
 
 describe('simulate', () => {
   it('does the same for equal options, and something else for other seeds', () => {
-    const first = runTo(Infinity);
-    expect(runTo(Infinity)).toEqual(first);
-    expect(runTo(Infinity, { seed: 6 }).trace).not.toBe(first.trace);
+    const options = { seed: FIRST_SEED, seeds: 2, durationMs: 3000 };
+    const first = runTo(Infinity, options);
+    expect(runTo(Infinity, options), `seed ${FIRST_SEED}`).toEqual(first);
+    expect(runTo(Infinity, { ...options, seed: FIRST_SEED + 2 }).trace).not.toBe(first.trace);
   });
 
   it('runs each seed, and counts what happened', () => {

@@ -6,6 +6,7 @@ import { defineState, map, openReplica, type Replica } from '../../../src/entrie
 import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import { VERSION } from '../../../src/tools/inspect/version.js';
+import { isThorough } from '../../budget.js';
 import { findProgram, isInstalled } from '../../engines/installed.js';
 import { Queues } from '../queues.js';
 import { Logs } from '../streams.js';
@@ -77,7 +78,7 @@ describe.runIf(isInstalled('chromium'))('the page', () => {
     expect([(await mail.counts()).waiting, mistakes]).toEqual([1, []]);
   });
 
-  it('shows streams, groups and dead letters as text, and pauses a group', async () => {
+  it.runIf(isThorough)('shows streams, groups and dead letters as text, and pauses a group', async () => {
     const scene = new Logs();
     const group = await scene.kill('orders', 'mail', [{ to: '<b>ann</b>' }], new Error('<i>no</i> such address'));
     const page = await visit(`${(await open({ streams: scene.streams }, { token: TOKEN })).url}#token=${TOKEN}`);
@@ -131,27 +132,30 @@ describe.runIf(isInstalled('chromium'))('the page', () => {
     expect(members.get(watched)!.status().leader).toBeNull();
   });
 
-  it('says what a command does, asks once, has it done by that member, and says what came of it', async () => {
-    const members = await startMembers();
-    const urls = new Map<string, string>();
-    for (const [id, member] of members) urls.set(id, (await open({ member }, { token: TOKEN })).url);
-    const leader = members.get('a')!.status().leader!;
-    const [watched] = ids.filter((id) => id !== leader);
-    const page = await visit(`${urls.get(watched!)}#token=${TOKEN}`);
-    expect(await page.waitForFunction(() => location.hash === '')).toBeTruthy();
-    await page.click(`[data-steer="${leader}"]`);
-    await page.click('dialog button:text-is("Transfer")');
-    expect(await page.textContent('dialog')).toContain('Hands leadership to another member.');
-    expect(members.get(watched!)!.status().leader).toBe(leader);
-    await page.selectOption('dialog select', watched!);
-    await page.click('dialog button:text-is("Transfer")');
-    await page.waitForSelector('dialog [data-outcome="done"]');
-    expect(members.get(watched!)!.status().leader).toBe(watched);
-    await page.keyboard.press('Escape');
-    await page.waitForSelector(`.voters:has-text("${watched} leads")`);
-  });
+  it.runIf(isThorough)(
+    'says what a command does, asks once, has it done by that member, and says what came of it',
+    async () => {
+      const members = await startMembers();
+      const urls = new Map<string, string>();
+      for (const [id, member] of members) urls.set(id, (await open({ member }, { token: TOKEN })).url);
+      const leader = members.get('a')!.status().leader!;
+      const [watched] = ids.filter((id) => id !== leader);
+      const page = await visit(`${urls.get(watched!)}#token=${TOKEN}`);
+      expect(await page.waitForFunction(() => location.hash === '')).toBeTruthy();
+      await page.click(`[data-steer="${leader}"]`);
+      await page.click('dialog button:text-is("Transfer")');
+      expect(await page.textContent('dialog')).toContain('Hands leadership to another member.');
+      expect(members.get(watched!)!.status().leader).toBe(leader);
+      await page.selectOption('dialog select', watched!);
+      await page.click('dialog button:text-is("Transfer")');
+      await page.waitForSelector('dialog [data-outcome="done"]');
+      expect(members.get(watched!)!.status().leader).toBe(watched);
+      await page.keyboard.press('Escape');
+      await page.waitForSelector(`.voters:has-text("${watched} leads")`);
+    },
+  );
 
-  it('shows the size of a store beside its limit', async () => {
+  it.runIf(isThorough)('shows the size of a store beside its limit', async () => {
     const { node } = (await startMembers()).get('a')!;
     const contents = () => ({ keys: 1200, bytes: 9 << 20, maxBytes: 10 << 20 });
     const store = { node, status: () => node.status(), contents, watch() {} };
@@ -182,7 +186,7 @@ describe.runIf(isInstalled('chromium'))('the page', () => {
     ]);
   });
 
-  it('shows the events of all members, in one line where they report the same', async () => {
+  it.runIf(isThorough)('shows the events of all members, in one line where they report the same', async () => {
     const members = await startMembers();
     const urls = new Map<string, string>();
     for (const [id, member] of members) urls.set(id, (await open({ member })).url);
@@ -221,7 +225,7 @@ describe.runIf(isInstalled('chromium'))('the page', () => {
     expect(await page.$('img')).toBeNull();
   });
 
-  it('shows ids as they are, also where they are names of values or of parts', async () => {
+  it.runIf(isThorough)('shows ids as they are, also where they are names of values or of parts', async () => {
     const status = {
       lag: { a: 1, 'node-1': 2, EU_West: 3 },
       from: { apiServer: '1' },
@@ -236,7 +240,7 @@ describe.runIf(isInstalled('chromium'))('the page', () => {
     expect(await part.locator('td').allTextContents()).toEqual(['nodeB here', 'host-1/web 4']);
   });
 
-  it('gives a command whose name has characters of URLs', async () => {
+  it.runIf(isThorough)('gives a command whose name has characters of URLs', async () => {
     const commands = { 'cache/clear?#': { description: 'Clears it.', run: () => {} } };
     const { url } = await open({ part: { status: () => ({}), commands } }, { token: TOKEN });
     const page = await visit(`${url}#token=${TOKEN}`);
@@ -246,7 +250,7 @@ describe.runIf(isInstalled('chromium'))('the page', () => {
     expect(await page.getAttribute('dialog [data-outcome]', 'data-outcome')).toBe('done');
   });
 
-  it('fits on a phone, and needs no mouse', async () => {
+  it.runIf(isThorough)('fits on a phone, and needs no mouse', async () => {
     const members = await startMembers();
     const page = await visit(`${(await open({ member: members.get('a')! }, { token: TOKEN })).url}#token=${TOKEN}`);
     await page.setViewportSize({ width: 360, height: 640 });
@@ -257,7 +261,7 @@ describe.runIf(isInstalled('chromium'))('the page', () => {
     await page.waitForSelector('dialog[open]');
   });
 
-  it('looks less often after a minute in which all was well, until something is not', async () => {
+  it.runIf(isThorough)('looks less often after a minute in which all was well, until something is not', async () => {
     let level: 'well' | 'warning' = 'well';
     const { url } = await open({
       part: { status: () => ({}), verdict: () => ({ level, verdict: `It is ${level}.` }) },
@@ -273,7 +277,7 @@ describe.runIf(isInstalled('chromium'))('the page', () => {
     await expect.poll(() => pauses.slice(29)).toEqual([2000, 5000, 2000]);
   });
 
-  it('follows no events while it is hidden', async () => {
+  it.runIf(isThorough)('follows no events while it is hidden', async () => {
     const streams: AbortSignal[] = [];
     const inspection = inspect({ part: { status: () => ({}) } });
     const url = await serve(async (request) => {

@@ -1,6 +1,7 @@
-import { describe, expect, it } from 'vitest';
+import { beforeAll, describe, expect, it } from 'vitest';
 import { always, eventually, explore, sometimes, type Model, type Symmetry } from '../../../../src/entries/testing.js';
 import { representative } from '../../../../src/tools/testing/explorer/symmetry.js';
+import { budget, isThorough } from '../../../budget.js';
 import { acceptorsSymmetry, paxos, type PaxosState } from '../../../models/paxos.js';
 import { managersSymmetry, twoPhaseCommit, type TwoPhaseState } from '../../../models/two-phase-commit.js';
 import { canonical, naiveExplore } from './naive.js';
@@ -26,15 +27,17 @@ function states<State>(model: Model<State>): readonly State[] {
   return [...all.values()];
 }
 
-describe('symmetry of two-phase commit, 4 resource managers', () => {
-  suite(twoPhaseCommit(4), managersSymmetry(4), 166);
+describe('symmetry of two-phase commit', () => {
+  const { managers, groups } = budget({ managers: 3, groups: 80 }, { managers: 4, groups: 166 });
+  suite(twoPhaseCommit(managers), managersSymmetry(managers), groups);
 });
-describe('symmetry of Paxos, 3 acceptors, ballots 0 and 1', () => {
+describe.runIf(isThorough)('symmetry of Paxos, 3 acceptors, ballots 0 and 1', () => {
   suite(paxos({ ballots: 2 }), acceptorsSymmetry(3), 857);
 });
 
 function suite<State>(model: Model<State>, symmetry: Symmetry<State>, groups: number): void {
-  const all = states(model);
+  let all: readonly State[];
+  beforeAll(() => void (all = states(model)));
 
   it('explores one state of each group', () => {
     const expected = new Set(all.map((state) => group(symmetry, state))).size;
@@ -81,7 +84,7 @@ it('sees that a run may go round in a circle of states that differ in names only
   expect(explore(token)).toMatchObject({ distinct: 2, violation: { name: 'kept', loopsTo: 0 } });
 });
 
-it('needs far fewer states, and finds the same examples', () => {
+it.runIf(isThorough)('needs far fewer states, and finds the same examples', () => {
   const symmetric = explore({ ...twoPhaseCommit(5), symmetry: managersSymmetry(5) });
   expect(symmetric.distinct).toBe(314);
   const example = sometimes<TwoPhaseState>(

@@ -23,7 +23,6 @@ describe.each(orders)('published counts, %j', (options) => {
   // stateright: src/actor/model.rs, examples/single-copy-register.rs, examples/paxos.rs.
   it.each([
     ['ping-pong to 1, lossy and duplicating', pingPong(1), 14],
-    ['ping-pong to 5, lossy and duplicating', pingPong(5), 4094],
     ['ping-pong to 5, unordered', pingPong(5, {}), 11],
     ['ping-pong to 5, ordered', pingPong(5, { ordered: true }), 11],
   ])('%s', (_, model, distinct) => {
@@ -34,7 +33,11 @@ describe.each(orders)('published counts, %j', (options) => {
     expect(exploreMachines(singleCopyRegister(2), options)).toMatchObject({ distinct: 93, violation: null });
   });
 
-  it('a register on Paxos, three servers, two clients', () => {
+  it.runIf(isThorough)('ping-pong to 5, lossy and duplicating', () => {
+    expect(exploreMachines(pingPong(5), options)).toMatchObject({ distinct: 4094, complete: true, violation: null });
+  });
+
+  it.runIf(isThorough)('a register on Paxos, three servers, two clients', () => {
     expect(exploreMachines(paxosRegister(2), options)).toMatchObject({ distinct: 16_668, violation: null });
   });
 });

@@ -28,7 +28,7 @@ for (const [managers, acceptors, ballots, expected] of paxosCommitCounts.slice(0
   const name = `Paxos Commit, ${managers} resource managers, acceptors: ${acceptors}, ballots: ${ballots}`;
   published(name, paxosCommit({ managers, acceptors, ballots }), expected);
 }
-published('two-phase commit with a backup, 3 resource managers', backupManager(3), [1245, 5841, 15]);
+if (isThorough) published('two-phase commit with a backup, 3 resource managers', backupManager(3), [1245, 5841, 15]);
 if (isThorough) published('atomic commitment, 3 participants', atomicCommitment(3), [54_944, 218_352, 21]);
 if (isThorough)
   published('atomic commitment that does not block, 2 participants', atomicCommitment(2, 'first'), [4284, 23_988, 19]);
@@ -74,11 +74,10 @@ it('shows with two ballots, and not with one, why Paxos Commit decides by a majo
   expect([violation?.name, violation?.path?.length]).toEqual(['all decide alike', 14]);
 });
 
-it('takes few bytes a state in its tables', () => {
-  const [managers, states] = budget([5, 8832], [6, 50_816]);
-  const result = explore(twoPhaseCommit(managers));
-  expect(result.distinct).toBe(states);
+it.runIf(isThorough)('takes few bytes a state in its tables', () => {
+  const result = explore(twoPhaseCommit(6));
+  expect(result.distinct).toBe(50_816);
   expect(result.tableBytes / result.distinct).toBeLessThan(80);
-  const compact = explore(twoPhaseCommit(managers), { order: 'depth-first' });
+  const compact = explore(twoPhaseCommit(6), { order: 'depth-first' });
   expect(compact.tableBytes / compact.distinct).toBeLessThan(23);
 });

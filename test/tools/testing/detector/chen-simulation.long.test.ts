@@ -9,7 +9,6 @@ import {
   rows,
   type Method,
 } from '../../../../bench/detector/chen-simulation.js';
-import { budget } from '../../../budget.js';
 
 /*
  * Where mistakes are a hundred times as rare, a longer trace, so that there are 400 of them at least: 3 standard errors are
@@ -37,7 +36,7 @@ const errorsFrom = ({ value, standardError }: Estimate, expected: number, itsErr
   Math.abs(value - expected) / Math.hypot(standardError, itsError);
 
 // The last two bounds take ten times as long a trace.
-describe.each(rows.slice(0, budget(4, 6)))('detection within $bound ms', ({ bound, recurrence }) => {
+describe.each(rows)('detection within $bound ms', ({ bound, recurrence }) => {
   it.each(Object.keys(methods) as Method[])('%s makes mistakes as often as another program found', (method) => {
     const { heartbeats, mistakes, mistakeRecurrenceMs } = measure(method, bound);
     expect(mistakes).toBeGreaterThanOrEqual(400);

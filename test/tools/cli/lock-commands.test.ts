@@ -6,8 +6,10 @@ import { Mutex } from '../../../src/entries/coordination.js';
 import type { StoreMember } from '../../../src/entries/coordination/embedded.js';
 import { openStore } from '../../../src/entries/coordination/node.js';
 import { accessOf } from '../../../src/services/coordination/embedded/access.js';
-import { runCommand } from '../../../src/tools/cli/run.js';
+import { parseStoreCommand } from '../../../src/tools/cli/store/arguments.js';
+import { runLocked } from '../../../src/tools/cli/store/locked-command.js';
 import { freePorts } from '../../process/free-ports.js';
+import { hangUpOfLast, quorate as run } from './in-process.js';
 
 describe('the commands that run another one', () => {
   let member: string;
@@ -31,12 +33,7 @@ describe('the commands that run another one', () => {
     await rm(folder, { recursive: true });
   });
 
-  async function quorate(...args: readonly string[]): Promise<{ code: number; out: string; error: string }> {
-    let [out, error] = ['', ''];
-    const streams = { out: (text: string) => void (out += text), error: (text: string) => void (error += text) };
-    const [noun, ...others] = args;
-    return { code: await runCommand([noun!, '--member', member, ...others], streams), out, error };
-  }
+  const quorate = (...[noun, ...others]: readonly string[]) => run(noun!, '--member', member, ...others);
 
   it('run a command under a lock, with its token, and end as it does', async () => {
     const file = join(folder, 'token');
@@ -55,8 +52,8 @@ describe('the commands that run another one', () => {
   });
 
   it('skip a command with --wait 0 when another process holds the lock', async () => {
-    const run = () => quorate('lock', 'held', '--wait', '0', '--', 'sh', '-c', 'exit 3');
-    expect(await new Mutex(store, 'held').run(run)).toMatchObject({
+    const attempt = () => quorate('lock', 'held', '--wait', '0', '--', 'sh', '-c', 'exit 3');
+    expect(await new Mutex(store, 'held').run(attempt)).toMatchObject({
       code: 1,
       error: 'quorate: another process holds held\n',
     });
@@ -73,6 +70,33 @@ describe('the commands that run another one', () => {
     const pid = (await readFile(file, 'utf8')).trim();
     const commandOf = (): Promise<string> => readFile(`/proc/${pid}/cmdline`, 'utf8').catch(() => '');
     await expect.poll(commandOf).toBe(''); // gone, or dead and not yet forgotten by its parent
+  });
+
+  it('end with 128 plus the signal that ended the command, and with 127 if there is none to run', async () => {
+    expect((await quorate('lock', 'codes', '--', 'sh', '-c', 'kill -s TERM $$')).code).toBe(143);
+    expect((await quorate('lock', 'codes', '--', join(folder, 'missing'))).code).toBe(127);
+  });
+
+  it('run the command of a lost election again with a higher token, until a signal comes', async () => {
+    const file = join(folder, 'terms');
+    const script = `echo $QUORATE_TOKEN >> ${file}; exec sleep 60`;
+    const tokens = async () => (await readFile(file, 'utf8')).match(/\d+/g)!.map(BigInt);
+    const running = quorate('elect', 'boss', '--ttl', '1', '--', 'sh', '-c', script);
+    await expect.poll(tokens).not.toEqual([]);
+    const [place] = (await store.list('locks/election')).entries;
+    const calls = accessOf(store).with({});
+    await calls.revoke((await calls.get(place!.key))![4]);
+    await expect.poll(async () => (await tokens()).length).toBeGreaterThan(1);
+    hangUpOfLast()();
+    await running;
+    const [first, second] = await tokens();
+    expect(second).toBeGreaterThan(first!);
+  });
+
+  it('run nothing on an engine without fencing tokens, unless --unsafe is given', async () => {
+    const unfenced = { engine: 'redis', caps: { fencing: 'none' } };
+    const call = parseStoreCommand(['lock', 'job', '--member', member, '--', 'true'], {});
+    await expect(runLocked(unfenced as never, call as never, () => {})).rejects.toThrow('add --unsafe');
   });
 
   it('kill a command that ignores SIGTERM when its grace period is over', async () => {

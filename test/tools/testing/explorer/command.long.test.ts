@@ -1,7 +1,6 @@
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { describe, expect, it } from 'vitest';
-import { isThorough } from '../../../budget.js';
 import { exploreCall } from '../../../commands/explore-call.js';
 import { models } from '../../../models/index.js';
 import { bundledForTests } from '../../../process/bundle.js';
@@ -28,14 +27,14 @@ describe('npm run explore', () => {
     expect(line['violation']).toBeNull();
   });
 
-  it.runIf(isThorough)('ends with 1 and readable steps at a violation', () => {
+  it('ends with 1 and readable steps at a violation', () => {
     const { status, stdout, stderr } = run('paxos', '--size', '3', '--bug', 'lowest', '--symmetry', '--json');
     expect(status).toBe(1);
     expect(JSON.parse(stdout)).toMatchObject({ violation: 'one value is chosen', complete: false });
     expect(stderr).toMatch(/violated: always one value is chosen\n 1\. start\n[^]*\n18\. acceptor/);
   });
 
-  it.runIf(isThorough)('says that it stopped at a bound', () => {
+  it('says that it stopped at a bound', () => {
     const { status, stdout, stderr } = run('raft', '--max-states', '500', '--json');
     expect(status).toBe(0);
     expect(JSON.parse(stdout)).toMatchObject({ distinct: 500, complete: false, violation: null });
@@ -59,7 +58,7 @@ describe('npm run explore', () => {
     expect(() => exploreCall(args)).toThrow(message);
   });
 
-  it.runIf(isThorough)('ends with 2 and one line when a call makes no sense', () => {
+  it('ends with 2 and one line when a call makes no sense', () => {
     const { status, stdout, stderr } = run('paxos', '--size', 'x');
     expect({ status, stdout }).toEqual({ status: 2, stdout: '' });
     expect(stderr).toMatch(/^error: option '--size <sizes>' argument 'x' is invalid\. .*\n$/);
@@ -83,21 +82,21 @@ describe('npm run explore, several runs', () => {
     ]);
   });
 
-  it.runIf(isThorough)('are of all models in their default sizes', () => {
+  it('are of all models in their default sizes', () => {
     const { stdout } = run('all', '--max-states', '100', '--json');
     const sizes = lines(stdout).map(({ model, size }) => `${model} ${size}`);
     expect(sizes).toHaveLength(Object.keys(models).length);
     expect(sizes.slice(0, 2)).toEqual(['two-phase-commit 3', 'transaction-commit 3']);
   });
 
-  it.runIf(isThorough)('end with 1 when one of them violates something', () => {
+  it('end with 1 when one of them violates something', () => {
     const { status, stdout, stderr } = run('paxos', '--size', '2..3', '--bug', 'lowest', '--symmetry', '--json');
     expect(status).toBe(1);
     expect(lines(stdout).map(({ violation }) => violation)).toEqual([null, 'one value is chosen']);
     expect(stderr).toMatch(/^paxos 3: violated: always one value is chosen\n 1\. start\n/m);
   });
 
-  it.runIf(isThorough)('make a table for people', () => {
+  it('make a table for people', () => {
     const { stdout } = run('two-phase-commit', '--size', '2..3');
     expect(stdout).toMatch(/'two-phase-commit' . 2 +. 56 .*\n.*'two-phase-commit' . 3 +. 288 /);
     expect(stdout).toContain('two-phase-commit 3: holds     sometimes all commit\n');
@@ -125,7 +124,7 @@ describe('npm run explore, interrupted', () => {
     ['SIGTERM', 143, null],
     ['SIGKILL', null, 'SIGKILL'],
   ] as const;
-  it.runIf(isThorough).each(signals)('by %s leaves no process behind', async (signal, ...expected) => {
+  it.each(signals)('by %s leaves no process behind', async (signal, ...expected) => {
     const child = await searching();
     child.kill(signal);
     expect(await once(child, 'close')).toEqual(expected);

@@ -1,0 +1,33 @@
+import { onTestFinished } from 'vitest';
+import { runCommand } from '../../../src/tools/cli/run.js';
+
+const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
+
+interface Printed {
+  out: string;
+  error: string;
+}
+
+/** Starts a command in this process. `printed` grows while it runs. Its signal handlers are removed after the test. */
+export function start(args: readonly string[], closed?: AbortSignal): { printed: Printed; code: Promise<number> } {
+  const earlier = SIGNALS.flatMap((name) => process.listeners(name));
+  onTestFinished(() => {
+    for (const name of SIGNALS)
+      for (const handler of process.listeners(name)) if (!earlier.includes(handler)) process.off(name, handler);
+  });
+  const printed = { out: '', error: '' };
+  const to = (name: keyof Printed) => (text: string) => void (printed[name] += text);
+  return { printed, code: runCommand(args, { out: to('out'), error: to('error'), closed }) };
+}
+
+/** Runs a command in this process. */
+export async function quorate(...args: readonly string[]): Promise<Printed & { code: number }> {
+  const { printed, code } = start(args);
+  return { code: await code, ...printed };
+}
+
+/** Returns what sends SIGHUP to the command that began last to wait for a signal, and to nothing else in this process. */
+export function hangUpOfLast(): () => void {
+  const handler = process.listeners('SIGHUP').at(-1)!;
+  return () => handler('SIGHUP');
+}

@@ -1,0 +1,28 @@
+import { expect, it } from 'vitest';
+import { parseStoreCommand } from '../../../src/tools/cli/store/arguments.js';
+
+const START = 'cluster start --id a --directory d';
+const POD = 'cluster start --directory d --stateful-set';
+
+it.each<[string, object]>([
+  ['lock job -- run', { ttlMs: 15_000, waitMs: Infinity, graceMs: 5000, unsafe: false }],
+  ['lock job --ttl 2.5 --wait 3 --grace 7 --unsafe -- run', { ttlMs: 2500, waitMs: 3000, graceMs: 7000, unsafe: true }],
+  ['elect job -- run --ttl 1 -- x', { type: 'elect', ttlMs: 15_000, command: ['run', '--ttl', '1', '--', 'x'] }],
+  [START, { join: false, rejoin: false, moved: false, http: null, etcdPort: null, maxBytes: null }],
+  [START, { store: { members: { a: 'a:1', b: 'b:2', c: 'c:3' } } }],
+  [`${START} --join`, { join: true, rejoin: false, moved: false }],
+  [`${START} --moved`, { join: false, rejoin: false, moved: true }],
+  [
+    `${START} --http-port 80 --allow-host x --allow-host y`,
+    { http: { host: '127.0.0.1', port: 80 }, hosts: ['x', 'y'] },
+  ],
+  [`${POD} app:4200 --founders 5`, { statefulSet: { service: 'app', port: 4200, founders: 5 } }],
+  [
+    `${POD} app.shop --secret-file s --cluster c`,
+    { statefulSet: { domain: 'app.shop' }, store: { secretFile: 's', cluster: 'c' } },
+  ],
+  ['cluster add d=d:4', { operation: { id: 'd', address: 'd:4', learner: false, force: false } }],
+  ['cluster remove b --force', { operation: { id: 'b', force: true } }],
+])('quorate %s means %j', (line, meaning) => {
+  expect(parseStoreCommand(line.split(' '), { QUORATE_MEMBERS: 'a=a:1,b=b:2,c=c:3' })).toMatchObject(meaning);
+});

@@ -1,0 +1,29 @@
+import { describe, it } from 'vitest';
+import { exploreMachines } from '../../../../src/entries/testing.js';
+import { primaryBackup } from '../../../models/primary-backup.js';
+import { raft, serversSymmetry } from '../../../models/raft.js';
+import { zab, zabSymmetry } from '../../../models/zab/broadcast.js';
+import { differentHistories, zabElection } from '../../../models/zab/election.js';
+import { expectAllToHold } from './outcomes.js';
+
+const network = { maxInFlight: 2, lossy: true };
+
+describe('a small model keeps its invariants in every order of events', () => {
+  it('Raft: three servers, an election and a command', () => {
+    expectAllToHold(exploreMachines({ ...raft({ elections: 1, network }), symmetry: serversSymmetry() }));
+  });
+
+  it('Zab: an update is refused between two others', () => {
+    const model = zab({ servers: 2, epochs: 1, updates: 3, window: 1, network });
+    expectAllToHold(exploreMachines({ ...model, symmetry: zabSymmetry(2) }));
+  });
+
+  it('the election of Zab: the best history of the servers that run', () => {
+    expectAllToHold(exploreMachines(zabElection({ ...differentHistories, down: ['n1'] })));
+  });
+
+  it('primary-backup: an update and a failover', () => {
+    const goals = ['another member takes over after an update is committed'] as const;
+    expectAllToHold(exploreMachines(primaryBackup({ members: 2, timeouts: 1, requests: ['update'], goals })));
+  });
+});

@@ -1,0 +1,94 @@
+import { describe, expect, it } from 'vitest';
+import { openTestCluster } from '../../../../src/entries/state/testing.js';
+import { testCluster } from './cluster-cases.js';
+import { booking, DAY_MS } from './programs.js';
+
+describe('a test cluster on Raft', () => testCluster({}));
+
+describe('the faults of a test cluster', () => {
+  it.each(['partition', 'isolate'] as const)('%s cuts the leader off until heal', async (cut) => {
+    await using cluster = await openTestCluster(booking, { members: ['x', 'y', 'z'] });
+    const old = cluster.member(await cluster.leader());
+    if (cut === 'isolate') cluster.isolate(old.id);
+    else cluster.partition([old.id]);
+    expect(await cluster.leader()).not.toBe(old.id);
+    await cluster.client().state.add();
+    await cluster.catchUp();
+    await expect(old.state.total()).rejects.toMatchObject({ code: 'timeout' });
+    expect(old.local.total()).toBe(0);
+    cluster.heal();
+    await cluster.catchUp();
+    expect(old.local.total()).toBe(1);
+  });
+
+  it('keeps a client on the side that it was put on', async () => {
+    await using cluster = await openTestCluster(booking);
+    const client = cluster.client();
+    cluster.partition(['a', client.id]);
+    await expect(client.state.add()).rejects.toMatchObject({ code: 'timeout' });
+    expect(await cluster.state.add()).toBe(1);
+  });
+
+  it('loses, delays and duplicates messages', async () => {
+    await using cluster = await openTestCluster(booking);
+    cluster.disturb({ duplication: 1, maxDelayMs: 50 });
+    const start = cluster.clock.now();
+    expect([await cluster.state.add(), await cluster.state.add()]).toEqual([1, 2]);
+    expect(cluster.clock.now()).toBeGreaterThan(start);
+    cluster.disturb({ loss: 1 });
+    await expect(cluster.state.total()).rejects.toMatchObject({ code: 'timeout' });
+    cluster.heal();
+    expect(await cluster.state.total()).toBe(2);
+  });
+
+  it('gives a member a wrong wall clock', async () => {
+    await using cluster = await openTestCluster(booking, { members: 1 });
+    cluster.setClockOffset('a', DAY_MS);
+    await cluster.advance(10_000); // until it is believed
+    expect((await cluster.state.stamp()).time).toBe(cluster.clock.wall() + DAY_MS);
+  });
+
+  it('causes every kind of fault', async () => {
+    await using cluster = await openTestCluster(booking);
+    const types = new Set<string>();
+    const workload = async (): Promise<void> => {
+      for (let seconds = 0; seconds < 600 && types.size < 6; seconds++) await cluster.advance(1000);
+    };
+    await cluster.withFaults(workload, { onFault: ({ type }) => types.add(type) });
+    expect([...types].sort()).toEqual(['crash', 'heal', 'isolate', 'partition', 'restart', 'stop']);
+  });
+
+  it('repairs the cluster after a workload that throws, and reports a restart that fails', async () => {
+    await using cluster = await openTestCluster(booking);
+    const failing = cluster.withFaults(() => cluster.advance(20_000).then(() => Promise.reject(new Error('mine'))));
+    await expect(cluster.withFaults(() => {})).rejects.toThrow(/await the earlier withFaults/);
+    await expect(failing).rejects.toThrow('mine');
+    expect(cluster.ids.filter((id) => !cluster.member(id).isRunning)).toEqual([]);
+    const wrong = cluster.withFaults(() => cluster.advance(60_000), { definitionFor: () => 5 as never });
+    await expect(wrong).rejects.toThrow(/definition is 5/);
+  });
+
+  it('can be closed while faults strike', async () => {
+    const cluster = await openTestCluster(booking);
+    const ended = cluster.withFaults(() => cluster.advance(DAY_MS)).catch((error: unknown) => error);
+    await cluster.advance(10_000);
+    await cluster.close();
+    expect(await ended).toMatchObject({ code: 'closed' });
+  });
+
+  it('names wrong input and the remedy', async () => {
+    await expect(openTestCluster(booking, { members: 0 })).rejects.toThrow(/members is 0/);
+    await expect(openTestCluster(booking, { members: ['a', 'a'] })).rejects.toThrow(/"a".*only once/);
+    await using cluster = await openTestCluster(booking);
+    expect(() => cluster.member('d')).toThrow('id is "d"; it must be the id of a member: a, b, c');
+    await expect(cluster.crash('d')).rejects.toMatchObject({ code: 'invalid-option' });
+    await expect(cluster.restart('a')).rejects.toThrow(/"a".*crash or stop it first/);
+    await cluster.crash('a');
+    await expect(cluster.stop('a')).rejects.toThrow(/member a is not running/);
+    expect(() => cluster.isolate('d')).toThrow(/a, b, c, client-1/);
+    expect(() => cluster.partition('a' as never)).toThrow(/a list of ids/);
+    expect(() => cluster.partition(['a'], ['a'])).toThrow(/only one group/);
+    expect(() => cluster.disturb({ loss: 5 })).toThrow(/loss is 5/);
+    expect(() => cluster.setClockOffset('b', NaN)).toThrow(/ms is NaN/);
+  });
+});
