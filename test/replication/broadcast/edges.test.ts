@@ -96,3 +96,33 @@ it('a sender that has too many values to keep can still repeat the newest', () =
   group.pass();
   expect(group.values('b')).toEqual(['1', '2', '3']);
 });
+
+it('a chain of answers through three members is delivered at once when its first value arrives', () => {
+  const group = new Group(['a', 'b', 'c', 'd']);
+  for (const id of 'abcabc') {
+    group.say(id, id);
+    group.pass((_, to) => to !== 'd');
+  }
+  group.sent.reverse();
+  group.pass();
+  expect(group.values('d').join('')).toBe('abcabc');
+});
+
+it('more lost values than one answer holds all arrive, in order', () => {
+  const group = new Group(['a', 'b']);
+  const texts = Array.from({ length: 250 }, (_, i) => String(i));
+  for (const text of texts) group.say('a', text);
+  group.sent.length = 0;
+  group.settle();
+  expect(group.values('b')).toEqual(texts);
+});
+
+it('each gap that is given up is reported with its own size', () => {
+  const group = new Group(['a', 'b']);
+  for (const text of '1234567') group.say('a', text);
+  delete group.machines['a'];
+  group.pass((_, __, message) => message.type === 'value' && [4, 7].includes(message.number));
+  group.sent.length = 0;
+  group.settle(30_000);
+  expect(group.outputs['b']).toMatchObject([{ count: 3 }, { value: '4' }, { count: 2 }, { value: '7' }]);
+});

@@ -36,7 +36,7 @@ function openLog(): {
   const apply: StateMachine['apply'] = (commands) => {
     batches.push(commands.length);
     now += 6;
-    return commands.map(() => null);
+    return commands.map(({ index }) => index);
   };
   const stateMachine: StateMachine = { apply, snapshot: () => [], restore() {} };
   const log = new AppliedLog<never, Command, unknown>({
@@ -88,4 +88,21 @@ describe('a log that is applied', () => {
     await change;
     expect(getEventListeners(signal, 'abort')).toEqual([]);
   });
+});
+
+it('gives each proposal its own result when other entries stand between the commands', async () => {
+  const { log, asked } = openLog();
+  const calls = Promise.allSettled(entries(4).map(({ data }) => log.propose(data)));
+  log.proposals.accepted(await asked, 1, 1);
+  log.apply(entries(4).with(1, { type: 'noop', index: 2 } as never));
+  expect(await calls).toMatchObject([{ value: 1 }, { reason: { code: 'replaced' } }, { value: 3 }, { value: 4 }]);
+});
+
+it('answers a read that waits for an entry when a snapshot brings it', async () => {
+  const { log, asked } = openLog();
+  const read = log.reads.read();
+  log.readable(await asked, 7);
+  log.installed(7);
+  expect([log.reads.size, log.snapshotIndex]).toEqual([0, 7]);
+  await read;
 });

@@ -401,4 +401,18 @@ export const hostMutants: readonly Mutant[] = [
     find: '  if (isOfThePast(node, node.state.chosenIndex)) return;\n',
     replace: '',
   },
+  {
+    name: 'counts a member twice in a roll call',
+    suite: 'test/replication/log/roll-call.test.ts',
+    file: 'replication/log/roll-call.ts',
+    find: 'if (alive.includes(from)) return;',
+    replace: '',
+  },
+  {
+    name: 'compares only the first read of a follower',
+    suite: 'test/replication/log/witness.test.ts',
+    file: 'replication/log/witness.ts',
+    find: '    this.#question = null;\n',
+    replace: '',
+  },
 ];

@@ -4,6 +4,7 @@ import { Witness } from '../../../src/replication/log/witness.js';
 import { evidenceOf } from '../../../src/replication/consensus/leader-log/node-evidence.js';
 import { replaySnapshot } from '../../../src/replication/consensus/leader-log/state.js';
 import { configurationOf } from '../../../src/replication/consensus/leader-log/configuration.js';
+import { Server } from '../raft/script.js';
 
 it('takes only the answer to a later heartbeat of the same term for proof that a member has less', () => {
   const state = initialState({ id: 'a', seed: 1, incarnation: 1 });
@@ -24,4 +25,47 @@ it('takes only the answer to a later heartbeat of the same term for proof that a
   expect(witness.problems).toEqual([]);
   witness.received('b', { ...refusal, round: 6 });
   expect(witness.problems).toMatchObject([{ member: 'b', reason: 'journal-reverted' }]);
+});
+
+it('ends a follower whose leader answers any read with less than was committed when it asked', () => {
+  let committed = 0;
+  const diverged: unknown[] = [];
+  const witness = new Witness<object>({
+    evidence: {
+      reign: () => 0,
+      committed: () => committed,
+      confirms: () => 0,
+      lacks: () => false,
+      contradicts: () => 0,
+    },
+    state: { leader: 'b', round: 0 },
+    isMember: () => true,
+    reverted() {},
+    diverged: (...found) => diverged.push(found),
+  });
+  for (const ask of [1, 2, 3]) {
+    committed = 10 * ask;
+    witness.sent({ type: 'readIndex', incarnation: 7, ask });
+    committed += 5;
+    const reply = { type: 'readIndexReply', incarnation: 7, ask, index: 0 };
+    witness.received('c', reply);
+    witness.received('b', { ...reply, incarnation: 6 });
+    witness.received('b', { ...reply, ask: ask - 1 });
+    witness.received('b', { ...reply, index: Math.min(10 * ask, 29) });
+  }
+  expect(diverged).toEqual([['b', 30]]);
+});
+
+it.each([
+  [1, [1, 2, 2, 3], 0],
+  [1, [1, 2, 3, 3], 3],
+  [1, [1, 1], 2],
+  [3, [3], 3],
+  [4, [3, 3], 0],
+])('a leader that has from index %i the terms %j contradicts the committed entry %i', (prevLogIndex, terms, index) => {
+  const { state } = new Server('a', { log: [1, 2, 2, 2], committed: 3 });
+  const entries = terms.slice(1).map((term) => ({ term }));
+  const message = { type: 'appendEntries', prevLogIndex, prevLogTerm: terms[0], entries };
+  const contradicted = (term: number) => evidenceOf(state).contradicts({ ...message, term } as never);
+  expect([contradicted(3), contradicted(1)]).toEqual([index, 0]); // a former leader proves nothing
 });

@@ -406,4 +406,11 @@ export const membershipMutants: readonly Mutant[] = [
     find: 'code > 0x7ff ? 2 : 1',
     replace: '1',
   },
+  {
+    name: 'leaves no room in a packet for an accusation',
+    suite: 'test/replication/membership/gossip.test.ts',
+    file: 'replication/membership/dissemination.ts',
+    find: ' - (isAccused ? updateBytes(known) : 0)',
+    replace: '',
+  },
 ];

@@ -50,3 +50,23 @@ describe('the bytes of a state', () => {
     expect(() => new MergeState({ n: counter() }, { id: 'a'.repeat(119), random: () => 1 })).toThrow('random');
   });
 });
+
+it('each flush waits for its own change to be durable, and so do the peers', async () => {
+  const group = new Group();
+  const journal = new MemoryJournal();
+  const a = await group.open('a', ['a', 'b'], { journal });
+  const b = await group.open('b', ['a', 'b']);
+  await group.clock.run(10);
+  const writes: (() => void)[] = [];
+  vi.spyOn(journal, 'append').mockImplementation(() => new Promise((resolve) => writes.push(resolve)));
+  const flushed: number[] = [];
+  for (const tag of [1, 2, 3]) {
+    a.data.tags.add(tag);
+    void a.flush().then(() => flushed.push(tag));
+    await group.clock.run(10);
+  }
+  expect([flushed, [...b.data.tags]]).toEqual([[], []]);
+  writes[0]!();
+  await group.clock.run(10);
+  expect([flushed, [...b.data.tags]]).toEqual([[1], [1]]);
+});

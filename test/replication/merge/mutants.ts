@@ -418,4 +418,18 @@ export const mergeMutants: readonly Mutant[] = [
     find: 'if (mark !== NEXT && mark !== LAST) parts = [];',
     replace: '',
   },
+  {
+    name: 'retires a run of which a peer has more',
+    suite: 'test/replication/merge/retiring.test.ts',
+    file: 'replication/merge/replica/forgetting.ts',
+    find: 'reports[peer]?.vector[run] === count',
+    replace: '(reports[peer]?.vector[run] ?? 0) >= count',
+  },
+  {
+    name: 'cuts sparse values into pieces in the order of their arrival',
+    suite: 'test/replication/merge/pieces.test.ts',
+    file: 'replication/merge/store.ts',
+    find: 'inRun.sort((a, b) => a.count - b.count)',
+    replace: 'inRun',
+  },
 ];

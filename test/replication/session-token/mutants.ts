@@ -100,4 +100,11 @@ export const sessionTokenMutants: readonly Mutant[] = [
     find: 'this.#scheduled = false;\n',
     replace: '\n',
   },
+  {
+    name: 'looks no further than the first foreign shard',
+    suite: 'test/replication/session-token/shards.test.ts',
+    file: 'replication/session-token/replica.ts',
+    find: 'if (position === undefined) continue;',
+    replace: 'if (position === undefined) break;',
+  },
 ];

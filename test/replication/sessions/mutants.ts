@@ -263,4 +263,11 @@ export const clientSessionMutants: readonly Mutant[] = [
     find: 'Number(isSpare)]',
     replace: '0]',
   },
+  {
+    name: 'shares the clock of refused clients with a fork',
+    suite: 'test/replication/sessions/table.test.ts',
+    file: 'replication/sessions/table.ts',
+    find: ', { refused: { ...this.time.refused } }',
+    replace: '',
+  },
 ];

@@ -368,4 +368,11 @@ export const stateMutants: readonly Mutant[] = [
     find: 'args.length > MOST_ARGUMENTS',
     replace: 'args.length >= MOST_ARGUMENTS',
   },
+  {
+    name: 'gives a vote to a learner that moves',
+    suite: 'test/replication/state/cluster-calls.test.ts',
+    file: 'replication/state/node/moved.ts',
+    find: "listed.voter ? 'voter' : 'learner'",
+    replace: "'voter'",
+  },
 ];

@@ -399,3 +399,17 @@ describe('what a member does besides its state', () => {
     expect(await cluster.rejection(late.applied(addThenCut))).toMatchObject({ outcome: 'unknown' });
   });
 });
+
+it('a query on a follower sees a command that was acknowledged before the follower has it', async () => {
+  const { cluster, late } = await StateCluster.startWithLateFollower(store);
+  const client = cluster.client(store, { members: [late.transport.id] });
+  await cluster.settled(client.state.adds());
+  const readers = [
+    () => late.state.adds(),
+    () => client.state.adds(),
+    async () => (await late.watch('adds').next()).value,
+  ];
+  const seen = [];
+  for (const read of readers) seen.push(await cluster.settled(cluster.leader!.state.add().then(read)));
+  expect(seen).toEqual([1, 2, 3]);
+});

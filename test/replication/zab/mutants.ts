@@ -118,7 +118,7 @@ const broadcastBugs: readonly Mutant[] = [
       'reachedByQuorum(server, state.log.lastIndex,',
     ],
   ]),
-  ...planted(`${LOG}/replication`, 'simulation.system', [
+  ...planted(`${LOG}/replication`, 'simulation', [
     [
       'takes the update of an earlier epoch',
       '  if (order.term !== state.currentTerm) return refuse(server, id);\n',
@@ -138,7 +138,7 @@ const broadcastBugs: readonly Mutant[] = [
 ];
 
 const discoveryBugs: readonly Mutant[] = [
-  ...planted('zab/discovery', 'simulation.system', [
+  ...planted('zab/discovery', 'simulation', [
     ['counts a follower that is ahead', '!isAhead(message, lastZxid(zab))', 'true'],
   ]),
   ...planted('zab/discovery', 'discovery', [

@@ -44,7 +44,7 @@ export const registerMutants: readonly Mutant[] = [
   },
   {
     name: 'registers: accepting does not raise the promise (explored)',
-    suite: suite('explorer.system'),
+    suite: suite('explorer'),
     file: file('state'),
     find: NEVER_LOWER,
     replace: LOWER_AS_WELL,
@@ -72,7 +72,7 @@ export const registerMutants: readonly Mutant[] = [
   },
   {
     name: 'registers: takes the lowest accepted ballot (explored)',
-    suite: suite('explorer.system'),
+    suite: suite('explorer'),
     file: file('proposer'),
     find: HIGHEST_FOUND,
     replace: 'if (accepted !== null && (round.found.accepted === null || order < 0)) {\n    round.found',
@@ -136,7 +136,7 @@ export const registerMutants: readonly Mutant[] = [
   },
   {
     name: 'registers: makes a change again that another proposer has taken on (explored)',
-    suite: suite('explorer.system'),
+    suite: suite('explorer'),
     file: file('proposer'),
     find: 'attempt.round === found.applied[options.id]',
     replace: 'attempt.round < 0',
@@ -269,21 +269,21 @@ export const registerMutants: readonly Mutant[] = [
   },
   {
     name: 'registers: sends a member as much as this one may send, whatever that takes',
-    suite: suite('unequal-limits'),
+    suite: suite('unequal-limits.system'),
     file: file('context'),
     find: 'Math.min(options.maxMessageBytes, state.limits?.[to] ?? Infinity)',
     replace: 'options.maxMessageBytes',
   },
   {
     name: 'registers: proposes a value that other members do not take',
-    suite: suite('unequal-limits'),
+    suite: suite('unequal-limits.system'),
     file: file('changes'),
     find: 'fitting(applyChange(options, value, change), value, limit - sizeOf(applied))',
     replace: 'fitting(applyChange(options, value, change), value, limit + Infinity)',
   },
   {
     name: 'registers: tells a member without its journal more at a time than it takes',
-    suite: suite('unequal-limits'),
+    suite: suite('unequal-limits.system'),
     file: file('recovery'),
     find: 'Math.min(options.maxMessageBytes, state.limits?.[to] ?? Infinity)',
     replace: 'options.maxMessageBytes',

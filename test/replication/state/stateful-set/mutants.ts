@@ -1,20 +1,21 @@
 import type { Mutant } from '../../../mutants.js';
 
 const pods = 'test/replication/state/stateful-set/pods.system.test.ts';
+const volumes = 'test/replication/state/stateful-set/volumes.test.ts';
 const folder = 'replication/state/stateful-set';
 
 /** Bugs by which pods lose writes or their quorum, or begin a second cluster. */
 export const statefulSetMutants: readonly Mutant[] = [
   {
     name: 'lets a blank volume take part as soon as it hears of a cluster',
-    suite: pods,
+    suite: volumes,
     file: `${folder}/decisions.ts`,
     find: 'pod.volume.founding?.includes(volume.id) === true',
     replace: 'pod.volume.founding !== null',
   },
   {
     name: 'welcomes a blank volume while a member has its name',
-    suite: pods,
+    suite: volumes,
     file: `${folder}/steps.ts`,
     find: "  await node.changeMembers({ type: 'remove', member: id }, { signal });",
     replace: "  if (type === 'remove') await node.changeMembers({ type: 'remove', member: id }, { signal });",
@@ -28,7 +29,7 @@ export const statefulSetMutants: readonly Mutant[] = [
   },
   {
     name: 'believes the note of a journal that was deleted',
-    suite: pods,
+    suite: volumes,
     file: `${folder}/volume.ts`,
     find: 'return lastIndex > 0 ? noted : { id: newId, founding: null };',
     replace: 'return noted;',

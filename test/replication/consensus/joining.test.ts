@@ -1,0 +1,23 @@
+import { expect, it } from 'vitest';
+import { isBeforeJoining, noteJoining, precedesJoining } from '../../../src/replication/consensus/joining.js';
+
+it.each([
+  [11, 999, true, true],
+  [12, 344, true, true],
+  [12, 345, false, true],
+  [12, 346, false, false],
+  [13, 1, false, false],
+])(
+  'a member that joined at term 12, index 345 compares term %i, index %i by the term first',
+  (term, index, ...expected) => {
+    const state = { acquaintances: { a: 'joined 12 345' } };
+    expect([isBeforeJoining, precedesJoining].map((compare) => compare(state, 'a', { term, index }))).toEqual(expected);
+  },
+);
+
+it('the place of joining only moves forward, and is stored each time that it does', () => {
+  const state = { acquaintances: {} };
+  const stored: string[] = [];
+  for (const index of [5, 4, 5, 9]) noteJoining(state, 'a', { term: 2, index }, (note) => stored.push(note));
+  expect(stored).toEqual(['joined 2 5', 'joined 2 9']);
+});

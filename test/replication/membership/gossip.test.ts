@@ -1,0 +1,108 @@
+import { describe, expect, it } from 'vitest';
+import { messagePackCodec } from '../../../src/entries/codec.js';
+import { packMessage } from '../../../src/replication/membership/messages.js';
+import { memberOf, runOf, Solo } from './solo.js';
+
+const names = Array.from({ length: 20 }, (_, i) => `m${i}`);
+const large = names.map((name, i) => memberOf(name, { metadata: { text: 'ü'.repeat(50 + 7 * i) } }));
+const three = [...'abc'].map((name) => memberOf(name));
+const NO_PINGS = { probeIntervalMs: 3_600_000 };
+
+const largestSent = ({ sent }: Solo): number =>
+  Math.max(...sent.map(({ message }) => messagePackCodec().encode(packMessage(message)).length));
+
+describe('what a member sends', () => {
+  it('has each member once, in messages that fit, when its list is long', () => {
+    const solo = new Solo({ maxMessageBytes: 2000 }).meet(...large).clear();
+    solo.hear('new', { type: 'sync', ask: true, time: 0, members: [] });
+    const listed = solo.sent.flatMap(({ message }) => (message.type === 'sync' ? message.members : []));
+    expect(listed.map(({ name }) => name)).toEqual(['self', ...names]);
+    expect(largestSent(solo)).toBeLessThanOrEqual(2000);
+  });
+
+  it('fits into a packet when an accusation, news and events all wait', () => {
+    const solo = new Solo({ maxPacketBytes: 1400 })
+      .meet(...large)
+      .gossip('m0', { ...large[19]!, state: 'suspect' }, 'm0');
+    for (const name of names) solo.command({ type: 'tell', name, body: new Uint8Array(300), relays: null });
+    for (let sequence = 1; sequence <= 6; sequence++) {
+      solo.hear('m19', { type: 'ping', sequence, run: runOf(100), updates: [], events: [] });
+    }
+    expect(largestSent(solo)).toBeGreaterThan(700);
+    expect(largestSent(solo)).toBeLessThanOrEqual(1400);
+  });
+
+  it.each([
+    [8, 3],
+    [9, 6],
+  ])('repeats an event more often in a larger group: to %i others %i times', (others, times) => {
+    const solo = new Solo({ ...NO_PINGS, retransmitMultiplier: 3 }).meet(...large.slice(0, others));
+    solo.command({ type: 'tell', name: 'e', body: new Uint8Array(1), relays: null }).pass(10_000);
+    expect(solo.sent.flatMap(({ message }) => ('events' in message ? message.events : []))).toHaveLength(times);
+  });
+
+  it('as a helper has the sequence number of each member that asked', () => {
+    const solo = new Solo(NO_PINGS);
+    const news = { updates: [], events: [] };
+    for (const [at, from] of [...'abc'].entries()) {
+      solo.hear(from, { type: 'pingRequest', sequence: 70 + at, target: 'z', run: runOf(100), ...news });
+    }
+    const { sequence } = solo.sent[1]!.message as { sequence: number };
+    solo
+      .clear()
+      .hear('z', { type: 'ack', sequence, coordinate: null, ...news })
+      .pass(3_600_000);
+    expect(solo.sent).toMatchObject([
+      { to: 'b', message: { type: 'ack', sequence: 71 } },
+      { to: 'a', message: { type: 'nack', sequence: 70 } },
+      { to: 'c', message: { type: 'nack', sequence: 72 } },
+    ]);
+  });
+
+  it('as an answer goes to the one that asked, and through as many others as that wants', () => {
+    const solo = new Solo().meet(...three).clear();
+    const event = { origin: 'b', run: runOf(100), time: 5, relays: 2, name: 'q', body: new Uint8Array(1) };
+    solo.command({ type: 'answer', event, body: new Uint8Array(1) });
+    expect(solo.sent.map(({ to }) => to).sort()).toEqual(['a', 'b', 'c']);
+  });
+});
+
+describe('a member', () => {
+  it('tells the events of three members that have the same name and time', () => {
+    const events = three.map(({ name: origin }, pid) => {
+      return { origin, run: runOf(100, pid + 2), time: 1, name: 'e', body: new Uint8Array(1), relays: null };
+    });
+    const solo = new Solo().hear('a', { type: 'gossip', updates: [], events: [...events, ...events] });
+    expect(solo.told('event')).toMatchObject(events.map((event) => ({ event })));
+  });
+
+  it.each([{ a: '1' }, { a: '1', b: '3' }, { a: '1', b: '2', c: '3' }])('tells that metadata became %j', (metadata) => {
+    const solo = new Solo().meet(memberOf('x', { metadata: { a: '1', b: '2' } }));
+    solo.gossip('x', memberOf('x', { incarnation: 1, metadata: metadata as Record<string, string> }));
+    expect(solo.told('updated')).toHaveLength(1);
+  });
+
+  it('forgets each one that is gone after its own time, and none that came back', () => {
+    const solo = new Solo({ ...NO_PINGS, forgetAfterMs: 10_000 }).meet(...three);
+    for (const member of three) solo.gossip('peer', { ...member, state: 'left' }).pass(1000);
+    solo.gossip('b', memberOf('b', { incarnation: 1 }));
+    const knownAfter = (ms: number) =>
+      Array.from(solo.pass(ms).machine.members(), ({ name }) => name)
+        .sort()
+        .join('');
+    expect([6999, 1, 1999, 1].map(knownAfter)).toEqual(['abc', 'bc', 'bc', 'b']);
+  });
+
+  it('only suspects a living member that the list of another calls failed', () => {
+    const solo = new Solo().meet(...three).meet(memberOf('b', { state: 'failed' }), memberOf('z', { state: 'failed' }));
+    expect([...'abz'].map((name) => solo.machine.member(name)?.state)).toEqual(['alive', 'suspect', undefined]);
+  });
+
+  it('answers each of three suspicions with a higher incarnation, and keeps its own metadata', () => {
+    const solo = new Solo({ metadata: { zone: 'x' } }).meet(...three);
+    for (const incarnation of [0, 1, 7]) {
+      solo.gossip('a', memberOf('self', { state: 'suspect', incarnation }), 'a');
+      expect(solo.machine.self).toEqual(memberOf('self', { incarnation: incarnation + 1, metadata: { zone: 'x' } }));
+    }
+  });
+});

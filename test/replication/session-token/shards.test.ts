@@ -1,0 +1,54 @@
+import { describe, expect, it } from 'vitest';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { SessionReplica } from '../../../src/replication/session-token/replica.js';
+import { formatToken, splitToken } from '../../../src/replication/session-token/token.js';
+
+const at = (index: number, epoch = 2) => ({ epoch, index });
+
+/** A replica at index 10 of three shards, whose first epochs ended at different places. */
+function openReplica() {
+  const clock = new VirtualClock();
+  const positions: Record<string, ReturnType<typeof at>> = { x: at(10), y: at(10), z: at(10) };
+  let changed = (): void => {};
+  const replica = new SessionReplica({
+    clock,
+    positions: () => positions,
+    endOf: (shard) => ({ x: 3, y: 5, z: 7 })[shard],
+    onChange(listener) {
+      changed = listener;
+      return () => {};
+    },
+  });
+  const reach = (shard: string, index: number): Promise<void> => {
+    positions[shard] = at(index);
+    changed();
+    return clock.run(0);
+  };
+  return { replica, positions, reach };
+}
+
+describe.each([
+  ['x', 3],
+  ['y', 5],
+  ['z', 7],
+])('with a token of three shards and a foreign one, in %s', (shard, end) => {
+  const tokenWith = (position: ReturnType<typeof at>) =>
+    formatToken({ foreign: at(99), x: at(10), y: at(10), z: at(10), [shard]: position });
+
+  it('each of three calls waits for its own position', async () => {
+    const { replica, positions, reach } = openReplica();
+    const calls = [13, 11, 12].map((index) => replica.run(tokenWith(at(index)), () => positions[shard]!.index));
+    for (const index of [10, 11, 12, 13]) await reach(shard, index);
+    expect((await Promise.all(calls)).map(({ value }) => value)).toEqual([13, 11, 12]);
+  });
+
+  it('a session is lost only beyond the end of its epoch', async () => {
+    const { replica } = openReplica();
+    await expect(replica.run(tokenWith(at(end, 1)), () => 'ran')).resolves.toMatchObject({ value: 'ran' });
+    await expect(replica.run(tokenWith(at(end + 1, 1)), () => 'ran')).rejects.toMatchObject({ code: 'session-lost' });
+  });
+});
+
+it('a split lowers no position that the token has for a part', () => {
+  expect(splitToken('1:all=1.5;other=1.1;x=1.9;y=1.2', 'all', ['x', 'y', 'z'])).toBe('1:other=1.1;x=1.9;y=1.5;z=1.5');
+});

@@ -1,0 +1,52 @@
+import { describe, expect, it } from 'vitest';
+import { DEFAULT_LIMITS } from '../../../src/replication/sessions/limits.js';
+import { Remembered } from '../../../src/replication/sessions/remembered.js';
+import { encodeTable } from '../../../src/replication/sessions/table-codec.js';
+import { acknowledge, SessionTable } from '../../../src/replication/sessions/table.js';
+
+/** A full table of three sessions, each with the results 2, 3 and 9. */
+function fullTable(): SessionTable {
+  const table = new SessionTable();
+  table.follow(2);
+  table.limit({ ...DEFAULT_LIMITS, maxSessions: 3 });
+  for (const number of [1, 2, 3]) {
+    const { results } = table.open(1000 * number, `client-${number}`, number)!;
+    for (const sequence of [2, 3, 9]) results.set(sequence, Remembered.of(sequence, sequence, Uint8Array.of(number)));
+  }
+  table.touch(4321, 1);
+  return table;
+}
+
+const textOf = (table: SessionTable): string => Buffer.concat([...encodeTable(table)]).toString('hex');
+
+describe('the fork of a table, on which a primary runs ahead,', () => {
+  it('has its rules, limits, time, order and results', () => {
+    expect(textOf(fullTable().fork())).toBe(textOf(fullTable()));
+  });
+
+  it('changes nothing of the table', () => {
+    const table = fullTable();
+    const fork = table.fork();
+    expect(fork.open(50_000, 'refused', 4)).toBeNull();
+    acknowledge(fork.touch(60_000, 2)!, 9);
+    fork.close(70_000, 3);
+    expect(textOf(table)).toBe(textOf(fullTable()));
+  });
+});
+
+it.each([
+  [2, [2, 3, 9]],
+  [3, [3, 9]],
+  [4, [9]],
+  [9, [9]],
+  [10, []],
+])('a session that still waits for %i keeps the results %j', (lowest, kept) => {
+  const session = fullTable().find(2)!;
+  acknowledge(session, lowest);
+  expect(
+    session.results
+      .values()
+      .map(({ sequence }) => sequence)
+      .sort(),
+  ).toEqual(kept);
+});

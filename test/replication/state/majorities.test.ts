@@ -1,0 +1,90 @@
+import { describe, expect, it } from 'vitest';
+import { defineState } from '../../../src/entries/state.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { ClockCheck } from '../../../src/replication/state/clock-check.js';
+import { CollectionMachine } from '../../../src/replication/state/machine.js';
+import type { Peers } from '../../../src/replication/state/peers.js';
+import { announcement, type ProgramFacts } from '../../../src/replication/state/programs.js';
+import { StateClock } from '../../../src/replication/state/state-clock.js';
+import { LogKind } from '../../../src/replication/state/updates/log-kind.js';
+import { Versions } from '../../../src/replication/state/versions.js';
+
+/** What an observer concludes from the announcements of members 0, 1, ..., when the data has version 2. */
+function announced(programs: readonly Partial<ProgramFacts>[], voters = programs.length) {
+  const definition = defineState({}, {});
+  const machine = new CollectionMachine(definition, {});
+  machine.contents.chain = { epoch: 1, sequence: 0, version: 2, origin: null };
+  const all = Object.keys(programs);
+  for (const [id, { version = 2, ...more }] of Object.entries(programs)) {
+    const facts = { version, wanted: version, reverts: true, failure: null, origin: null, ...more };
+    machine.programs.announce(announcement(id, [], facts));
+  }
+  const peers = { id: 'observer', all, voters: all.slice(0, voters) } as unknown as Peers;
+  const kind = new LogKind(machine, peers, false);
+  const versions = new Versions({ id: peers.id, definition, machine, kind, peers, revertTo: undefined });
+  return { serving: versions.serving.join(''), migrations: all.map((id) => versions.migrationOf(id) ?? '-').join('') };
+}
+
+const running = (versions: string) => Array.from(versions, (version) => ({ version: Number(version) }));
+
+describe('data of version 2', () => {
+  it.each([
+    ['32', '--'],
+    ['3232', '----'],
+    ['3233', '3-33'],
+    ['32322', '-----'],
+    ['32323', '3-3-3'],
+    ['423', '--3'],
+    ['1212', '----'],
+    ['1211', '-1--'],
+    ['31121', '---1-'],
+    ['123', '---'],
+  ])('is changed only for a majority: programs %s migrate to %s', (versions, migrations) => {
+    expect(announced(running(versions)).migrations).toBe(migrations);
+  });
+
+  it('is not migrated for learners', () => {
+    expect(announced(running('22333'), 3).migrations).toBe('-----');
+  });
+
+  it('is not migrated for a member whose migration has failed', () => {
+    expect(announced([...running('23'), { version: 3, failure: 'threw' }]).migrations).toBe('---');
+  });
+
+  it('is not reverted by a program without revert', () => {
+    expect(announced([...running('11'), { reverts: false }]).migrations).toBe('---');
+  });
+
+  it('is migrated to version 9 before version 10', () => {
+    expect(announced([{ version: 10 }, ...running('29')]).migrations).toBe('--9');
+  });
+
+  it.each([
+    [['5 x', '5 y', '5 x'], '02'],
+    [['5 x', '5 y', '5 y', '5 x'], '0123'],
+    [['5 x', '9 y', '5 x'], '012'],
+    [['5 x', null, null], '012'],
+  ])('with the checksums %j of the changeover is served by %s', (origins, serving) => {
+    expect(announced(origins.map((origin) => ({ origin }))).serving).toBe(serving);
+  });
+});
+
+it.each([
+  [[60, null, null, null], 0],
+  [[-60, null, null], 0],
+  [[60, 70, null, null], 60],
+  [[60, 60, 0, 0], 0],
+  [[90, -30, 70, 80], 70],
+  [[-90, -70, 30, -80], -70],
+  [[60], 0],
+  [[-60], -60],
+])('context.time is the median of a majority: others that are %j s ahead move it by %i s', async (ahead, seconds) => {
+  const clock = new VirtualClock(0, 1_700_000_000_000);
+  const time = new StateClock(clock);
+  const walls = ahead.map((by) => () => (by === null ? null : clock.wall() + 1000 * by));
+  const timeOf = async (id: string) => walls[Number(id)]!();
+  const check = new ClockCheck({ id: 'a', clock, time, others: () => Object.keys(ahead), timeOf });
+  await clock.run(2500);
+  check.close();
+  expect(time.read() - clock.wall()).toBe(1000 * seconds);
+});

@@ -1,0 +1,55 @@
+import { expect, it, vi } from 'vitest';
+import { QuorateError } from '../../../src/entries/core.js';
+import type { Answer } from '../../../src/replication/state/call-result.js';
+import { Outbox } from '../../../src/replication/state/updates/outbox.js';
+import { decodePart, type Part } from '../../../src/replication/state/updates/update.js';
+
+/** Sends an update in parts of 1000 bytes, of which three fit into the window. */
+function sending(bytes: number) {
+  const sent: (Part & { resolve(answer: Answer): void; reject(reason: unknown): void })[] = [];
+  const sizes = { partBytes: 1000, windowBytes: 3000 };
+  const failed = vi.fn();
+  const propose = (entry: Uint8Array) =>
+    new Promise<Answer>((resolve, reject) => sent.push({ ...decodePart(entry), resolve, reject }));
+  const outbox = new Outbox({ epoch: 7, sizes, propose, failed, drained() {} });
+  outbox.add(new Uint8Array(bytes));
+  outbox.send();
+  return { outbox, sent, sizes, failed };
+}
+
+it.each([
+  [1999, '1000 999!'],
+  [2000, '1000 1000!'],
+  [2001, '1000 1000 1!'],
+])('only the last part of an update of %i bytes is marked as that', (length, parts) => {
+  const { sent } = sending(length);
+  expect(sent.map(({ bytes, isLast }) => `${bytes.length}${isLast ? '!' : ''}`).join(' ')).toBe(parts);
+});
+
+it('each committed part makes room for exactly one more', async () => {
+  const { outbox, sent } = sending(100_000);
+  for (let done = 0; done < 100; done++) {
+    expect([sent.length, outbox.hasRoom]).toEqual([Math.min(done + 3, 100), done >= 97]);
+    sent[done]!.resolve({ type: 'done' });
+    await Promise.resolve();
+  }
+});
+
+it('a part that the state did not take has an unknown outcome, and nothing more is sent', async () => {
+  const { sent, failed } = sending(9000);
+  sent[1]!.resolve({ type: 'refused', code: 'overloaded' });
+  sent[0]!.resolve({ type: 'done' });
+  await Promise.resolve();
+  expect(failed.mock.calls).toMatchObject([[{ outcome: 'unknown' }, 2]]);
+  expect(sent).toHaveLength(3);
+});
+
+it.each([
+  ['too-large', { partBytes: 501 }, 'replaced'],
+  ['overloaded', { windowBytes: 1504 }, 'overloaded'],
+])('a refusal as %s leads to %j', async (refusal, learned, code) => {
+  const { sent, sizes, failed } = sending(3000);
+  sent[2]!.reject(new QuorateError(refusal, 'refused'));
+  await Promise.resolve();
+  expect([sizes, failed.mock.calls]).toMatchObject([learned, [[{ code }, 3]]]);
+});

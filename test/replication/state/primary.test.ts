@@ -1,0 +1,244 @@
+import { describe, expect, it } from 'vitest';
+import { QuorateError } from '../../../src/entries/core.js';
+import { plainCommand } from '../../../src/entries/host/sessions.js';
+import { counter, defineState, map, queue, schedule } from '../../../src/entries/state.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { encodeSessionCommand } from '../../../src/replication/sessions/session-command.js';
+import type { Answer } from '../../../src/replication/state/call-result.js';
+import { encodeCall } from '../../../src/replication/state/command.js';
+import { UPDATES } from '../../../src/replication/state/programs.js';
+import { Primary, type PrimaryOptions } from '../../../src/replication/state/updates/primary.js';
+import { StateLog } from './state-log.js';
+
+const state = defineState(
+  { values: map<string, string>(), line: queue<string>(), sum: counter(), timers: schedule() },
+  {
+    add: ({ sum }, _padding?: Uint8Array) => sum.add(),
+    put: ({ values }, key: string, length: number, ttlMs?: number) => values.set(key, 'x'.repeat(length), { ttlMs }),
+    push: ({ line }, text: string) => line.push(text),
+    later: ({ timers }, texts: string[]) => texts.map((text) => timers.add('push', [text], { delayMs: 100 })),
+    stamp: ({ context }) => [context.index, context.time],
+    fail({ sum }) {
+      sum.add(100);
+      throw new Error('refused');
+    },
+  },
+  {
+    sum: ({ sum }) => sum.value,
+    line: ({ line }) => [...line],
+    lengths: ({ values }) => Array.from(values, ([key, { length }]) => `${key} ${length}`),
+  },
+);
+
+const call = (name: string, ...args: unknown[]) => plainCommand(encodeCall({ name, args }));
+const answer = (value: unknown) => ({ type: 'result', result: { value } });
+const TWO_PARTS = 1_100_000;
+
+/** Two members of a log of updates, whose entries are committed by hand. The first one runs the commands. */
+class Pair {
+  readonly clock = new VirtualClock(0, 1_700_000_000_000);
+  readonly members = [0, 1].map(() => new StateLog(state, { clock: this.clock }));
+  readonly proposed: { data: Uint8Array; resolve(answer: Answer): void; reject(reason: unknown): void }[] = [];
+  #primary = this.#newPrimary();
+
+  static async start(): Promise<Pair> {
+    const pair = new Pair();
+    for (const member of pair.members) member.call(UPDATES);
+    await pair.run(call('stamp'));
+    return pair;
+  }
+
+  #newPrimary(): Primary {
+    const options: Omit<PrimaryOptions, 'versions' | 'kind'> = {
+      id: 'a',
+      machine: this.members[0]!.machine,
+      clock: this.clock,
+      propose: (data) => new Promise((resolve, reject) => this.proposed.push({ data, resolve, reject })),
+      async prepare() {},
+      displaced() {},
+      tooSlow() {},
+      migrationFailed() {},
+      report() {},
+    };
+    const versions = { own: 1, migrationOf: () => null, refusalOfCall: () => null };
+    return new Primary({ ...options, versions, kind: { goesBack: () => false } } as unknown as PrimaryOptions);
+  }
+
+  /** Resolves with the answers, or with the error. */
+  submit(...commands: Uint8Array[]): Promise<unknown> {
+    return this.#primary.submit(commands).catch((error: unknown) => error);
+  }
+
+  async commit(most = Infinity): Promise<void> {
+    await this.clock.run(0);
+    for (let count = 0; count < most && this.proposed.length > 0; count++) {
+      const { data, resolve } = this.proposed.shift()!;
+      resolve(this.members.flatMap((member) => member.machine.apply([{ index: ++member.index, data }]))[0]!);
+      await this.clock.run(0);
+    }
+  }
+
+  async run(...commands: Uint8Array[]): Promise<unknown> {
+    const answers = this.submit(...commands);
+    await this.commit();
+    return answers;
+  }
+
+  /** The other member takes over, and uncommitted entries are lost. */
+  failOver(): void {
+    this.proposed.length = 0;
+    this.members.reverse();
+    this.#primary = this.#newPrimary();
+  }
+
+  async restoreFollower(): Promise<void> {
+    this.members[1] = await this.members[1]!.restored();
+  }
+
+  expectBoth(query: string, value: unknown): void {
+    expect(this.members.map((member) => member.query(query))).toEqual([value, value]);
+  }
+}
+
+describe('one update', () => {
+  it('gives each of three requests its own answers', async () => {
+    const pair = await Pair.start();
+    const requests = [2, 1, 3].map((count) => pair.submit(...Array.from({ length: count }, () => call('add'))));
+    await pair.commit(1);
+    expect(await Promise.all(requests)).toEqual([[1, 2], [3], [4, 5, 6]].map((sums) => sums.map(answer)));
+  });
+
+  it('keeps the commands before and after one that throws', async () => {
+    const pair = await Pair.start();
+    await pair.run(call('add'), call('fail'), call('add'), call('fail'));
+    pair.expectBoth('sum', 2);
+  });
+});
+
+describe('three uncommitted updates', () => {
+  async function ahead() {
+    const pair = await Pair.start();
+    const requests = [];
+    for (const text of 'xyz') {
+      requests.push(pair.submit(call('add'), call('push', text)));
+      await pair.commit(0);
+    }
+    return { pair, requests };
+  }
+
+  it('show one by one as they are committed', async () => {
+    const { pair } = await ahead();
+    for (let count = 0; count <= 3; count++) {
+      pair.expectBoth('sum', count);
+      pair.expectBoth('line', [...'xyz'].slice(0, count));
+      await pair.commit(1);
+    }
+  });
+
+  it('keep the first, and lose the third, when the log refuses the second', async () => {
+    const { pair, requests } = await ahead();
+    const refusal = new QuorateError('overloaded', 'full');
+    pair.proposed.splice(1, 1)[0]!.reject(refusal);
+    await pair.commit();
+    expect(await Promise.all(requests)).toEqual([[answer(1), { type: 'result' }], refusal, refusal]);
+    await pair.run(call('push', 'next'));
+    pair.expectBoth('line', ['x', 'next']);
+  });
+
+  it('are all taken back and rejected when another primary begins', async () => {
+    const { pair, requests } = await ahead();
+    pair.failOver();
+    await pair.run(call('push', 'next'));
+    expect(await Promise.all(requests)).toMatchObject(requests.map(() => ({ code: 'replaced', outcome: 'failed' })));
+    pair.expectBoth('line', ['next']);
+  });
+});
+
+describe('an update in parts', () => {
+  it('shows with its last part, also the second time', async () => {
+    const pair = await Pair.start();
+    await pair.run(call('put', 'first', TWO_PARTS));
+    void pair.submit(call('put', 'second', TWO_PARTS));
+    await pair.commit(1);
+    pair.expectBoth('lengths', [`first ${TWO_PARTS}`]);
+    await pair.commit(1);
+    pair.expectBoth('lengths', [`first ${TWO_PARTS}`, `second ${TWO_PARTS}`]);
+  });
+
+  it('that a failover cuts short does not spoil the next update', async () => {
+    const pair = await Pair.start();
+    void pair.submit(call('put', 'lost', TWO_PARTS));
+    await pair.commit(1);
+    pair.failOver();
+    await pair.run(call('put', 'next', 3));
+    pair.expectBoth('lengths', ['next 3']);
+  });
+});
+
+describe.each(['the log', 'a snapshot'])('a primary that has its state from %s', (source) => {
+  async function takeOver(pair: Pair): Promise<void> {
+    if (source === 'a snapshot') await pair.restoreFollower();
+    pair.failOver();
+  }
+
+  it('answers each repeated command with its own result, and runs only the new one', async () => {
+    const pair = await Pair.start();
+    const opening = encodeSessionCommand({ type: 'open', stampMs: 1, id: 'client' });
+    const [{ session }] = (await pair.run(opening)) as [{ session: number }];
+    const payload = encodeCall({ name: 'add', args: [] });
+    const numbered = (sequence: number) =>
+      encodeSessionCommand({ type: 'command', stampMs: 1, session, sequence, lowest: 1, payload });
+    await pair.run(...[1, 2, 3].map(numbered));
+    for (let round = 0; round < 2; round++) {
+      await takeOver(pair);
+      expect(await pair.run(...[3, 4, 1, 2].map(numbered))).toEqual([3, 4, 1, 2].map(answer));
+    }
+    pair.expectBoth('sum', 4);
+  });
+
+  it('counts on from the last command, which is far ahead of the index of the log', async () => {
+    const pair = await Pair.start();
+    const answers = await pair.run(...Array.from({ length: 30 }, () => call('stamp')));
+    const [index, time] = (answers as { result: { value: [number, number] } }[]).at(-1)!.result.value;
+    await takeOver(pair);
+    expect(await pair.run(call('stamp'))).toEqual([answer([index + 1, time])]);
+  });
+
+  it('runs all commands that were scheduled for one time, in order and not early', async () => {
+    const pair = await Pair.start();
+    await pair.run(call('later', ['a', 'b', 'c']), call('later', ['d', 'e']));
+    await takeOver(pair);
+    pair.clock.advance(99);
+    await pair.run(call('push', 'before'));
+    pair.clock.advance(1);
+    await pair.run(call('push', 'after'));
+    pair.expectBoth('line', ['before', ...'abcde', 'after']);
+  });
+
+  it('expires entries by the time that was set last', async () => {
+    const pair = await Pair.start();
+    await pair.run(...['due', 'longer', 'for good'].map((key) => call('put', key, 1, 100)));
+    await takeOver(pair);
+    await pair.run(call('put', 'longer', 2, 101), call('put', 'for good', 2));
+    pair.clock.advance(100);
+    await pair.run(call('add'));
+    pair.expectBoth('lengths', ['longer 2', 'for good 2']);
+  });
+});
+
+it('a follower that is restored from a snapshot takes the next update of the same primary', async () => {
+  const pair = await Pair.start();
+  await pair.restoreFollower();
+  await pair.run(call('add'));
+  pair.expectBoth('sum', 1);
+});
+
+it('a primary queues 64 MiB of commands, and as much again when those have run', async () => {
+  const pair = await Pair.start();
+  const large = call('add', new Uint8Array(2 ** 20));
+  for (const sum of [64, 128]) {
+    const requests = Array.from({ length: 65 }, () => pair.submit(large));
+    await pair.commit();
+    expect(await Promise.all(requests.slice(-2))).toMatchObject([[answer(sum)], { code: 'overloaded' }]);
+  }
+});

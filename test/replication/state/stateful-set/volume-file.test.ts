@@ -1,0 +1,25 @@
+import { readdirSync, truncateSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import { volumeFile } from '../../../../src/replication/state/node/volume-file.js';
+import { temporaryDirectory } from '../../../io/storage/temporary-place.js';
+
+const founding = [...'abc'].map((digit) => digit.repeat(16));
+const volume = { id: founding[1]!, founding };
+
+it('the note of a volume is the one that was written last, for its own cluster only', async () => {
+  const directory = await temporaryDirectory();
+  const file = volumeFile(directory, 'orders');
+  expect(await file.read()).toBeNull();
+  await file.write({ ...volume, founding: null });
+  await file.write(volume);
+  expect([await file.read(), await volumeFile(directory, 'other').read()]).toEqual([volume, null]);
+});
+
+it('a damaged note is not taken for a blank volume', async () => {
+  const directory = await temporaryDirectory();
+  const file = volumeFile(directory, 'orders');
+  await file.write(volume);
+  truncateSync(join(directory, readdirSync(directory)[0]!), 30);
+  await expect(file.read()).rejects.toMatchObject({ code: 'journal-corrupt' });
+});

@@ -1,0 +1,80 @@
+import { expect, it } from 'vitest';
+import { defineState, orderedMap } from '../../../src/entries/state.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { valueOf } from '../../../src/replication/state/call-result.js';
+import { encodeCall } from '../../../src/replication/state/command.js';
+import { WatchHub } from '../../../src/replication/state/watches/hub.js';
+import { StateLog } from './state-log.js';
+
+const state = defineState(
+  { values: orderedMap<string, number>() },
+  { put: ({ values }, keys: string, value: number) => [...keys].forEach((key) => values.set(key, value)) },
+  {
+    sum: ({ values }, keys: string) => [...keys].reduce((sum, key) => sum + (values.get(key) ?? 0), 0),
+    counts: ({ values }, ...prefixes: string[]) => prefixes.map((prefix) => [...values.keys({ prefix })].length),
+  },
+);
+
+function openHub() {
+  const clock = new VirtualClock();
+  const log = new StateLog(state, { clock });
+  const hub = new WatchHub({ id: 'a', machine: log.machine, clock, maxWatches: 10, serves: () => true });
+  log.machine.observer = hub;
+  /** Takes the first answer, and waits for the next one. */
+  const watch = async (name: string, ...args: unknown[]) => {
+    const $watch = encodeCall({ name, args });
+    const { digest } = await hub.answer({ $watch, digest: null });
+    const watcher = { $watch, digest, next: 'waits' as unknown, end: new AbortController() };
+    Promise.resolve(hub.answer(watcher, watcher.end.signal)).then(
+      ({ result }) => (watcher.next = valueOf(result)),
+      () => (watcher.next = 'ended'),
+    );
+    return watcher;
+  };
+  const put = (keys: string, value: number): Promise<void> => {
+    log.call('put', keys, value);
+    return clock.run(0);
+  };
+  return { hub, clock, watch, put };
+}
+
+it('watches with equal answers and different arguments get their own changes', async () => {
+  const { watch, put } = openHub();
+  const watchers = await Promise.all([...'abc'].map((key) => watch('sum', key)));
+  await put('bc', 7);
+  expect(watchers.map(({ next }) => next)).toEqual(['waits', 7, 7]);
+});
+
+it.each([[['a', 'a', 'a']], [['ax', 'ay', 'az']]])(
+  'a watch that ends leaves the others of its key: %j',
+  async (keys) => {
+    const { hub, watch, put } = openHub();
+    const watchers = await Promise.all(keys.map((read) => watch('sum', read)));
+    watchers[1]!.end.abort();
+    await put('a', 7);
+    expect([watchers.map(({ next }) => next), hub.size]).toEqual([[7, 'ended', 7], 0]);
+  },
+);
+
+it.each([...'abc'])('a query of three ranges is woken by a key in range %s', async (key) => {
+  const { watch, put } = openHub();
+  const watcher = await watch('counts', ...'abc');
+  await put(key, 1);
+  expect(watcher.next).toEqual([...'abc'].map((prefix) => Number(prefix === key)));
+});
+
+it('a watch that is behind is answered at once, though another one waits with the same call', async () => {
+  const { hub, watch, put } = openHub();
+  const behind = await watch('sum', 'a');
+  await put('a', 7);
+  await watch('sum', 'a');
+  expect(hub.answer(behind)).toMatchObject({ result: { value: 7 } });
+});
+
+it('watches that have timed out take no room, and hear changes when they ask again', async () => {
+  const { clock, watch, put } = openHub();
+  for (let round = 0; round < 12; round++) await watch('sum', 'a').then(() => clock.run(30_000));
+  const watcher = await watch('sum', 'a');
+  await put('a', 7);
+  expect(watcher.next).toBe(7);
+});
