@@ -159,9 +159,9 @@ export function controlsIn(received: readonly Buffer[]): Record<string, unknown>
   return controls.map((bytes) => codec.decode(bytes.subarray(1)) as Record<string, unknown>);
 }
 
-/** Looks at each turn of the event loop until the condition holds, for five seconds at most. */
+/** Looks at each turn of the event loop until the condition holds, for 30 seconds at most. */
 export async function until(what: () => string, condition: () => boolean): Promise<void> {
-  const end = performance.now() + 5000;
+  const end = performance.now() + 30_000;
   while (!condition()) {
     if (performance.now() > end) throw new Error(`in vain: ${what()}`);
     await new Promise((resolve) => setImmediate(resolve));

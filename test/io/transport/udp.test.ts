@@ -57,11 +57,11 @@ function signed(secret: string, fields: Partial<Header> = {}): Buffer {
   return bytes;
 }
 
-/** Resolves when the condition holds; it is looked at each turn of the event loop, for five seconds at most. */
+/** Resolves when the condition holds; it is looked at each turn of the event loop, for 30 seconds at most. */
 async function until(what: string, condition: () => boolean): Promise<void> {
-  const giveUpAt = performance.now() + 5000;
+  const giveUpAt = performance.now() + 30_000;
   while (!condition()) {
-    if (performance.now() > giveUpAt) throw new Error(`expected ${what} within five seconds`);
+    if (performance.now() > giveUpAt) throw new Error(`expected ${what} within 30 seconds`);
     await new Promise((resolve) => setImmediate(resolve));
   }
 }

@@ -1,6 +1,6 @@
 import type { Mutant } from '../../mutants.js';
 
-const [protocol, mutex, election, simulation] = ['protocol', 'mutex', 'election', 'simulation'].map(
+const [protocol, mutex, election] = ['protocol', 'mutex', 'election'].map(
   (name) => `test/services/kubernetes/${name}.test.ts`,
 ) as [string, string, string, string];
 
@@ -22,7 +22,7 @@ export const leaseMutants: readonly Mutant[] = [
   },
   {
     name: 'a candidate waits for its own duration',
-    suite: simulation,
+    suite: protocol,
     file: 'services/kubernetes/remote-lease.ts',
     find: '(lease.spec.leaseDurationSeconds ?? ttlMs / 1000) * 1000',
     replace: 'ttlMs',
@@ -36,7 +36,7 @@ export const leaseMutants: readonly Mutant[] = [
   },
   {
     name: 'a candidate believes the time in the record',
-    suite: simulation,
+    suite: protocol,
     file: 'services/kubernetes/remote-lease.ts',
     find: 'sentAt < this.#seen.at + durationMs',
     replace: 'clock.wall() < Date.parse(lease.spec.renewTime!) + durationMs',
@@ -64,7 +64,7 @@ export const leaseMutants: readonly Mutant[] = [
   },
   {
     name: 'a candidate does not see renewals',
-    suite: simulation,
+    suite: protocol,
     file: 'services/kubernetes/lease.ts',
     find: 'acquireTime, renewTime, leaseTransitions]',
     replace: 'acquireTime, leaseTransitions]',
@@ -99,7 +99,7 @@ export const leaseMutants: readonly Mutant[] = [
   },
   {
     name: 'calls of one process share an identity',
-    suite: simulation,
+    suite: protocol,
     file: 'services/kubernetes/claim.ts',
     find: 'systemLabel().slice(0, 16)',
     replace: "'0'.repeat(16)",
@@ -127,7 +127,7 @@ export const leaseMutants: readonly Mutant[] = [
   },
   {
     name: 'a holder writes over the next one',
-    suite: simulation,
+    suite: protocol,
     file: 'services/kubernetes/claim.ts',
     find: 'isSameObject && spec.holderIdentity === this.#identity',
     replace: 'isSameObject',
@@ -156,7 +156,7 @@ export const leaseMutants: readonly Mutant[] = [
   },
   {
     name: 'the deadline counts from the answer',
-    suite: simulation,
+    suite: protocol,
     file: 'services/kubernetes/grant.ts',
     find: 'this.#extend(sentAt);',
     replace: 'this.#extend(clock.now());',
@@ -205,7 +205,7 @@ export const leaseMutants: readonly Mutant[] = [
   },
   {
     name: 'the Lease is released while the work runs',
-    suite: simulation,
+    suite: election,
     file: 'services/kubernetes/election.ts',
     find: '() => term.stopped',
     replace: '() => {}',

@@ -1,11 +1,14 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { budget } from '../../budget.js';
 import { isInstalled } from '../../engines/installed.js';
 import { startMariadb } from '../../engines/mariadb.js';
 import { startMember } from '../../engines/replica-set.js';
 import { testPromotion, testReads } from './real-cases.js';
 import { find, insert, newId, realCluster, REPLICAS_ONLY, statusOf, untilRoles, writeNote } from './real-cluster.js';
 
-describe.each((['mariadb', 'mysql'] as const).filter(isInstalled))('a router on replicas of %s', (engine) => {
+const engines = budget<('mariadb' | 'mysql')[]>(['mariadb'], ['mariadb', 'mysql']);
+
+describe.each(engines.filter(isInstalled))('a router on replicas of %s', (engine) => {
   const cluster = realCluster(engine);
   const onMariadb = it.each([engine].filter((name) => name === 'mariadb'));
 

@@ -1,8 +1,11 @@
 import type { Mutant } from '../../mutants.js';
 
-const [plan, shards, calls, simulation] = ['plan', 'shards', 'calls', 'simulation'].map(
-  (name) => `test/services/shards/${name}.test.ts`,
-) as [string, string, string, string];
+const [plan, shards, calls] = ['plan', 'shards', 'calls'].map((name) => `test/services/shards/${name}.test.ts`) as [
+  string,
+  string,
+  string,
+  string,
+];
 
 /** Bugs of shard ownership, and of calls to owners. */
 export const shardsMutants: readonly Mutant[] = [
@@ -22,14 +25,14 @@ export const shardsMutants: readonly Mutant[] = [
   },
   {
     name: 'a shard is taken from its owner',
-    suite: simulation,
+    suite: shards,
     file: 'services/shards/term.ts',
     find: 'session: this.#session, ifRevision: 0n }',
     replace: 'session: this.#session }',
   },
   {
     name: 'a late delete removes the key of the next owner',
-    suite: simulation,
+    suite: shards,
     file: 'services/shards/term.ts',
     find: ', { ifRevision: owner.token });',
     replace: ');',

@@ -289,3 +289,26 @@ it('of three processes that start at once with different counts, one opens', asy
   const refused = { reason: { code: 'layout-differs' } };
   expect(results).toMatchObject([{ status: 'fulfilled' }, refused, refused]);
 });
+
+it.each(['put', 'delete'] as const)(
+  'a %s of an owner key that arrives late leaves the next owner alone',
+  async (call) => {
+    const world = new World();
+    const client = world.client();
+    const late: Record<typeof call, (() => Promise<unknown>)[]> = { put: [], delete: [] };
+    const noted = <Result>(kind: typeof call, key: string, send: () => Promise<Result>): Promise<Result> => {
+      if (key.includes('/owners/')) late[kind].push(send);
+      return send();
+    };
+    const store = world.open({
+      put: (key, value, conditions) => noted('put', key, () => client.put(key, value, conditions)),
+      delete: (key, conditions) => noted('delete', key, () => client.delete(key, conditions)),
+    });
+    await world.has(await world.join('a', {}, store), 4);
+    await world.has(await world.join('b'), 2);
+    const before = await client.list('');
+    expect(late[call].length).toBeGreaterThanOrEqual(2);
+    await Promise.allSettled(late[call].map((send) => send()));
+    expect((await client.list('')).revision).toBe(before.revision);
+  },
+);

@@ -99,3 +99,21 @@ it('a series that has jumped far beyond its first jumps again at the next restor
   await cluster.restore(second);
   expect((await take({ first: 1000 })).first).toBeGreaterThan(lost.last);
 });
+
+it('a cluster stores each write that it confirms, though a client has outlived the data of its cluster', async () => {
+  const cluster = await StoreCluster.start();
+  const confirmed: string[] = [];
+  const put = (store: CoordinationStore, key: string): Promise<unknown> =>
+    cluster.settled(store.put(key, '').then(() => confirmed.push(key), String));
+  const old = cluster.client().store;
+  await cluster.clock.run(5000); // its session gets a number that members do not take for themselves
+  await cluster.settled(old.put('lost', ''));
+  await cluster.replace();
+  await cluster.clock.run(5000);
+  const clients = [old, ...Array.from({ length: 8 }, () => cluster.client().store)];
+  for (const [i, store] of clients.entries()) if (store !== old) await put(store, `first/${i}`);
+  for (const round of ['second', 'third'])
+    for (const [i, store] of clients.entries()) await put(store, `${round}/${i}`);
+  expect(await cluster.keysOf(cluster.leader!)).toEqual(confirmed.sort());
+  expect(confirmed.filter((key) => key.startsWith('third/'))).toHaveLength(clients.length);
+});

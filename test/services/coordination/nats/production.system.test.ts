@@ -93,6 +93,6 @@ describe.runIf(isInstalled('nats'))(
     runCases(productionCasesOfRun({ ...places, ttlMs: 5000, waiters: 100, tasks: 1500 }), it.concurrent);
 
     const [cutLeader] = productionCases({ cutFollower: () => cutOff(0), ttlMs: 5000, maxExpiryDelayMs: 15_000 });
-    it.runIf(hasClusters).concurrent('keeps its promises when the leader is cut off', cutLeader!.run);
+    if (hasClusters) it.concurrent('keeps its promises when the leader is cut off', cutLeader!.run);
   },
 );

@@ -97,19 +97,20 @@ describe.runIf(isInstalled('zookeeper'))('ZooKeeper', { timeout: hasClusters ? 1
   const operatorSettings = () => ({ open: opener({ servers: secure, tls, username: 'team', password: 'secret' }) });
   const load = (): CountedPlace => ({ open: opener({ servers: addressOf(single) }), requests });
 
-  it.runIf(hasClusters)('ends a lock in time when its follower is cut off right after a renewal', async () => {
-    const place = cutFollower();
-    await using exposed = await place.openExposed!();
-    await using other = await place.open();
-    const owner = await new Mutex(exposed, 'job', { ttlMs: 6000 }).lock();
-    const before = owner.validUntil;
-    await until(async () => owner.validUntil !== before);
-    await place.disrupt();
-    await other.untilGone(owner.key);
-    const leftMs = owner.validUntil - systemClock.now();
-    await place.heal!();
-    expect(leftMs).toBeLessThanOrEqual(0);
-  });
+  if (hasClusters)
+    it('ends a lock in time when its follower is cut off right after a renewal', async () => {
+      const place = cutFollower();
+      await using exposed = await place.openExposed!();
+      await using other = await place.open();
+      const owner = await new Mutex(exposed, 'job', { ttlMs: 6000 }).lock();
+      const before = owner.validUntil;
+      await until(async () => owner.validUntil !== before);
+      await place.disrupt();
+      await other.untilGone(owner.key);
+      const leftMs = owner.validUntil - systemClock.now();
+      await place.heal!();
+      expect(leftMs).toBeLessThanOrEqual(0);
+    });
 
   runCases(
     productionCasesOfRun({

@@ -1,0 +1,63 @@
+import { expect, it } from 'vitest';
+import { pauseInBackground } from '../../../../src/base/waiting/index.js';
+import { Mutex, type CoordinationStore } from '../../../../src/entries/coordination.js';
+import { budget } from '../../../budget.js';
+import { StoreCluster } from './store-cluster.js';
+
+/** The longest pause between two writes, in milliseconds. */
+class Pauses {
+  longestMs = 0;
+  #lastAt: number;
+  readonly #cluster: StoreCluster;
+
+  constructor(cluster: StoreCluster) {
+    this.#cluster = cluster;
+    this.#lastAt = cluster.clock.now();
+  }
+
+  look(): void {
+    this.longestMs = Math.max(this.longestMs, this.#cluster.clock.now() - this.#lastAt);
+  }
+
+  written(): void {
+    this.look();
+    this.#lastAt = this.#cluster.clock.now();
+  }
+}
+
+/** Writes under a lock all the time. */
+async function write(cluster: StoreCluster, store: CoordinationStore, pauses: Pauses): Promise<never> {
+  const mutex = new Mutex(store, 'count');
+  for (;;) {
+    await mutex.run(async (guard) => {
+      await store.put('count', '', { guard });
+      pauses.written();
+    });
+    await pauseInBackground(cluster.clock, 50 + 50 * cluster.random());
+  }
+}
+
+// An election takes 1 to 2 s here, a client asks again after a second at the latest, and one more goes by at a member that does not answer.
+// The seeds are fixed: with others, split votes may take longer.
+it.each(Array.from({ length: budget(1, 40) }, (_, seed) => seed))(
+  'clients write again soon after each restart of the leader (seed %i)',
+  async (seed) => {
+    const cluster = await StoreCluster.start(seed);
+    const pauses = new Pauses(cluster);
+    const failures: unknown[] = [];
+    for (const { store } of [cluster.client(), cluster.client()]) {
+      write(cluster, store, pauses).catch((error: unknown) => failures.push(error));
+    }
+    for (let restart = 0; restart < 3; restart++) {
+      const id = cluster.leader!;
+      await cluster.kill(id);
+      await cluster.clock.run(200 * cluster.random());
+      await cluster.open(id, 2000 * cluster.random());
+      await cluster.until(() => cluster.leader !== undefined);
+      await cluster.clock.run(3000);
+    }
+    pauses.look();
+    expect(failures).toEqual([]);
+    expect(pauses.longestMs).toBeLessThan(4000);
+  },
+);
