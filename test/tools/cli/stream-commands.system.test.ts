@@ -2,7 +2,6 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { connectNatsStreams } from '../../../src/entries/stream/nats.js';
 import { connectRedisStreams } from '../../../src/entries/stream/redis.js';
 import { sqlStreams } from '../../../src/entries/stream/sql.js';
-import { budget } from '../../budget.js';
 import { isInstalled } from '../../engines/installed.js';
 import { startNats } from '../../engines/nats.js';
 import { startRedis } from '../../engines/redis.js';
@@ -33,10 +32,7 @@ async function sql(dialect: (typeof dialectsHere)[number]): Promise<Place> {
 }
 
 const places: (readonly [string, () => Promise<Place>])[] = [
-  ...budget(
-    dialectsHere.filter((name) => name !== 'mysql'),
-    dialectsHere,
-  ).map((dialect) => [dialect, () => sql(dialect)] as const),
+  ...dialectsHere.map((dialect) => [dialect, () => sql(dialect)] as const),
   ...(isInstalled('redis') ? [['Redis', redis] as const] : []),
   ...(isInstalled('nats') ? [['NATS', nats] as const] : []),
 ];

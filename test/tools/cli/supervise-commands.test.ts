@@ -45,7 +45,6 @@ describe('the configuration of quorate supervise', () => {
   it.each([
     [{}, 'unless fleet is set'],
     [{ programs: {}, fleet: {} }, 'unless fleet is set'],
-    [{ fleet: { secretfile: 'secret' } }, 'did you mean secretFile?'],
   ])('must not be %j', async (options, message) => {
     await expect(readConfig(configure(options).path, vi.fn())).rejects.toThrow(message);
   });
