@@ -1,13 +1,16 @@
+import { beforeAll } from 'vitest';
 import {
   replicatedTransactions,
   transactionState,
   type TransactionStore,
 } from '../../../../src/entries/transaction.js';
-import { StateCluster } from '../../../replication/state/cluster.js';
+import { FEW_HEARTBEATS, StateCluster } from '../../../replication/state/cluster.js';
 import { storeConformance } from './conformance.js';
 
-storeConformance('a replicated store', async () => {
-  const cluster = await StateCluster.start(transactionState);
+let cluster: StateCluster<typeof transactionState>;
+beforeAll(async () => void (cluster = await StateCluster.start(transactionState, FEW_HEARTBEATS)));
+
+storeConformance('a replicated store', () => {
   const members = [...cluster.replicas.values()].map(({ state }) => replicatedTransactions(state));
   let calls = 0;
   // Each call goes to another member, and virtual time passes until it has its answer.
