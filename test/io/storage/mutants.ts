@@ -46,7 +46,7 @@ export const storageMutants: readonly Mutant[] = [
   },
   {
     name: 'a write that was cut within a sector is damage',
-    suite: 'test/io/storage/file-journal-steps.test.ts',
+    suite: 'test/io/storage/file-journal-steps.system.test.ts',
     file: 'io/storage/file/damage.ts',
     find: ' || (await isBlank(segment, to - 1, size))',
     replace: '',

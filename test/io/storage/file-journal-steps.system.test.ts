@@ -8,7 +8,7 @@ import { contentsOf, describeData, History } from './history.js';
 import { entry, loose, source } from './records.js';
 import { journalOptions } from './temporary-place.js';
 
-const SEEDS = seedsFor(1, 12);
+const SEEDS = seedsFor(2, 12);
 const GROUPS = ['busy', 'idle'];
 
 /** One journal in memory with its history; a crash may hit any step of it. */
