@@ -4,7 +4,7 @@ import type { DatabasesHere } from '../../services/transaction/databases.js';
 import { Moment } from '../../services/transaction/moment.js';
 
 export const ignore = (): void => {};
-export const note = (query: Query, id: number) => query(`INSERT INTO notes VALUES (${id})`);
+const note = (query: Query, id: number) => query(`INSERT INTO notes VALUES (${id})`);
 
 export function muteWarnings() {
   const spy = vi.spyOn(process, 'emitWarning').mockImplementation(ignore);
