@@ -1,9 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import type { NodeId } from '../../../src/entries/core.js';
-import { isThorough, seedsFor } from '../../budget.js';
+import { budget, isThorough } from '../../budget.js';
 import { Group } from './group-simulation.js';
 
-const SEEDS = seedsFor(1, 20);
+// Fixed, since gossip reaches everybody in time only with high probability.
+const SEEDS = Array.from({ length: budget(1, 20) }, (_, i) => i + 1);
 
 function links(from: readonly NodeId[], to: readonly NodeId[]): (readonly [NodeId, NodeId])[] {
   return from.flatMap((a) => to.map((b) => [a, b] as const));

@@ -16,7 +16,8 @@ function storeWith(counts: readonly number[]): MergeStore {
 
 function piecesOf(store: MergeStore, maxBytes: number) {
   const pieces = [store.pieceOf(store.context, maxBytes)];
-  while (!isEmpty(pieces.at(-1)!.rest)) pieces.push(store.pieceOf(pieces.at(-1)!.rest, maxBytes));
+  while (pieces.length < 100 && !isEmpty(pieces.at(-1)!.rest))
+    pieces.push(store.pieceOf(pieces.at(-1)!.rest, maxBytes));
   return pieces.map(({ delta }) => delta);
 }
 

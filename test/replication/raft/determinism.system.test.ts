@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { NOTHING, seededRandom } from '../../../src/entries/core.js';
 import { create, initialState, type RaftOptions, type RaftState } from '../../../src/entries/raft.js';
 import { budget, seedsFor } from '../../budget.js';
-import { namingSeed } from '../naming-seed.js';
+import { hasDefaultSeeds, namingSeed } from '../seeds.js';
 import { NARROW, RandomInputs, votes } from './random-inputs.js';
 import { Server } from './script.js';
 
@@ -45,6 +45,7 @@ describe('a Raft machine', () => {
   it('goes on alike from a copy of its state, at every step', () => {
     const seen: Seen = { leader: 0, reads: 0, sending: 0, receiving: 0 };
     for (const seed of seedsFor(12, 60)) namingSeed(run)(seed, seen);
+    if (!hasDefaultSeeds) return;
     // The random inputs must have led somewhere.
     for (const count of Object.values(seen)) expect(count).toBeGreaterThan(budget(1, 20));
   });

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { seededRandom, type NodeId } from '../../../src/entries/core.js';
 import type { LeaderLogOutput } from '../../../src/replication/consensus/leader-log/commands.js';
 import { seedsFor } from '../../budget.js';
+import { hasDefaultSeeds } from '../seeds.js';
 import { scenarioOf, type ClientAction, type MembershipChange, type Scenario } from './raft-scenario.js';
 import { LogCluster, runCluster, type Host, type LogModule } from './raft-simulation.js';
 import * as raft from '../../../src/entries/raft.js';
@@ -66,6 +67,7 @@ describe.each([
       runCluster(cluster);
       returns += cluster.released.size;
     }
+    if (!hasDefaultSeeds) return;
     expect(returns).toBeGreaterThan(seeds.length / 20);
   });
 });

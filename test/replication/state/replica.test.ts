@@ -3,7 +3,7 @@ import type { QuorateError } from '../../../src/entries/core.js';
 import { NotLeaderError } from '../../../src/entries/host.js';
 import { counter, defineState, map, openClient } from '../../../src/entries/state.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { budget } from '../../budget.js';
+import { budget, isThorough } from '../../budget.js';
 import { CALLS, FEW_HEARTBEATS, ids, StateCluster } from './cluster.js';
 
 const store = defineState(
@@ -288,7 +288,8 @@ describe('a client of a state', () => {
     expect(cluster.leader!.status().sessions.sessions).toBe(3); // those of the members
   });
 
-  it('opens another session when the log has forgotten its own', async () => {
+  // The next test covers this for many commands at once.
+  it.runIf(isThorough)('opens another session when the log has forgotten its own', async () => {
     const cluster = await StateCluster.start(store, FEW_HEARTBEATS);
     const [client, other] = [cluster.client(store), cluster.client(store)];
     await cluster.settled(client.state.add());

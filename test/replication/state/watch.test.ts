@@ -242,7 +242,7 @@ describe('the watch of a client goes on with another member', () => {
 
   it('through restarts that are far apart, and reports no outage', async () => {
     const onError = vi.fn();
-    await using cluster = await openTestCluster(state, { onError });
+    await using cluster = await openTestCluster(state, { heartbeatIntervalMs: 400, onError });
     await follow(cluster, cluster.watch('sum'));
     for (const id of [...ids, ...ids]) {
       await cluster.stop(id).then(() => cluster.restart(id));

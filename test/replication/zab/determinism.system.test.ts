@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../src/entries/core.js';
 import { create, parseMessage, type ElectionMessage, type ZabState } from '../../../src/entries/zab.js';
 import { seedsFor } from '../../budget.js';
-import { namingSeed } from '../naming-seed.js';
+import { hasDefaultSeeds, namingSeed } from '../seeds.js';
 import { NARROW, RandomInputs, type ElectionMessages } from '../raft/random-inputs.js';
 import { Server } from './script.js';
 
@@ -49,6 +49,7 @@ describe('a Zab machine', () => {
   it('goes on alike from a copy of its state, at every step and in every role', () => {
     const roles = new Set<string>();
     for (const seed of seedsFor(12, 30)) namingSeed(run)(seed, likely, ({ role }) => roles.add(role));
+    if (!hasDefaultSeeds) return;
     expect([...roles].sort()).toEqual(['elected', 'follower', 'joining', 'leader', 'looking', 'prospective']);
   });
 

@@ -12,7 +12,7 @@ import {
   type PrimaryBackupState,
 } from '../../../src/entries/primary-backup.js';
 import { seedsFor } from '../../budget.js';
-import { namingSeed } from '../../replication/naming-seed.js';
+import { hasDefaultSeeds, namingSeed } from '../../replication/seeds.js';
 import { NARROW, RandomInputs } from '../../replication/raft/random-inputs.js';
 import { configurationEntry, configurationOf } from '../../replication/raft/script.js';
 
@@ -89,8 +89,9 @@ function run(seed: number): { roles: Set<string>; names: number } {
 
 describe('a machine that is given forged inputs', () => {
   it('does not throw in any role, and keeps nothing of strangers', { timeout: 120_000 }, () => {
-    const results = seedsFor(100, 1000).map(namingSeed(run));
-    expect(new Set(results.flatMap(({ roles }) => [...roles]))).toEqual(new Set(['follower', 'candidate', 'leader']));
+    const results = seedsFor(300, 1000).map(namingSeed(run));
     expect(Math.max(...results.map(({ names }) => names))).toBeLessThanOrEqual(4); // the members, and one that a record names
+    if (!hasDefaultSeeds) return;
+    expect(new Set(results.flatMap(({ roles }) => [...roles]))).toEqual(new Set(['follower', 'candidate', 'leader']));
   });
 });

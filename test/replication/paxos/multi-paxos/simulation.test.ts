@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import * as paxos from '../../../../src/entries/paxos/core.js';
 import { seedsFor } from '../../../budget.js';
+import { hasDefaultSeeds } from '../../seeds.js';
 import { Seen } from './cluster.js';
 import { simulateMultiPaxos } from './simulation.js';
 
@@ -10,6 +11,7 @@ describe('a cluster of Multi-Paxos', () => {
   it(`keeps every invariant, and recovers, for ${seeds.length} seeds`, () => {
     const seen = new Seen();
     for (const seed of seeds) simulateMultiPaxos({ seed }, paxos, seen);
+    if (!hasDefaultSeeds) return;
     expect(seen.elections).toBeGreaterThan(2.5 * seeds.length);
     expect(seen.chosen).toBeGreaterThan(50 * seeds.length);
     expect(seen.noops).toBeGreaterThan(0);

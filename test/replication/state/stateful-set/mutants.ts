@@ -15,7 +15,7 @@ export const statefulSetMutants: readonly Mutant[] = [
   },
   {
     name: 'welcomes a blank volume while a member has its name',
-    suite: volumes,
+    suite: pods,
     file: `${folder}/steps.ts`,
     find: "  await node.changeMembers({ type: 'remove', member: id }, { signal });",
     replace: "  if (type === 'remove') await node.changeMembers({ type: 'remove', member: id }, { signal });",
