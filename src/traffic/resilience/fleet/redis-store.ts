@@ -22,6 +22,13 @@ const UNMARKED = '0';
 const COUNT = '1';
 const COPY = '2';
 
+/**
+ * Where a count is kept: under the limiter's own prefix, under the short key, or both. A limiter with default options
+ * takes the first layout that its Redis user may write.
+ */
+const LAYOUTS = ['both', 'own', 'short'] as const;
+type Layout = (typeof LAYOUTS)[number];
+
 /** A caller's key whose short key would be a long key of another limiter. */
 const LIKE_LONG_KEY = /^[\w./-]{1,64}:[\d.]+\/[\d.]+\/[\d.]+:/;
 
@@ -76,8 +83,8 @@ export class RedisStore implements LimitStore {
   readonly #checksum: number;
   /** Whether keys are stored as they come, as servers of all releases do under a `keyPrefix`. */
   readonly #isVerbatim: boolean;
-  readonly #keepsCopies: boolean;
-  /** Whether each key needs a script of its own, since keys may be on different servers or have different permissions. */
+  #layout: Layout;
+  /** Whether each key needs a script of its own, since keys may be on different servers. */
   #isSplit: boolean;
 
   constructor(options: RedisRateLimiterOptions, rule: RateRule) {
@@ -89,7 +96,7 @@ export class RedisStore implements LimitStore {
     this.#redis = redis;
     this.#checksum = crc32(new TextEncoder().encode(prefixOf(rule)));
     this.#isVerbatim = options.keyPrefix !== undefined && name === undefined;
-    this.#keepsCopies = options.keyPrefix === undefined && name === undefined;
+    this.#layout = options.keyPrefix === undefined && name === undefined ? 'both' : 'own';
     this.#isSplit = options.batchSize === 1;
     this.prefix = this.#isVerbatim ? keyPrefix : keyPrefix + prefixOf(rule, name);
     this.batchSize = checkNumber('batchSize', batchSize, { min: 1, max: 1000 });
@@ -97,37 +104,47 @@ export class RedisStore implements LimitStore {
   }
 
   async charge(charges: readonly Charge[], capacity: number): Promise<readonly number[]> {
-    const groups = charges.map((charge) => this.#keysOf(charge));
+    const layouts = this.#layout === 'both' ? LAYOUTS : [this.#layout];
+    let refusal: unknown;
+    for (const layout of layouts) {
+      const groups = charges.map((charge) => this.#keysOf(charge, layout));
+      try {
+        const debts = await this.#runAll(groups, capacity);
+        this.#layout = layout;
+        return debts;
+      } catch (error) {
+        if (!isKeyForbidden(error)) throw error;
+        refusal ??= error;
+      }
+    }
+    throw refusal;
+  }
+
+  #keysOf({ key, cost, times }: Charge, layout: Layout): readonly KeyCharge[] {
+    const role = this.prefix === DEFAULT_PREFIX ? COUNT : UNMARKED;
+    const count: KeyCharge = { key: this.prefix + (this.#isVerbatim ? key : escaped(key)), cost, times, role };
+    if (layout === 'own' || LIKE_LONG_KEY.test(key)) return [count];
+    const short = { key: DEFAULT_PREFIX + key, cost, times };
+    return layout === 'short' ? [{ ...short, role: COUNT }] : [{ ...short, role: COPY }, count];
+  }
+
+  async #runAll(groups: readonly (readonly KeyCharge[])[], capacity: number): Promise<readonly number[]> {
     if (!this.#isSplit) {
       try {
         const answers = await this.#run(groups.flat(), capacity, 0);
-        return charges.map((_, at) => debtOf(answers[at]));
+        return groups.map((_, at) => debtOf(answers[at]));
       } catch (error) {
-        const isCluster = /CROSSSLOT|same (hash )?slot/i.test(reasonOf(error));
-        if (!isCluster && !(this.#keepsCopies && isKeyForbidden(error))) throw error;
-        this.#isSplit = true; // Redis has run nothing of the script
+        if (!/CROSSSLOT|same (hash )?slot/i.test(reasonOf(error))) throw error;
+        this.#isSplit = true; // a cluster, which has run nothing of the script
         this.batchSize = 1;
       }
     }
     return Promise.all(groups.map((keys) => this.#runInTurn(keys, capacity)));
   }
 
-  #keysOf({ key, cost, times }: Charge): readonly KeyCharge[] {
-    const role = this.prefix === DEFAULT_PREFIX ? COUNT : UNMARKED;
-    const count: KeyCharge = { key: this.prefix + (this.#isVerbatim ? key : escaped(key)), cost, times, role };
-    if (!this.#keepsCopies || LIKE_LONG_KEY.test(key)) return [count];
-    return [{ key: DEFAULT_PREFIX + key, cost, times, role: COPY }, count];
-  }
-
   async #runInTurn(keys: readonly KeyCharge[], capacity: number): Promise<number> {
     let debt = 0;
-    for (const key of keys) {
-      try {
-        debt = debtOf((await this.#run([key], capacity, debt))[0]);
-      } catch (error) {
-        if (key.role !== COPY || !isKeyForbidden(error)) throw error;
-      }
-    }
+    for (const key of keys) debt = debtOf((await this.#run([key], capacity, debt))[0]);
     return debt;
   }
 

@@ -58,6 +58,21 @@ describe.runIf(isInstalled('redis'))('a limit on Redis', () => {
   sharesLimits((more) => new RedisRateLimiter({ ...RULE, redis: open(), ...more }));
   sharesDefaultKeys(open);
 
+  it.each([
+    ['0.1', '~quorate:limit:user:*', { keyPrefix: 'quorate:limit:' }],
+    ['0.2', '~quorate:limit:default:*', { name: 'default' }],
+  ])('shares a count with version %s, as a user who may only use its keys', async (version, pattern, options) => {
+    const redis = open();
+    await redis.call('ACL', 'SETUSER', version, 'on', '>test', pattern, '+@all');
+    await redis.auth(version, 'test');
+    const earlier = new RedisRateLimiter({ ...RULE, redis, ...options });
+    const current = new RedisRateLimiter({ ...RULE, redis });
+    for (const remaining of [7, 4, 1]) {
+      await earlier.consume(`user:${version}`, 2);
+      expect(await current.consume(`user:${version}`)).toMatchObject({ remaining });
+    }
+  });
+
   it('keeps the time at which a key is full under keyPrefix and key, as all releases do, with an expiry', async () => {
     const redis = open();
     const limiter = new RedisRateLimiter({ ...RULE, redis, keyPrefix: 'own:' });

@@ -44,6 +44,11 @@ it('a user who may not write the copy still counts', async () => {
   ]);
 });
 
+it('a user who may only write the keys of version 0.1 counts there', async () => {
+  const scripts = await scriptsFor(['a', 'b', 'c'], {}, (keys) => keys.join().includes('default') && 'NOPERM a key');
+  expect(scripts).toEqual([['quorate:limit:a'], ['quorate:limit:b'], ['quorate:limit:c']]);
+});
+
 it('no copy is written over the count of another limiter', async () => {
   expect(await scriptsFor(['logins:5/60/5:ann'])).toEqual([['quorate:limit:default:3/900/3:logins:5/60/5:ann']]);
 });
