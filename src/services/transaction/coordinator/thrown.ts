@@ -146,7 +146,10 @@ function isWhole(copy: unknown, original: unknown): boolean {
   if (typeof copy !== 'object' || copy === null || typeof original !== 'object' || original === null) return false;
   if (!isError(original) && !Array.isArray(original) && !isPlain(original)) return false;
   const keys = [...Object.getOwnPropertyNames(original), ...(isError(original) ? keysOf(original) : [])];
-  return keys.every((key) => key === 'stack' || key === '__proto__' || isWhole(read(copy, key), read(original, key)));
+  return keys.every((key) => {
+    const stored = Object.hasOwn(copy, key) ? read(copy, key) : undefined; // the getters of its class may lead on without end
+    return key === 'stack' || key === '__proto__' || isWhole(stored, read(original, key));
+  });
 }
 
 function isJson(value: unknown): boolean {

@@ -20,6 +20,29 @@ it('the function gets the very error of a step, and the store gets none of its c
   expect(stored).not.toContain('hidden');
 });
 
+class Rooted extends FinalError {
+  get rootCause(): unknown {
+    return this.cause ?? this;
+  }
+}
+
+class Masked extends FinalError {
+  get forCustomers(): Masked {
+    return new Masked('try again later');
+  }
+}
+
+it.each([
+  ['itself', Rooted],
+  ['a new one', Masked],
+])('the function catches an error whose getter returns %s', async (_, Class) => {
+  const scene = new Scene();
+  const order = saga('order', (step: Step) =>
+    step('card', () => Promise.reject(new Class('declined'))).catch((caught) => caught instanceof Class),
+  );
+  expect(await scene.settle(scene.open([order]).run(order, 't1'))).toBe(true);
+});
+
 it.each([
   { needsAuth: true },
   { hasPassword: false },
