@@ -44,7 +44,7 @@ export function reporter<Details extends readonly unknown[] = []>(
 ): Report<Details> {
   const { onError, clock = systemClock } = options;
   const log = logIn(options);
-  if (onError !== undefined) {
+  if (onError) {
     if (typeof onError !== 'function') throw new InvalidOptionError('onError', onError, 'a function');
     return (error, ...details) => tell(() => onError(error as never, ...details));
   }

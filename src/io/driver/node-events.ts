@@ -11,7 +11,7 @@ export { tell };
 export function tellFailure(error: unknown, emit: () => boolean, onError?: (error: unknown) => void): void {
   tell(() => {
     if (emit()) return;
-    if (onError === undefined) throw error;
+    if (!onError) throw error;
     onError(error);
   });
 }

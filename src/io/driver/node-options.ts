@@ -50,6 +50,6 @@ export function resolveNodeOptions(
 
 /** Those of `onError` and `log` that are given, checked before anything is opened. @throws InvalidOptionError */
 export function checkReporting({ onError, log }: ReportOptions): ReportOptions {
-  if (onError !== undefined) checkFunction('onError', onError);
+  if (onError) checkFunction('onError', onError);
   return { ...(onError && { onError }), ...(logIn({ log }) && { log }) };
 }

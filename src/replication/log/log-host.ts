@@ -313,7 +313,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
 
   /** Takes the error of `failed` or `snapshotFailed`, to which the program does not listen. */
   unheard(error: unknown): void {
-    if (this.driver.failed !== null && this.#options.onError === undefined) throw error;
+    if (this.driver.failed !== null && !this.#options.onError) throw error;
     if (this.driver.failed !== null || this.#snapshotCalls === 0) this.#report(error);
   }
 

@@ -155,7 +155,7 @@ export class Membership extends Emitter<MembershipEvents> {
     } = checkOptions('options', options, 'an object with a gpid and a transport');
     checkOptionKeys('Membership', options, `transport gpid ${MEMBERSHIP_KEYS}`);
     this.#report = reporter(options, 'membership has a problem');
-    this.#hasOnError = options.onError !== undefined;
+    this.#hasOnError = Boolean(options.onError);
     if (typeof (transport as Partial<Transport> | undefined)?.channel !== 'function')
       throw new InvalidOptionError('transport', transport, 'a transport');
     this.#clock = checkClock(options.clock);

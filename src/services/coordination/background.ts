@@ -61,7 +61,7 @@ export function reporterOf<Details extends readonly unknown[] = []>(
 ): Report<Details> {
   const make = (to: ReportOptions): Report<Details> =>
     reporter<Details>({ onError: to.onError as never, log: to.log, clock: store.clock }, event, fieldsOf);
-  if (onError !== undefined || log !== undefined) return make({ onError, log });
+  if (onError || log !== undefined) return make({ onError, log });
   const background: Background = backgrounds.get(store) ?? { reporters: new Map<string, Report<never>>() };
   const { reporters } = background;
   if (!reporters.has(event)) {

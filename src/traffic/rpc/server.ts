@@ -106,7 +106,7 @@ export class RpcServer implements AsyncDisposable {
     this.clock = checkClock(options.clock);
     const named = ({ service, method }: CallContext): Record<string, string> => ({ service, method });
     this.#report = reporter<[CallContext]>(options, 'a call failed on the server', named);
-    this.#warns = options.onError === undefined && options.log === undefined;
+    this.#warns = !options.onError && options.log === undefined;
     this.middleware = checkList('middleware', options.middleware ?? [], 'functions');
     this.routes = routesOf(services, this.middleware, checkCodecs(options.codecs));
     this.#signals = new Signals(this.clock);

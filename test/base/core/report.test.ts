@@ -63,6 +63,12 @@ describe('reporter', () => {
     expect(warnings.at(-1)!.message).toBe('it failed: no room');
   });
 
+  it.each([null, false])('reports to the log if onError is %j', (onError) => {
+    const log = vi.fn();
+    reporter({ onError, log } as never, 'it failed')(error);
+    expect(log.mock.calls).toEqual([['error', 'it failed', { error }]]);
+  });
+
   it.each([{ onError: 'print' }, { onError: true }])('refuses %j at once', (options) => {
     expect(() => reporter(options as never, 'it failed')).toThrow(`${Object.keys(options)[0]!} is `);
   });

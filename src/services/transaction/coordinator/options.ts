@@ -99,7 +99,7 @@ export function checkCoordinatorOptions(options: CoordinatorOptions): Coordinato
 function problemReporter(options: CoordinatorOptions, event: string): ReportProblem {
   const { onProblem } = options;
   const report = reporter<[string | null]>(options, event, (id) => (id === null ? {} : { transaction: id }));
-  if (onProblem === undefined) return (id, _, error) => report(error, id);
+  if (!onProblem) return (id, _, error) => report(error, id);
   checkFunction('onProblem', onProblem);
   return (id, message) => tell(() => onProblem({ id, message }));
 }

@@ -61,7 +61,8 @@ export async function followEndpoints(
   checkOptions('options', options);
   checkOptionKeys('followEndpoints', options, 'signal onEndpoints onError log allowEmpty maxNodes');
   checkBalancer('balancer', balancer);
-  const { signal, onEndpoints, onError = sourceReporter(options, source), allowEmpty = false } = options;
+  const { signal, onEndpoints, allowEmpty = false } = options;
+  const onError = options.onError ?? sourceReporter(options, source);
   const maxNodes = checkNumber('maxNodes', options.maxNodes ?? 65_536, { min: 1 });
   for await (const list of untilAborted(source, signal)) {
     const errors: unknown[] = [];
@@ -89,7 +90,7 @@ export async function followEndpoints(
  */
 export function sourceReporter(options: ReportOptions, source: object): Report {
   const report = reporter(options, 'the list of servers was not updated');
-  if (options.onError !== undefined) return report;
+  if (options.onError) return report;
   return (error) => {
     const isOver = isQuorateError(error, 'closed') || (Object(error) as Partial<Error>).name === 'AbortError';
     if (!isOver && !(skipsInvalid(source) && reasonForNone(error) === undefined)) report(error);

@@ -124,7 +124,7 @@ export class FleetCache<Value> implements AsyncDisposable {
     this.#id = transport.id;
     this.#onError = onError;
     this.#clock = clock;
-    this.#warnsOnly = options.onError === undefined && options.log === undefined;
+    this.#warnsOnly = !options.onError && options.log === undefined;
     this.#own = new Cache({ ...pickOptions(options, CACHE_KEYS), onError });
     this.#hot = this.#makeHot(options, timeoutMs);
     if (!isSource(members)) for (const id of checkList('members', members, 'ids')) this.#ring.add(id);

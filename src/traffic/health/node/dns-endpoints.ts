@@ -238,7 +238,7 @@ export class DnsEndpoints implements AsyncIterable<readonly Endpoint[]>, AsyncDi
 /** An `onError` that throws must not end the process. */
 function dnsReporter({ onError, ...options }: DnsEndpointsOptions): Report {
   const report = reporter(options, 'a DNS query failed');
-  if (onError === undefined) return report;
+  if (!onError) return report;
   checkFunction('onError', onError);
   return (error) => {
     try {

@@ -80,7 +80,7 @@ export class ProxyHost {
     this.#trusted = trustedProxies(trusted);
     this.#page = checkFunction('errorPage', page);
     this.report = reporter(options, 'the reverse proxy could not answer a request');
-    this.#hearsAll = options.onError !== undefined;
+    this.#hearsAll = Boolean(options.onError);
     this.pool = new ServerPool(others, {
       name: NAME,
       check: (path) => checkServers(path, tls),
