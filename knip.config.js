@@ -16,7 +16,7 @@ export default {
         'test/commands/*.ts',
         'test/browser/page.ts',
         'test/loader/*.js',
-        'test/released/lib/server-keeper.ts',
+        'test/released/{run-examples,lib/server-keeper}.ts',
         'test/replication/state/stateful-set/pod-program.ts',
         'test/services/jobs/redis/one-job.ts',
         'test/services/kubernetes/candidate-process.ts',

@@ -1,4 +1,5 @@
 // Runs one server for servers.mjs, and removes it when the parent process has ended, in whatever way.
+import { once } from 'node:events';
 import { isInstalled } from '../../engines/installed.js';
 
 // Each loads a driver, so only the one that is needed is imported.
@@ -31,7 +32,11 @@ const server = await KINDS[kind].start();
 const { port, folder } = server;
 const url = KINDS[kind].url.replace('PORT', `${port}`);
 const announce = (): void => void process.send!({ url, port, folder, program: server.process.spawnfile }, () => {});
-process.on('message', () => void server.restart().then(announce));
+const halt = async (): Promise<void> => {
+  server.process.kill('SIGINT');
+  await once(server.process, 'exit');
+};
+process.on('message', (order) => void (order === 'halt' ? halt() : server.restart()).then(announce));
 announce();
 if (process.connected) await parentEnded;
 await server.stop();

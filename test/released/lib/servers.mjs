@@ -7,8 +7,8 @@ import { CHECKOUT, RELEASED } from './place.mjs';
  * Starts an empty server on a loopback port. It keeps no process alive. Rejects if the server is not installed.
  *
  * @param {'postgres' | 'redis' | 'nats' | 'mariadb'} kind
- * @returns {Promise<{ url: string, port: number, folder: string, program: string, restart(): Promise<void> }>} `folder` has its files,
- *   and `program` is the path of its executable. `restart` kills it, and starts it again with those files.
+ * @returns its `url` and `port`, the `folder` of its files, and the path of its `program`. `restart()` kills it, and starts it again
+ *   with those files. `halt()` lets it write them and end.
  */
 export async function startServer(kind) {
   const keeper = fork(join(RELEASED, 'lib/server-keeper.ts'), [kind], {
@@ -26,11 +26,9 @@ export async function startServer(kind) {
     keeper.channel.unref();
     return message;
   };
-  return {
-    ...(await answer()),
-    async restart() {
-      keeper.send('restart');
-      await answer();
-    },
+  const order = async (what) => {
+    keeper.send(what);
+    await answer();
   };
+  return { ...(await answer()), restart: () => order('restart'), halt: () => order('halt') };
 }

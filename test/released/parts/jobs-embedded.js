@@ -1,4 +1,4 @@
-// The journal of an embedded engine of jobs whose process was killed.
+// The journal of an embedded engine of jobs whose process was killed: a snapshot, and entries behind it.
 import { join } from 'node:path';
 import { openJobs } from 'quorate/jobs/node';
 import { checkJobs, makeJobs } from './support/jobs.js';
@@ -9,7 +9,8 @@ const open = (directory) =>
 
 export async function make(folder) {
   const live = temporary();
-  const expected = await makeJobs(await open(live));
+  const jobs = await open(live);
+  const expected = await makeJobs(jobs, () => jobs.member.node.snapshot());
   keep(live, join(folder, 'a'));
   return expected;
 }

@@ -1,4 +1,4 @@
-// The journal and the segment files of an embedded engine of streams whose process was killed.
+// The journal and the segment files of an embedded engine of streams whose process was killed: a snapshot, and entries behind it.
 import { join } from 'node:path';
 import { openStreams } from 'quorate/stream/node';
 import { checkStreams, makeStreams } from './support/streams.js';
@@ -9,7 +9,8 @@ const open = (directory) =>
 
 export async function make(folder) {
   const live = temporary();
-  const expected = await makeStreams(await open(live));
+  const streams = await open(live);
+  const expected = await makeStreams(streams, () => streams.member.node.snapshot());
   keep(live, join(folder, 'a'));
   return expected;
 }

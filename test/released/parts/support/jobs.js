@@ -7,8 +7,9 @@ const IDS = ['done', 'dead', 'running', 'second', 'third', 'later', 'parent'];
 const NIGHTLY = { cron: '0 3 * * *', zone: 'Europe/Berlin' };
 
 /** Leaves a handler running, as a process that is killed does. */
-export async function makeJobs(jobs) {
-  const [mails, parts] = [jobs.queue('mails', { keep }), jobs.queue('parts', { keep })];
+export async function makeJobs(jobs, halfWay = () => {}) {
+  const mails = jobs.queue('mails', { keep });
+  const parts = jobs.queue('parts', { keep });
   await parts.pause();
   for (const id of ['done', 'dead']) await mails.add({ to: 'Kovač 😀' }, { id });
   for (const id of ['running', 'second', 'third']) await mails.add(id, { id, key: 'ann' });
@@ -23,14 +24,16 @@ export async function makeJobs(jobs) {
           .then(() => job.progress(0.5))
           .then(never);
   };
-  mails.work(handler, { ttlMs: 1000, onError: () => {} });
+  mails.work(handler, { ttlMs: 10_000, onError: () => {} });
   await until('a job runs', async () => (await mails.get('running')).progress === 0.5);
+  await halfWay();
   await jobs.queue('reports').schedule('nightly', NIGHTLY);
   return plain({ jobs: await Promise.all(IDS.map((id) => mails.get(id))) });
 }
 
 export async function checkJobs(jobs, expected) {
-  const [mails, parts] = [jobs.queue('mails', { keep }), jobs.queue('parts', { keep })];
+  const mails = jobs.queue('mails', { keep });
+  const parts = jobs.queue('parts', { keep });
   holds(await Promise.all(IDS.map((id) => mails.get(id))), expected.jobs, 'the jobs');
   holds(await parts.counts(), { waiting: 2, isPaused: true }, 'the paused queue');
   holds(await jobs.queue('reports').schedules(), [{ name: 'nightly', definition: NIGHTLY }], 'the schedule');

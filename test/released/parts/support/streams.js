@@ -2,7 +2,7 @@
 import { FinalError } from 'quorate/stream';
 import { holds, plain, same } from './tools.js';
 
-const quiet = { onError: () => {}, ttlMs: 1000 };
+const quiet = { onError: () => {} };
 
 async function all(records) {
   const list = [];
@@ -10,7 +10,7 @@ async function all(records) {
   return list;
 }
 
-export async function makeStreams(streams) {
+export async function makeStreams(streams, halfWay = () => {}) {
   const feed = streams.stream('feed', { partitions: 3, maxBytes: 1e9 });
   const events = streams.stream('events', { versioned: true });
   const records = (from) => [0, 1, 2, 3, 4, 5].map((n) => ({ id: `r${from + n}`, key: `k${n}`, data: from + n }));
@@ -28,6 +28,7 @@ export async function makeStreams(streams) {
   await mail.close();
   await feed.group('audit').seek(middle);
   await feed.group('audit').pause();
+  await halfWay();
   await feed.append(records(12));
   for (const key of ['ann', 'bob', 'ann'])
     await events.append([
@@ -39,7 +40,8 @@ export async function makeStreams(streams) {
 }
 
 export async function checkStreams(streams, expected) {
-  const [feed, events] = [streams.stream('feed'), streams.stream('events')];
+  const feed = streams.stream('feed');
+  const events = streams.stream('events');
   holds(await feed.status(), { partitions: 3, maxBytes: 1e9, versioned: false }, 'the definition');
   same(plain(await all(feed.read())), expected.feed, 'the records');
   same((await all(feed.read({ from: expected.middle }))).length, 7, 'the records after a stored position');

@@ -1,0 +1,78 @@
+#!/usr/bin/env node
+// Checks that a packed version of quorate keeps the promises of the releases. See README.md.
+// Exit code 0: all is well; 1: something broke, or could not run; 2: the call is wrong.
+import { readdirSync } from 'node:fs';
+import { basename, join, resolve } from 'node:path';
+import { parseArgs } from 'node:util';
+import { installNext, installRelease } from './lib/install.mjs';
+import { openPart, writePart } from './lib/parts.mjs';
+import { CHECKOUT, copyFor, IS_THOROUGH, RELEASED, temporaryFolder, wrong } from './lib/place.mjs';
+import { LATEST, RELEASES } from './lib/releases.mjs';
+import { runChecks } from './lib/run.mjs';
+
+const USAGE = `usage: node check.mjs [TARBALL.tgz] [--keep FOLDER] [TEXT ...]
+  TARBALL.tgz     the package to check; default: the checkout, which must be built
+  --keep FOLDER   installs the packages there, and uses those that it has already
+  TEXT            runs only the checks whose names contain one of these`;
+
+const { values, positionals } = readArguments();
+const tarball = positionals[0]?.endsWith('.tgz') ? resolve(positionals.shift()) : undefined;
+const installed = resolve(values.keep ?? temporaryFolder());
+const next = join(installed, 'next');
+const here = (...path) => join(RELEASED, ...path);
+const partsOf = ({ parts }) => (parts === undefined ? [] : readdirSync(here(parts)));
+
+function readArguments() {
+  try {
+    return parseArgs({ options: { keep: { type: 'string' } }, allowPositionals: true });
+  } catch {
+    return wrong(USAGE);
+  }
+}
+
+/** The checks that need the release installed too. They take longest. */
+function* checksWith(release, files) {
+  const old = join(installed, release);
+  if (files.hasExamples)
+    yield ['examples', (node) => node('--import', 'tsx', here('run-examples.ts'), release, old, next)];
+  if (release !== LATEST && !IS_THOROUGH) return;
+  for (const kind of files.mixed) yield [`mixed/${kind}`, (node) => node(here(`mixed-${kind}.mjs`), old, next)];
+  if (release !== LATEST || !IS_THOROUGH) return;
+  for (const part of partsOf(files))
+    yield [`back/${part}`, async (node) => openPart(node, old, part, await writePart(node, next, part))];
+}
+
+/** The checks that need only the new version. */
+function* checksOf(release, files) {
+  yield ['api', (node) => node(here('compare-api.mjs'), next, CHECKOUT, '--release', release)];
+  if (files.data) yield ['data', (node) => node(here('open-data.mjs'), next, here(files.data))];
+  for (const part of partsOf(files))
+    yield [`data/${part}`, (node) => openPart(node, next, part, here(files.parts, part))];
+  const programs = files.programs === undefined ? [] : readdirSync(here('programs', files.programs));
+  for (const file of programs.filter((name) => name.endsWith('.js')))
+    yield [
+      `programs/${basename(file, '.js')}`,
+      async (node) => void (await node(join(copyFor(next, 'programs'), files.programs, file))),
+    ];
+}
+
+function wanted(list) {
+  return Object.entries(RELEASES)
+    .reverse()
+    .flatMap(([release, files]) =>
+      Array.from(list(release, files), ([name, run]) => ({ name: `${release}/${name}`, release, run })),
+    )
+    .filter(({ name }) => positionals.length === 0 || positionals.some((text) => name.includes(text)));
+}
+
+const withReleases = wanted(checksWith);
+const checks = [...withReleases, ...wanted(checksOf)];
+if (checks.length === 0) wrong(`no check has such a name; some need TEST_BUDGET=thorough\n${USAGE}`);
+try {
+  installNext(next, tarball);
+  for (const { release } of withReleases) installRelease(join(installed, release), release, next);
+} catch (error) {
+  process.stdout.write(`${error.message}\nnothing was checked\nFAILED: 0 passed, ${checks.length} failed\n`);
+  process.exit(1);
+}
+await runChecks(checks);

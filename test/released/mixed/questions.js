@@ -1,0 +1,38 @@
+// How a program of this folder talks with the check that started it. An error that nothing catches ends it, and fails the check.
+import { setTimeout as pause } from 'node:timers/promises';
+
+export const settings = JSON.parse(process.argv[2]);
+/** For each call of a client: only a failure takes this long. */
+export const timeoutMs = 120_000;
+
+process.on('disconnect', () => process.exit(1));
+
+/** Reports that the program is ready, and lets the check call these functions. */
+export function answer(questions) {
+  process.on('message', async ({ number, question, args }) => {
+    try {
+      process.send({ number, result: await questions[question](...args) });
+    } catch (error) {
+      process.send({ number, error: error.stack });
+    }
+  });
+  process.send({ number: 0 });
+}
+
+/** Runs a client: one round after another, until the check says `stop`. The answer to that is the number of rounds. */
+export function workInRounds(round, questions) {
+  let rounds = 0;
+  let isStopped = false;
+  const working = (async () => {
+    for (; !isStopped; rounds++) await round(rounds).then(() => pause(150));
+  })();
+  answer({
+    ...questions,
+    rounds: () => rounds,
+    async stop() {
+      isStopped = true;
+      await working;
+      return rounds;
+    },
+  });
+}

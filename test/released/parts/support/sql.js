@@ -1,0 +1,39 @@
+// The subjects that any SQL database can keep, for `storedIn`.
+import { sqlStore } from 'quorate/coordination/sql';
+import { sqlJobs } from 'quorate/jobs/sql';
+import { SqlRateLimiter } from 'quorate/resilience';
+import { sqlStreams } from 'quorate/stream/sql';
+import { checkEvents, makeEvents } from './events.js';
+import { checkJobs, makeJobs } from './jobs.js';
+import { checkLimits, makeLimits } from './limits.js';
+import { checkRecipes, makeRecipes } from './recipes.js';
+import { checkStreams, makeStreams } from './streams.js';
+
+const prefix = 'recipes';
+
+async function makeStore(database) {
+  const recipes = await makeRecipes(sqlStore({ database, prefix }));
+  return { wallMs: Date.now(), recipes };
+}
+
+async function checkStore(database, { wallMs, recipes }) {
+  // As if no time had passed since the dump: the sessions would be over by now, and their keys gone.
+  await database.connection((query) =>
+    query(`UPDATE ${prefix}_sessions SET ends_at = ends_at + ${Date.now() - wallMs}`),
+  );
+  await checkRecipes(sqlStore({ database, prefix }), recipes);
+}
+
+export const SQL_SUBJECTS = {
+  streams: [({ database }) => sqlStreams({ database }), makeStreams, checkStreams],
+  events: [({ database }) => database, makeEvents, checkEvents],
+  limits: [
+    ({ database }) =>
+      (rule) =>
+        new SqlRateLimiter({ ...rule, database }),
+    makeLimits,
+    checkLimits,
+  ],
+  store: [({ database }) => database, makeStore, checkStore],
+  jobs: [({ database }) => sqlJobs({ database }), makeJobs, checkJobs],
+};
