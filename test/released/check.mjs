@@ -31,7 +31,7 @@ function readArguments() {
 }
 
 /** The checks that need the release installed too. They take longest. */
-function* checksWith(release, files) {
+function* checksWith(files, release) {
   const old = join(installed, release);
   if (files.hasExamples)
     yield ['examples', (node) => node('--import', 'tsx', here('run-examples.ts'), release, old, next)];
@@ -43,8 +43,7 @@ function* checksWith(release, files) {
 }
 
 /** The checks that need only the new version. */
-function* checksOf(release, files) {
-  yield ['api', (node) => node(here('compare-api.mjs'), next, CHECKOUT, '--release', release)];
+function* checksOf(files) {
   if (files.data) yield ['data', (node) => node(here('open-data.mjs'), next, here(files.data))];
   for (const part of partsOf(files))
     yield [`data/${part}`, (node) => openPart(node, next, part, here(files.parts, part))];
@@ -56,17 +55,20 @@ function* checksOf(release, files) {
     ];
 }
 
+const isWanted = ({ name }) => positionals.length === 0 || positionals.some((text) => name.includes(text));
+
 function wanted(list) {
   return Object.entries(RELEASES)
     .reverse()
     .flatMap(([release, files]) =>
-      Array.from(list(release, files), ([name, run]) => ({ name: `${release}/${name}`, release, run })),
+      Array.from(list(files, release), ([name, run]) => ({ name: `${release}/${name}`, release, run })),
     )
-    .filter(({ name }) => positionals.length === 0 || positionals.some((text) => name.includes(text)));
+    .filter(isWanted);
 }
 
 const withReleases = wanted(checksWith);
-const checks = [...withReleases, ...wanted(checksOf)];
+const api = { name: 'api', run: (node) => node(here('compare-api.mjs'), next, CHECKOUT) };
+const checks = [...[api].filter(isWanted), ...withReleases, ...wanted(checksOf)];
 if (checks.length === 0) wrong(`no check has such a name; some need TEST_BUDGET=thorough\n${USAGE}`);
 try {
   installNext(next, tarball);

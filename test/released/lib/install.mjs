@@ -1,8 +1,9 @@
 // Installs packages from their tarballs, as users do. What a folder has already stays as it is.
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { CHECKOUT, RELEASED, temporaryFolder } from './place.mjs';
+import { unpackReleased } from './load.mjs';
+import { CHECKOUT, manifestOf, temporaryFolder } from './place.mjs';
 import { RELEASES } from './releases.mjs';
 
 /** What the programs use beside quorate. They get the versions that the checkout pins. */
@@ -40,14 +41,17 @@ function packCheckout() {
 /** Installs a tarball, or else the built checkout, together with the drivers. */
 export function installNext(folder, tarball) {
   if (isInstalled(folder)) return;
-  const { devDependencies } = JSON.parse(readFileSync(join(CHECKOUT, 'package.json'), 'utf8'));
+  const { devDependencies } = manifestOf(CHECKOUT);
   install(folder, tarball ?? packCheckout(), ...BESIDES.map((name) => `${name}@${devDependencies[name]}`));
 }
 
 /** Installs a release. It borrows the drivers of the folder `next`. */
 export function installRelease(folder, release, next) {
   if (isInstalled(folder)) return;
-  install(folder, join(RELEASED, RELEASES[release].tarball));
+  mkdirSync(folder, { recursive: true });
+  const unpacked = unpackReleased(RELEASES[release].tarball, folder); // npm takes seconds for that
+  install(folder, ...Object.entries(manifestOf(unpacked).dependencies).map((pair) => pair.join('@')));
+  renameSync(unpacked, join(folder, 'node_modules/quorate'));
   for (const name of new Set(BESIDES.map((one) => one.split('/')[0])))
     symlinkSync(join(next, 'node_modules', name), join(folder, 'node_modules', name));
 }
