@@ -27,7 +27,9 @@ export function serve({ nodes, transport, stop, questions }) {
       const { role, leader, appliedIndex, commitIndex, malformed } = nodes[log].status();
       return { role, leader, appliedIndex, commitIndex, malformed, installed: installed[log] };
     },
-    refused: () => Object.keys(transport.status().refused).filter((reason) => /malformed|version|bad/.test(reason)),
+    // The store of e01c831 does not show its transport.
+    refused: () =>
+      Object.keys(transport?.status().refused ?? {}).filter((reason) => /malformed|version|bad/.test(reason)),
     handOver: (log, to) => nodes[log].transferLeadership(to).catch(() => {}), // the check asks again
   });
 }
