@@ -9,6 +9,8 @@ const suites = suitesOf(process.env['TEST_SUITE']);
 // Node.js loads the modules itself, by test/loader. Vite takes much longer to load them, and turns each use of an import into a
 // call of a getter. But only Vite can measure coverage and watch files.
 const needsVite = !process.argv.includes('run') || process.argv.some((argument) => argument.startsWith('--coverage'));
+// Short tests spend a quarter of their time in V8's optimizer, on code that soon stops running. Only Node.js 20 has this flag.
+const lateOptimizing = process.version.startsWith('v20.') ? ['--interrupt-budget=1000000'] : [];
 
 const projectOf = (suite: Suite): UserWorkspaceConfig => ({
   resolve: {
@@ -27,7 +29,7 @@ const projectOf = (suite: Suite): UserWorkspaceConfig => ({
     sequence: { setupFiles: 'list' },
     // Tests let many things fail to which nobody listens. Those that are about warnings catch them before Node.js prints them.
     // Node.js 26 warns of `module.register` (DEP0205), but Node.js 20 has nothing else.
-    execArgv: ['--disable-warning=QuorateWarning', '--disable-warning=DEP0205'],
+    execArgv: ['--disable-warning=QuorateWarning', '--disable-warning=DEP0205', ...lateOptimizing],
     // Far longer than any needs: on a busy machine what explores or simulates may take five times as long as on an idle one.
     testTimeout: budget(120_000, 300_000),
     // Hooks start servers and remove folders, which takes seconds while the disk is busy.

@@ -1,7 +1,7 @@
 /** Lets Node.js import the TypeScript of this project, and the package by its public names. Runs in the thread of the hooks. */
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { transform } from 'esbuild';
+import { compile } from './compile.js';
 
 const ownFolders = ['../../src/', '../'].map((folder) => new URL(folder, import.meta.url).href);
 
@@ -36,27 +36,8 @@ function typed(url) {
   return existsSync(new URL(source)) ? source : url;
 }
 
-/** @type {Map<string, string>} the code of each file: the setup file is loaded anew for each test file */
-const compiled = new Map();
-
 /** @type {import('node:module').LoadHook} */
 export async function load(url, context, next) {
   if (!/^file:[^?]*\.ts(\?|$)/.test(url)) return next(url, context);
-  const path = fileURLToPath(url);
-  const source = compiled.get(path) ?? (await compile(path));
-  compiled.set(path, source);
-  return { format: 'module', source, shortCircuit: true };
-}
-
-/** @param {string} sourcefile */
-async function compile(sourcefile) {
-  const { code } = await transform(readFileSync(sourcefile, 'utf8'), {
-    loader: 'ts',
-    target: 'es2022',
-    tsconfigRaw: { compilerOptions: { verbatimModuleSyntax: true } },
-    sourcefile,
-    sourcemap: 'inline',
-    sourcesContent: false,
-  });
-  return code;
+  return { format: 'module', source: await compile(fileURLToPath(url)), shortCircuit: true };
 }

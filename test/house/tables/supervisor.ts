@@ -1,3 +1,5 @@
+import { copyFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { memoryStore } from '../../../src/entries/coordination.js';
 import { AgentClient, Fleet, openAgent, type Agent } from '../../../src/entries/supervisor.js';
 import type { Scene, Tables } from '../table.js';
@@ -29,9 +31,11 @@ export default {
           abort: 'as deploy',
           deploy: {
             async prepare({ folder }) {
-              const directory = folder();
-              await using agent = await openAgent({ directory });
-              agent.setPrograms({}); // it has written its status, and will not answer
+              const own = folder();
+              await using agent = await openAgent({ directory: own });
+              agent.setPrograms({});
+              const directory = folder(); // it shows a running agent, and nothing answers there
+              copyFileSync(join(own, 'status.json'), join(directory, 'status.json'));
               return { call: (options) => new AgentClient(directory).deploy('2', options) };
             },
           },

@@ -2,7 +2,7 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { once } from 'node:events';
 import { constants, type OutgoingHttpHeaders, type ServerHttp2Stream } from 'node:http2';
 import { gunzipSync, gzipSync } from 'node:zlib';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { deferred } from '../../../../src/base/waiting/index.js';
 import { meaningOf } from '../../../../src/entries/core.js';
 import { implement, RequestError, type Metadata } from '../../../../src/entries/rpc.js';
@@ -347,6 +347,7 @@ describe('what a call sends', () => {
 describe('onMetadata', () => {
   it('runs in the context of its own call, as the source does, also when another call made the connection', async () => {
     const [{ upload }, storage, seen] = [await bare(echo), new AsyncLocalStorage<string>(), [] as string[]];
+    onTestFinished(() => storage.disable()); // it slows down every promise of this process
     const call = (name: string) => {
       const note = () => seen.push(`${name} in ${storage.getStore()}`);
       function* items() {
