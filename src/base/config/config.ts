@@ -146,10 +146,11 @@ export class Config<Value> implements AsyncDisposable {
 
   async #round(signal: AbortSignal, isAsked: boolean): Promise<void> {
     const reading = await readSources(this.#sources, signal);
+    const previous = this.#seen;
+    this.#seen = reading;
     if (!isAsked) {
       if (isSameReading(reading, this.#decided)) return;
-      const isSettled = isSameReading(reading, this.#seen);
-      this.#seen = reading;
+      const isSettled = isSameReading(reading, previous);
       if (!isSettled) return this.#rounds.changed();
     }
     try {
