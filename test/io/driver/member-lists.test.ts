@@ -1,0 +1,33 @@
+import { expect, it } from 'vitest';
+import type { Channel } from '../../../src/entries/core.js';
+import { maxPayloadBytes, smallestMessage } from '../../../src/io/driver/group.js';
+import { MAX_MEMBERS, parseMembers, sameMembers } from '../../../src/io/driver/members.js';
+
+const list = (ids: Iterable<string>) => Array.from(ids, (id) => ({ id, address: 'here' }));
+
+it('lists of members differ by their length, by any id and by any address', () => {
+  const members = list('abc');
+  const changed = members.flatMap((member, i) => [
+    members.with(i, { ...member, id: 'x' }),
+    members.with(i, { ...member, address: 'there' }),
+  ]);
+  expect([list('ab'), list('abcd'), ...changed].filter((other) => sameMembers(members, other))).toEqual([]);
+  expect(sameMembers(members, list('abc'))).toBe(true);
+});
+
+it.each(['aab', 'abb', 'aba', 'acb'])('the received members %s are refused, since they do not ascend', (ids) => {
+  expect(parseMembers(list(ids))).toBeUndefined();
+});
+
+it('a received list may have the largest number of members, and no more', () => {
+  const members = list(Array.from({ length: MAX_MEMBERS + 1 }, (_, i) => `n${100 + i}`));
+  expect(parseMembers(members.slice(1))).toEqual(members.slice(1));
+  expect(parseMembers(members)).toBeUndefined();
+});
+
+it.each(['abc', 'bac', 'cba'])('a payload for the members %s fits the one with the smallest limit', (ids) => {
+  const limits: Record<string, number> = { a: 10_001, b: 20_002, c: 90_009 };
+  const channel = { supports: { maxBytes: 50_005 }, maxBytesTo: (id: string) => limits[id]! } as Channel;
+  expect(maxPayloadBytes(channel, [...ids])).toBe(10_001 - 4096);
+  expect(smallestMessage(channel, [...ids])).toContain('a message to a,');
+});

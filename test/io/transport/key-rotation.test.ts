@@ -1,0 +1,26 @@
+import { expect, it } from 'vitest';
+import { Keys } from '../../../src/io/transport/gossip/keyring.js';
+import { Sealer } from '../../../src/io/transport/gossip/seal.js';
+
+const SECRETS = ['a', 'b', 'c'].map((letter) => letter.repeat(32));
+const holders = () => SECRETS.map((secret) => new Sealer(new Keys(secret)));
+const seal = (sealer: Sealer) => sealer.seal(new Uint8Array(), Uint8Array.of(7));
+
+it('gossip is sealed with the key in use, after each change of that key', () => {
+  const keys = new Keys(SECRETS);
+  const ids = keys.status().map(({ id }) => id);
+  const sender = new Sealer(keys);
+  for (const used of [2, 1, 0, 2]) {
+    keys.use(ids[used]!);
+    expect(holders().findIndex((holder) => holder.open(seal(sender), 0) !== null)).toBe(used);
+  }
+});
+
+it('a removed key opens no more gossip, and the other keys still do', () => {
+  const keys = new Keys(SECRETS);
+  const receiver = new Sealer(keys);
+  const opened = () => holders().map((holder) => receiver.open(seal(holder), 0)?.[0]);
+  expect(opened()).toEqual([7, 7, 7]);
+  keys.remove(keys.status()[1]!.id);
+  expect(opened()).toEqual([7, undefined, 7]);
+});

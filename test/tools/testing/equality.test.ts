@@ -1,0 +1,28 @@
+import { expect, it } from 'vitest';
+import { findDifference } from '../../../src/tools/testing/compare.js';
+import { isSame } from '../../../src/tools/testing/linearizability/canonical.js';
+
+const PLAIN = [
+  ...[null, 0, NaN, false, '', 1, '1', 1n],
+  ...[[], [1, 2], [2, 1], [12], [1, 2, 3], [1, 2, 4], [1, 2, undefined], [[1], 2]],
+  ...[{}, { 0: 1, 1: 2 }, { a: 1 }, { b: 1 }, { a: 1, b: 2 }, { a: 1, b: 3 }, { 'a:1,b': 2 }],
+  ...[Uint8Array.of(1, 2), Uint8Array.of(0x12), Uint8Array.of(1, 2, 3), Uint8Array.of(1, 2, 4)],
+];
+const COLLECTIONS = [
+  new Set(),
+  new Set([1, 2]),
+  new Set([1, 3]),
+  new Map(),
+  new Map([[1, 2]]),
+  new Map([[1, 3]]),
+  new Map([[2, 3]]),
+];
+
+it.each<[string, unknown[], (a: unknown, b: unknown) => boolean]>([
+  ['a conformance suite', [...PLAIN, ...COLLECTIONS], (a, b) => findDifference(a, b) === null],
+  ['the linearizability checker', PLAIN, isSame],
+])('%s takes a value as equal to its copy, and to no similar value', (_, values, equals) => {
+  const copies = structuredClone(values);
+  const matches = values.map((value) => copies.flatMap((copy, i) => (equals([value], [copy]) ? i : [])));
+  expect(matches).toEqual(values.map((_, i) => [i]));
+});

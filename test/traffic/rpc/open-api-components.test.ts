@@ -1,0 +1,27 @@
+import { expect, it } from 'vitest';
+import { Components, schemaNamed } from '../../../src/traffic/rpc/http/open-api/components.js';
+
+it('three different schemas of one name are each kept once', () => {
+  const components = new Components({});
+  const types = ['string', 'number', 'boolean'];
+  const references = [...types, ...types].map((type) => components.add('item', { type }));
+  const names = Object.keys(components.all());
+  expect(Object.values(components.all())).toEqual(types.map((type) => ({ type })));
+  expect(references).toEqual([...names, ...names].map(schemaNamed));
+});
+
+it('references follow their definition from tuples, unions, records and conditions', () => {
+  const around = (inner: object) => ({
+    ...Object.fromEntries(['prefixItems', 'allOf', 'anyOf', 'oneOf'].map((key) => [key, [{}, inner, inner]])),
+    ...Object.fromEntries(
+      ['items', 'additionalProperties', 'propertyNames', 'not', 'if', 'else'].map((key) => [key, inner]),
+    ),
+    patternProperties: { '^a': inner },
+  });
+  const components = new Components({});
+  components.add('order', {
+    ...around({ $ref: '#/$defs/Item/properties/id' }),
+    $defs: { Item: { properties: { id: {} } } },
+  });
+  expect(components.all()['order']).toEqual(around({ $ref: '#/components/schemas/Item/properties/id' }));
+});
