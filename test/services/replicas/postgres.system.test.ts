@@ -2,7 +2,7 @@ import pg from 'pg';
 import postgres from 'postgres';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { postgresDatabase } from '../../../src/entries/sql.js';
-import { findProgram, isInstalled } from '../../engines/installed.js';
+import { isInstalled } from '../../engines/installed.js';
 import { postgresUrl, startPgbouncer } from '../../engines/postgres.js';
 import { startMember, type SetMember } from '../../engines/replica-set.js';
 import { testPromotion, testReads } from './real-cases.js';
@@ -113,7 +113,7 @@ describe.each(['postgres' as const].filter(isInstalled))('a router on replicas o
     expect(await count(second)).toBe(1);
   });
 
-  it.each(['pgbouncer'].filter(findProgram))('works through %s in transaction mode', async () => {
+  it.runIf(isInstalled('pgbouncer'))('works through PgBouncer in transaction mode', async () => {
     const behindPooler = async ({ server }: SetMember) => {
       const pooler = await startPgbouncer(server.port);
       onTestFinished(() => pooler.stop());

@@ -5,7 +5,7 @@ import type { Clock } from '../../../../src/entries/core.js';
 import { productionCases } from '../../../../src/entries/testing.js';
 import { postgresDatabase } from '../../../../src/entries/transaction.js';
 import { layCable } from '../../../engines/cable.js';
-import { findProgram, isInstalled } from '../../../engines/installed.js';
+import { isInstalled } from '../../../engines/installed.js';
 import {
   administer,
   postgresUrl,
@@ -130,7 +130,7 @@ describe.runIf(isInstalled('postgres'))(
     });
     runCases(cases, it.concurrent);
 
-    describe.runIf(findProgram('pgbouncer') !== null)('behind a transaction pooler', () => {
+    describe.runIf(isInstalled('pgbouncer'))('behind a transaction pooler', () => {
       async function operatorSettings() {
         const pooler = await startPgbouncer(server.port);
         return { ...placeOf({ url: postgresUrl(pooler.port), schema: newSchema() }), remove: () => pooler.stop() };
