@@ -115,9 +115,10 @@ export class ChangeLog {
   }
 
   /** A stored value, for a function of the user. */
-  lend<V>(value: V, lender: Lender, place: unknown): V {
+  lend<V>(value: V, lender?: Lender, place?: unknown): V {
     if (this.sharesBytes || !hasBytes(value)) return value;
-    return this.#isOpen ? (this.#loans ??= new Loans()).lend(value, lender, place) : copyOf(value);
+    if (!this.#isOpen || lender === undefined) return copyOf(value);
+    return (this.#loans ??= new Loans()).lend(value, lender, place);
   }
 
   /** Stores the bytes that the command under way has changed in place. Returns whether there were any. */
