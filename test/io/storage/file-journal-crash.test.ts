@@ -16,7 +16,7 @@ const PURPOSES: Readonly<Record<SyncPurpose, true>> = {
   'stub-file': true,
   'stub-directory': true,
 };
-const SEEDS = seedsFor(10, 300);
+const SEEDS = seedsFor(5, 300);
 /** How many histories are searched for one that needs a sync; most need a few. */
 const MOST_SEEDS = 300;
 

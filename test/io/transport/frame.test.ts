@@ -4,29 +4,7 @@ import { FrameParser, LENGTH_BYTES } from '../../../src/io/transport/stream/fram
 import { SendBuffer } from '../../../src/io/transport/stream/send-buffer.js';
 import { WINDOW } from '../../../src/traffic/rpc/streams/link.js';
 import { budget } from '../../budget.js';
-
-/** Parses `stream` cut at the given places; returns the frames and the lengths that were refused. */
-function parse(
-  stream: Uint8Array,
-  cuts: readonly number[],
-  maxFrameBytes: number,
-): { frames: number[][]; bad: number[] } {
-  const frames: Uint8Array[] = [];
-  const bad: number[] = [];
-  const parser = new FrameParser(maxFrameBytes, {
-    frame: (bytes) => frames.push(bytes) > 0,
-    badLength: (length) => bad.push(length),
-  });
-  let at = 0;
-  for (const cut of [...cuts].sort((a, b) => a - b)) {
-    const [chunk, isLent] = [stream.slice(at, Math.max(at, cut)), cut % 2 === 1];
-    parser.push(chunk, isLent);
-    if (isLent) chunk.fill(0xee);
-    at = Math.max(at, cut);
-  }
-  parser.push(stream.slice(at));
-  return { frames: frames.map((frame) => [...frame]), bad }; // read at the end: no memory may have been reused
-}
+import { parse } from './frame-setup.js';
 
 /** The naive twin: looks at the whole stream at once. */
 function parseNaively(stream: Uint8Array, maxFrameBytes: number): { frames: number[][]; bad: number[] } {
@@ -65,14 +43,6 @@ describe('FrameParser and SendBuffer', () => {
       }),
       { numRuns: budget(200, 2000) },
     );
-  });
-
-  it('one byte at a time is enough', () => {
-    const buffer = new SendBuffer();
-    buffer.append(1, new Uint8Array(140_000).fill(3)); // more than a frame gets at first
-    const stream = buffer.view().slice();
-    const { frames } = parse(stream, Array.from(stream.keys()), 300_000);
-    expect(frames.map((frame) => frame.join(''))).toEqual([`1${'3'.repeat(140_000)}`]);
   });
 
   it('a length that is only announced claims no memory', () => {

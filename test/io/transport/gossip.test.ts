@@ -8,30 +8,16 @@ import {
   type GossipTransportOptions,
 } from '../../../src/entries/transport/gossip.js';
 import { runCases } from '../../tools/testing/conformance/run-cases.js';
-import { transportSuite, watch } from './transport-suite.js';
+import { watch } from './transport-suite.js';
+import { LOOPBACK, sockets, openNode, reset } from './gossip-setup.js';
 
-const LOOPBACK = { host: '127.0.0.1', port: 0 };
 const [SECRET, NEXT] = ['a secret of more than sixteen bytes', 'the next secret of enough bytes'];
-let open: GossipTransport[] = [];
-let sockets: Socket[] = [];
-
-async function openNode(id: string, options: Partial<GossipTransportOptions> = {}): Promise<GossipTransport> {
-  const transport = await openGossipTransport({ id, cluster: 'test', listen: LOOPBACK, ...options });
-  open.push(transport);
-  return transport;
-}
 
 async function openPair(options: Partial<GossipTransportOptions> = {}): Promise<[GossipTransport, GossipTransport]> {
   const a = await openNode('a', options);
   const b = await openNode('b', { ...options, addresses: { a: a.address } });
   a.setAddress('b', b.address);
   return [a, b];
-}
-
-async function reset(): Promise<void> {
-  for (const socket of sockets) socket.destroy();
-  await Promise.all(open.map((transport) => transport.close()));
-  [open, sockets] = [[], []];
 }
 
 /** A connection to a transport by something that is no node. */
@@ -76,19 +62,6 @@ describe.each<[string, Partial<GossipTransportOptions>]>([
   const open = (id: string): Promise<Transport> =>
     openGossipTransport({ id, cluster: 'test', listen: LOOPBACK, ...limits, ...options });
   runCases(transportCases({ network: () => ({ open }) }, supports));
-});
-
-transportSuite('gossip', {
-  async open(id) {
-    const transport = await openNode(id);
-    for (const other of open) {
-      other.setAddress(id, transport.address);
-      transport.setAddress(other.id, other.address);
-    }
-    return transport;
-  },
-  async settle() {},
-  reset,
 });
 
 describe('a gossip transport', () => {

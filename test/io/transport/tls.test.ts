@@ -2,10 +2,8 @@ import { connect } from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
 import type { QuorateError } from '../../../src/entries/core.js';
 import { openTcpTransport, type TcpTransportOptions, type TlsOptions } from '../../../src/entries/transport/tcp.js';
-import { isThorough } from '../../budget.js';
 import { Authority, type Wanted } from './certificates.js';
 import { Relay } from './relay.js';
-import { renewalSuite } from './renewal-suite.js';
 import {
   bareSocket,
   controlsIn,
@@ -16,14 +14,10 @@ import {
   tls,
   untilRefused,
 } from './stream-bench.js';
-import { streamSuite } from './stream-suite.js';
 import { watch } from './transport-suite.js';
+import { authority } from './tls-setup.js';
 
-const authority = await Authority.create('an authority');
 const foreign = await Authority.create('an authority'); // of the same name
-
-if (isThorough) streamSuite('tls', tls(authority));
-renewalSuite('tls', openTcpTransport);
 
 const bench = new StreamBench({
   ...tls(authority),

@@ -8,31 +8,17 @@ import { Authenticator } from '../../../src/io/transport/udp/authenticator.js';
 import { encodeDatagram, type Header } from '../../../src/io/transport/udp/datagram.js';
 import { runCases } from '../../tools/testing/conformance/run-cases.js';
 import { hasIpv6 } from './ipv6.js';
-import { transportSuite, watch } from './transport-suite.js';
+import { watch } from './transport-suite.js';
+import { LOOPBACK, sockets, openNode, reset } from './udp-setup.js';
 
-const LOOPBACK = { host: '127.0.0.1', port: 0 };
 const SECRET = 'a secret of more than sixteen bytes';
 const codec = messagePackCodec();
-let open: UdpTransport[] = [];
-let sockets: Socket[] = [];
-
-async function openNode(id: string, options: Partial<UdpTransportOptions> = {}): Promise<UdpTransport> {
-  const transport = await openUdpTransport({ id, cluster: 'test', listen: LOOPBACK, ...options });
-  open.push(transport);
-  return transport;
-}
 
 async function openPair(options: Partial<UdpTransportOptions> = {}): Promise<[UdpTransport, UdpTransport]> {
   const a = await openNode('a', options);
   const b = await openNode('b', { ...options, addresses: { a: a.address } });
   a.setAddress('b', b.address);
   return [a, b];
-}
-
-async function reset(): Promise<void> {
-  await Promise.all(open.map((transport) => transport.close()));
-  for (const socket of sockets) socket.close();
-  [open, sockets] = [[], []];
 }
 
 /** A bare socket, which collects what it is sent, and sends to a transport. */
@@ -90,19 +76,6 @@ describe.each<[string, Partial<UdpTransportOptions>]>([
   const open = (id: string): Promise<Transport> =>
     openUdpTransport({ id, cluster: 'test', listen: LOOPBACK, ...options });
   runCases(transportCases({ network: () => ({ open }) }, supports));
-});
-
-transportSuite('udp', {
-  async open(id) {
-    const transport = await openNode(id);
-    for (const other of open) {
-      other.setAddress(id, transport.address);
-      transport.setAddress(other.id, other.address);
-    }
-    return transport;
-  },
-  async settle() {},
-  reset,
 });
 
 describe('a datagram is refused, counted and not answered', () => {

@@ -7,34 +7,13 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { WebSocketServer } from 'ws';
 import type { QuorateError } from '../../../src/entries/core.js';
 import { openWebSocketTransport as openClient } from '../../../src/entries/transport/websocket.js';
-import {
-  openWebSocketTransport,
-  type WebSocketNodeTransportOptions,
-} from '../../../src/entries/transport/websocket/node.js';
+import { openWebSocketTransport } from '../../../src/entries/transport/websocket/node.js';
 import { checkWebSocketOptions } from '../../../src/io/transport/websocket/node/options.js';
 import { Authority } from './certificates.js';
-import { fingerprintOf, shownBy } from './renewal-suite.js';
-import {
-  bareSocket,
-  dialSecurely,
-  frame,
-  helloFrame,
-  LOOPBACK,
-  StreamBench,
-  until,
-  untilRefused,
-} from './stream-bench.js';
+import { bareSocket, dialSecurely, frame, helloFrame, LOOPBACK, until, untilRefused } from './stream-bench.js';
 import { watch } from './transport-suite.js';
-import { dialWebSocket, platformWebSockets, ws } from './websocket-kinds.js';
-
-const authority = await Authority.create('an authority');
-
-const bench = new StreamBench({ ...ws(), open: (options) => openWebSocketTransport(options) });
-
-/** Options that only this transport has. */
-function only(options: Partial<WebSocketNodeTransportOptions>): object {
-  return options;
-}
+import { dialWebSocket, platformWebSockets } from './websocket-kinds.js';
+import { authority, bench, only } from './websocket-setup.js';
 
 /** A bare socket to a transport. */
 function dialTcp(address: string): ReturnType<typeof bareSocket> {
@@ -415,32 +394,6 @@ describe('on a server that was given', () => {
       await bench.reset();
       await new Promise((resolve) => server.close(resolve));
     }
-  });
-});
-
-describe('on a secure server that was given', () => {
-  afterEach(bench.reset);
-
-  it('certificates are renewed by the server, not by the transport', async () => {
-    const [former, renewed] = [await authority.identity('a'), await authority.issue('a')];
-    const server = createSecureServer({ ...former, requestCert: true, rejectUnauthorized: false });
-    await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-    const listen = { server };
-    const a = await openWebSocketTransport({ id: 'a', cluster: 'test', listen, tls: former });
-    bench.open.push(a);
-    const b = await bench.client('b', [a], only({ tls: await authority.identity('b') }));
-    await b.connected('a');
-    expect(() => a.renewTls(renewed)).toThrow(
-      expect.objectContaining({ code: 'server-not-owned', message: expect.stringContaining('setSecureContext') }),
-    );
-    expect(await shownBy(a)).toBe(fingerprintOf(former));
-    server.setSecureContext(renewed);
-    expect(await shownBy(a)).toBe(fingerprintOf(renewed));
-    const c = await bench.client('c', [a], only({ tls: await authority.identity('c') }));
-    await c.connected('a');
-    expect(b.status().peers).toMatchObject([{ id: 'a', connected: true }]);
-    await bench.reset();
-    await new Promise((resolve) => server.close(resolve));
   });
 });
 

@@ -72,13 +72,15 @@ export const hostMutants: readonly Mutant[] = [
       replace: '',
     },
   ]),
-  ...['test/replication/raft/node-snapshots.test.ts', paxosNode].map((suite): Mutant => ({
-    name: `a new snapshot takes the place of the one that is being sent (${suite})`,
-    suite,
-    file: 'replication/log/snapshot-taking.ts',
-    find: 'return isOverdue || !this.#options.isSending();',
-    replace: 'return true;',
-  })),
+  ...['test/replication/raft/node-snapshots.test.ts', 'test/replication/paxos/multi-paxos/node.system.test.ts'].map(
+    (suite): Mutant => ({
+      name: `a new snapshot takes the place of the one that is being sent (${suite})`,
+      suite,
+      file: 'replication/log/snapshot-taking.ts',
+      find: 'return isOverdue || !this.#options.isSending();',
+      replace: 'return true;',
+    }),
+  ),
   ...['test/replication/raft/node-snapshots.test.ts', paxosNode].map((suite): Mutant => ({
     name: `large commands stay in the journal behind a snapshot (${suite})`,
     suite,
@@ -284,7 +286,7 @@ export const hostMutants: readonly Mutant[] = [
   },
   {
     name: 'a client of an older version keeps new logs from their first command',
-    suite: 'test/replication/log/first-command.test.ts',
+    suite: 'test/replication/log/first-command.system.test.ts',
     file: 'replication/log/log-host.ts',
     find: 'connected && members.includes(id) && ',
     replace: 'connected && ',

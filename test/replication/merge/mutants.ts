@@ -168,14 +168,14 @@ export const mergeMutants: readonly Mutant[] = [
   },
   {
     name: 'runs are forgotten beside programs that cannot',
-    suite: forgetting,
+    suite: 'test/replication/merge/forgetting.system.test.ts',
     file: 'replication/merge/replica/comparisons.ts',
     find: 'if (run !== undefined && members === this.#forgetting.members && isEmpty(lacking))',
     replace: 'if (isEmpty(lacking))',
   },
   {
     name: 'counters keep a share for each start of a program',
-    suite: forgetting,
+    suite: 'test/replication/merge/forgetting.system.test.ts',
     file: 'replication/merge/types/counter.ts',
     find: '!past.inherits(other.owner) ||',
     replace: 'past !== undefined ||',
@@ -322,7 +322,7 @@ export const mergeMutants: readonly Mutant[] = [
   },
   {
     name: 'a restart reads only the first block of a checkpoint',
-    suite: 'test/replication/merge/journal.test.ts',
+    suite: 'test/replication/merge/journal.system.test.ts',
     file: 'replication/merge/replica/replica.ts',
     find: "'a checkpoint of merged values')) replay(data);",
     replace: "'a checkpoint of merged values')) return replay(data);",

@@ -140,6 +140,7 @@ describe('a replica that is far behind', () => {
     const shown: string[] = [];
     b.on('change', () => shown.push(textOf(b)));
     group.lossRate = 0.3;
+    await group.until(() => shown.length > 0);
     await group.equal();
     await b.flush();
     expect(shown).toEqual([after]);

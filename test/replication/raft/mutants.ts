@@ -446,7 +446,7 @@ export const raftMutants: readonly Mutant[] = [
   },
   {
     name: 'prefers nobody',
-    suite: 'test/replication/raft/priority.test.ts',
+    suite: 'test/replication/raft/priority.system.test.ts',
     file: 'replication/consensus/leader-log/roles.ts',
     find: '(2 - electionPriority + nextRandom',
     replace: '(1 + nextRandom',

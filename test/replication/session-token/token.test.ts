@@ -9,8 +9,8 @@ import {
   splitToken,
   type SessionToken,
 } from '../../../src/entries/session-token.js';
+import { at } from './token-setup.js';
 
-const at = (epoch: number, index: number): { epoch: number; index: number } => ({ epoch, index });
 const position = fc.record({ epoch: fc.nat(3), index: fc.nat(9) });
 const tokens = fc.dictionary(fc.constantFrom('a', 'b c', 'ü=;', '__proto__', 'constructor'), position);
 
@@ -81,14 +81,6 @@ describe('session tokens', () => {
 
   it('ask nothing of retired shards, when a client of an earlier version or a cookie keeps them', () => {
     expect(parseToken('1:s=00.0')).toEqual({ s: at(0, 0) });
-  });
-
-  it('of a session end at 1000 shards', () => {
-    const session = new Session();
-    session.receive(`1:${Array.from({ length: 1000 }, (_, i) => `s${i}=1.1`).join(';')}`);
-    expect(() => session.receive('1:more=1.1')).toThrow(expect.objectContaining({ code: 'overloaded' }));
-    session.receive('1:s0=1.2');
-    expect(parseToken(session.token)['s0']).toEqual(at(1, 2));
   });
 });
 

@@ -1,56 +1,8 @@
 import { describe, expect, it, vi } from 'vitest';
-import {
-  defineState,
-  expiresAt,
-  map,
-  orderedMap,
-  queue,
-  schedule,
-  type Expiry,
-  type ScheduleOptions,
-} from '../../../src/entries/state.js';
+import { defineState, type Expiry } from '../../../src/entries/state.js';
 import { openTestCluster, openTestState } from '../../../src/entries/state/testing.js';
 import { ids } from './cluster.js';
-
-const collections = {
-  values: map<string, number>(),
-  index: orderedMap<[number, string], true>(),
-  ran: queue<string>(),
-  timers: schedule(),
-};
-const state = defineState(
-  collections,
-  {
-    set({ values }, key: string, expiry?: Expiry, thenThrow = false) {
-      values.set(key, 1, expiry);
-      if (thenThrow) throw new Error('taken back');
-    },
-    remove: ({ values }, key: string) => values.delete(key),
-    has: ({ values }, key: string) => values.has(key),
-    setBoth({ values, index }, key: string, expiresAt: number) {
-      values.set(key, 1, { expiresAt });
-      index.set([1, key], true, { expiresAt });
-      index.set([2, key], true, { expiresAt });
-    },
-    count: ({ values }) => values.size,
-    later: ({ timers }, name: string, args: unknown[], options: ScheduleOptions) => timers.add(name, args, options),
-    cancel: ({ timers }, id: string) => timers.delete(id),
-    note: ({ ran }, text: string) => ran.push(text),
-    fail({ ran }) {
-      ran.push('failed');
-      throw Object.assign(new Error('no'), { code: 'refused' });
-    },
-    sort: ({ ran }, texts: string[]) => ran.push(texts.sort().join()),
-    again: ({ timers }): string => timers.add('again', [], { delayMs: 0 }),
-  },
-  {
-    keys: ({ values }) => [...values.keys()],
-    expiresAt: ({ values }, key: string) => expiresAt(values, key),
-    sizes: ({ values, index }) => [values.size, index.size],
-    waiting: ({ timers }, id: string) => [timers.size, timers.timeOf(id) ?? null],
-    ran: ({ ran }) => [...ran],
-  },
-);
+import { collections, state } from './agenda-setup.js';
 
 describe('an entry with a time', () => {
   it('is there until that, and is deleted then without any call', async () => {
@@ -105,21 +57,6 @@ describe('an entry with a time', () => {
     expect(await cluster.state.keys()).toEqual(['k']);
     await cluster.advance(60_000);
     for (const id of ids) expect(cluster.member(id).local.keys()).toEqual([]);
-  });
-
-  it('is seen by no command after that, however many expire at once; those of one command go together, a few at a time', async () => {
-    await using cluster = await openTestCluster(state);
-    const expiresAt = Math.floor(cluster.clock.wall()) + 20_000;
-    await Promise.all(Array.from({ length: 1000 }, (_, at) => cluster.state.setBoth(`${at}`, expiresAt)));
-    for (const id of ids) await cluster.crash(id);
-    await cluster.advance(30_000);
-    const seen: number[][] = [];
-    const { replica } = await cluster.restart('a');
-    replica.onApplied(() => seen.push(replica.local.sizes()));
-    const [count] = await Promise.all([cluster.state.count(), cluster.restart('b')]);
-    expect(count).toBe(0);
-    expect(seen.filter(([values, index]) => index !== 2 * values!)).toEqual([]);
-    expect(new Set(seen.map(([values]) => values)).size).toBeGreaterThan(5);
   });
 
   it.each<[string, unknown]>([

@@ -1,15 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { counter, defineState, type Replica } from '../../../src/entries/state.js';
 import { ids, StateCluster } from './cluster.js';
-
-const adds = defineState({ adds: counter() }, { add: ({ adds }) => adds.add() }, { adds: ({ adds }) => adds.value });
-type Cluster = StateCluster<typeof adds>;
-
-async function join(cluster: Cluster, id: string, role: 'voter' | 'learner' = 'voter'): Promise<Replica<typeof adds>> {
-  const replica = await cluster.open(id, adds, { members: {} });
-  await cluster.settled(cluster.leader!.node.changeMembers({ type: 'add', member: { id, address: null }, role }));
-  return replica;
-}
+import { adds, join } from './changed-members-setup.js';
 
 describe('a member finds the leader for its commands', () => {
   it.each(['voter', 'learner'] as const)('when it has joined as a %s', async (role) => {
@@ -34,17 +25,5 @@ describe('a member finds the leader for its commands', () => {
     const member = { id: 'd', address: null };
     await cluster.settled(cluster.leader!.node.changeMembers({ type: 'add', member, role: 'voter' }));
     expect(await cluster.settled(added)).toBe(1);
-  });
-
-  it('when all others that it began with were replaced', async () => {
-    const cluster = await StateCluster.start(adds);
-    const first = cluster.leader!;
-    for (const id of ids.filter((other) => other !== first.transport.id)) {
-      await join(cluster, `next-${id}`);
-      await cluster.settled(first.node.changeMembers({ type: 'remove', member: id }));
-      await cluster.crash(id);
-    }
-    await cluster.settled(first.node.transferLeadership());
-    expect(await cluster.settled(first.state.add())).toBe(1);
   });
 });

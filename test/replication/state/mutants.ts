@@ -1,7 +1,7 @@
 import type { Mutant } from '../../mutants.js';
 
 const pages = 'test/replication/state/sorted-pages.test.ts';
-const keys = 'test/replication/state/sorted-keys.test.ts';
+const keys = 'test/replication/state/sorted-keys.system.test.ts';
 const collections = 'test/replication/state/collections.test.ts';
 const machine = 'test/replication/state/machine.test.ts';
 const snapshot = 'test/replication/state/snapshot.test.ts';
@@ -202,7 +202,7 @@ export const stateMutants: readonly Mutant[] = [
   },
   {
     name: 'never learns who the members are',
-    suite: replica,
+    suite: 'test/replication/state/replica.system.test.ts',
     file: 'replication/sessions/leader-route.ts',
     find: 'if (this.#members.size < MOST_MEMBERS) this.#members.add(member);',
     replace: '',
@@ -223,7 +223,7 @@ export const stateMutants: readonly Mutant[] = [
   },
   {
     name: 'lets the sessions of dead clients stay while nobody calls',
-    suite: replica,
+    suite: 'test/replication/state/replica.system.test.ts',
     file: 'replication/state/log-replica.ts',
     find: 'keepAlive: true',
     replace: 'keepAlive: false',
@@ -244,7 +244,7 @@ export const stateMutants: readonly Mutant[] = [
   },
   {
     name: 'a command whose answer was lost is sent again in a new session',
-    suite: 'test/replication/state/edges.test.ts',
+    suite: 'test/replication/state/edges.system.test.ts',
     file: 'replication/state/caller.ts',
     find: "    if (error.outcome === 'unknown') throw error;\n",
     replace: '',

@@ -1,22 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import type { QuorateError } from '../../../src/entries/core.js';
 import { NotLeaderError } from '../../../src/entries/host.js';
-import { counter, defineState, map, openClient } from '../../../src/entries/state.js';
+import { defineState, map, openClient } from '../../../src/entries/state.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { budget, isThorough } from '../../budget.js';
+import { budget } from '../../budget.js';
 import { CALLS, FEW_HEARTBEATS, ids, StateCluster } from './cluster.js';
-
-const store = defineState(
-  { values: map<string, number>(), adds: counter() },
-  {
-    put: ({ values }, key: string, value: number) => values.set(key, value),
-    add: ({ adds }) => adds.add(),
-    refuse() {
-      throw Object.assign(new Error('never'), { code: 'refused' });
-    },
-  },
-  { get: ({ values }, key: string) => values.get(key), adds: ({ adds }) => adds.value },
-);
+import { store } from './replica-setup.js';
 
 describe('the members of a state', () => {
   it('answer calls, whoever of them is asked and whoever leads', async () => {
@@ -212,27 +201,6 @@ describe('a client of a state', () => {
     expect(await cluster.settled(client.state.adds())).toBe(added);
   });
 
-  it('finds members that came later, when those that it knew are gone', async () => {
-    const cluster = await StateCluster.start(store, FEW_HEARTBEATS);
-    const client = cluster.client(store);
-    await cluster.settled(client.state.put('k', 1));
-    for (const [old, next] of [
-      ['a', 'd'],
-      ['b', 'e'],
-      ['c', 'f'],
-    ] as const) {
-      await cluster.open(next, store, { ...FEW_HEARTBEATS, members: {} });
-      const change = (member: object): Promise<void> =>
-        cluster.settled(cluster.leader!.node.changeMembers(member as never));
-      await change({ type: 'add', member: { id: next, address: null }, as: 'voter' });
-      await change({ type: 'remove', member: old });
-      await cluster.clock.run(70_000); // in which it asks who the members are
-      await cluster.until(() => cluster.leader !== undefined && cluster.leader.node.status().id !== old);
-      await cluster.crash(old);
-    }
-    expect(await cluster.settled(client.state.get('k'))).toBe(1);
-  });
-
   it('says in the error what the last attempt met with, when the time is up', async () => {
     const cluster = new StateCluster<typeof store>();
     const client = cluster.client(store, { callTimeoutMs: 5000 });
@@ -276,29 +244,6 @@ describe('a client of a state', () => {
     for (const call of open) await expect(cluster.settled(call)).rejects.toMatchObject({ code: 'closed' });
     await cluster.settled(closed);
     await expect(client.state.get('k')).rejects.toMatchObject({ code: 'closed' });
-  });
-
-  it('is forgotten after ten minutes when it died without a word, though nobody calls anything', async () => {
-    const cluster = await StateCluster.start(store, FEW_HEARTBEATS);
-    const client = cluster.client(store);
-    await cluster.settled(client.state.add());
-    await cluster.clock.run(60_000);
-    expect(cluster.leader!.status().sessions).toMatchObject({ sessions: 4, limits: { sessionTimeoutMs: 600_000 } });
-    await cluster.clock.run(700_000);
-    expect(cluster.leader!.status().sessions.sessions).toBe(3); // those of the members
-  });
-
-  // The next test covers this for many commands at once.
-  it.runIf(isThorough)('opens another session when the log has forgotten its own', async () => {
-    const cluster = await StateCluster.start(store, FEW_HEARTBEATS);
-    const [client, other] = [cluster.client(store), cluster.client(store)];
-    await cluster.settled(client.state.add());
-    for (let i = 0; i < 4; i++) {
-      await cluster.settled(other.state.add());
-      await cluster.clock.run(220_000);
-    }
-    expect(cluster.leader!.status().sessions.sessions).toBe(4); // the members and the other client
-    expect(await cluster.settled(client.state.add())).toBe(6);
   });
 
   it('opens one session for all commands that find its own forgotten', async () => {

@@ -1,21 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { defineState, map } from '../../../src/entries/state.js';
 import { openTestCluster, type TestCluster } from '../../../src/entries/state/testing.js';
 import { budget } from '../../budget.js';
 import { FEW_HEARTBEATS, ids } from './cluster.js';
-
-const YEAR_MS = 365 * 86_400_000;
-
-const state = defineState(
-  { holds: map<string, true>() },
-  { time: ({ context }) => context.time, hold: ({ holds }, ttlMs: number) => holds.set('seat', true, { ttlMs }) },
-  { isHeld: ({ holds }) => holds.has('seat'), now: ({ context }) => context.time },
-);
-
-/** How far the time of a command is from the right one, in whole seconds. */
-async function errorOf(cluster: TestCluster<typeof state>): Promise<number> {
-  return Math.round(((await cluster.state.time()) - cluster.clock.wall()) / 1000) + 0;
-}
+import { YEAR_MS, state, errorOf } from './time-setup.js';
 
 async function restartAll(cluster: TestCluster<typeof state>, pauseMs = 0): Promise<void> {
   for (const id of cluster.ids) await cluster.crash(id);
@@ -29,12 +16,6 @@ describe.each([YEAR_MS, -YEAR_MS])('a clock that is off by %i ms does not move c
     await cluster.state.hold(60_000);
     for (const id of cluster.ids) cluster.setClockOffset(id, ms);
     expect([await errorOf(cluster), await cluster.state.isHeld()]).toEqual([0, true]);
-  });
-
-  it('for good, on the leader alone', async () => {
-    await using cluster = await openTestCluster(state);
-    cluster.setClockOffset(await cluster.leader(), ms);
-    for (let i = 0; i < 40; i++) expect(await cluster.advance(500).then(() => errorOf(cluster))).toBe(0);
   });
 
   it.each(ids)('on %s from its start, after all were down for a day', async (id) => {

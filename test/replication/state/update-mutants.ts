@@ -230,14 +230,14 @@ export const updateMutants: readonly Mutant[] = [
   },
   {
     name: 'runs commands before all that is due',
-    suite: agenda,
+    suite: 'test/replication/state/agenda.system.test.ts',
     file: 'replication/state/updates/primary.ts',
     find: 'if (hadDue && epoch.hasDue) return epoch.take();',
     replace: '',
   },
   {
     name: 'lets the entries of one command expire apart',
-    suite: agenda,
+    suite: 'test/replication/state/agenda.system.test.ts',
     file: 'replication/state/updates/epoch.ts',
     find: 'count >= STEP_ENTRIES && command !== last',
     replace: 'count >= STEP_ENTRIES',

@@ -1,12 +1,10 @@
 import { describe, expect, it, vi } from 'vitest';
-import type { RaftNode } from '../../../src/entries/raft.js';
 import {
   counter,
   defineState,
   expiresAt,
   map,
   orderedMap,
-  schedule,
   type AnyState,
   type VersionOptions,
 } from '../../../src/entries/state.js';
@@ -14,14 +12,9 @@ import { openTestCluster, openTestState, type TestCluster } from '../../../src/e
 import { Outbox } from '../../../src/replication/state/updates/outbox.js';
 import { budget, seedsFor } from '../../budget.js';
 import { ids, logs, StateCluster } from './cluster.js';
+import { first } from './versions-setup.js';
 
 const { send } = Outbox.prototype;
-
-const first = defineState(
-  { seats: map<string, string>(), migrations: counter() },
-  { book: ({ seats }, seat: string, user: string, ttlMs?: number) => seats.set(seat, user, { ttlMs }) },
-  { ownerOf: ({ seats }, seat: string) => seats.get(seat), migrations: ({ migrations }) => migrations.value },
-);
 
 const collections = { seats: orderedMap<string, { user: string }>(), migrations: counter() };
 const migrations: VersionOptions<typeof collections> = {
@@ -135,28 +128,6 @@ describe('a leader whose program has another version than the data', () => {
   });
 });
 
-it.each(seedsFor(1, 10))(
-  'a release goes through while a scheduled command is due all the time (seed %i)',
-  async (seed) => {
-    const ticking = (options: object) =>
-      defineState(
-        { timers: schedule() },
-        { tick: ({ timers }) => timers.add('tick', [], { delayMs: 200 }) },
-        {},
-        options,
-      );
-    await using cluster = await openTestCluster(ticking({}), { seed });
-    await cluster.state.tick();
-    for (const id of ids) {
-      await cluster.stop(id).then(() => cluster.restart(id, ticking({ version: 2 })));
-      const { node } = cluster.member(await cluster.leader()).replica as unknown as { node: RaftNode };
-      if (node.status().id !== id) await cluster.run(node.transferLeadership(id));
-      await cluster.advance(1000);
-    }
-    expect(cluster.member('a').replica.status().lastIndex).toBeLessThan(200);
-  },
-);
-
 it('queries do not meet a revert that is not committed', async () => {
   const cluster = await StateCluster.start<AnyState>(second);
   await cluster.settled(cluster.client(second).state['book']!('1A', 'ann'));
@@ -268,33 +239,6 @@ it.each([
   await expect(new StateCluster<AnyState>().open('a', state, { revertTo })).rejects.toMatchObject({
     option: 'revertTo',
   });
-});
-
-it('a migration that costs the leadership and the connections is not tried again, and the old member serves', async () => {
-  const [cluster, onError, migrate] = [await StateCluster.start<AnyState>(first), vi.fn(), vi.fn()];
-  const { clock: time, network } = cluster;
-  await cluster.settled(cluster.client(first).state['book']!('1A', 'ann'));
-  for (const id of ['a', 'b']) {
-    let lateMs = 0;
-    const clock = { now: () => time.now() + lateMs, wall: () => time.wall(), after: time.after.bind(time) };
-    const others = ids.filter((other) => other !== id);
-    const slowly = (): void => {
-      migrate();
-      lateMs += 6000;
-      for (const other of others) network.disconnect(id, other);
-      time.after(6000, () => others.forEach((other) => network.connect(id, other)));
-    };
-    await cluster.crash(id);
-    await cluster.open(
-      id,
-      defineState(first.collections, first.commands, first.queries, { version: 2, migrate: slowly }),
-      { clock, onError },
-    );
-  }
-  await time.run(60_000);
-  expect(migrate.mock.calls.length).toBeLessThanOrEqual(2);
-  expect(onError).toHaveBeenCalledWith(expect.objectContaining({ code: 'migration-failed' }));
-  expect(await cluster.settled(cluster.client(first).state['ownerOf']!('1A'))).toBe('ann');
 });
 
 it('a new cluster begins with its version, and runs no migration', async () => {

@@ -1,68 +1,9 @@
 import { describe, expect, it, vi } from 'vitest';
-import {
-  counter,
-  defineState,
-  expiresAt,
-  map,
-  orderedMap,
-  queue,
-  type QueryWatch,
-} from '../../../src/entries/state.js';
-import { openTestCluster, openTestState, type TestTime } from '../../../src/entries/state/testing.js';
+import { defineState } from '../../../src/entries/state.js';
+import { openTestCluster, openTestState } from '../../../src/entries/state/testing.js';
 import { intercept } from '../../io/requests/intercept.js';
 import { ids, StateCluster } from './cluster.js';
-
-const ran = vi.fn();
-const noted = <Value>(value: Value): Value => (ran(), value);
-
-const collections = {
-  values: map<string, number>(),
-  byUser: orderedMap<[string, number], true>(),
-  line: queue<number>(),
-  sum: counter(),
-};
-const state = defineState(
-  collections,
-  {
-    put: ({ values }, key: string, value: number, ttlMs?: number) => values.set(key, value, { ttlMs }),
-    remove: ({ values }, key: string) => values.delete(key),
-    book: ({ byUser }, user: string, seat: number) => byUser.set([user, seat], true),
-    push: ({ line }) => line.push(1),
-    add: ({ sum }) => sum.add(),
-  },
-  {
-    get: ({ values }, key: string) => noted(values.get(key)),
-    has: ({ values }, key: string) => values.has(key),
-    expires: ({ values }, key: string) => expiresAt(values, key) !== undefined,
-    size: ({ values }) => values.size,
-    keys: ({ values }) => [...values.keys()],
-    users: ({ byUser }) => [...byUser.keys()].length,
-    seatsOf: ({ byUser }, user: string) => noted([...byUser.keys({ prefix: [user] })]),
-    first: ({ line }) => line.peek(),
-    waiting: ({ line }) => line.size,
-    line: ({ line }) => [...line],
-    sum: ({ sum }) => sum.value,
-    pointed: ({ values }) => values.get(`${values.get('pointer')}`),
-    many: ({ values }) => Array.from({ length: 300 }, (_, at) => values.get(`${at}`) ?? 0).at(-1),
-    last: ({ values }, keys: string[]) => values.get(keys.pop()!),
-    isAfter: ({ context }, time: number) => context.time > time,
-    positive({ sum }) {
-      if (sum.value > 0) throw Object.assign(new Error('too much'), { code: 'refused' });
-      return 0;
-    },
-  },
-);
-
-/** Reads a watch all the time. Returns what it gave, and what it threw in the end. */
-async function follow(time: TestTime, watch: QueryWatch<unknown>): Promise<unknown[]> {
-  const seen: unknown[] = [];
-  const read = async () => {
-    for await (const answer of watch) seen.push(answer);
-  };
-  read().catch((error: unknown) => seen.push(error));
-  await time.advance(10);
-  return seen;
-}
+import { ran, collections, state, follow } from './watch-setup.js';
 
 describe('a watch gives the answer, and the next one after a change', () => {
   it.each<[string, unknown[], string, unknown[], unknown[]]>([
@@ -139,21 +80,6 @@ describe('a watch gives the answer, and the next one after a change', () => {
 });
 
 describe('a query of a watch does not run again', () => {
-  it('for writes that do not concern it', async () => {
-    await using one = await openTestState(state);
-    await Promise.all(
-      Array.from({ length: 100 }, (_, at) => [
-        follow(one, one.watch('get', [`${at}`])),
-        follow(one, one.watch('seatsOf', [`${at}`])),
-      ]).flat(),
-    );
-    ran.mockClear();
-    await Promise.all([one.state.put('other', 1), one.state.book('10x', 1), one.state.add()]).then(() =>
-      one.advance(10),
-    );
-    expect(ran).not.toHaveBeenCalled();
-  });
-
   it('for each of many watches with the same call', async () => {
     await using one = await openTestState(state);
     const seen = await Promise.all(Array.from({ length: 100 }, () => follow(one, one.watch('get', ['k']))));
@@ -238,17 +164,6 @@ describe('the watch of a client goes on with another member', () => {
     for (const id of ids) await cluster.restart(id);
     await cluster.state.add().then(() => cluster.advance(3000));
     expect(seen).toEqual([0, 1]);
-  });
-
-  it('through restarts that are far apart, and reports no outage', async () => {
-    const onError = vi.fn();
-    await using cluster = await openTestCluster(state, { heartbeatIntervalMs: 400, onError });
-    await follow(cluster, cluster.watch('sum'));
-    for (const id of [...ids, ...ids]) {
-      await cluster.stop(id).then(() => cluster.restart(id));
-      await cluster.advance(15_000);
-    }
-    expect(onError).not.toHaveBeenCalled();
   });
 
   it('through a migration, and never reads data of one version by the query of another', async () => {

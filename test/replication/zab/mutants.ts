@@ -118,7 +118,7 @@ const broadcastBugs: readonly Mutant[] = [
       'reachedByQuorum(server, state.log.lastIndex,',
     ],
   ]),
-  ...planted(`${LOG}/replication`, 'simulation', [
+  ...planted(`${LOG}/replication`, 'simulation.system', [
     [
       'takes the update of an earlier epoch',
       '  if (order.term !== state.currentTerm) return refuse(server, id);\n',
@@ -138,7 +138,7 @@ const broadcastBugs: readonly Mutant[] = [
 ];
 
 const discoveryBugs: readonly Mutant[] = [
-  ...planted('zab/discovery', 'simulation', [
+  ...planted('zab/discovery', 'simulation.system', [
     ['counts a follower that is ahead', '!isAhead(message, lastZxid(zab))', 'true'],
   ]),
   ...planted('zab/discovery', 'discovery', [
@@ -227,7 +227,7 @@ const electionBugs: readonly Mutant[] = [
     ['follows a winner that is behind', '  if (isAhead(lastZxid(zab), { epoch, index })) return;\n', ''],
     ['agrees as a learner to a history that is behind', '  if (isAhead(lastZxid(zab), message)) return;\n', ''],
   ]),
-  ...planted('zab/election', 'partitions', [
+  ...planted('zab/election', 'partitions.system', [
     [
       'elects for ever a server that cannot hear',
       "state.role === 'joining' ? state.election.vote!.leader : null",

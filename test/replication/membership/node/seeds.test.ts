@@ -1,53 +1,8 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { onAbort, pauseInBackground } from '../../../../src/base/waiting/index.js';
-import { Membership } from '../../../../src/entries/membership.js';
-import type { GossipTransport } from '../../../../src/entries/transport/gossip.js';
-import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
+import { pauseInBackground } from '../../../../src/base/waiting/index.js';
 import { Seeds } from '../../../../src/replication/membership/node/seeds.js';
-import { VirtualTime } from '../../../virtual-time.js';
 import { catchWarnings } from '../../../warnings.js';
-
-/** Members on a virtual clock. `web` has one seed, and its random pauses are the longest. */
-class Scene extends VirtualTime {
-  readonly network = new MemoryNetwork({ clock: this.clock, latencyMs: 1 });
-  /** Who answers at the address of the seed. */
-  holder: string | null = null;
-  /** How often `web` has asked that. */
-  looks = 0;
-  #starts = 0;
-
-  start(name: string) {
-    const transport = this.network.transport(name);
-    const gpid = { ip: '10.0.0.1', port: 1, startTimeUs: ++this.#starts, pid: 1 };
-    // So that only the looks at the seed bring it back.
-    const membership = new Membership({ transport, gpid, clock: this.clock, seed: 1, healIntervalMs: 1e9 });
-    const crash = async (): Promise<void> => {
-      if (this.holder === name) this.holder = null;
-      await Promise.all([membership.close(), transport.close()]);
-    };
-    return { membership, crash };
-  }
-
-  startSeed(name = 'seed') {
-    this.holder = name;
-    return this.start(name);
-  }
-
-  async startWeb(): Promise<Membership> {
-    const { membership } = this.start('web');
-    const identify: GossipTransport['identify'] = async (_, { signal } = {}) => {
-      this.looks++;
-      return this.holder ?? new Promise((_, reject) => onAbort(signal!, () => reject(signal!.reason)));
-    };
-    const seeds = new Seeds(membership, { id: 'web', identify }, ['seed:1'], {
-      clock: this.clock,
-      random: () => 0.999,
-    });
-    onTestFinished(() => membership.close());
-    await this.settled(seeds.ready(10_000));
-    return membership;
-  }
-}
+import { Scene } from './seeds-setup.js';
 
 describe('a member whose seed is gone', () => {
   it.each([
@@ -64,33 +19,6 @@ describe('a member whose seed is gone', () => {
     scene.startSeed(name);
     await scene.clock.run(3000);
     expect(web.member(name)?.state).toBe('alive');
-  });
-
-  it('looks soon when the last other member goes, too', async () => {
-    const scene = new Scene();
-    const seed = scene.startSeed();
-    const web = await scene.startWeb();
-    const other = scene.start('other');
-    await scene.settled(other.membership.join(['seed']));
-    await seed.crash();
-    await scene.clock.run(300_000);
-    const { looks } = scene;
-    await scene.until(() => scene.looks > looks); // its next rest is a long one
-    await scene.clock.run(1100);
-    await scene.settled(other.membership.leave());
-    scene.startSeed();
-    await scene.clock.run(3000);
-    expect(web.member('seed')?.state).toBe('alive');
-  });
-
-  it('looks rarely while it has company', async () => {
-    const scene = new Scene();
-    const seed = scene.startSeed();
-    await scene.startWeb();
-    await scene.settled(scene.start('other').membership.join(['seed']));
-    await seed.crash();
-    await scene.clock.run(600_000);
-    expect(scene.looks).toBeLessThan(25);
   });
 
   it('stays out of the group when it has left, though the seed comes back', async () => {

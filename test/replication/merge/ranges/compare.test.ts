@@ -60,7 +60,7 @@ describe('a comparison', () => {
         expect([...new Set(found.keys[1])].sort()).toEqual(missing(b, a));
         differences += found.keys[0].length;
       }),
-      { numRuns: budget(8, 500) },
+      { numRuns: budget(4, 500) },
     );
     expect(differences).toBeGreaterThan(budget(100, 1000));
   });

@@ -18,7 +18,7 @@ export const rangesMutants: readonly Mutant[] = [
   },
   {
     name: 'sums are not kept when an entry changes',
-    suite: 'test/replication/merge/ranges/range-set.test.ts',
+    suite: 'test/replication/merge/ranges/range-set.system.test.ts',
     file: 'replication/merge/ranges/page.ts',
     find: '    this.#add(high - this.#highs[at]!, low - this.#lows[at]!);\n',
     replace: '',

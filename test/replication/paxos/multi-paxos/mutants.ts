@@ -1,7 +1,7 @@
 import type { Mutant } from '../../../mutants.js';
 
 const ballots = 'test/replication/paxos/multi-paxos/ballots.test.ts';
-const explorer = 'test/replication/paxos/multi-paxos/explorer.test.ts';
+const explorer = 'test/replication/paxos/multi-paxos/explorer.system.test.ts';
 
 /** Bugs that implementations of Paxos have had, where Multi-Paxos could have them. */
 export const multiPaxosMutants: readonly Mutant[] = [

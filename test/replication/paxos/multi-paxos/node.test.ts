@@ -1,17 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import type { NodeId, Transport } from '../../../../src/entries/core.js';
 import { openRequests } from '../../../../src/entries/host.js';
-import { MultiPaxosNode, type MultiPaxosNodeOptions } from '../../../../src/entries/paxos.js';
 import { choose, flexible } from '../../../../src/entries/quorum.js';
 import { snapshotHeader } from '../../../../src/replication/paxos/multi-paxos/record-codec.js';
-import { line, many, startLogCluster, write, type LogCluster, type MemberOptions } from '../../log/log-cluster.js';
-
-type Options = MultiPaxosNodeOptions<string>;
-type Cluster = LogCluster<MultiPaxosNode<string>, Options>;
-
-function startCluster(options: MemberOptions<Options> & { readonly ids?: readonly NodeId[] } = {}): Promise<Cluster> {
-  return startLogCluster<MultiPaxosNode<string>, Options>((all) => MultiPaxosNode.open(all), options);
-}
+import { line, many, write } from '../../log/log-cluster.js';
+import { startCluster } from './node-setup.js';
 
 const member = (id: string, address: string | null = null) => ({ id, address });
 const members = (...ids: string[]) => ids.map((id) => member(id));
@@ -35,31 +28,6 @@ describe('a node of Multi-Paxos', () => {
     const { id } = await cluster.leader();
     const { node } = cluster.get(cluster.others(id)[0]!);
     expect(await cluster.failure(node.propose(line('x')))).toMatchObject({ code: 'not-leader', leader: id });
-  });
-
-  it('whose disk is slower than those of the others has little waiting there, and all in the end', async () => {
-    const cluster = await startCluster({ maxOpenBytes: 20_000, maxAcceptBytes: 5000 });
-    const leader = await cluster.leader();
-    const { journal, notebook } = cluster.get(cluster.others(leader.id)[0]!);
-    let disk = Promise.resolve();
-    let waiting = 0;
-    let most = 0;
-    journal.beforeAppend = () => {
-      const bytes = journal.appended.at(-1)!.reduce((sum, { data }) => sum + data.length, 0);
-      waiting += bytes;
-      most = Math.max(most, waiting);
-      const write = (): Promise<void> => new Promise((resolve) => void cluster.clock.after(bytes / 200, resolve));
-      disk = disk.then(write).then(() => void (waiting -= bytes));
-      return disk;
-    };
-    const proposals = many(300).map(async (text, i) => {
-      await new Promise<void>((resolve) => void cluster.clock.after(i, resolve));
-      return leader.node.propose(line(text.padEnd(1000)));
-    });
-    await cluster.settled(Promise.all(proposals));
-    expect(most).toBeGreaterThan(10_000);
-    expect(most).toBeLessThan(30_000);
-    await cluster.until('the slow one has all', () => notebook.lines.length === 300);
   });
 
   it('shows everything that was acknowledged once a read is confirmed, whoever is asked', async () => {
@@ -249,20 +217,6 @@ describe('a snapshot', () => {
     await write(cluster, leader, 'after');
     await cluster.run(20);
     expect(back.notebook.lines).toEqual([...many(40), 'after']);
-  });
-
-  it('arrives though the log goes on growing faster than a snapshot travels', async () => {
-    const cluster = await startCluster({ snapshotEveryEntries: 10 });
-    const leader = await cluster.leader();
-    const away = cluster.others(leader.id)[0]!;
-    await cluster.stop(away);
-    await cluster.run(100);
-    await write(cluster, leader, ...many(40).map((line) => line.padEnd(150_000)));
-    const { notebook } = await cluster.start(away);
-    const hasCaughtUp = (): boolean => leader.notebook.lines.length - notebook.lines.length < 10;
-    for (let count = 0; count < 50 && !hasCaughtUp(); count++) await write(cluster, leader, ...many(10));
-    expect(notebook.restored).toBe(1);
-    expect(hasCaughtUp()).toBe(true);
   });
 
   it('takes no promise with it that a member gives while it gets the snapshot of another', async () => {

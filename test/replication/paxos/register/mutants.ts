@@ -44,7 +44,7 @@ export const registerMutants: readonly Mutant[] = [
   },
   {
     name: 'registers: accepting does not raise the promise (explored)',
-    suite: suite('explorer'),
+    suite: suite('explorer.system'),
     file: file('state'),
     find: NEVER_LOWER,
     replace: LOWER_AS_WELL,
@@ -72,7 +72,7 @@ export const registerMutants: readonly Mutant[] = [
   },
   {
     name: 'registers: takes the lowest accepted ballot (explored)',
-    suite: suite('explorer'),
+    suite: suite('explorer.system'),
     file: file('proposer'),
     find: HIGHEST_FOUND,
     replace: 'if (accepted !== null && (round.found.accepted === null || order < 0)) {\n    round.found',
@@ -108,7 +108,7 @@ export const registerMutants: readonly Mutant[] = [
   },
   {
     name: 'registers: a read that found no quorum (simulated)',
-    suite: suite('simulation'),
+    suite: suite('simulation.system'),
     file: file('proposer'),
     find: "return found.accepted === null || tally(options.quorums.phase2, holders) === 'won';",
     replace: 'return true;',
@@ -136,14 +136,14 @@ export const registerMutants: readonly Mutant[] = [
   },
   {
     name: 'registers: makes a change again that another proposer has taken on (explored)',
-    suite: suite('explorer'),
+    suite: suite('explorer.system'),
     file: file('proposer'),
     find: 'attempt.round === found.applied[options.id]',
     replace: 'attempt.round < 0',
   },
   {
     name: 'registers: makes a change again that a client asks for again',
-    suite: suite('simulation'),
+    suite: suite('simulation.system'),
     file: file('once'),
     find: 'if (Math.abs(last) < sequence) return null;',
     replace: 'if (Math.abs(last) < sequence || last > 0) return null;',
@@ -185,7 +185,7 @@ export const registerMutants: readonly Mutant[] = [
   },
   {
     name: 'registers: votes without its journal (simulated)',
-    suite: suite('simulation'),
+    suite: suite('simulation.system'),
     file: file('state'),
     find: 'admitted: false,',
     replace: 'admitted: true,',
@@ -220,7 +220,7 @@ export const registerMutants: readonly Mutant[] = [
   },
   {
     name: 'registers: forgets what was deleted before all have accepted that (simulated)',
-    suite: suite('simulation'),
+    suite: suite('simulation.system'),
     file: file('deletion'),
     find: 'options.members.every((member) => votes[member] === true)',
     replace: 'options.members.some((member) => votes[member] === true)',

@@ -4,7 +4,7 @@ const machine = 'test/replication/paxos/single-decree/machine.test.ts';
 const roles = 'test/replication/paxos/single-decree/roles.test.ts';
 const admission = 'test/replication/paxos/single-decree/admission.test.ts';
 const node = 'test/replication/paxos/single-decree/node.test.ts';
-const explorer = 'test/replication/paxos/single-decree/explorer.test.ts';
+const explorer = 'test/replication/paxos/single-decree/explorer.system.test.ts';
 
 /** Bugs that implementations of Paxos have had. The first two must be found by the explorer, not by luck. */
 export const paxosMutants: readonly Mutant[] = [

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { seedsFor } from '../../../budget.js';
 import { simulateFastPaxos, simulatePaxos } from './simulation.js';
 
-const SEEDS = seedsFor(8, 200);
+const SEEDS = seedsFor(4, 200);
 
 describe.each([
   ['Paxos', simulatePaxos],

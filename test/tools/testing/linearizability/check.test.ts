@@ -1,76 +1,19 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { simulateHistory } from '../../../../bench/histories.js';
-import { casRegister, keyValue, lock, queue, type Kind } from '../../../../bench/subjects.js';
 import {
-  casRegisterModel,
   checkLinearizability,
   keyValueModel,
-  lockModel,
-  queueModel,
   registerModel,
   type History,
   type KeyValueInput,
   type KeyValueOutput,
   type RegisterInput,
-  type SequentialModel,
 } from '../../../../src/entries/testing.js';
-import { isSame } from '../../../../src/tools/testing/linearizability/canonical.js';
 import { budget } from '../../../budget.js';
 import { checkNaively, isOrder } from './naive.js';
 import { failed, ok, unknown } from './operations.js';
-
-/** A model without partitions and without knowing its reads, so that nothing is simpler than it must be. */
-function whole<State, Input, Output>(
-  model: SequentialModel<State, Input, Output>,
-): SequentialModel<State, Input, Output> {
-  const { init, step, key } = model;
-  return { init, step, key };
-}
-
-/** A queue into which the same values are put again and again. */
-const fewValues: typeof queue = {
-  subject: queue.subject,
-  input: (random) => (random() < 0.6 ? { op: 'enqueue', value: Math.floor(random() * 2) } : { op: 'dequeue' }),
-};
-
-/** A queue that is often found empty. */
-const shortQueue: typeof queue = {
-  subject: queue.subject,
-  input: (random, _caller, number) => (random() < 0.4 ? { op: 'enqueue', value: number } : { op: 'dequeue' }),
-};
-
-/** Writes of few different values, also of such as are no text, and none of which tells where it ends. */
-const fewTexts: Kind<KeyValueInput, KeyValueOutput> = {
-  subject() {
-    let value: unknown;
-    return {
-      apply(input) {
-        if (input.op === 'get') return { found: value !== undefined, value: value ?? null };
-        if (input.op === 'put') value = input.value;
-        if (input.op === 'append') value = (typeof value === 'string' ? value : '') + input.value;
-        if (input.op === 'delete') value = undefined;
-        return undefined;
-      },
-    };
-  },
-  input(random) {
-    const [dice, value, key] = [random(), ['', 'a', 'b', 'ab'][Math.floor(random() * 4)]!, 'k'];
-    if (dice < 0.4) return { op: 'get', key };
-    if (dice < 0.6) return { op: 'put', key, value: random() < 0.3 ? 7 : value };
-    return dice < 0.9 ? { op: 'append', key, value } : { op: 'delete', key };
-  },
-};
-
-const kinds = {
-  'compare-and-set register': [casRegister, casRegisterModel()],
-  'key-value map': [keyValue(1), keyValueModel()],
-  'key-value map of few texts': [fewTexts, keyValueModel()],
-  queue: [queue, queueModel()],
-  'queue that is often empty': [shortQueue, queueModel()],
-  'queue of few values': [fewValues, queueModel()],
-  lock: [lock, lockModel()],
-} as unknown as Record<string, [Kind<unknown, unknown>, SequentialModel<unknown, unknown, unknown>]>;
+import { whole, kinds, corrupted } from './check-setup.js';
 
 const size = fc.record({
   seed: fc.nat(),
@@ -78,44 +21,6 @@ const size = fc.record({
   operations: fc.integer({ min: 1, max: 7 }),
   unknown: fc.constantFrom(0, 0.2, 0.5),
 });
-
-const longer = fc.record({
-  seed: fc.nat(),
-  callers: fc.integer({ min: 1, max: 8 }),
-  operations: fc.integer({ min: 8, max: 60 }),
-  unknown: fc.constantFrom(0, 0.02, 0.1, 0.3),
-});
-
-const swaps = fc.array(fc.tuple(fc.nat(), fc.nat()), { maxLength: 3 });
-
-/** In whole numbers, so that many moments are the same. */
-function rounded(history: History<unknown, unknown>): History<unknown, unknown> {
-  return history.map((one) => {
-    const calledAt = Math.floor(one.calledAt);
-    return one.outcome === 'unknown'
-      ? { ...one, calledAt }
-      : { ...one, calledAt, returnedAt: Math.ceil(one.returnedAt) };
-  });
-}
-
-/** Gives one operation the output of another of its kind: often a violation, and sometimes not. */
-function corrupted(history: History<unknown, unknown>, from: number, to: number): History<unknown, unknown> {
-  const observations = history.flatMap((operation) =>
-    operation.outcome === 'ok' && operation.output !== undefined ? [operation] : [],
-  );
-  if (observations.length === 0) return history;
-  const target = observations[to % observations.length]!;
-  const others = observations.filter(
-    ({ input, output }) => opOf(input) === opOf(target.input) && !isSame(output, target.output),
-  );
-  if (others.length === 0) return history;
-  const { output } = others[from % others.length]!;
-  return history.map((operation) => (operation === target ? { ...target, output } : operation));
-}
-
-function opOf(input: unknown): string {
-  return (input as { readonly op: string }).op;
-}
 
 describe.each(Object.entries(kinds))('checkLinearizability of a %s', (name, [kind, model]) => {
   it('finds an order in whatever is linearizable by construction', () => {
@@ -134,27 +39,6 @@ describe.each(Object.entries(kinds))('checkLinearizability of a %s', (name, [kin
       { numRuns: budget(12, 100) },
     );
     expect(undecided).toBeLessThan(budget(4, 10));
-  });
-
-  it('agrees on longer histories with a search that knows nothing of the model', () => {
-    let violations = 0;
-    fc.assert(
-      fc.property(longer, swaps, fc.boolean(), (drawn, outputs, isRounded) => {
-        const simulated = simulateHistory({ ...kind, ...drawn });
-        const right = isRounded ? rounded(simulated) : simulated;
-        const history = outputs.reduce<History<unknown, unknown>>((one, [from, to]) => corrupted(one, from, to), right);
-        const plain = checkLinearizability(history, whole(model), { maxSteps: budget(3000, 20_000) });
-        const result = checkLinearizability(history, model, { maxSteps: budget(3000, 20_000) });
-        if (plain.verdict === 'unknown' || result.verdict === 'unknown') return;
-        expect(result.verdict).toBe(plain.verdict);
-        if (result.verdict !== 'violation' || plain.verdict !== 'violation') return;
-        violations++;
-        if (name === 'queue of few values') return; // to find the first culprit may take too long
-        expect(history[result.culprit]!.returnedAt).toBe(history[plain.culprit]!.returnedAt);
-      }),
-      { numRuns: budget(15, 300) },
-    );
-    expect(violations).toBeGreaterThan(budget(0, 30));
   });
 
   it('agrees with trying all orders, also on how far one can get', () => {
@@ -305,33 +189,3 @@ describe('checkLinearizability', () => {
     expect(() => checkLinearizability([operation], registerModel())).toThrow(name);
   });
 });
-
-describe.each([
-  ['compare-and-set register', casRegister, casRegisterModel()],
-  ['key-value map', keyValue(1), keyValueModel()],
-  ['queue', queue, queueModel()],
-  ['lock', lock, lockModel()],
-] as unknown as [string, Kind<unknown, unknown>, SequentialModel<unknown, unknown, unknown>][])(
-  'a history of 100 operations on a %s',
-  (_name, kind, model) => {
-    const histories = Array.from({ length: budget(6, 40) }, (_, seed) =>
-      simulateHistory({ ...kind, seed, callers: 10, operations: 100, unknown: 0.02 }),
-    );
-
-    it('is found linearizable in less than a hundred steps for each operation, with ten callers at a time', () => {
-      const results = histories.map((history) => checkLinearizability(history, model));
-      expect(new Set(results.map(({ verdict }) => verdict))).toEqual(new Set(['ok']));
-      expect(results.reduce((sum, { steps }) => sum + steps, 0)).toBeLessThan(histories.length * 100 * 100);
-    });
-
-    it('is decided in well under the default budget where it is wrong', () => {
-      const results = histories.map((history, i) =>
-        checkLinearizability(corrupted(corrupted(history, i, 3 * i), i, 5 * i + 1), model),
-      );
-      const verdicts = results.map(({ verdict }) => verdict);
-      expect(verdicts).not.toContain('unknown');
-      expect(verdicts.filter((verdict) => verdict === 'violation').length).toBeGreaterThan(histories.length / 4);
-      expect(Math.max(...results.map(({ steps }) => steps))).toBeLessThan(100_000);
-    });
-  },
-);

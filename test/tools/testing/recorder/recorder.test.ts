@@ -1,83 +1,19 @@
 import { describe, expect, it } from 'vitest';
-import { systemClock, type Journal, type NodeId, type Transport } from '../../../../src/entries/core.js';
-import { RaftNode, type RaftNodeOptions } from '../../../../src/entries/raft.js';
-import { MemoryJournal } from '../../../../src/entries/storage/memory.js';
+import { systemClock, type NodeId } from '../../../../src/entries/core.js';
 import {
   formatRecording,
   parseRecording,
   raftReplayRules,
   RecordingTransport,
   replayRecording,
-  transportCases,
   VirtualClock,
-  zabReplayRules,
   type Recording,
   type ReplayOptions,
   type ReplayResult,
 } from '../../../../src/entries/testing.js';
 import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
 import { openTcpTransport } from '../../../../src/entries/transport/tcp.js';
-import { ZabNode } from '../../../../src/entries/zab.js';
-import { memorySupports } from '../conformance/memory-supports.js';
-import { runCases } from '../conformance/run-cases.js';
-
-const members: Record<NodeId, null> = { a: null, b: null, c: null };
-
-function openNode(
-  transport: Transport,
-  clock: VirtualClock,
-  options: Partial<RaftNodeOptions> = {},
-  Node: typeof RaftNode | typeof ZabNode = RaftNode,
-): Promise<RaftNode | ZabNode> {
-  const stateMachine = { apply: (all: readonly unknown[]) => all.map(() => 'done'), snapshot: () => [], restore() {} };
-  const journal: Journal = new MemoryJournal();
-  return Node.open({ transport, journal, stateMachine, members, newCluster: true, clock, seed: 7, ...options });
-}
-
-/** Three nodes for some seconds, proposals and a crash of one of the others among them. */
-async function recordedRun(recorded: NodeId, Node?: typeof ZabNode): Promise<Recording> {
-  const clock = new VirtualClock();
-  const network = new MemoryNetwork({ latencyMs: 3, clock });
-  const transport = new RecordingTransport(network.transport(recorded), { clock });
-  const others = Object.keys(members).filter((id) => id !== recorded);
-  const nodes = new Map([[recorded, await openNode(transport, clock, {}, Node)]]);
-  for (const id of others) nodes.set(id, await openNode(network.transport(id), clock, {}, Node));
-  for (let second = 0; second < 8; second++) {
-    await clock.run(1000);
-    const leader = [...nodes.values()].find((node) => node.status().role === 'leader');
-    if (leader !== nodes.get(recorded)) void leader?.propose(Uint8Array.of(second)).catch(() => {});
-    if (second === 4) network.disconnect(others[0]!, recorded);
-    if (second === 6) network.connect(others[0]!, recorded);
-  }
-  const recording = transport.recording();
-  for (const node of nodes.values()) await node.close();
-  return recording;
-}
-
-/** Replays against a node that is new. */
-async function replayed(recording: Recording, options: Partial<RaftNodeOptions> = {}): Promise<ReplayResult> {
-  const clock = new VirtualClock();
-  const network = new MemoryNetwork();
-  const transport = network.transport(recording.node);
-  const result = replayRecording(recording, { open: (id) => network.transport(id), clock, normalise: withoutIdentity });
-  const node = await openNode(transport, clock, options);
-  await clock.run(20_000);
-  await node.close();
-  return result;
-}
-
-function follower(recordings: readonly Recording[]): Recording {
-  return recordings.find(({ events }) => events.some((event) => event.type === 'receive' && isAppend(event.message)))!;
-}
-
-/** A fresh node has another journal, and says so; what is said of that is left out. */
-function withoutIdentity(message: unknown): unknown {
-  return String((message as { type?: unknown }).type).startsWith('introduction') ? undefined : message;
-}
-
-function isAppend(message: unknown): boolean {
-  return (message as { type?: unknown }).type === 'appendEntries';
-}
+import { recordedRun, replayed, withoutIdentity } from './recorder-setup.js';
 
 describe('a recording', () => {
   it('replays against a fresh node, which does the same', async () => {
@@ -89,16 +25,6 @@ describe('a recording', () => {
       expect(sent.length).toBeGreaterThan(10);
       expect(await replayed(recording)).toMatchObject({ mismatch: null, compared: sent.length });
     }
-  });
-
-  it('finds a node that does something else', async () => {
-    const recording = follower([await recordedRun('b'), await recordedRun('c')]);
-    const impatient = await replayed(recording, { electionTimeoutMs: 150 });
-    expect(impatient.mismatch).toMatch(/expected .*, got /);
-    const silent = await replayed(recording, { journal: stuck(new MemoryJournal()) });
-    expect(silent.mismatch).toMatch(
-      /message \d+ to . on channel raft \(at [\d.]+ ms\): expected .*, got nothing within/,
-    );
   });
 
   it('survives its text', async () => {
@@ -131,21 +57,6 @@ describe('a recording', () => {
     expect(() => new RecordingTransport(few, { clock, maxEvents: 0 })).toThrow('maxEvents is 0');
   });
 });
-
-/** A journal whose appends never end: its node cannot answer what needs the disk. */
-function stuck(journal: Journal): Journal {
-  let appended = 0;
-  const append: Journal['append'] = (records) => {
-    return appended++ === 0 ? journal.append(records) : new Promise(() => {}); // the first founds the cluster
-  };
-  return new Proxy(journal, {
-    get(target, name) {
-      if (name === 'append') return append;
-      const value: unknown = Reflect.get(target, name, target);
-      return typeof value === 'function' ? (value as () => unknown).bind(target) : value;
-    },
-  });
-}
 
 describe('parseRecording', () => {
   const header = '{"recording":1,"node":"a"}';
@@ -325,32 +236,6 @@ describe('a replay with both paces', () => {
   });
 });
 
-describe('the rules for Zab', () => {
-  async function replayedOnZab(recording: Recording, options: Partial<RaftNodeOptions> = {}): Promise<ReplayResult> {
-    const [clock, network] = [new VirtualClock(), new MemoryNetwork()];
-    const transport = network.transport('a');
-    const open = (id: NodeId): Transport => network.transport(id);
-    const result = replayRecording(recording, { open, clock, pace: 'both', ...zabReplayRules() });
-    await using _node = await openNode(transport, clock, options, ZabNode);
-    await clock.run(30_000);
-    return await result;
-  }
-
-  it('accept a follower whose election timer fires at other times', async () => {
-    const recording = await recordedRun('a', ZabNode); // of equal histories the greatest id leads
-    const { mismatch, compared } = await replayedOnZab(recording, { seed: 8, electionTimeoutMs: 400 });
-    expect(mismatch).toBeNull();
-    expect(compared).toBeGreaterThan(10);
-  });
-
-  it('find a follower that does not promise the epoch', async () => {
-    const recording = await recordedRun('a', ZabNode);
-    const events = recording.events.filter((event) => !JSON.stringify(event).includes('leaderInfo'));
-    const { mismatch } = await replayedOnZab({ ...recording, events });
-    expect(mismatch).toMatch(/on channel zab\/zab.*expected .*ackEpoch/);
-  });
-});
-
 describe('the rules for Raft', () => {
   const { normalise, stream, covers, plays } = raftReplayRules();
   const ack = { type: 'appendEntriesReply', success: true, term: 2, matchIndex: 7, round: 0 };
@@ -389,14 +274,4 @@ describe('the rules for Raft', () => {
     expect(plays!('hello', 'c', 'b')).toBe(true);
     expect(stream!('hello', 'c', 'b')).toBe('');
   });
-});
-
-describe('a transport that is recorded', () => {
-  const clock = new VirtualClock();
-  const network = (): { open: (id: NodeId) => Transport } => {
-    const memory = new MemoryNetwork({ maxQueuedMessages: 300 });
-    return { open: (id) => new RecordingTransport(memory.transport(id), { clock }) };
-  };
-  const left = new Set(['bounds the queue of a peer, and counts what it drops']); // base64 of 20 MB
-  runCases(transportCases({ network }, memorySupports).filter(({ name }) => !left.has(name)));
 });

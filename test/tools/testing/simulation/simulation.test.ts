@@ -8,28 +8,7 @@ import {
   type TraceEvent,
 } from '../../../../src/entries/testing.js';
 import { Probes } from './probe.js';
-
-const nodes = ['a', 'b', 'c'];
-const NOISY = { loss: 0.1, duplication: 0.1, delayed: 0.1, delayMs: [1, 50], clockDrift: 0.05 } as const;
-
-function busyRun(seed: number, onEvent?: (event: TraceEvent) => void): Probes {
-  const faults = nemesis({ seed, nodes, durationMs: 5000 });
-  const probes = new Probes({ seed, faults, ...(onEvent === undefined ? {} : { onEvent }) }, NOISY);
-  for (let at = 0; at < 5000; at += 10) {
-    probes.simulation.after(at, () => {
-      if (probes.host('a').up) probes.send('a', 'b', `${at}`);
-      if (probes.host('c').up) probes.command('c', { type: 'write', values: [at] });
-    });
-  }
-  probes.simulation.run(5000);
-  return probes;
-}
-
-it('does the same for the same seed, and something else for another', () => {
-  const traces = [1, 1, 2, 3].map((seed) => busyRun(seed).simulation.trace);
-  expect(traces[0]).toBe(traces[1]);
-  expect(new Set(traces).size).toBe(3);
-});
+import { nodes, NOISY, busyRun } from './simulation-setup.js';
 
 it('tells of every step and fault as it happens', () => {
   const events: TraceEvent[] = [];

@@ -1,0 +1,13 @@
+import { describe, expect, it } from 'vitest';
+import { SendBuffer } from '../../../src/io/transport/stream/send-buffer.js';
+import { parse } from './frame-setup.js';
+
+describe('FrameParser and SendBuffer', () => {
+  it('one byte at a time is enough', () => {
+    const buffer = new SendBuffer();
+    buffer.append(1, new Uint8Array(140_000).fill(3)); // more than a frame gets at first
+    const stream = buffer.view().slice();
+    const { frames } = parse(stream, Array.from(stream.keys()), 300_000);
+    expect(frames.map((frame) => frame.join(''))).toEqual([`1${'3'.repeat(140_000)}`]);
+  });
+});

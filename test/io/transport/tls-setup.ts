@@ -1,0 +1,3 @@
+import { Authority } from './certificates.js';
+
+export const authority = await Authority.create('an authority');

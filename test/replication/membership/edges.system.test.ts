@@ -1,0 +1,17 @@
+import { expect, it } from 'vitest';
+import { create } from '../../../src/entries/membership.js';
+import { memberOf, runOf, Solo } from './solo.js';
+import { NO_NEWS, eventAt } from './edges-setup.js';
+
+it('a machine goes on alike from its state: with suspects, members that are gone, relayed pings and forgotten events', () => {
+  const solo = new Solo().meet(...['a', 'b', 'c', 'd'].map((name) => memberOf(name)));
+  for (let time = 1; time <= 1100; time++) solo.hear('a', { type: 'gossip', updates: [], events: [eventAt(time)] });
+  solo.gossip('a', memberOf('b', { state: 'suspect' }), 'a').gossip('a', memberOf('c', { state: 'left' }));
+  solo.hear('a', { type: 'pingRequest', sequence: 7, target: 'd', run: runOf(100), ...NO_NEWS }).clear();
+  const state = structuredClone(solo.machine.state());
+  const copy = Object.assign(new Solo().clear(), { machine: create(solo.options, structuredClone(state)) });
+  expect(copy.machine.state()).toEqual(state);
+  for (const one of [solo, copy])
+    one.hear('a', { type: 'gossip', updates: [], events: [1, 1100].map(eventAt) }).pass(30_000);
+  expect([copy.sent, copy.outputs, copy.told('event')]).toEqual([solo.sent, solo.outputs, []]);
+});

@@ -1,0 +1,21 @@
+import type { NodeId } from '../../../src/entries/core.js';
+import { budget } from '../../budget.js';
+import { Group } from './group-simulation.js';
+
+// Fixed, since gossip reaches everybody in time only with high probability.
+export const SEEDS = Array.from({ length: budget(1, 20) }, (_, i) => i + 1);
+
+export function links(from: readonly NodeId[], to: readonly NodeId[]): (readonly [NodeId, NodeId])[] {
+  return from.flatMap((a) => to.map((b) => [a, b] as const));
+}
+
+/** A group that knows itself. */
+export function settled(
+  size: number,
+  seed: number,
+  options: Partial<ConstructorParameters<typeof Group>[0]> = {},
+): Group {
+  const group = new Group({ size, seed, ...options });
+  group.simulation.run(10_000);
+  return group;
+}

@@ -1,0 +1,49 @@
+import { onTestFinished } from 'vitest';
+import { onAbort } from '../../../../src/base/waiting/index.js';
+import { Membership } from '../../../../src/entries/membership.js';
+import type { GossipTransport } from '../../../../src/entries/transport/gossip.js';
+import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
+import { Seeds } from '../../../../src/replication/membership/node/seeds.js';
+import { VirtualTime } from '../../../virtual-time.js';
+
+/** Members on a virtual clock. `web` has one seed, and its random pauses are the longest. */
+export class Scene extends VirtualTime {
+  readonly network = new MemoryNetwork({ clock: this.clock, latencyMs: 1 });
+  /** Who answers at the address of the seed. */
+  holder: string | null = null;
+  /** How often `web` has asked that. */
+  looks = 0;
+  #starts = 0;
+
+  start(name: string) {
+    const transport = this.network.transport(name);
+    const gpid = { ip: '10.0.0.1', port: 1, startTimeUs: ++this.#starts, pid: 1 };
+    // So that only the looks at the seed bring it back.
+    const membership = new Membership({ transport, gpid, clock: this.clock, seed: 1, healIntervalMs: 1e9 });
+    const crash = async (): Promise<void> => {
+      if (this.holder === name) this.holder = null;
+      await Promise.all([membership.close(), transport.close()]);
+    };
+    return { membership, crash };
+  }
+
+  startSeed(name = 'seed') {
+    this.holder = name;
+    return this.start(name);
+  }
+
+  async startWeb(): Promise<Membership> {
+    const { membership } = this.start('web');
+    const identify: GossipTransport['identify'] = async (_, { signal } = {}) => {
+      this.looks++;
+      return this.holder ?? new Promise((_, reject) => onAbort(signal!, () => reject(signal!.reason)));
+    };
+    const seeds = new Seeds(membership, { id: 'web', identify }, ['seed:1'], {
+      clock: this.clock,
+      random: () => 0.999,
+    });
+    onTestFinished(() => membership.close());
+    await this.settled(seeds.ready(10_000));
+    return membership;
+  }
+}

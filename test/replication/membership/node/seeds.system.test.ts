@@ -1,0 +1,31 @@
+import { describe, expect, it } from 'vitest';
+import { Scene } from './seeds-setup.js';
+
+describe('a member whose seed is gone', () => {
+  it('looks soon when the last other member goes, too', async () => {
+    const scene = new Scene();
+    const seed = scene.startSeed();
+    const web = await scene.startWeb();
+    const other = scene.start('other');
+    await scene.settled(other.membership.join(['seed']));
+    await seed.crash();
+    await scene.clock.run(300_000);
+    const { looks } = scene;
+    await scene.until(() => scene.looks > looks); // its next rest is a long one
+    await scene.clock.run(1100);
+    await scene.settled(other.membership.leave());
+    scene.startSeed();
+    await scene.clock.run(3000);
+    expect(web.member('seed')?.state).toBe('alive');
+  });
+
+  it('looks rarely while it has company', async () => {
+    const scene = new Scene();
+    const seed = scene.startSeed();
+    await scene.startWeb();
+    await scene.settled(scene.start('other').membership.join(['seed']));
+    await seed.crash();
+    await scene.clock.run(600_000);
+    expect(scene.looks).toBeLessThan(25);
+  });
+});

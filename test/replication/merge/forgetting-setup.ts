@@ -1,0 +1,27 @@
+import type { NodeId } from '../../../src/entries/core.js';
+import { MemoryJournal } from '../../../src/entries/storage/memory.js';
+import { Group, type Replica } from './group.js';
+
+export const HOUR_MS = 3_600_000;
+
+/** The runs that a replica keeps in mind, perhaps only those of one member. */
+export const runsOf = (replica: Replica, id = ''): string[] =>
+  Object.keys(replica.positions()).filter((shard) => shard.startsWith(`merge/${id}`) && shard !== 'merge/~');
+
+const membersOf = (ids: readonly NodeId[]): Record<NodeId, null> => Object.fromEntries(ids.map((id) => [id, null]));
+
+/** Replicas with journals, which can be started again. */
+export class DurableGroup extends Group {
+  readonly journals = new Map<NodeId, MemoryJournal>();
+
+  async start(id: NodeId, ids: readonly NodeId[]): Promise<Replica> {
+    if (this.replicas.has(id)) await this.close(id);
+    const journal = this.journals.get(id) ?? new MemoryJournal();
+    this.journals.set(id, journal);
+    return this.open(id, ids, { journal, compareEveryMs: 60_000 });
+  }
+
+  setMembers(ids: readonly NodeId[]): void {
+    for (const id of ids) this.replicas.get(id)?.setMembers(membersOf(ids));
+  }
+}

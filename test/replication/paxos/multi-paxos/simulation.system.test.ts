@@ -1,0 +1,25 @@
+import { describe, expect, it } from 'vitest';
+import * as paxos from '../../../../src/entries/paxos/core.js';
+import { seedsFor } from '../../../budget.js';
+import { hasDefaultSeeds } from '../../seeds.js';
+import { Seen } from './cluster.js';
+import { simulateMultiPaxos } from './simulation.js';
+
+// The first seeds are those of `npm test`.
+const seeds = seedsFor(9, 60).slice(2);
+
+describe('a cluster of Multi-Paxos', () => {
+  it(`keeps every invariant, and recovers, for ${seeds.length} seeds`, () => {
+    const seen = new Seen();
+    for (const seed of seeds) simulateMultiPaxos({ seed }, paxos, seen);
+    if (!hasDefaultSeeds) return;
+    expect(seen.elections).toBeGreaterThan(2.5 * seeds.length);
+    expect(seen.chosen).toBeGreaterThan(50 * seeds.length);
+    expect(seen.noops).toBeGreaterThan(0);
+    expect(seen.reads).toBeGreaterThan(16 * seeds.length);
+    expect(seen.changes).toBeGreaterThan(seeds.length / 2);
+    expect(seen.snapshots).toBeGreaterThan(8 * seeds.length);
+    expect(seen.installed).toBeGreaterThan(seeds.length / 6);
+    expect(seen.recovered).toBeGreaterThan(seeds.length / 2);
+  });
+});

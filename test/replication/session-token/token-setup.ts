@@ -1,0 +1,1 @@
+export const at = (epoch: number, index: number): { epoch: number; index: number } => ({ epoch, index });

@@ -1,0 +1,15 @@
+import { defineState, map } from '../../../src/entries/state.js';
+import type { TestCluster } from '../../../src/entries/state/testing.js';
+
+export const YEAR_MS = 365 * 86_400_000;
+
+export const state = defineState(
+  { holds: map<string, true>() },
+  { time: ({ context }) => context.time, hold: ({ holds }, ttlMs: number) => holds.set('seat', true, { ttlMs }) },
+  { isHeld: ({ holds }) => holds.has('seat'), now: ({ context }) => context.time },
+);
+
+/** How far the time of a command is from the right one, in whole seconds. */
+export async function errorOf(cluster: TestCluster<typeof state>): Promise<number> {
+  return Math.round(((await cluster.state.time()) - cluster.clock.wall()) / 1000) + 0;
+}

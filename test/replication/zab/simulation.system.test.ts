@@ -1,0 +1,53 @@
+import { describe, expect, it } from 'vitest';
+import { checkLinearizability, keyValueModel } from '../../../src/entries/testing.js';
+import { seedsFor } from '../../budget.js';
+import { hasDefaultSeeds } from '../seeds.js';
+import { clientHistory } from '../raft/client-history.js';
+import { runScenario, type RunResult } from '../raft/raft-simulation.js';
+import { zabRunOf } from './scenario.js';
+import * as zab from '../../../src/entries/zab.js';
+
+const seeds = seedsFor(6, 400);
+
+function runSeed(seed: number): RunResult {
+  return runScenario(...zabRunOf({ seed }));
+}
+
+describe('Zab in simulation', () => {
+  it(`keeps every invariant, primary order among them, and recovers, for ${seeds.length} seeds`, () => {
+    const runs = seeds.map(runSeed);
+    if (!hasDefaultSeeds) return;
+    // The faults must have left something to check: a cluster that is always down violates nothing.
+    const least = {
+      elections: 3,
+      committed: 40,
+      installed: 0.25,
+      changes: 0.5,
+      transfers: 0.4,
+      recoverable: 0.8,
+      updates: 10,
+      overloads: 0.1,
+    };
+    for (const [name, mean] of Object.entries(least)) {
+      const total = runs.reduce((sum, run) => sum + Number(run[name as keyof RunResult]), 0);
+      expect(total, name).toBeGreaterThan(mean * seeds.length);
+    }
+  });
+
+  it('does the same for the same seed, and something else for another', () => {
+    expect(runSeed(7).trace).toBe(runSeed(7).trace);
+    expect(runSeed(7).trace).not.toBe(runSeed(8).trace);
+  });
+
+  it('shows clients a linearizable map, whatever crashes, is cut off or slow, and whoever is a member or leads', () => {
+    const few = seedsFor(2, 60);
+    const outcomes = { ok: 0, failed: 0, unknown: 0 };
+    for (const seed of few) {
+      const history = clientHistory({ protocol: zab, seed });
+      for (const { outcome } of history) outcomes[outcome]++;
+      expect(checkLinearizability(history, keyValueModel()).verdict, `seed ${seed}`).toBe('ok');
+    }
+    expect(outcomes.ok).toBeGreaterThan(100 * few.length);
+    expect(Math.min(outcomes.failed, outcomes.unknown)).toBeGreaterThan(few.length);
+  });
+});

@@ -1,0 +1,42 @@
+import { describe, expect, it } from 'vitest';
+import { Election } from '../../../src/entries/coordination.js';
+import { HOSTS, Scene } from './changes-setup.js';
+
+describe('a plan that restarts programs', () => {
+  it('does so with another first version, and when an older client writes it', async () => {
+    const scene = new Scene();
+    await scene.begin();
+    const plan = { programs: { web: { command: ['web', 'old'], hosts: HOSTS } }, version: '2' };
+    await scene.settled(scene.store.put('fleets/shop/plan', JSON.stringify(plan)));
+    await scene.clock.run(60_000);
+    expect([scene.starts, scene.fewestReady]).toEqual([['a old 2', 'b old 2', 'c old 2'], 2]);
+  });
+
+  it('is the way back of the next one once all run it', async () => {
+    const scene = new Scene({ rollout: { watchMs: 600_000 } });
+    await scene.begin();
+    await scene.plan('new');
+    await scene.plan('bad');
+    expect(scene.starts.slice(3)).toEqual(['a bad 1', 'a new 1']);
+  });
+
+  it('keeps the majority together with an upgrade', async () => {
+    const scene = new Scene({ rollout: { canaryMs: 0 } });
+    await scene.begin();
+    await scene.settled(scene.fleet.deploy('2'));
+    await scene.clock.run(2000);
+    await scene.plan('new');
+    const runs = [...scene.runs.values()].map(({ options, version }) => `${options.command[1]} ${version}`);
+    expect([runs, scene.fewestReady]).toEqual([['new 2', 'new 2', 'new 2'], 2]);
+  });
+
+  it('is carried out beside a controller that is too old for it', async () => {
+    const scene = new Scene();
+    await scene.settled(new Election(scene.store, 'fleet-shop', { owner: 'c' }).campaign());
+    const old = { programs: [{ name: 'web', state: 'ready', version: '1' }], controls: { waitsFor: null } };
+    await scene.settled(scene.store.put('fleets/shop/hosts/c', JSON.stringify(old)));
+    await scene.begin('old', ['a', 'b']);
+    await scene.plan('new');
+    expect([scene.starts, (await scene.change())?.phase]).toEqual([['a new 1', 'b new 1'], 'done']);
+  });
+});

@@ -1,0 +1,89 @@
+import { describe, expect, it } from 'vitest';
+import type { Journal, NodeId, Transport } from '../../../../src/entries/core.js';
+import type { RaftNodeOptions } from '../../../../src/entries/raft.js';
+import { MemoryJournal } from '../../../../src/entries/storage/memory.js';
+import {
+  RecordingTransport,
+  replayRecording,
+  transportCases,
+  VirtualClock,
+  zabReplayRules,
+  type Recording,
+  type ReplayResult,
+} from '../../../../src/entries/testing.js';
+import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
+import { ZabNode } from '../../../../src/entries/zab.js';
+import { memorySupports } from '../conformance/memory-supports.js';
+import { runCases } from '../conformance/run-cases.js';
+import { openNode, recordedRun, replayed } from './recorder-setup.js';
+
+function follower(recordings: readonly Recording[]): Recording {
+  return recordings.find(({ events }) => events.some((event) => event.type === 'receive' && isAppend(event.message)))!;
+}
+
+function isAppend(message: unknown): boolean {
+  return (message as { type?: unknown }).type === 'appendEntries';
+}
+
+describe('a recording', () => {
+  it('finds a node that does something else', async () => {
+    const recording = follower([await recordedRun('b'), await recordedRun('c')]);
+    const impatient = await replayed(recording, { electionTimeoutMs: 150 });
+    expect(impatient.mismatch).toMatch(/expected .*, got /);
+    const silent = await replayed(recording, { journal: stuck(new MemoryJournal()) });
+    expect(silent.mismatch).toMatch(
+      /message \d+ to . on channel raft \(at [\d.]+ ms\): expected .*, got nothing within/,
+    );
+  });
+});
+
+/** A journal whose appends never end: its node cannot answer what needs the disk. */
+function stuck(journal: Journal): Journal {
+  let appended = 0;
+  const append: Journal['append'] = (records) => {
+    return appended++ === 0 ? journal.append(records) : new Promise(() => {}); // the first founds the cluster
+  };
+  return new Proxy(journal, {
+    get(target, name) {
+      if (name === 'append') return append;
+      const value: unknown = Reflect.get(target, name, target);
+      return typeof value === 'function' ? (value as () => unknown).bind(target) : value;
+    },
+  });
+}
+
+describe('the rules for Zab', () => {
+  async function replayedOnZab(recording: Recording, options: Partial<RaftNodeOptions> = {}): Promise<ReplayResult> {
+    const [clock, network] = [new VirtualClock(), new MemoryNetwork()];
+    const transport = network.transport('a');
+    const open = (id: NodeId): Transport => network.transport(id);
+    const result = replayRecording(recording, { open, clock, pace: 'both', ...zabReplayRules() });
+    await using _node = await openNode(transport, clock, options, ZabNode);
+    await clock.run(30_000);
+    return await result;
+  }
+
+  it('accept a follower whose election timer fires at other times', async () => {
+    const recording = await recordedRun('a', ZabNode); // of equal histories the greatest id leads
+    const { mismatch, compared } = await replayedOnZab(recording, { seed: 8, electionTimeoutMs: 400 });
+    expect(mismatch).toBeNull();
+    expect(compared).toBeGreaterThan(10);
+  });
+
+  it('find a follower that does not promise the epoch', async () => {
+    const recording = await recordedRun('a', ZabNode);
+    const events = recording.events.filter((event) => !JSON.stringify(event).includes('leaderInfo'));
+    const { mismatch } = await replayedOnZab({ ...recording, events });
+    expect(mismatch).toMatch(/on channel zab\/zab.*expected .*ackEpoch/);
+  });
+});
+
+describe('a transport that is recorded', () => {
+  const clock = new VirtualClock();
+  const network = (): { open: (id: NodeId) => Transport } => {
+    const memory = new MemoryNetwork({ maxQueuedMessages: 300 });
+    return { open: (id) => new RecordingTransport(memory.transport(id), { clock }) };
+  };
+  const left = new Set(['bounds the queue of a peer, and counts what it drops']); // base64 of 20 MB
+  runCases(transportCases({ network }, memorySupports).filter(({ name }) => !left.has(name)));
+});
