@@ -11,7 +11,7 @@ export function show(value: unknown): string {
 
 /**
  * Where two values differ first, as a readable sentence; `null` when they are equal. Compares what messages and states
- * hold: primitives, byte arrays, arrays, plain objects, maps and sets (in their order). 0 equals -0, NaN equals NaN, a
+ * hold: primitives, byte arrays, dates, arrays, plain objects, maps and sets (in their order). 0 equals -0, NaN equals NaN, a
  * field that is undefined equals one that is not there. Linear in the size of the values.
  */
 export function findDifference(expected: unknown, actual: unknown, path = ''): string | null {
@@ -27,7 +27,7 @@ export function findDifference(expected: unknown, actual: unknown, path = ''): s
 }
 
 interface Parts {
-  readonly kind: 'array' | 'object' | 'map' | 'set';
+  readonly kind: 'array' | 'object' | 'map' | 'set' | 'date';
   readonly parts: ReadonlyMap<string | number, unknown>;
 }
 
@@ -36,6 +36,7 @@ function partsOf(value: unknown): Parts | null {
   if (Array.isArray(value)) return { kind: 'array', parts: new Map(value.entries()) };
   if (value instanceof Map) return { kind: 'map', parts: new Map([...value].entries()) };
   if (value instanceof Set) return { kind: 'set', parts: new Map([...value].entries()) };
+  if (value instanceof Date) return { kind: 'date', parts: new Map([['time', value.getTime()]]) };
   return { kind: 'object', parts: new Map(Object.entries(value)) };
 }
 

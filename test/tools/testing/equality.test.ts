@@ -26,3 +26,8 @@ it.each<[string, unknown[], (a: unknown, b: unknown) => boolean]>([
   const matches = values.map((value) => copies.flatMap((copy, i) => (equals([value], [copy]) ? i : [])));
   expect(matches).toEqual(values.map((_, i) => [i]));
 });
+
+it('compares dates by their time', () => {
+  const differences = [4, 5, 6].map((ms) => findDifference(new Date(5), new Date(ms)));
+  expect(differences).toEqual(['at .time: expected 5, saw 4', null, 'at .time: expected 5, saw 6']);
+});
