@@ -106,7 +106,7 @@ describe('messagePackCodec', () => {
           expect(isQuorateError(error, 'malformed')).toBe(true);
         }
       }),
-      { numRuns: budget(1000, 5000) },
+      { numRuns: budget(300, 5000) },
     );
   });
 

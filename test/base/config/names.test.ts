@@ -1,18 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { defaults, openConfig, type ConfigSource } from '../../../src/entries/config.js';
+import { defaults, type ConfigSource } from '../../../src/entries/config.js';
 import { environment, file } from '../../../src/entries/config/node.js';
 import { temporaryFiles } from './node/temporary-folder.js';
+import { read, union } from './names-fixtures.js';
 
 const write = temporaryFiles();
 const limits = z.object({ maxSize: z.number().default(1) });
 const variables = (all: Record<string, string>): ConfigSource => environment({ prefix: 'S_', variables: all });
-
-/** The setting `a`, and the names that are ignored. */
-async function read(a: z.ZodType, ...sources: ConfigSource[]): Promise<[unknown, string[]]> {
-  await using config = await openConfig({ schema: z.object({ a }), sources });
-  return [config.value.a, config.status().ignored.map((name) => name.split(' ')[0]!)];
-}
 
 describe('names match, and ignored ones are listed', () => {
   const [given, wanted] = [{ max_size: 9, typo: 1 }, { maxSize: 9 }];
@@ -45,18 +40,11 @@ describe('names match, and ignored ones are listed', () => {
 });
 
 describe('texts in a union of groups', () => {
-  const server = z.object({ port: z.number(), pin: z.string(), isOn: z.boolean(), hosts: z.array(z.string()) });
-  const union = z.union([z.object({ url: z.string() }), server]);
   const given = { S_A__PORT: '80', S_A__PIN: '1234', S_A__IS_ON: '1', S_A__HOSTS: 'x' };
 
   it('are converted where the schema wants no text', async () => {
     expect(await read(union, variables(given))).toEqual([{ port: 80, pin: '1234', isOn: true, hosts: ['x'] }, []]);
     await expect(read(union, variables({ ...given, S_A__PORT: 'many' }))).rejects.toThrow('a (environment)');
-  });
-
-  it('are tried in a limited number of ways', async () => {
-    const texts = Array.from({ length: 50 }, () => '1');
-    await expect(read(union, defaults({ a: { texts } }))).rejects.toThrow('a (defaults)');
   });
 });
 

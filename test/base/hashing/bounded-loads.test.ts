@@ -135,18 +135,6 @@ describe('bounded loads', () => {
     expect([...bounded.loads]).toEqual([['idle', 0]]);
   });
 
-  it('fall back to the first preference when room is only where the placement puts nothing', () => {
-    // 0.001 of 160 points is none.
-    const bounded = new BoundedLoads(
-      [
-        ['a', 1],
-        ['faint', 0.001],
-      ],
-      { epsilon: 0 },
-    );
-    for (let i = 0; i < 5000; i++) expect(bounded.acquire('key')!.node).toBe('a');
-  });
-
   it('look without changing anything', () => {
     const bounded = new BoundedLoads(['a', 'b']);
     const before = bounded.loads;

@@ -125,7 +125,7 @@ describe.each(algorithms)('$name hashing', ({ name, make, from }) => {
           expect(keys.map((key) => hash.get(key))).toEqual(keys.map((key) => naive.get(key)));
         }
       }),
-      { numRuns: budget(25, 150) },
+      { numRuns: budget(12, 150) },
     );
   });
 
@@ -143,7 +143,7 @@ describe.each(algorithms)('$name hashing', ({ name, make, from }) => {
           before = after;
         }
       }),
-      { numRuns: budget(12, 100) },
+      { numRuns: budget(6, 100) },
     );
     const hash = make(all);
     for (let i = 0; i < 24; i += 2) hash.remove(all[i]!);
@@ -187,7 +187,7 @@ describe.each(algorithms)('$name hashing', ({ name, make, from }) => {
         const places = (one: typeof hash): unknown => someKeys.map((key) => one.getN(key, 3));
         expect(places(copy)).toEqual(places(hash));
       }),
-      { numRuns: budget(12, 100) },
+      { numRuns: budget(6, 100) },
     );
   });
 

@@ -20,7 +20,7 @@ export interface Promises {
 }
 
 const names = (count: number): string[] => Array.from({ length: count }, (_, i) => `10.0.0.${i}:7000`);
-const keys = Array.from({ length: budget(500, 2000) }, (_, i) => `user:${i}`);
+const keys = Array.from({ length: budget(250, 2000) }, (_, i) => `user:${i}`);
 const placed = (hash: ConsistentHash): (string | undefined)[] => keys.map((key) => hash.get(key));
 
 /** What everything that places keys must do. */
@@ -155,11 +155,12 @@ function minimalSuite({ make }: Promises): void {
 function weightSuite({ make, peakOfTen }: Promises): void {
   it('gives a node of weight three about three times as many keys, and one of weight 0 none', () => {
     const hash = make([...names(10).slice(0, 9), ['heavy', 3], ['idle', 0]]);
-    const nodes = Array.from({ length: 60_000 }, (_, i) => hash.get(`key-${i}`));
+    const count = budget(15_000, 60_000);
+    const nodes = Array.from({ length: count }, (_, i) => hash.get(`key-${i}`));
     const heavy = nodes.filter((node) => node === 'heavy').length;
     expect(nodes.includes('idle')).toBe(false);
-    expect(heavy / 60_000 / (3 / 12)).toBeGreaterThan(2 - peakOfTen);
-    expect(heavy / 60_000 / (3 / 12)).toBeLessThan(peakOfTen);
+    expect(heavy / count / (3 / 12)).toBeGreaterThan(2 - peakOfTen);
+    expect(heavy / count / (3 / 12)).toBeLessThan(peakOfTen);
   });
 
   it('changes the weight of a node that is added again', () => {

@@ -2,10 +2,11 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { hashKey32, RendezvousHash } from 'quorate/hashing';
 import { mix32 } from '../../../src/base/hashing/mix.js';
-import { minusLog, unitOf } from '../../../src/base/hashing/rendezvous.js';
+import { minusLog } from '../../../src/base/hashing/rendezvous.js';
 import { budget } from '../../budget.js';
 import { consistentHashSuite } from './consistent-hash-suite.js';
-import { moved, names } from './moved.js';
+import { names } from './moved.js';
+import { bits } from './rendezvous-fixtures.js';
 
 consistentHashSuite('RendezvousHash', {
   make: (nodes) => new RendezvousHash(nodes),
@@ -53,21 +54,6 @@ describe('rendezvous hashing', () => {
     }
   });
 
-  it('moves as many keys as a greater weight brings, and no others', () => {
-    const before = new RendezvousHash(names(10));
-    const after = new RendezvousHash(names(10));
-    after.add('node-0003', 2);
-    let won = 0;
-    for (let i = 0; i < 20_000; i++) {
-      const [from, to] = [before.get(`key-${i}`), after.get(`key-${i}`)];
-      if (from === to) continue;
-      expect(to).toBe('node-0003');
-      won++;
-    }
-    expect(won / 20_000).toBeCloseTo(2 / 11 - 1 / 10, 2);
-    expect(moved(before, new RendezvousHash(names(9))).extra).toBe(0);
-  });
-
   it('gives a tie to the name that comes first', () => {
     const same = new RendezvousHash(['b', 'a', 'c'], { hash: () => 7 });
     expect([same.get('key'), same.getN('key', 3)]).toEqual(['a', ['a', 'b', 'c']]);
@@ -93,9 +79,6 @@ describe('rendezvous hashing', () => {
 });
 
 describe('the logarithm', () => {
-  const edges = [0, 1, 2, 2 ** 31 - 1, 2 ** 31, 3037000498, 3037000499, 3037000500, 2 ** 32 - 2, 2 ** 32 - 1];
-  const bits = fc.oneof(fc.integer({ min: 0, max: 2 ** 32 - 1 }), fc.constantFrom(...edges));
-
   it('is that of the platform, to 15 digits', () => {
     fc.assert(
       fc.property(bits, (b) => {
@@ -115,15 +98,5 @@ describe('the logarithm', () => {
       digest = mix32(mix32(digest ^ view.getUint32(0)) ^ view.getUint32(4));
     }
     expect(digest).toBe(735_344_310);
-  });
-
-  it('decreases strictly, and is never below 1 - u', () => {
-    const check = (b: number): void => {
-      expect(minusLog(b)).toBeGreaterThanOrEqual(1 - unitOf(b));
-      if (b > 0) expect(minusLog(b)).toBeLessThan(minusLog(b - 1));
-    };
-    edges.forEach(check);
-    fc.assert(fc.property(bits, check), { numRuns: budget(300, 5000) });
-    for (let b = 2 ** 32 - 5000; b < 2 ** 32; b++) check(b); // where both margins are least
   });
 });

@@ -84,7 +84,7 @@ it.each<[string, (nodes: Nodes) => Ring]>([
         for (let i = 0; i < 50; i++) expect(ring.getN(`key-${i}`, 8)).toEqual(fresh.getN(`key-${i}`, 8));
       }
     }),
-    { numRuns: budget(8, 40) },
+    { numRuns: budget(4, 40) },
   );
 });
 

@@ -90,7 +90,7 @@ describe('tally', () => {
         const cast = Object.fromEntries(system.members.map((id, i) => [id, own[i]]));
         expect(tally(system, cast as Record<string, boolean>)).toBe(naiveTally(system, own));
       }),
-      { numRuns: budget(200, 2000) },
+      { numRuns: budget(60, 2000) },
     );
   });
 });
@@ -112,7 +112,7 @@ describe('isQuorum', () => {
       fc.property(anySystem(6), (system) => {
         for (const set of subsets(system.members)) expect(isQuorum(system, set)).toBe(holds(system, set));
       }),
-      { numRuns: budget(40, 300) },
+      { numRuns: budget(15, 300) },
     );
   });
 
@@ -136,7 +136,7 @@ describe('committedIndex', () => {
         const own = all.slice(0, system.members.length);
         expect(committedIndex(system, own)).toBe(naiveCommitted(system, own));
       }),
-      { numRuns: budget(400, 3000) },
+      { numRuns: budget(100, 3000) },
     );
   });
 

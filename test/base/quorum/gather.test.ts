@@ -504,7 +504,7 @@ describe('a gathering in any system', () => {
         await said.settled;
         expect(clock.armed).toBe(0);
       }),
-      { numRuns: budget(150, 600) },
+      { numRuns: budget(60, 600) },
     );
   });
 });

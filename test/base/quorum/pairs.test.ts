@@ -44,7 +44,7 @@ describe('disjointQuorums', () => {
         expect(minimalQuorums(first).map((set) => [...set])).toContainEqual(one);
         expect(minimalQuorums(second).map((set) => [...set])).toContainEqual(other);
       }),
-      { numRuns: budget(100, 1000) },
+      { numRuns: budget(40, 1000) },
     );
   });
 

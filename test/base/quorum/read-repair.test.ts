@@ -1,27 +1,18 @@
 import { describe, expect, it } from 'vitest';
-import { seededRandom, TimeoutError, type NodeId } from '../../../src/entries/core.js';
+import { TimeoutError, type NodeId } from '../../../src/entries/core.js';
 import {
-  gather,
   majority,
   readRepair,
   readWrite,
   readWriteCounts,
-  readWriteGrid,
   type QuorumNotReachedError,
   type ReadRepairOptions,
   type ReadWriteSystem,
 } from '../../../src/entries/quorum.js';
-import {
-  checkLinearizability,
-  HistoryRecorder,
-  registerModel,
-  type History,
-  type RegisterInput,
-} from '../../../src/entries/testing.js';
-import { budget, seedsFor } from '../../budget.js';
+import { checkLinearizability, registerModel } from '../../../src/entries/testing.js';
+import { seedsFor } from '../../budget.js';
 import { broken, CountingClock, failed, watch, type Watched } from './scripted.js';
-
-const three = readWrite({ read: majority(['a', 'b', 'c']), write: majority(['a', 'b', 'c']) });
+import { compare, history, three, type Reader } from './read-repair-fixtures.js';
 
 /** What one replica does: its version, after how long it answers reads and writes, and how writes end. */
 type Line = readonly [version: number, readMs: number, writeMs: number, writes?: 'fails' | 'never'];
@@ -152,120 +143,14 @@ describe('readRepair', () => {
   });
 });
 
-/** A version of a register: writers number theirs above all they have read, and ids break ties. */
-interface Version {
-  readonly number: number;
-  readonly writer: number;
-  readonly value: string;
-}
-
-const compare = (a: Version, b: Version): number => a.number - b.number || a.writer - b.writer;
-
-const ids = ['a', 'b', 'c', 'd', 'e', 'f'];
-/** Systems, and how many of their members may crash. */
-const registers: readonly (readonly [systems: ReadWriteSystem, crashes: number])[] = [
-  [three, 1],
-  [readWrite({ read: majority(ids.slice(0, 5)), write: majority(ids.slice(0, 5)) }), 2],
-  [readWriteCounts(ids.slice(0, 5), { read: 2, write: 4 }), 1],
-  [readWriteCounts(ids.slice(0, 4), { read: 3, write: 2 }), 1],
-  [readWriteGrid([ids.slice(0, 2), ids.slice(2, 4), ids.slice(4)]), 1],
-];
-
-/** In-memory replicas behind a network with random delays; some crash, each at some time. */
-class Cluster {
-  readonly clock = new CountingClock();
-  readonly #random: () => number;
-  readonly #versions = new Map<NodeId, Version>();
-  readonly #crashed = new Set<NodeId>();
-
-  constructor(members: readonly NodeId[], crashes: number, random: () => number) {
-    this.#random = random;
-    for (const id of members) this.#versions.set(id, { number: 0, writer: 0, value: 'none' });
-    const from = Math.floor(random() * members.length);
-    for (let i = 0; i < crashes; i++) {
-      const crashing = members[(from + i) % members.length]!;
-      this.clock.after(random() * 600, () => this.#crashed.add(crashing));
-    }
-  }
-
-  sleep(ms: number): Promise<void> {
-    return new Promise((resolve) => this.clock.after(this.#random() * ms, resolve));
-  }
-
-  readonly read = (member: NodeId): Promise<Version> => this.#call(member, 100, () => this.#versions.get(member)!);
-
-  readonly write = (member: NodeId, version: Version): Promise<void> =>
-    this.#call(member, 300, () => {
-      if (compare(version, this.#versions.get(member)!) > 0) this.#versions.set(member, version);
-    });
-
-  async #call<Value>(member: NodeId, slowMs: number, handle: () => Value): Promise<Value> {
-    await this.#travel(slowMs);
-    const value = this.#crashed.has(member) ? new Promise<never>(() => {}) : handle();
-    await this.#travel(slowMs);
-    return value;
-  }
-
-  /** Quick or slow: so writes are half done for a while. */
-  #travel(slowMs: number): Promise<void> {
-    return this.sleep(this.#random() < 0.4 ? slowMs : 10);
-  }
-}
-
-type Reader = (cluster: Cluster, systems: ReadWriteSystem) => Promise<Version>;
-
 const repairing: Reader = async (cluster, systems) => {
   const { clock, read, write } = cluster;
   return (await readRepair({ clock, systems, read, write, compare, timeoutMs: 1000, hedgeAfterMs: 40 })).value;
 };
 
-/** The same without the second half. */
-const plain: Reader = async ({ clock, read }, { read: system }) => {
-  const { yes } = await gather(read, system, { clock, timeoutMs: 1000, hedgeAfterMs: 40, stopRest: true });
-  return [...yes.values()].sort(compare).at(-1)!;
-};
-
-async function writeOnce(cluster: Cluster, { read, write }: ReadWriteSystem, writer: number, value: string) {
-  const { clock } = cluster;
-  const { yes } = await gather(cluster.read, read, { clock, timeoutMs: 1000 });
-  const number = Math.max(...[...yes.values()].map((version) => version.number)) + 1;
-  await gather((member) => cluster.write(member, { number, writer, value }), write, { clock, timeoutMs: 1000 });
-}
-
-/** What two writers and three readers saw. */
-async function history(seed: number, reader: Reader): Promise<History<RegisterInput, unknown>> {
-  const random = seededRandom(seed);
-  const [system, crashes] = registers[seed % registers.length]!;
-  const cluster = new Cluster(system.read.members, crashes, random);
-  const recorder = new HistoryRecorder<RegisterInput, unknown>({ clock: cluster.clock });
-  const client = async (name: string, operate: (i: number) => Promise<unknown>): Promise<void> => {
-    for (let i = 0; i < 6; i++) {
-      await cluster.sleep(60);
-      await operate(i).catch(() => {}); // its outcome is in the history
-    }
-    done.add(name);
-  };
-  const done = new Set<string>();
-  for (const writer of [1, 2]) {
-    void client(`writer ${writer}`, (i) => {
-      const value = `${writer}.${i}`;
-      return recorder.record(`writer ${writer}`, { op: 'write', value }, () =>
-        writeOnce(cluster, system, writer, value),
-      );
-    });
-  }
-  for (const name of ['x', 'y', 'z']) {
-    const read = async (): Promise<unknown> => (await reader(cluster, system)).value;
-    void client(name, () => recorder.record(name, { op: 'read' }, read));
-  }
-  await cluster.clock.run(20_000);
-  expect([done.size, cluster.clock.armed]).toEqual([5, 0]);
-  return recorder.history();
-}
-
 describe('a register that is read with readRepair', () => {
   it('is atomic: the history of its clients is linearizable', async () => {
-    const seeds = seedsFor(8, 150);
+    const seeds = seedsFor(4, 150);
     let reads = 0;
     for (const seed of seeds) {
       const operations = await history(seed, repairing);
@@ -275,20 +160,6 @@ describe('a register that is read with readRepair', () => {
     }
 
     expect(reads).toBeGreaterThan(0.9 * 18 * seeds.length);
-  });
-
-  it('is not without the write back: a second read finds what is older', async () => {
-    let violations = 0;
-    for (let seed = 0; seed < budget(12, 150); seed++) {
-      const operations = await history(seed, plain);
-      const result = checkLinearizability(operations, registerModel('none'));
-      if (result.verdict !== 'violation') continue;
-      violations++;
-      const culprit = operations[result.culprit]!;
-      expect(culprit.input.op).toBe('read');
-    }
-
-    expect(violations).toBeGreaterThan(budget(0, 10));
   });
 });
 

@@ -1,32 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import {
-  Barrier,
-  Election,
-  lockAll,
-  Mutex,
-  ReadWriteLock,
-  Registry,
-  Semaphore,
-  type CoordinationStore,
-  type LockOptions,
-} from '../../../src/entries/coordination.js';
+import { Mutex, Registry, Semaphore } from '../../../src/entries/coordination.js';
 import { QuorateError } from '../../../src/entries/core.js';
 import { readAnswer } from '../../../src/services/coordination/etcd/answers.js';
-import { budget } from '../../budget.js';
 import { StoreCluster } from './embedded/store-cluster.js';
 import { Owners } from './owners.js';
-
-type Wait = (store: CoordinationStore, options?: LockOptions) => Promise<unknown>;
-
-const short = { ttlMs: 1000 };
-const waits = Object.entries<Wait>({
-  'a mutex': (store, options) => new Mutex(store, 'a', short).lock(options),
-  'a reader': (store, options) => new ReadWriteLock(store, 'a', short).read.lock(options),
-  'several locks': (store, options) => lockAll([new Mutex(store, 'a', short), new Mutex(store, 'b', short)], options),
-  'a permit': (store, options) => new Semaphore(store, 'a', 1, short).acquire(options),
-  'a campaign': (store, options) => new Election(store, 'a', short).campaign(options),
-  'a barrier': (store, options) => new Barrier(store, 'a', 1, short).wait(options),
-});
+import { short, type Wait, waits } from './outages-fixtures.js';
 
 const tries = Object.entries<Wait>({
   tryLock: (store) => new Mutex(store, 'a', short).tryLock(),
@@ -86,20 +64,6 @@ describe('a wait that begins while the store is away', () => {
     const waiting = new Mutex(store, 'a').lock({ timeoutMs: 3000 }).catch((error: unknown) => error);
     expect(await owners.settled(waiting)).not.toHaveProperty('cause');
   });
-
-  it.each(budget(waits.slice(0, 1), waits))(
-    'outlasts the time limit of calls to an embedded store: %s',
-    async (_, wait) => {
-      const cluster = await StoreCluster.start();
-      const { id, store } = cluster.client();
-      await cluster.settled(store.get('k'));
-      cluster.cut(id);
-      const start = store.clock.now();
-      store.clock.after(40_000, () => cluster.cut(id, false));
-      await cluster.settled(wait(store));
-      expect(store.clock.now() - start).toBeGreaterThanOrEqual(40_000);
-    },
-  );
 
   it('fails when an embedded store has never answered: its address may be wrong', async () => {
     const cluster = await StoreCluster.start();

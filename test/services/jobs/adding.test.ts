@@ -3,24 +3,8 @@ import { z } from 'zod';
 import { deferred } from '../../../src/base/waiting/index.js';
 import { QuorateError } from '../../../src/entries/core.js';
 import { Jobs, type JobEngine, type JobOptions, type QueueOptions } from '../../../src/entries/jobs.js';
-import { Adder } from '../../../src/services/jobs/adder.js';
-import { Link } from '../../../src/services/jobs/link.js';
-import { drive } from './drive.js';
-import { newJobs } from './embedded/drafts.js';
-import { overlay } from './model-engine.js';
 import { away, never, range, World } from './world.js';
-
-const MIB = 1024 ** 2;
-
-/** An engine that takes all jobs, and notes their inputs by request. */
-function recording() {
-  const requests: unknown[][] = [];
-  const add: JobEngine['add'] = async (jobs) => (
-    requests.push(jobs.map(({ input }) => JSON.parse(input) as unknown)),
-    jobs.map(() => true)
-  );
-  return { requests, add };
-}
+import { many, MIB, recording } from './adding-fixtures.js';
 
 describe('inputs', () => {
   it('are checked at add, and handlers get what the schema makes of them', async () => {
@@ -173,16 +157,6 @@ describe('add', () => {
     expect(await world.end(ends)).toMatchObject([{ reason: 'enough' }, { value: {} }, { value: {} }]);
   });
 
-  it('has no room while 100,000 jobs wait, and has it again once they are sent', async () => {
-    const { model, clock } = new World();
-    const adder = new Adder(new Link('Jobs', overlay(model, { add: async () => [] }), { clock }));
-    const jobs = newJobs(1000);
-    const sent = range(100).map(() => (adder.checkRoom(), adder.add(jobs, Promise.resolve())));
-    expect(() => adder.checkRoom()).toThrow(expect.objectContaining({ code: 'overloaded' }));
-    await drive(clock, Promise.all(sent));
-    expect(() => adder.checkRoom()).not.toThrow();
-  });
-
   it('refuses only the callers whose queue is full', async () => {
     const jobs = new World().open();
     const [small, large] = [jobs.queue('small', { maxJobs: 2 }), jobs.queue('large')];
@@ -292,18 +266,6 @@ describe('add', () => {
 });
 
 describe('addMany', () => {
-  const many = (count: number) => range(count).map((input) => ({ input }));
-
-  it('sends up to 1,000 jobs or 4 MiB in a step', async () => {
-    const { requests, add } = recording();
-    const queue = new World().open({ add }).queue('q');
-    expect(await queue.addMany([])).toEqual([]);
-    expect(await queue.addMany(many(2001))).toHaveLength(2001);
-    expect(requests.flat()).toEqual(range(2001));
-    await queue.addMany(range(5).map(() => ({ input: 'x'.repeat(MIB - 2) })));
-    expect(requests.map(({ length }) => length)).toEqual([1000, 1000, 1, 4, 1]);
-  });
-
   it.each([2, 1001])('adds none of %i if the last is wrong', async (count) => {
     const queue = new World().open().queue('q', { input: z.number().max(count - 2) });
     await expect(queue.addMany(many(count))).rejects.toMatchObject({ code: 'invalid-input' });

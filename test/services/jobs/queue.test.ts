@@ -1,5 +1,4 @@
 import { describe, expect, it, vi } from 'vitest';
-import { z } from 'zod';
 import { Jobs, type JobEngine, type NewJob } from '../../../src/entries/jobs.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { changeJobs, countQueues, retryDead } from '../../../src/services/jobs/operate.js';
@@ -67,19 +66,6 @@ describe('children', () => {
     const namesOf = ({ id, children }: NewJob): string[] =>
       children ? [id, children.group, ...children.jobs.flatMap(namesOf)] : [id];
     expect(new Set(sent.flatMap(namesOf)).size).toBe(15);
-  });
-
-  it('are checked with their parent, and may be 999', async () => {
-    const queue = new World().open().queue('q', { input: z.number() });
-    const children = range(1000).map((n) => queue.child(n));
-    const wrong = [queue.child(1, { children: [queue.child('x' as never)] })];
-    await expect(queue.add(0, { children: wrong })).rejects.toMatchObject({ code: 'invalid-input' });
-    await expect(queue.add(0, { children })).rejects.toMatchObject({ code: 'too-large' });
-    await expect(queue.add(0, { children: [children[0]!], delayMs: 1 })).rejects.toMatchObject({
-      code: 'invalid-option',
-    });
-    await queue.add(0, { children: children.slice(1) });
-    expect((await queue.counts()).waiting).toBe(1000);
   });
 });
 
@@ -156,17 +142,6 @@ describe('result', () => {
     void Promise.allSettled(added.map(({ id }) => queue.result(id)));
     await world.run();
     expect(get).toHaveBeenCalledTimes(1 + 16);
-  });
-
-  it('does not ask for a crowd of callers again at each job that ends', async () => {
-    const world = new World();
-    const states = vi.fn(world.model.states.bind(world.model));
-    const queue = world.open({ states }).queue('q');
-    const added = await queue.addMany(range(300).map((input) => ({ input, delayMs: input < 20 ? input : 1e6 })));
-    const results = added.map(({ id }) => queue.result(id).catch(() => {}));
-    queue.work(({ input }) => input);
-    expect(await world.end(Promise.all(results.slice(0, 20)), 1)).toEqual(range(20));
-    expect(states.mock.calls.length).toBeLessThan(6);
   });
 
   it('has one watch for all callers, also if each asks for the queue anew', async () => {

@@ -40,13 +40,6 @@ describe('openReplicaRouter', () => {
     expect(b.polls).toBe(polls);
   });
 
-  it('waits for a primary that is slow to connect', async () => {
-    const { a, clock, open } = await openWorld();
-    a.state = 'frozen';
-    clock.after(3000, () => a.thaw());
-    expect((await open()).status().primary).toBe('a');
-  });
-
   it('starts without a replica that is down, and reports it', async () => {
     const { c, open, errors } = await openWorld();
     c.state = 'refusing';

@@ -35,7 +35,7 @@ async function run(seed: number): Promise<{ wentBack: number; onReplicas: number
 
 it('no session reads less than it has written or read', async () => {
   let onReplicas = 0;
-  for (const seed of seedsFor(5, 50)) {
+  for (const seed of seedsFor(2, 50)) {
     const result = await run(seed);
     expect(result.wentBack, `seed ${seed}`).toBe(0);
     onReplicas += result.onReplicas;

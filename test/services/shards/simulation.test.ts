@@ -116,7 +116,7 @@ class Simulation extends Owners {
   }
 }
 
-it.each(seedsFor(2, 100))(
+it.each(seedsFor(1, 100))(
   'a shard has one valid owner at a time, with growing tokens, and all come to rest evenly: seed %i',
   async (seed) => {
     const simulation = new Simulation(seed);

@@ -1,7 +1,7 @@
 import type { Mutant } from '../../mutants.js';
 
 const at = 'test/services/transaction/at/on-sqlite.test.ts';
-const logic = 'test/services/transaction/at/on-sqlite.test.ts';
+const logic = 'test/services/transaction/at/on-sqlite.system.test.ts';
 const held = 'test/services/transaction/held/branches.test.ts';
 const xa = 'test/services/transaction/xa/branches.test.ts';
 
@@ -86,7 +86,7 @@ export const branchesMutants: readonly Mutant[] = [
   },
   {
     name: 'an undo takes a hidden row for one that is gone',
-    suite: logic,
+    suite: 'test/services/transaction/at/on-servers.system.test.ts',
     file: 'services/transaction/at/changes.ts',
     find: 'mayBeHidden || takenKeys.has(key)',
     replace: 'takenKeys.has(key)',

@@ -61,7 +61,7 @@ export const balancerMutants: readonly Mutant[] = [
   },
   {
     name: 'a list is refused that would fit if the old nodes left first',
-    suite: 'test/traffic/balancer/replace-nodes.test.ts',
+    suite: 'test/traffic/balancer/replace-nodes.system.test.ts',
     file: 'traffic/balancer/replace-nodes.ts',
     find: 'if (!fits) throw error;',
     replace: 'throw error;',
@@ -75,7 +75,7 @@ export const balancerMutants: readonly Mutant[] = [
   },
   {
     name: 'each refusal looks at all nodes',
-    suite: 'test/traffic/balancer/growth.test.ts',
+    suite: 'test/traffic/balancer/growth.system.test.ts',
     file: 'traffic/balancer/members.ts',
     find: '      this.#active = null; // so that refusals look at no node\n',
     replace: '',

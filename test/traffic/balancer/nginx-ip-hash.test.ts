@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { NginxIpHash, type Nodes } from 'quorate/balancer';
 import { balancerSuite } from './balancer-suite.js';
 
@@ -30,11 +30,13 @@ const HASHES = Array.from({ length: 6271 }, (_, hash) => `node-${hash}`);
 
 describe('NginxIpHash', () => {
   // As many nodes as there are hashes, so that each hash is a node's.
+  const byHash = ipHash(HASHES);
+
   it.each(VECTORS)('hashes %s, and on from there when a node is down', (address, hashes) => {
-    const balancer = ipHash(HASHES);
+    onTestFinished(() => hashes.forEach((hash) => byHash.setAvailable(`node-${hash}`, true)));
     for (const hash of hashes) {
-      expect(balancer.pick(address).node).toBe(`node-${hash}`);
-      balancer.setAvailable(`node-${hash}`, false);
+      expect(byHash.pick(address).node).toBe(`node-${hash}`);
+      byHash.setAvailable(`node-${hash}`, false);
     }
   });
 
@@ -61,7 +63,7 @@ describe('NginxIpHash', () => {
   it.each([undefined, '', 'unix:', 'localhost', '10.0.0', '10.0.0.256', '1:2', 'fe80::1%eth0'])(
     'hashes %j, which is no address, as 0.0.0.0',
     (address) => {
-      expect(ipHash(HASHES).pick(address).node).toBe('node-295');
+      expect(byHash.pick(address).node).toBe('node-295');
     },
   );
 

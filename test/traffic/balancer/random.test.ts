@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from 'quorate/core';
-import { Random, RoundRobin, WeightedRandom, type Nodes } from 'quorate/balancer';
+import { Random, WeightedRandom, type Nodes } from 'quorate/balancer';
 import { tally, thousand, thousandTotal } from './active-nodes.js';
 import { balancerSuite } from './balancer-suite.js';
 import { budget } from '../../budget.js';
@@ -87,15 +87,6 @@ describe.each([
       ),
       9,
     );
-  });
-
-  it('lets no herd form: 200 clients with one request each spread, where round robin sends all to one', () => {
-    const nodes = Array.from({ length: 200 }, (_, i) => `n${i}`);
-    const random = seededRandom(5);
-    const requests = tally({ pick: () => make(nodes, random).pick() }, 200);
-    expect(Math.max(...requests.values())).toBeLessThan(8); // ln n / ln ln n = 3.2 and a little
-    expect(requests.size).toBeGreaterThan(104); // 1 - 1/e of all, less five sigma
-    expect(tally({ pick: () => new RoundRobin(nodes).pick() }, 10).get('n0')).toBe(10);
   });
 });
 

@@ -10,13 +10,11 @@ import {
   type Balancer,
   type Nodes,
 } from 'quorate/balancer';
-import { ConnectionLimits, HealthGate, PriorityLevels, TwoLevels } from 'quorate/balancer/layers';
-import { AnchorHash, JumpHash, Maglev, NginxRing } from 'quorate/hashing';
+import { ConnectionLimits, HealthGate, TwoLevels } from 'quorate/balancer/layers';
+import { JumpHash, NginxRing } from 'quorate/hashing';
 import { HealthChecks } from 'quorate/health';
 import { VirtualClock } from 'quorate/testing';
-
-const key = (): string => 'key';
-const make = (): Balancer => new StaticRoundRobin();
+import { key, limited, make } from './replace-nodes-fixtures.js';
 
 describe('replaceNodes', () => {
   it('adds who is new and removes who is missing, and leaves the others their place', () => {
@@ -28,36 +26,7 @@ describe('replaceNodes', () => {
   });
 });
 
-/** Each has room for two nodes more, or for none. */
-const limited = {
-  StaticRoundRobin: (nodes: Nodes) =>
-    new StaticRoundRobin([...Array.from({ length: 4091 }, (_, i) => `x${i}`), ...nodes]),
-  'a layer around groups': (nodes: Nodes) => {
-    const levels = new HealthGate(new PriorityLevels({ make, priorityOf: () => 0 }));
-    replaceNodes(levels, [...Array.from({ length: 4091 }, (_, i) => `x${i}`), ...nodes]);
-    return levels;
-  },
-  AnchorHash: (nodes: Nodes) =>
-    new ConsistentHashing(nodes, { key, hash: (list) => new AnchorHash(list, { capacity: 5 }) }),
-  Maglev: (nodes: Nodes) => new ConsistentHashing(nodes, { key, hash: (list) => new Maglev(list, { tableSize: 5 }) }),
-  HealthChecks: (nodes: Nodes) => {
-    const checks = new HealthChecks({ check: () => {}, maxNodes: 5, clock: new VirtualClock() });
-    for (const node of nodes) checks.add(node as string);
-    return checks;
-  },
-};
-
 describe.each(Object.entries(limited))('A list for %s, which has room for it', (_, makeOne) => {
-  it('is taken though there is none for the old nodes beside the new ones', () => {
-    for (const count of [3, 5]) {
-      const target = makeOne(['a1', 'a2', 'a3', 'a4', 'a5'].slice(0, count));
-      const others = target.nodes.slice(0, -count);
-      const next = ['b1', 'b2', 'b3', 'b4', 'b5'].slice(0, count);
-      replaceNodes(target, [...others, ...next]);
-      expect([...target.nodes].sort()).toEqual([...others, ...next].sort());
-    }
-  });
-
   it('is refused when it is too long, and the nodes are as they were', () => {
     const target = makeOne(['a1', 'a2', 'a3']);
     const before = target.nodes;

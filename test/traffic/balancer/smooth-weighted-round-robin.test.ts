@@ -53,7 +53,7 @@ describe('SmoothWeightedRoundRobin', () => {
         const lags = new Lags();
         activeAtPicks(list).forEach((active, i) => lags.served(active, picks[i]!));
       }),
-      { numRuns: budget(40, 100) },
+      { numRuns: budget(15, 100) },
     );
   });
 

@@ -1,41 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { FleetCache, type FleetCacheOptions } from 'quorate/cache/fleet';
-import { HashRing } from 'quorate/hashing';
 import { openRequests } from 'quorate/host';
-import { VirtualClock } from 'quorate/testing';
-import { MemoryNetwork } from 'quorate/transport/memory';
 import { uncaughtDuring } from '../../replication/raft/node-cluster.js';
 import { catchWarnings } from '../../warnings.js';
-
-const ids = ['a', 'b', 'c'];
-const owned = (owner: string, members = ids): string => {
-  const ring = new HashRing(members);
-  return Array.from({ length: 1000 }, (_, i) => `key:${i}`).find((key) => ring.get(key) === owner)!;
-};
-
-/** Three members on virtual time, which load from one source. */
-function setUp(options: Partial<FleetCacheOptions<string>> = {}) {
-  const clock = new VirtualClock();
-  const network = new MemoryNetwork();
-  const loads: string[] = [];
-  const errors: unknown[] = [];
-  const source = { value: 'old' as string | undefined };
-  const open = (id: string, more: Partial<FleetCacheOptions<string>> = {}): FleetCache<string> =>
-    new FleetCache({
-      transport: network.transport(id),
-      members: ids,
-      clock,
-      load: (key) => {
-        loads.push(`${id} ${key}`);
-        return source.value;
-      },
-      onError: (error) => errors.push(error),
-      ...options,
-      ...more,
-    });
-  const [a, b, c] = ids.map((id) => open(id)) as [FleetCache<string>, FleetCache<string>, FleetCache<string>];
-  return { clock, network, loads, errors, source, open, a, b, c };
-}
+import { ids, owned, setUp } from './fleet-fixtures.js';
 
 describe('a fleet of caches', () => {
   it('warns the process of an owner that stays away, not of one that restarts', async () => {
@@ -175,27 +142,6 @@ describe('a delete', () => {
     network.connect('a', 'b');
     await clock.run(1000);
     expect([await b.fetch(key), a.status().behind]).toEqual(['new', []]);
-  });
-
-  it('makes a member that missed more than 1000 forget everything, also when it misses one more', async () => {
-    const { a, b, network, clock } = setUp();
-    await b.fetch(owned('b'));
-    network.disconnect('a', 'b');
-    for (let i = 0; i < 1002; i++) await a.delete(`other:${i}`);
-    network.connect('a', 'b');
-    await clock.run(1000);
-    expect(b.status().own.entries).toBe(0);
-  });
-
-  it('makes a member that missed more than 1000 forget everything', async () => {
-    const { a, b, network, clock } = setUp();
-    const kept = owned('b');
-    await b.fetch(kept);
-    network.disconnect('a', 'b');
-    for (let i = 0; i < 1001; i++) await a.delete(`other:${i}`);
-    network.connect('a', 'b');
-    await clock.run(1000);
-    expect(b.status().own.entries).toBe(0);
   });
 });
 

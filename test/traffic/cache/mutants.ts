@@ -31,14 +31,14 @@ export const cacheMutants: readonly Mutant[] = [
   },
   {
     name: 'W-TinyLFU admits a newcomer that is used as often as the victim',
-    suite: policies,
+    suite: 'test/traffic/cache/policies.system.test.ts',
     file: 'traffic/cache/w-tiny-lfu.ts',
     find: 'uses > least ||',
     replace: 'uses >= least ||',
   },
   {
     name: 'what was popular once is never forgotten',
-    suite: policies,
+    suite: 'test/traffic/cache/policies.system.test.ts',
     file: 'traffic/cache/w-tiny-lfu.ts',
     find: 'this.#counts[place]! >>= 1;',
     replace: 'this.#counts[place]! >>= 0;',
@@ -192,7 +192,7 @@ export const cacheMutants: readonly Mutant[] = [
   },
   {
     name: 'a member that must forget everything forgets only what it misses later',
-    suite: 'test/traffic/cache/fleet.test.ts',
+    suite: 'test/traffic/cache/fleet.system.test.ts',
     file: 'traffic/cache/fleet/fleet-cache.ts',
     find: 'missed === null || keys === null ?',
     replace: 'keys === null ?',

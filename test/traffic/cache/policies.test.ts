@@ -1,41 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { Cache, Lru, Sieve, WTinyLfu, type Entry, type EvictionPolicyClass } from 'quorate/cache';
+import { Lru, Sieve, WTinyLfu, type EvictionPolicyClass } from 'quorate/cache';
 import { seededRandom } from 'quorate/core';
 import { seedsFor } from '../../budget.js';
 import { NaiveLru, NaiveSieve, NaiveWTinyLfu, type NaiveCache } from './naive-policies.js';
-import { zipfTrace } from './traces.js';
-
-/** A cache that gets what it lacks, and what it gave up. */
-function setUp(Policy: EvictionPolicyClass, maxEntries: number, seed = 7) {
-  const evicted: unknown[] = [];
-  class Recorded extends (Policy as typeof Lru) {
-    override evict(): Entry {
-      const entry = super.evict();
-      evicted.push(entry.key);
-      return entry;
-    }
-  }
-  const cache = new Cache<unknown, true>({
-    maxEntries,
-    policy: Recorded,
-    random: seededRandom(seed),
-  });
-  const request = (key: unknown): boolean => {
-    const isHit = cache.get(key) === true;
-    if (!isHit) cache.set(key, true);
-    return isHit;
-  };
-  return { cache, evicted, request };
-}
-
-function hits(Policy: EvictionPolicyClass, maxEntries: number, trace: readonly number[]): number {
-  const { request } = setUp(Policy, maxEntries);
-  return trace.filter(request).length;
-}
-
-it('W-TinyLFU has the pinned hits with 100 entries', () => {
-  expect(hits(WTinyLfu, 100, zipfTrace())).toBe(102_704);
-});
+import { setUp } from './policies-fixtures.js';
 
 it('SIEVE gives up the pinned keys of a short trace', () => {
   const { evicted, request } = setUp(Sieve, 3);
@@ -49,7 +17,7 @@ describe('a policy and its naive twin', () => {
     ['SIEVE', Sieve, (size) => new NaiveSieve(size)],
     ['W-TinyLFU', WTinyLfu, (size, random) => new NaiveWTinyLfu(size, random)],
   ])('%s: give up the same keys', (_name, Policy, makeTwin) => {
-    for (const seed of seedsFor(6, 1000)) {
+    for (const seed of seedsFor(3, 1000)) {
       const random = seededRandom(seed, 1);
       const size = 1 + Math.floor(random() * (seed % 10 === 1 ? 400 : 30));
       const { cache, evicted, request } = setUp(Policy, size, seed);

@@ -1,14 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { seededRandom } from '../../../src/entries/core.js';
-import { configureNfdE, configureNfdS, LinkStatistics, type LinkEstimate } from '../../../src/entries/detector.js';
+import { configureNfdE, LinkStatistics } from '../../../src/entries/detector.js';
 import { budget } from '../../budget.js';
-
-interface Heartbeat {
-  readonly at: number;
-  readonly sequence: number;
-  readonly sentAt: number;
-}
+import { measured, type Heartbeat } from './link-statistics-fixtures.js';
 
 /** What there is to know of all heartbeats that came, each time from the beginning. */
 function naive(heartbeats: readonly Heartbeat[], windowSize: number): { loss: number; delays: number[] } {
@@ -60,46 +54,12 @@ describe('LinkStatistics', () => {
     fc.assert(property, { numRuns: budget(50, 300) });
   });
 
-  /** Some heartbeats a second apart, of which one in so many is lost, and the others take 20 ms on average. */
-  function measured(options: { offsetMs?: number; synchronisedClocks?: boolean; seed?: number } = {}): LinkEstimate {
-    const { offsetMs = 0, synchronisedClocks = false, seed = 1 } = options;
-    const random = seededRandom(seed);
-    const link = new LinkStatistics({ windowSize: 20_000, synchronisedClocks });
-    const arrivals: Heartbeat[] = [];
-    for (let sequence = 0; sequence < 50_000; sequence++) {
-      const sentAt = sequence * 10;
-      if (random() >= 0.02) arrivals.push({ at: sentAt - 20 * Math.log(1 - random()), sequence, sentAt });
-    }
-    arrivals.sort((one, other) => one.at - other.at); // many are overtaken
-    for (const { at, sequence, sentAt } of arrivals) link.heartbeat(at, sequence, sentAt + offsetMs);
-    return link.estimate();
-  }
-
   it('find what a link does', () => {
     const { loss, delay } = measured({ synchronisedClocks: true });
     expect(loss).toBeGreaterThan(0.017);
     expect(loss).toBeLessThan(0.023);
     expect(Math.abs(delay.meanMs / 20 - 1)).toBeLessThan(0.03);
     expect(Math.abs(delay.varianceMs2 / 400 - 1)).toBeLessThan(0.06);
-  });
-
-  it('know the variance, and not the mean, when clocks are apart', () => {
-    const apart = measured({ offsetMs: -1.7e12 });
-    expect(apart.delay.meanMs).toBeNaN();
-    expect(apart.loss).toBe(measured().loss);
-    // A number near 1.7e12 has a resolution of 0.0002.
-    expect(Math.abs(apart.delay.varianceMs2 / measured().delay.varianceMs2 - 1)).toBeLessThan(1e-5);
-  });
-
-  it('go straight into a configuration', () => {
-    const wanted = { mistakeRecurrenceMs: 86_400_000, mistakeDurationMs: 1000 };
-    const ofE = configureNfdE({ ...wanted, detectionBeyondDelayMs: 1000, ...measured() });
-    expect(ofE.quality.mistakeRecurrenceMs).toBeGreaterThan(86_400_000);
-    const ofS = configureNfdS({ ...wanted, detectionTimeMs: 1000, ...measured({ synchronisedClocks: true }) });
-    expect(Math.abs(ofS.intervalMs / ofE.intervalMs - 1)).toBeLessThan(0.1);
-    expect(() => configureNfdS({ ...wanted, detectionTimeMs: 1000, ...measured() })).toThrow(
-      'delay.meanMs is NaN; it must be a number from 0; LinkStatistics measures it only with synchronisedClocks',
-    );
   });
 
   it('know nothing before the first heartbeat, and say so', () => {

@@ -11,7 +11,7 @@ export const detectorMutants: readonly Mutant[] = [
   },
   {
     name: 'the sums of a window collect rounding errors for ever',
-    suite: 'test/traffic/detector/stability.test.ts',
+    suite: 'test/traffic/detector/stability.system.test.ts',
     file: 'traffic/detector/windowed-detector.ts',
     find: 'if (place + 1 === size) this.completeLap();',
     replace: 'if (place + 1 === size) this.put(Window.Place, 0);',
@@ -130,7 +130,7 @@ export const detectorMutants: readonly Mutant[] = [
   },
   {
     name: 'rounding makes a variance negative, and a dead peer is never suspected',
-    suite: 'test/traffic/detector/stability.test.ts',
+    suite: 'test/traffic/detector/stability.system.test.ts',
     file: 'traffic/detector/windowed-detector.ts',
     find: 'Math.max(0, ',
     replace: 'Math.max(-Infinity, ',

@@ -8,26 +8,14 @@ import {
   discrete,
   exponential,
   exponentialIntegral,
-  midpointSum,
   qZero,
-  smooth,
   steppedIntegral,
   theorem5,
   u,
   uniform,
   type Setting,
 } from './naive-quality.js';
-
-const relative = (found: number, expected: number): number => Math.abs(found / expected - 1);
-
-/** The quality is what theorem 5 says with this integral of u. */
-function agrees(setting: Setting, integral: number, error: number): void {
-  const found = qualityOfNfdS(setting);
-  const expected = theorem5(setting, integral);
-  expect(relative(found.mistakeRecurrenceMs, expected.recurrence)).toBeLessThan(error);
-  expect(relative(found.mistakeDurationMs, expected.duration)).toBeLessThan(error);
-  expect(Math.abs(found.queryAccuracy - expected.accuracy)).toBeLessThan(error);
-}
+import { agrees, relative } from './quality-of-service-fixtures.js';
 
 describe('qualityOfNfdS', () => {
   // Interval 1 s, loss 1 %, exponential delays of 20 ms on average.
@@ -74,21 +62,7 @@ describe('qualityOfNfdS', () => {
       fc.pre(u(0, any) > 1e-200);
       agrees(any, exponentialIntegral(any, meanMs), 1e-9);
     });
-    fc.assert(property, { numRuns: budget(30, 500) });
-  });
-
-  it('is what a fine sum says for other delays', () => {
-    const logLogistic = smooth((ms) => (ms <= 0 ? 1 : 1 / (1 + (ms / 30) ** 3)));
-    const late = smooth((ms) => 1 / (1 + Math.exp((ms - 437) / 0.05)));
-    const twoHumps = smooth((ms) => 0.5 / (1 + Math.exp((ms - 250) / 2)) + 0.5 / (1 + Math.exp((ms - 750) / 2)));
-    for (const delay of [logLogistic, uniform(0, 900), uniform(300, 310), late, twoHumps]) {
-      for (const shiftMs of budget([250], [0, 250, 1000, 2300])) {
-        for (const loss of [0, 0.02]) {
-          const any = { intervalMs: 1000, shiftMs, loss, delay };
-          if (u(0, any) > 1e-300) agrees(any, midpointSum(any, budget(200_000, 400_000)), 1e-6);
-        }
-      }
-    }
+    fc.assert(property, { numRuns: budget(12, 500) });
   });
 
   it('is exact where delays have steps, also at freshness points', () => {
@@ -141,27 +115,6 @@ describe('qualityOfNfdS', () => {
     expect(relative(silent.mistakeDurationMs, expected)).toBeLessThan(1e-6);
   });
 
-  it('is what a simulation shows', () => {
-    const random = seededRandom(1);
-    const [intervalMs, shiftMs, loss, heartbeats] = [100, 130, 0.2, 300_000];
-    const arrivals = Array.from({ length: heartbeats + 3 }, (_, i) =>
-      random() < loss ? Infinity : i * intervalMs - 60 * Math.log(1 - random()),
-    );
-    const freshFrom = (i: number): number => Math.min(...arrivals.slice(i, i + 4));
-    let mistakes = 0;
-    let suspected = 0;
-    for (let i = 1; i < heartbeats; i++) {
-      const freshness = i * intervalMs + shiftMs;
-      const until = Math.min(freshFrom(i), freshness + intervalMs);
-      if (until <= freshness) continue;
-      suspected += until - freshness;
-      if (freshFrom(i - 1) < freshness) mistakes++;
-    }
-    const found = qualityOfNfdS({ intervalMs, shiftMs, loss, delay: exponentialDelay(60) });
-    expect(relative((heartbeats * intervalMs) / mistakes, found.mistakeRecurrenceMs)).toBeLessThan(0.02);
-    expect(relative(suspected / mistakes, found.mistakeDurationMs)).toBeLessThan(0.02);
-  });
-
   it('relates its metrics as the paper does', () => {
     const found = qualityOfNfdS(setting(1.25));
     expect(relative(found.mistakesPerSecond, 1000 / found.mistakeRecurrenceMs)).toBeLessThan(1e-12);
@@ -212,16 +165,6 @@ describe('qualityOfNfdS', () => {
     expect(asked[1]! / asked[0]!).toBeLessThan(1.1);
   });
 
-  it('is less exact, and no less soon there, when thousands of heartbeats may still come', () => {
-    let count = 0;
-    const exceeds = (ms: number): number => (count++, Math.exp(-ms / 10_000));
-    const found = qualityOfNfdS({ intervalMs: 1, shiftMs: 10_000, loss: 0, delay: { exceeds } });
-    const rate = 10_001 / 10_000; // all 10,001 heartbeats are there with exp(-x / 10,000) each
-    const expected = -Math.expm1(-rate) / rate / -Math.expm1(-10_001 / 10_000);
-    expect(relative(found.mistakeDurationMs, expected)).toBeLessThan(1e-6);
-    expect(count).toBeLessThan(10_000 * 500);
-  });
-
   it('refuses what makes no sense', () => {
     const any = { intervalMs: 100, shiftMs: 100, loss: 0.1, delay: exponentialDelay(10) };
     expect(() => qualityOfNfdS({ ...any, intervalMs: 0 })).toThrow('intervalMs is 0');
@@ -262,7 +205,7 @@ describe('guarantees for any distribution', () => {
         expect(found.mistakesPerSecond).toBeLessThanOrEqual(bound.mistakesPerSecond * (1 + 1e-9));
       }
     });
-    fc.assert(property, { numRuns: budget(40, 300) });
+    fc.assert(property, { numRuns: budget(15, 300) });
   });
 
   it('of NFD-E are those of NFD-S with delays that count from their mean', () => {

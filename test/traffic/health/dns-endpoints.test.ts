@@ -106,7 +106,7 @@ describe('when dnsEndpoints asks', () => {
           expect(latest - last).toBeLessThanOrEqual(200_000);
         }
       }),
-      { numRuns: budget(10, 30) },
+      { numRuns: budget(4, 30) },
     );
   });
 });

@@ -389,7 +389,7 @@ describe('OutlierDetector', () => {
         }
         for (const line of told) reasons.add(line.split(' ')[1]!);
       }),
-      { examples, numRuns: budget(25, 1000) },
+      { examples, numRuns: budget(8, 1000) },
     );
     expect([...reasons].sort()).toEqual(['consecutive-failures', 'failure-percentage', 'returns', 'success-rate']);
   });

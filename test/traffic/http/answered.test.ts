@@ -3,22 +3,11 @@ import type { RequestListener, ServerResponse } from 'node:http';
 import { Readable } from 'node:stream';
 import { inspect } from 'node:util';
 import { describe, expect, it } from 'vitest';
-import { balancedFetch, type BalancedFetch } from 'quorate/http';
+import { balancedFetch } from 'quorate/http';
 import { VirtualClock } from 'quorate/testing';
 import { freePort, SmallServer } from '../health/node/small-server.js';
 import { fakeFetch } from './fake-fetch.js';
-
-const MEBIBYTE = 1 << 20;
-
-/** A real server, and how busy it seems. */
-async function serve(
-  answer: RequestListener,
-  clock?: VirtualClock,
-): Promise<{ api: BalancedFetch; inFlight: () => number }> {
-  const server = await SmallServer.http(answer);
-  const api = balancedFetch({ servers: [server.node], maxAttempts: 1, ...(clock && { clock }) });
-  return { api, inFlight: () => api.status()[0]!.inFlight };
-}
+import { serve } from './answered-fixtures.js';
 
 const json: RequestListener = (_, response) => response.setHeader('content-type', 'application/json').end('{"a":1}');
 
@@ -48,31 +37,6 @@ describe('the answer', () => {
     const api = balancedFetch({ servers: ['http://a'], fetch });
     const { body } = await api.fetch('/');
     expect(await new Response(body).text()).toBe('hello');
-  });
-
-  it('streams, and waits for who reads it slowly', async () => {
-    let sentBytes = 0;
-    const { api, inFlight } = await serve((_, response) => {
-      const send = (): void => {
-        while (sentBytes < 64 * MEBIBYTE && response.write(Buffer.alloc(MEBIBYTE))) sentBytes += MEBIBYTE;
-        if (sentBytes >= 64 * MEBIBYTE) response.end();
-      };
-      response.on('drain', () => {
-        sentBytes += MEBIBYTE;
-        send();
-      });
-      send();
-    });
-    const response = await api.fetch('/');
-    const reader = response.body!.getReader();
-    const first = await reader.read();
-    expect(first.value!.length).toBeGreaterThan(0);
-    expect(sentBytes).toBeLessThan(32 * MEBIBYTE);
-    expect(inFlight()).toBe(1);
-    let read = first.value!.length;
-    for (let next = await reader.read(); !next.done; next = await reader.read()) read += next.value.length;
-    expect(read).toBe(sentBytes);
-    expect(inFlight()).toBe(0);
   });
 });
 

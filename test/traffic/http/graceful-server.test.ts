@@ -1,37 +1,13 @@
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
-import { createServer as createSecureServer } from 'node:https';
 import type { Socket } from 'node:net';
-import { buffer, text } from 'node:stream/consumers';
-import { connect } from 'node:tls';
-import { expect, it, vi } from 'vitest';
-import { GracefulServer, type GracefulServerOptions } from '../../../src/entries/http/node.js';
+import { text } from 'node:stream/consumers';
+import { expect, it } from 'vitest';
+import { GracefulServer } from '../../../src/entries/http/node.js';
 import { inspect } from '../../../src/entries/inspect.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
 import { QUIET_MS } from '../../../src/traffic/http/node/graceful-server.js';
-import { Authority } from '../../io/transport/certificates.js';
 import { listen, send } from './serve-listener.js';
-
-const GET = 'GET / HTTP/1.1\r\nHost: a\r\n\r\n';
-
-async function start(options: GracefulServerOptions = {}) {
-  const [server, clock, onError] = [createServer({ keepAliveTimeout: 0 }), new VirtualClock(), vi.fn()];
-  const web = new GracefulServer(server, { clock, onError, ...options });
-  const url = `http://127.0.0.1:${await listen(server)}`;
-  /** Sends a request, and resolves when the server has it. */
-  const ask = async (client: Socket = send(url, '')) => {
-    client.write(GET);
-    const [, response] = (await once(server, 'request')) as [IncomingMessage, ServerResponse];
-    return { client, response };
-  };
-  /** A connection that has had its answer. */
-  const kept = async (): Promise<Socket> => {
-    const { client, response } = await ask();
-    await Promise.all([once(response.end(), 'close'), once(client, 'data')]);
-    return client;
-  };
-  return { server, clock, onError, web, url, ask, kept };
-}
+import { GET, start } from './graceful-server-fixtures.js';
 
 it('answers an open request, and closes its connection after it', async () => {
   const { web, ask, server } = await start();
@@ -102,17 +78,6 @@ it('closes connections that stay idle, also those that never had a request', asy
   await closed;
 });
 
-it('sends all of a large answer to a slow client', async () => {
-  const { web, ask, clock } = await start();
-  const { client, response } = await ask();
-  const bytes = 32 << 20;
-  response.setHeader('connection', 'close').end(new Uint8Array(bytes));
-  const closed = web.close();
-  await clock.run(2 * QUIET_MS);
-  expect((await buffer(client)).length).toBeGreaterThan(bytes);
-  await closed;
-});
-
 it('cuts streams and upgraded connections after timeoutMs, and reports nothing', async () => {
   const { web, ask, clock, url, server, onError } = await start({ timeoutMs: 3000 });
   const { response } = await ask();
@@ -149,16 +114,5 @@ it('knows a request that goes to a listener for checkContinue', async () => {
   response.writeContinue();
   response.end();
   expect(await text(client)).toContain('Connection: close');
-  await closed;
-});
-
-it('closes a connection of TLS that never had a request, as browsers open them', async () => {
-  const server = createSecureServer(await (await Authority.create('shop')).identity('shop'));
-  const clock = new VirtualClock();
-  const web = new GracefulServer(server, { clock });
-  connect({ host: '127.0.0.1', port: await listen(server), rejectUnauthorized: false }).on('error', () => {});
-  await once(server, 'secureConnection');
-  const closed = web.close();
-  await clock.run(QUIET_MS);
   await closed;
 });

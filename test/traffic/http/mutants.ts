@@ -60,7 +60,7 @@ export const httpMutants: readonly Mutant[] = [
   },
   {
     name: 'a server seems free while its answer is read',
-    suite: answered,
+    suite: 'test/traffic/http/answered.system.test.ts',
     file: 'traffic/http/answered.ts',
     find: '    this.awaitReader(attempt);\n    return watched',
     replace: '    attempt.turn.done();\n    return watched',
@@ -130,7 +130,7 @@ export const httpMutants: readonly Mutant[] = [
   },
   {
     name: 'what a client reads slowly fills the memory',
-    suite: proxying,
+    suite: 'test/traffic/http/reverse-proxy.system.test.ts',
     file: 'traffic/http/node/call.ts',
     find: '!client.write(data)',
     replace: '!client.write(data) && !answer.readable',

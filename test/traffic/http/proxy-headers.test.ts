@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 import type { HeaderChanges } from 'quorate/http/node';
 import { SmallServer } from '../health/node/small-server.js';
 import { answerTo, prepare, ProxyBench, saying, utf8 } from './proxy-bench.js';
+import { OK } from './proxy-headers-fixtures.js';
 
 const echo: RequestListener = ({ headers }, response) => void response.end(JSON.stringify(headers), 'latin1');
 const seen = ({ body }: { readonly body: string }): IncomingHttpHeaders => JSON.parse(body) as IncomingHttpHeaders;
@@ -168,7 +169,6 @@ describe('a request', () => {
 });
 
 describe('an answer', () => {
-  const OK = 'HTTP/1.1 200 OK\r\n';
   const withHead = (bytes: number): string => `${OK}X-A: ${'a'.repeat(bytes)}\r\nContent-Length: 0\r\n\r\n`;
 
   it('over maxHeaderBytes gets 502 after one attempt, which does not count against the server', async () => {
@@ -181,11 +181,6 @@ describe('an answer', () => {
   it('within maxHeaderBytes is passed on', async () => {
     const bench = await ProxyBench.start([await saying(withHead(20_000))], { maxHeaderBytes: 20_100 });
     expect((await bench.ask({ maxHeaderSize: 65_536 })).headers['x-a']).toHaveLength(20_000);
-  });
-
-  it('keeps all of very many headers', async () => {
-    const bench = await ProxyBench.start([await saying(`${OK}${'a: 1\r\n'.repeat(2100)}Content-Length: 0\r\n\r\n`)]);
-    expect((await bench.raw('GET / HTTP/1.0\r\n\r\n')).match(/^a: 1/gm)).toHaveLength(2100);
   });
 
   it('may pad the size of a chunk', async () => {

@@ -1,4 +1,4 @@
-import { createHash, randomBytes } from 'node:crypto';
+import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { Agent, type IncomingMessage, type RequestListener } from 'node:http';
 import type { Socket } from 'node:net';
@@ -11,6 +11,7 @@ import { freePort, SmallServer } from '../health/node/small-server.js';
 import { Authority } from '../../io/transport/certificates.js';
 import { budget } from '../../budget.js';
 import { answerTo, ProxyBench, type Answer } from './proxy-bench.js';
+import { by, signal, upgrade } from './reverse-proxy-fixtures.js';
 
 /** Answers with what the server has got, as JSON. */
 const echo: RequestListener = (request, response) => {
@@ -33,11 +34,6 @@ function got({ body }: { readonly body: string }): Got {
   return JSON.parse(body) as Got;
 }
 
-const by =
-  (name: string): RequestListener =>
-  (_, response) =>
-    response.end(name);
-
 describe('a request', () => {
   it('comes with its method, path, fields and body', async () => {
     const bench = await ProxyBench.before(echo);
@@ -58,29 +54,6 @@ describe('a request', () => {
     expect(body).toBe('one two');
     expect(headers['transfer-encoding']).toBe('chunked');
     expect(rawTrailers).toEqual(['x-sum', '2', 'x-other', '3']);
-  });
-
-  it('keeps its large body whole, at the pace of a slow server', async () => {
-    const bytes = randomBytes(8 << 20);
-    let received = 0;
-    let isReading = false;
-    const bench = await ProxyBench.before((request, response) => {
-      const hash = createHash('sha256');
-      request.pause();
-      request.on('data', (chunk: Buffer) => {
-        received += chunk.length;
-        hash.update(chunk);
-      });
-      request.on('end', () => response.end(hash.digest('hex')));
-      setImmediate(() => {
-        isReading = true;
-        request.resume();
-      });
-    });
-    const answer = await bench.ask({ method: 'POST' }, bytes);
-    expect(isReading).toBe(true);
-    expect(received).toBe(bytes.length);
-    expect(answer.body).toBe(createHash('sha256').update(bytes).digest('hex'));
   });
 
   it('that waits for 100 Continue gets it', async () => {
@@ -219,33 +192,6 @@ describe('an answer', () => {
     expect(last.toString()).toBe('last');
   });
 
-  it('waits for a client that reads slowly', async () => {
-    const length = budget(32, 64) << 20;
-    let sent = 0;
-    const bench = await ProxyBench.before(({ method }, response) => {
-      if (method === 'HEAD') return void response.end();
-      const chunk = Buffer.alloc(1 << 20);
-      const more = (): void => {
-        while (sent < length) {
-          sent += chunk.length;
-          if (!response.write(chunk)) return void response.once('drain', more);
-        }
-        response.end();
-      };
-      more();
-    });
-    const request = bench.open();
-    request.end();
-    const [message] = (await once(request, 'response')) as [IncomingMessage];
-    message.pause();
-    await new Promise((resolve) => setImmediate(resolve));
-    await bench.untilStill(() => sent);
-    expect(sent).toBeLessThan(length);
-    let received = 0;
-    for await (const part of message as AsyncIterable<Buffer>) received += part.length;
-    expect(received).toBe(length);
-  });
-
   it('has its trailers', async () => {
     const bench = await ProxyBench.before((_, response) => {
       response.writeHead(200, { trailer: 'x-sum' });
@@ -380,13 +326,6 @@ describe('connections to servers', () => {
 async function soon(holds: () => boolean): Promise<boolean> {
   for (let turns = 0; turns < 1000 && !holds(); turns++) await new Promise((resolve) => setImmediate(resolve));
   return holds();
-}
-
-/** A promise, and what resolves it. */
-function signal(): [Promise<void>, () => void] {
-  let resolve = (): void => {};
-  const promise = new Promise<void>((done) => (resolve = done));
-  return [promise, resolve];
 }
 
 describe('when a server fails', () => {
@@ -750,9 +689,6 @@ describe('WebSockets', () => {
 });
 
 describe('a client that asks for another protocol', () => {
-  const upgrade = 'GET /chat HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\nUpgrade: chat\r\n\r\n';
-  const agreed = 'HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: chat\r\n\r\n';
-
   it('and leaves before the answer takes its request along', async () => {
     const [arrived, arrive] = signal();
     const server = await SmallServer.tcp((socket) => void socket.once('data', arrive));
@@ -823,33 +759,6 @@ describe('a client that asks for another protocol', () => {
     await clock.run(5000);
     expect(bench.proxy.status()[0]).toMatchObject({ failures: 1, inFlight: 0 });
     await bench.ended();
-  });
-
-  it('may go on before the server agrees, which fills no memory', async () => {
-    const [arrived, arrive] = signal();
-    const length = budget(32, 64) << 20;
-    let agree = (): void => {};
-    let received = 0;
-    const server = await SmallServer.http(by('page'));
-    server.onUpgrade((_, socket) => {
-      agree = () => void socket.write(agreed);
-      socket.on('data', (data) => {
-        received += data.length;
-        if (received === length) socket.end('all');
-      });
-      arrive();
-    });
-    const bench = await ProxyBench.start([server]);
-    const client = bench.connect();
-    client.write(upgrade);
-    await arrived;
-    let sent = 0;
-    const chunk = Buffer.alloc(1 << 20);
-    for (let i = 0; i < length; i += chunk.length) client.write(chunk, () => (sent += chunk.length));
-    await bench.untilStill(() => sent);
-    expect(sent).toBeLessThan(length);
-    agree();
-    expect((await client.toArray()).join('')).toMatch(/\r\n\r\nall$/);
   });
 });
 

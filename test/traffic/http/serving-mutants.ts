@@ -27,7 +27,7 @@ export const servingMutants: readonly Mutant[] = [
   },
   {
     name: 'a connection is closed while its answer is still being sent',
-    suite: closing,
+    suite: 'test/traffic/http/graceful-server.system.test.ts',
     file: 'traffic/http/node/graceful-server.ts',
     find: '({ writableEnded }) => writableEnded',
     replace: '() => false',

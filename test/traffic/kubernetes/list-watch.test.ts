@@ -4,6 +4,7 @@ import { isOfBackground } from '../../../src/base/waiting/index.js';
 import { kubernetesEndpoints } from '../../../src/entries/kubernetes.js';
 import { follow } from './bench.js';
 import { MockApi, refused, reset, slice, turn, type Reply, type Seen } from './mock-api.js';
+import { page } from './list-watch-fixtures.js';
 
 const ONE = [slice('a', ['10.0.0.1'])];
 const TWO = [slice('b', ['10.0.0.2'])];
@@ -23,10 +24,6 @@ describe('a list', () => {
     ]);
   });
 
-  const page = (items: object[] | null, next?: string) => ({
-    body: { items, metadata: { resourceVersion: '7', continue: next } },
-  });
-
   it('counts only with all its pages, of which some may be empty', async () => {
     const pages: Record<string, Reply> = { first: page(ONE, 'x'), x: page(null, 'y'), y: page(TWO, '') };
     const { lists } = await follow([], {}, ({ isWatch, query }) =>
@@ -41,11 +38,6 @@ describe('a list', () => {
     await clock.run(800);
     expect(lists).toEqual([[{ node: '10.0.0.2:80', weight: 1 }]]);
     expect(api.requests[2]!.query).not.toHaveProperty('continue');
-  });
-
-  it('is given up after 1000 pages', async () => {
-    const { api, errors } = await follow([], {}, () => page([], 'again'));
-    expect([api.requests.length, errors[0]!.message]).toEqual([1000, expect.stringContaining('more than 1000 pages')]);
   });
 
   it.each([

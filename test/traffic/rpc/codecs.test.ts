@@ -1,4 +1,3 @@
-import protobuf from 'protobufjs';
 import { describe, expect, it } from 'vitest';
 import { messagePackCodec } from '../../../src/entries/codec.js';
 import type { Codec } from '../../../src/entries/core.js';
@@ -19,6 +18,7 @@ import { httpClient, httpHandler } from '../../../src/entries/rpc/http.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { Negotiation } from '../../../src/traffic/rpc/negotiation.js';
 import { Scene } from './scene.js';
+import { codecs, root } from './codecs-fixtures.js';
 
 interface Item {
   readonly name: string;
@@ -44,23 +44,6 @@ const handlers = {
   plain: (text: string) => text,
   stop: () => {},
 };
-
-const { root } = protobuf.parse(`
-  syntax = "proto3";
-  package shop;
-  enum Color { RED = 0; BLUE = 1; }
-  message Item {
-    string name = 1; int64 count = 2; Color color = 3; bytes data = 4; repeated Item parts = 5; Item box = 6;
-  }
-  message Left { int32 left = 1; }
-  message Nothing {}
-  service Stock {
-    rpc Reserve(Item) returns (Left);
-    rpc Echo(Item) returns (Item);
-    rpc Pass(stream Item) returns (stream Item);
-    rpc Stop(Nothing) returns (Nothing);
-  }
-`);
 
 /** MessagePack under another name, which counts what it writes. */
 function counting(name: string): CallCodec & { written: number } {
@@ -189,7 +172,6 @@ describe('the codec of a call', () => {
 });
 
 describe('protobufCodec', () => {
-  const codecs = protobufCodec(root).of('stock', 'echo')!.output;
   const through = (value: unknown): unknown => codecs.decode(codecs.encode(value));
 
   it('gives values as other codecs do', () => {
@@ -217,13 +199,6 @@ describe('protobufCodec', () => {
   it('refuses what is no message', () => {
     expect(() => codecs.encode('a')).toThrow('the value must be a plain object');
     expect(() => codecs.encode({ parts: 5 })).toThrow('parts must be an array');
-  });
-
-  it('refuses bytes that are no message, and messages that are nested too deep', () => {
-    expect(() => codecs.decode(new Uint8Array([10, 200]))).toThrow('does not match its Protobuf type');
-    let nested = new Uint8Array(0);
-    for (let i = 0; i < 10_000; i++) nested = protobuf.Writer.create().uint32(50).bytes(nested).finish().slice();
-    expect(() => codecs.decode(nested)).toThrow('does not match its Protobuf type');
   });
 
   it('says what it takes', () => {

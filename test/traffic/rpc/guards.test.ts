@@ -1,7 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { pauseInBackground } from '../../../src/base/waiting/index.js';
 import { RoundRobin } from '../../../src/entries/balancer.js';
-import type { StandardSchema } from '../../../src/entries/core.js';
 import {
   authentication,
   defineService,
@@ -11,37 +10,12 @@ import {
   RequestError,
   rpcClient,
   rpcServer,
-  type,
   type CallContext,
-  type Handlers,
 } from '../../../src/entries/rpc.js';
 import { httpClient, httpHandler } from '../../../src/entries/rpc/http.js';
 import { catchWarnings } from '../../warnings.js';
 import { Scene } from './scene.js';
-
-/** Takes only even numbers, and answers later. */
-const even: StandardSchema<number> = {
-  '~standard': {
-    version: 1,
-    vendor: 'test',
-    validate: async (value) =>
-      (value as number) % 2 === 0 ? { value: value as number } : { issues: [{ message: 'odd', path: [{ key: 'n' }] }] },
-  },
-};
-
-const math = defineService('math', {
-  echo: method({ input: type<unknown>(), output: type<unknown>() }),
-  half: method({ input: even, output: even }),
-  halves: method({ input: even, output: even, stream: 'both' }),
-});
-const handlers: Handlers<typeof math.methods> = {
-  echo: (value) => value,
-  half: (value) => value / 2,
-  async *halves(values) {
-    for await (const value of values) yield value / 2;
-  },
-};
-const services = [implement(math, handlers)];
+import { handlers, math, services } from './guards-fixtures.js';
 
 async function scene(own: Partial<typeof handlers> = {}, options = {}) {
   const time = new Scene();
@@ -215,24 +189,6 @@ describe('a transport', () => {
     const transport = new Scene().transport('client');
     expect(() => rpcClient({ transport, servers: 'a' })).toThrow('servers is "a"');
     transport.channel('rpc').listen({ message() {} });
-  });
-});
-
-describe('a server that stops', () => {
-  it('tells a client that called before hundreds of others came and went', async () => {
-    const time = new Scene();
-    const server = await time.server('server', services);
-    const balancer = new RoundRobin();
-    await time.settled((await time.client(['server'], { balancer })).service(math).echo(1));
-    for (let i = 0; i < 260; i++) {
-      const transport = time.transport(`other-${i}`);
-      await time.settled((await time.client(['server'], { transport })).service(math).echo(1));
-      await transport.close();
-    }
-    await time.settled(server.close());
-    expect(balancer.stateOf('server')?.available).toBe(false);
-    await time.clock.run(15_000);
-    expect(balancer.stateOf('server')?.available).toBe(true);
   });
 });
 

@@ -210,6 +210,14 @@ const bugs: Readonly<Record<string, readonly (readonly [string, string, string, 
       'this.#request.attempt.leftMs',
     ],
   ],
+  'grpc/client-connections.system': [
+    [
+      'each call connects to a failing server',
+      'grpc/connections.ts',
+      'this.#options.clock.now() >= failure.retryAt',
+      'true',
+    ],
+  ],
   'grpc/client-connections': [
     [
       'the last stream of a GOAWAY counts as refused',
@@ -232,12 +240,6 @@ const bugs: Readonly<Record<string, readonly (readonly [string, string, string, 
       'reason',
     ],
     ['a repeated stream lacks its first items', 'grpc/outgoing-items.ts', 'else this.#kept.push(next);', ''],
-    [
-      'each call connects to a failing server',
-      'grpc/connections.ts',
-      'this.#options.clock.now() >= failure.retryAt',
-      'true',
-    ],
     [
       'a call that waits for a stream may have had an effect',
       'grpc/connection.ts',

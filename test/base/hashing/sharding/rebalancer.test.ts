@@ -75,7 +75,7 @@ describe('a rebalancer', () => {
         expect(sets(rebalancer.map)).toEqual(sets(target));
         expect(rebalancer.status()).toMatchObject({ waiting: 0, finished: moves.length, abandoned: [] });
       }),
-      { numRuns: budget(15, 200) },
+      { numRuns: budget(6, 200) },
     );
   });
 

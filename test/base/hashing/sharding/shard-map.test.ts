@@ -305,7 +305,7 @@ describe('JSON', () => {
           expect(isQuorateError(error, 'malformed')).toBe(true);
         }
       }),
-      { numRuns: budget(200, 1000) },
+      { numRuns: budget(60, 1000) },
     );
   });
 });

@@ -24,7 +24,7 @@ describe('minimalQuorums', () => {
         const keys = found.map((set) => set.map((id) => String.fromCharCode(65 + position(id))).join(''));
         expect(keys).toEqual([...keys].sort());
       }),
-      { numRuns: budget(100, 1000) },
+      { numRuns: budget(30, 1000) },
     );
   });
 
@@ -35,7 +35,7 @@ describe('minimalQuorums', () => {
         const naive = minimal(resilientQuorums(system, resilience));
         expect(texts(minimalQuorums(system, { resilience }))).toEqual(texts(naive));
       }),
-      { numRuns: budget(40, 300) },
+      { numRuns: budget(15, 300) },
     );
   });
 

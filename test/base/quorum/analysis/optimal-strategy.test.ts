@@ -1,35 +1,28 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { solve } from 'yalps';
-import type { NodeId } from '../../../../src/entries/core.js';
 import {
   and,
   choose,
-  dual,
   grid,
   hierarchical,
   majority,
   or,
   readWrite,
   type QuorumSystem,
-  type ReadWriteSystem,
 } from '../../../../src/entries/quorum.js';
 import {
   capacity,
   load,
-  minimalQuorums,
   NoStrategyError,
   optimalStrategy,
   type MembersFigures,
   type OptimalStrategyOptions,
   type StrategyLimits,
 } from '../../../../src/entries/quorum/analysis.js';
-import { anySystem, minimalQuorums as naiveMinimal } from '../naive.js';
 import { budget } from '../../../budget.js';
 import { latencyMs, resilientQuorums } from './naive.js';
+import { anyPair, letters, lowerBound, near } from './optimal-strategy-fixtures.js';
 
-const letters = (count: number): string[] => Array.from({ length: count }, (_, i) => `n${i}`);
-const near = (found: number, expected: number): void => expect(Math.abs(found - expected)).toBeLessThan(1e-6);
 const nearly = (found: number, expected: number): void => near(found / expected, 1);
 const rows = readWrite({ read: or(and('a', 'b', 'c'), and('d', 'e', 'f')) });
 
@@ -235,82 +228,7 @@ it.each<[string, number, QuorumSystem]>([
   near(await capacity({ system }), 1 / expected);
 });
 
-/** A pair of any system, and what its members can do. */
-function anyPair(size: number, capacities = 9): fc.Arbitrary<{ system: ReadWriteSystem; members: MembersFigures }> {
-  const figures = fc.record({
-    capacity: fc.record({
-      read: fc.integer({ min: 1, max: capacities }),
-      write: fc.integer({ min: 1, max: capacities }),
-    }),
-    latencyMs: fc.integer({ min: 0, max: 50 }),
-  });
-  return fc.tuple(anySystem(size), fc.array(figures, { minLength: size, maxLength: size })).map(([read, all]) => ({
-    system: { read, write: dual(read) },
-    members: Object.fromEntries(all.map((one, i) => [String.fromCharCode(97 + i), one])),
-  }));
-}
-
-interface Bounded {
-  readonly system: ReadWriteSystem;
-  readonly members: MembersFigures;
-  readonly fraction: number;
-  readonly network: number;
-}
-
-/**
- * A lower bound of the load that any strategy within a limit on the network load can have, by weak duality: weigh the
- * members by y, adding up to 1, and each message by z; no quorum costs less than the cheapest. Whatever y and z are, what
- * this returns is a bound; the linear program only finds some for which it is high.
- */
-function lowerBound({ system, members, fraction, network }: Bounded): number {
-  const ids = [...new Set([...system.read.members, ...system.write.members])];
-  const kinds = (['read', 'write'] as const).map((kind) => {
-    const share = kind === 'read' ? fraction : 1 - fraction;
-    const of = (id: NodeId): number => share / (members[id]!.capacity as { read: number; write: number })[kind];
-    return { share, of, quorums: naiveMinimal(system[kind]).map((set) => [...set]) };
-  });
-  const constraints = new Map<string, { max?: number; equal?: number }>([['sum', { equal: 1 }]]);
-  const variables = new Map<string, [string, number][]>();
-  const columns = [...ids, 'z', 'read', 'write'];
-  for (const name of columns) variables.set(name, name.length === 1 && name !== 'z' ? [['sum', 1]] : []);
-  variables.get('z')!.push(['bound', -network]);
-  for (const [k, { share, of, quorums }] of kinds.entries()) {
-    const least = variables.get(k === 0 ? 'read' : 'write')!;
-    least.push(['bound', 1]);
-    for (const [i, quorum] of quorums.entries()) {
-      const row = `${k} ${i}`;
-      constraints.set(row, { max: 0 });
-      least.push([row, 1]);
-      for (const id of quorum) variables.get(id)!.push([row, -of(id)]);
-      variables.get('z')!.push([row, -share * quorum.length]);
-    }
-  }
-  const { variables: found } = solve({ direction: 'maximize', objective: 'bound', constraints, variables });
-  const value = new Map(found);
-  const total = ids.reduce((sum, id) => sum + Math.max(0, value.get(id) ?? 0), 0);
-  const y = (id: NodeId): number => Math.max(0, value.get(id) ?? 0) / total;
-  const z = Math.max(0, value.get('z') ?? 0);
-  const costs = kinds.map(({ share, of, quorums }) =>
-    Math.min(...quorums.map((quorum) => quorum.reduce((sum, id) => sum + y(id) * of(id), z * share * quorum.length))),
-  );
-  return costs[0]! + costs[1]! - z * network;
-}
-
 describe('optimalStrategy of any system', () => {
-  it('has the least load: no less is possible, by a bound of its own', async () => {
-    await fc.assert(
-      fc.asyncProperty(anyPair(6), fc.constantFrom(0, 0.25, 0.5, 0.9, 1), async (pair, fraction) => {
-        const strategy = await optimalStrategy({ ...pair, readFraction: fraction });
-        near(strategy.load(fraction), lowerBound({ ...pair, fraction, network: 12 }));
-        const sum = (picked: typeof strategy.reads): number =>
-          picked.reduce((p, { probability }) => p + probability, 0);
-        near(sum(strategy.reads), 1);
-        near(sum(strategy.writes), 1);
-      }),
-      { numRuns: budget(20, 300) },
-    );
-  });
-
   it('has it also where capacities differ by factors of thousands', async () => {
     await fc.assert(
       fc.asyncProperty(anyPair(6, 10_000), async (pair) => {
@@ -346,19 +264,6 @@ describe('optimalStrategy of any system', () => {
       }),
       { numRuns: budget(15, 150) },
     );
-  });
-
-  it('of one system keeps the bounds of Naor and Wool, and a majority their equation', async () => {
-    await fc.assert(
-      fc.asyncProperty(anySystem(7), async (system) => {
-        fc.pre(minimalQuorums(system).every((one) => one.length * 2 > system.members.length));
-        const smallest = Math.min(...minimalQuorums(system).map(({ length }) => length));
-        const found = await load({ system });
-        expect(found).toBeGreaterThan(Math.max(1 / smallest, smallest / system.members.length) - 1e-6);
-      }),
-      { numRuns: budget(15, 200) },
-    );
-    for (const n of [1, 4, 7, 11]) near(await load({ system: majority(letters(n)) }), (Math.floor(n / 2) + 1) / n);
   });
 
   it('is the same each time', async () => {

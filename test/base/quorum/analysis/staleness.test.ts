@@ -9,27 +9,10 @@ import {
   sampleStaleness,
   staleProbability,
   yammer,
-  type Distribution,
 } from '../../../../src/entries/quorum/analysis.js';
-import { budget } from '../../../budget.js';
+import { one } from './staleness-fixtures.js';
 
 describe('staleProbability', () => {
-  it.each([
-    [1, 1, 1, 0.3333],
-    [1, 1, 2, 0.5556],
-    [1, 1, 3, 0.7037],
-    [1, 1, 5, 0.8683],
-    [1, 1, 10, 0.9827],
-    [1, 2, 1, 0.6667],
-    [1, 2, 2, 0.8889],
-    [1, 2, 3, 0.963],
-    [1, 2, 5, 0.9959],
-    [2, 1, 1, 0.6667],
-    [2, 1, 5, 0.9959],
-  ])('published: N = 3, R = %i, W = %i is consistent within %i versions with %d', (read, write, versions, expected) => {
-    expect(1 - staleProbability({ members: 3, read, write, versions })).toBeCloseTo(expected, 4);
-  });
-
   it('is what counting all quorums gives', () => {
     const masks = Array.from({ length: 64 }, (_, mask) => mask);
     const size = (mask: number): number => [...mask.toString(2)].filter((bit) => bit === '1').length;
@@ -53,22 +36,6 @@ describe('staleProbability', () => {
 });
 
 describe('distributions', () => {
-  /** How much of a large sample is at most `limit`. */
-  function share(distribution: Distribution, limit: number): number {
-    const random = seededRandom(1);
-    return Array.from({ length: 100_000 }, () => distribution(random)).filter((ms) => ms <= limit).length / 100_000;
-  }
-
-  it('have the shares that their formulas say', () => {
-    for (const ms of [1, 5, 20]) expect(share(exponential(0.2), ms)).toBeCloseTo(1 - Math.exp(-0.2 * ms), 2);
-    for (const ms of [2, 3, 10]) expect(share(pareto(2, 1.5), ms)).toBeCloseTo(1 - (2 / ms) ** 1.5, 2);
-    const mixed = mixture([
-      [3, () => 1],
-      [1, () => 2],
-    ]);
-    expect(share(mixed, 1)).toBeCloseTo(0.75, 2);
-  });
-
   it('refuse what is none', () => {
     expect(() => exponential(0)).toThrow('rate is 0');
     expect(() => pareto(-1, 1)).toThrow('minMs is -1');
@@ -79,24 +46,6 @@ describe('distributions', () => {
 });
 
 describe('sampleStaleness', () => {
-  const one = { members: 3, read: 1, write: 1, trials: budget(50_000, 200_000) };
-
-  const published = [
-    ['SSD', 0, 97.4, linkedInSsd()],
-    ['disk', 0, 43.8, linkedInDisk()],
-    ['disk', 10, 92.55, linkedInDisk()],
-    ['YMMR', 0, 89, yammer()],
-    ['YMMR', 1364, 99.9, yammer()],
-  ] as const;
-
-  it.each(published.slice(0, budget(1, 5)))(
-    'published: with N = 3, R = W = 1, %s, %d ms after',
-    (_name, afterMs, percent, delays) => {
-      const staleness = sampleStaleness({ ...one, delays, random: seededRandom(1) });
-      expect(Math.abs(100 * staleness.visibleProbability(afterMs) - percent)).toBeLessThan(0.7);
-    },
-  );
-
   /** Delays that come from a list, in the order in which they are drawn: write, acknowledge, read, respond of each. */
   function listed(of: readonly (readonly number[])[]): {
     random: () => number;

@@ -1,10 +1,9 @@
 import { expect, test } from 'vitest';
-import { listAt, transact } from '../../../../src/entries/coordination/embedded.js';
+import { transact } from '../../../../src/entries/coordination/embedded.js';
 import { QuorateError } from '../../../../src/entries/core.js';
 import { accessOf } from '../../../../src/services/coordination/embedded/access.js';
 import {
   changesInPages,
-  PAGE_BYTES,
   pageOfChanges,
   rowsInPages,
   type Page,
@@ -15,9 +14,7 @@ import { storeState } from '../../../../src/services/coordination/embedded/state
 import type { WatchAnswer } from '../../../../src/services/coordination/embedded/watch-hub.js';
 import { StateLog } from '../../../replication/state/state-log.js';
 import { StoreCluster } from './store-cluster.js';
-
-/** With a key of one letter, two of these fill a page. */
-const HALF = 'x'.repeat(PAGE_BYTES / 2 - 101);
+import { HALF } from './pages-fixtures.js';
 
 function storeWith(keys: string) {
   const log = new StateLog(storeState);
@@ -86,19 +83,6 @@ test('a revision that is larger than a page comes in parts, or whole from a form
   expect(pageOfChanges(whole, 0).changes).toHaveLength(2);
   expect(await changesInPages(async (skip) => pageOfChanges(whole, skip))).toEqual(whole);
   expect(await changesInPages(async (skip) => (skip === 0 ? pageOfChanges(whole, skip) : whole))).toEqual(whole);
-});
-
-test('a client lists and watches more than a page', async () => {
-  const cluster = await StoreCluster.start();
-  const { store } = cluster.client();
-  for (const key of 'abc') await cluster.settled(store.put(key, HALF));
-  const { entries, revision } = await cluster.settled(store.list(''));
-  expect(entries.map(({ key }) => key)).toEqual(['a', 'b', 'c']);
-  await cluster.settled(store.delete('c'));
-  expect((await cluster.settled(listAt(store, '', revision))).entries).toHaveLength(3);
-  await cluster.settled(store.put('d', HALF));
-  const answer = await cluster.settled(accessOf(store).watch({ from: '', after: 1 }));
-  expect(answer).toMatchObject({ changes: { length: 2 }, revision: 3 });
 });
 
 test('a client gets a revision whole that is larger than a page', async () => {

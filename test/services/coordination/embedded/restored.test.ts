@@ -1,56 +1,8 @@
-import { describe, expect, it, vi } from 'vitest';
-import { Fence, IdBlocks, Mutex, type CoordinationStore } from '../../../../src/entries/coordination.js';
-import { ids, StoreCluster } from './store-cluster.js';
+import { describe, expect, it } from 'vitest';
+import { IdBlocks } from '../../../../src/entries/coordination.js';
+import { backedUp, restoreCases } from './restored-fixtures.js';
 
-/** One of each kind of number that must grow. */
-async function numbersOf(store: CoordinationStore, fence: Fence): Promise<readonly number[]> {
-  const token = await new Mutex(store, 'report').run((grant) => (fence.check(grant), grant.token));
-  const blocks = [new IdBlocks(store, 'early'), new IdBlocks(store, 'late'), new IdBlocks(store, 'small', { size: 3 })];
-  const taken = await Promise.all(blocks.map((one) => one.take()));
-  return [token, await store.put('key', ''), ...taken.map(({ first }) => first)].map(Number);
-}
-
-async function backedUp(hasSnapshot = false) {
-  const cluster = await StoreCluster.start();
-  const { store } = cluster.client();
-  await cluster.settled(new IdBlocks(store, 'early').take());
-  if (hasSnapshot) await cluster.settled(cluster.members.get(cluster.leader!)!.node.snapshot());
-  const revision = await cluster.settled(store.put('kept', 'yes'));
-  return { cluster, store, revision, backup: await cluster.backUp(cluster.leader!) };
-}
-
-describe.each([false, true])('a store that is restored from a backup, with a snapshot: %s,', (hasSnapshot) => {
-  it('gives higher tokens, revisions and ids than any cluster before it', async () => {
-    const { cluster, store, backup } = await backedUp(hasSnapshot);
-    const fence = new Fence();
-    let last: readonly number[] = [];
-    const expectGrowth = async (client: CoordinationStore): Promise<void> => {
-      for (let round = 0; round < 3; round++) {
-        const numbers = await cluster.settled(numbersOf(client, fence));
-        expect(numbers.filter((number, at) => !Number.isSafeInteger(number) || number <= (last[at] ?? 0))).toEqual([]);
-        last = numbers;
-      }
-      await cluster.settled(client.close());
-    };
-    await expectGrowth(store);
-    // The same backup twice, one of the restored cluster, and the first one again.
-    for (const isFirst of [true, true, false, true]) {
-      await cluster.restore(isFirst ? backup : await cluster.backUp(cluster.leader!));
-      await expectGrowth(cluster.client().store);
-    }
-  });
-
-  it('has the keys with their revisions on all members, also after restarts', async () => {
-    const { cluster, revision, backup } = await backedUp(hasSnapshot);
-    await cluster.restore(backup);
-    const { store } = cluster.client();
-    const next = await cluster.settled(store.put('new', ''));
-    for (const id of ids) await cluster.restart(id);
-    expect((await cluster.settled(store.get('kept')))?.revision).toBe(revision);
-    await cluster.until(() => [...cluster.members.values()].every((one) => one.contents().revision === Number(next)));
-    for (const id of ids) expect(await cluster.settled(cluster.keysOf(id))).toEqual(['ids/early', 'kept', 'new']);
-  });
-});
+describe('a store that is restored from a backup with a snapshot', () => restoreCases(true));
 
 it('a watch that has seen lost changes lists again, however much the new cluster has written', async () => {
   const { cluster, store, backup } = await backedUp();
@@ -70,50 +22,4 @@ it('ids of a store that was never restored count from the first, without gaps', 
   await cluster.settled(store.put('ids/earlybird', '7'));
   expect(await cluster.settled(new IdBlocks(store, 'early').take())).toEqual({ first: 1001, last: 2000 });
   expect(await cluster.settled(new IdBlocks(store, 'earl').take())).toEqual({ first: 1, last: 1000 });
-});
-
-it.each([
-  ['early', 50_000, 50_000],
-  ['early', 7, 1001],
-  ['new', 300, 300],
-  ['new', 1e15, 1e15],
-])('after a restore, the series %s with first: %d goes on at %d, and warns once', async (name, first, expected) => {
-  const { cluster, backup } = await backedUp();
-  await cluster.restore(backup);
-  const { store } = cluster.client();
-  const log = vi.fn();
-  for (let block = 0; block < 3; block++) {
-    expect(await cluster.settled(new IdBlocks(store, name, { first, log }).next())).toBe(expected + 1000 * block);
-    await cluster.settled(store.put('other', ''));
-  }
-  expect(log).toHaveBeenCalledExactlyOnceWith('warn', expect.stringContaining('restored'), { code: 'went-back' });
-});
-
-it('a series that has jumped far beyond its first jumps again at the next restore', async () => {
-  const { cluster, backup } = await backedUp();
-  const take = (options = {}) => cluster.settled(new IdBlocks(cluster.client().store, 'early', options).take());
-  await cluster.restore(backup);
-  await take();
-  const second = await cluster.backUp(cluster.leader!);
-  const lost = await take({ first: 1000 });
-  await cluster.restore(second);
-  expect((await take({ first: 1000 })).first).toBeGreaterThan(lost.last);
-});
-
-it('a cluster stores each write that it confirms, though a client has outlived the data of its cluster', async () => {
-  const cluster = await StoreCluster.start();
-  const confirmed: string[] = [];
-  const put = (store: CoordinationStore, key: string): Promise<unknown> =>
-    cluster.settled(store.put(key, '').then(() => confirmed.push(key), String));
-  const old = cluster.client().store;
-  await cluster.clock.run(5000); // its session gets a number that members do not take for themselves
-  await cluster.settled(old.put('lost', ''));
-  await cluster.replace();
-  await cluster.clock.run(5000);
-  const clients = [old, ...Array.from({ length: 8 }, () => cluster.client().store)];
-  for (const [i, store] of clients.entries()) if (store !== old) await put(store, `first/${i}`);
-  for (const round of ['second', 'third'])
-    for (const [i, store] of clients.entries()) await put(store, `${round}/${i}`);
-  expect(await cluster.keysOf(cluster.leader!)).toEqual(confirmed.sort());
-  expect(confirmed.filter((key) => key.startsWith('third/'))).toHaveLength(clients.length);
 });

@@ -4,9 +4,9 @@ import { storeStatus, transact } from '../../../../src/entries/coordination/embe
 import { accessOf } from '../../../../src/services/coordination/embedded/access.js';
 import { defaultMaxBytes } from '../../../../src/services/coordination/node/heap.js';
 import { ids, StoreCluster } from './store-cluster.js';
+import { FULL } from './room-fixtures.js';
 
 const MIB = 1024 ** 2;
-const FULL = { code: 'store-full', outcome: 'failed' };
 
 /** A value with which a key of one letter takes so many bytes. */
 const taking = (bytes: number): string => 'x'.repeat(bytes - 101);
@@ -72,17 +72,6 @@ test('former values take a quarter of the limit, on all members', async () => {
     expect(revision - compacted).toBeGreaterThanOrEqual(5);
     expect(revision - compacted).toBeLessThanOrEqual(10);
   }
-});
-
-test('leases have a share of their own', async () => {
-  const cluster = await StoreCluster.start(1, () => ({ maxBytes: 1000 }));
-  const access = accessOf(cluster.members.get(cluster.leader!)!);
-  const granted = await cluster.settled(Promise.all(Array.from({ length: 1000 }, () => access.grant(600_000))));
-  await cluster.settled(Promise.all(Array.from({ length: 1000 }, () => access.grant(600_000))));
-  await cluster.settled(Promise.all(Array.from({ length: 621 }, () => access.grant(600_000))));
-  await expect(cluster.settled(access.grant(600_000))).rejects.toMatchObject(FULL);
-  await cluster.settled(access.revoke(granted[0]!));
-  await cluster.settled(access.grant(600_000));
 });
 
 test.each([0, 1.5, 2048 * MIB + 1])('maxBytes %d is refused', async (maxBytes) => {

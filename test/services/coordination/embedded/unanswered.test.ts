@@ -1,34 +1,7 @@
 import { expect, it } from 'vitest';
-import { Mutex, type CoordinationStore } from '../../../../src/entries/coordination.js';
-import { listAt, transact } from '../../../../src/entries/coordination/embedded.js';
+import { Mutex } from '../../../../src/entries/coordination.js';
 import { StoreCluster } from './store-cluster.js';
-
-/** What a call says that no member answers. */
-async function unanswered(call: (store: CoordinationStore) => Promise<unknown>): Promise<unknown> {
-  const cluster = await StoreCluster.start();
-  const { id, store } = cluster.client();
-  await cluster.settled(store.put('k', ''));
-  cluster.cut(id);
-  return cluster.settled(call(store).catch((error: unknown) => error));
-}
-
-const calls: Readonly<Record<string, (store: CoordinationStore) => Promise<unknown>>> = {
-  openSession: (store) => store.openSession(),
-  get: (store) => store.get('k'),
-  put: (store) => store.put('k', ''),
-  delete: (store) => store.delete('k'),
-  list: (store) => store.list(''),
-  previous: (store) => store.previous('', 9n),
-  enqueue: (store) => store.enqueue('q/', '1', ''),
-  transact: (store) => transact(store, { then: [{ get: 'k' }] }),
-  listAt: (store) => listAt(store, '', 2n),
-};
-
-it.each(Object.keys(calls))('%s without an answer goes by its own name', async (name) => {
-  const error = await unanswered(calls[name]!);
-  expect(error).toMatchObject({ code: 'timeout' });
-  expect(String(error)).toMatch(new RegExp(`: ${name} had no answer within 30000 ms\\. `));
-});
+import { unanswered } from './unanswered-fixtures.js';
 
 it('a write that may have happened says what to do', async () => {
   const cluster = await StoreCluster.start();

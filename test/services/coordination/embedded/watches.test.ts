@@ -1,6 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import { storeStatus } from '../../../../src/entries/coordination/embedded.js';
-import { isTemporary } from '../../../../src/entries/core.js';
 import { accessOf } from '../../../../src/services/coordination/embedded/access.js';
 import { Follower } from '../../../../src/tools/testing/conformance/store-bench.js';
 import { ids, StoreCluster } from './store-cluster.js';
@@ -32,21 +30,6 @@ describe('a watch on an embedded store', () => {
     expect([...follower.state]).toEqual([['d', 'new']]);
   });
 
-  it('goes on within a second of the end of an outage, however long that was', async () => {
-    const cluster = await StoreCluster.start();
-    const { id, store } = cluster.client();
-    const follower = new Follower(store.watch(''));
-    await cluster.settled(store.put('k', 'before'));
-    await cluster.until(() => follower.state.has('k'));
-    cluster.cut(id);
-    await cluster.clock.run(14_000);
-    await cluster.settled(cluster.members.get(cluster.leader!)!.put('l', 'meanwhile'));
-    cluster.cut(id, false);
-    const backAt = cluster.clock.now();
-    await cluster.until(() => follower.state.has('l'));
-    expect(cluster.clock.now() - backAt).toBeLessThanOrEqual(1010);
-  });
-
   it('is refused by a member that does not lead, and may be cut off', async () => {
     const cluster = await StoreCluster.start();
     const { id, store } = cluster.client();
@@ -64,19 +47,6 @@ describe('a watch on an embedded store', () => {
     }
     expect([...codes]).toEqual(['unreachable']); // it says who leads, and that one cannot be reached
   });
-});
-
-it('the status of a store comes from its leader, and is given up without one', async () => {
-  const cluster = await StoreCluster.start();
-  const { id, store } = cluster.client();
-  await cluster.settled(store.put('a', '1'));
-  expect(await cluster.settled(storeStatus(store))).toMatchObject({
-    leader: cluster.leader,
-    keys: 1,
-    members: { length: 3 },
-  });
-  cluster.cut(id);
-  expect(isTemporary(await cluster.rejection(storeStatus(store)))).toBe(true);
 });
 
 it('a watch still hears of its keys after another one, whose prefix is as long, was answered', async () => {

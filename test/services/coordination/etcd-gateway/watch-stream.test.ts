@@ -1,105 +1,12 @@
-import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import type { CoordinationStore } from '../../../../src/entries/coordination.js';
+import { describe, expect, it, vi } from 'vitest';
 import { seededRandom } from '../../../../src/entries/core.js';
-import { accessOf } from '../../../../src/services/coordination/embedded/access.js';
-import { PAGE_BYTES } from '../../../../src/services/coordination/embedded/pages.js';
 import type { Operation } from '../../../../src/services/coordination/embedded/transaction.js';
-import type { WantedWatch, WatchStreamRequest } from '../../../../src/services/coordination/etcd-gateway/requests.js';
-import {
-  MAX_KEY_BYTES,
-  MAX_WATCHES,
-  WatchFeed,
-} from '../../../../src/services/coordination/etcd-gateway/watch-feed.js';
-import { NOTICE_MS, WatchStream } from '../../../../src/services/coordination/etcd-gateway/watch-stream.js';
+import { MAX_KEY_BYTES, MAX_WATCHES } from '../../../../src/services/coordination/etcd-gateway/watch-feed.js';
+import { NOTICE_MS } from '../../../../src/services/coordination/etcd-gateway/watch-stream.js';
 import { seedsFor } from '../../../budget.js';
-import { ids, StoreCluster } from '../embedded/store-cluster.js';
-
-interface Heard {
-  readonly header: { readonly revision: number };
-  readonly watch_id: bigint | number;
-  readonly created?: boolean;
-  readonly canceled?: boolean;
-  readonly cancel_reason?: string;
-  readonly compact_revision?: number;
-  readonly fragment?: boolean;
-  readonly events?: readonly { kv: { key: string; mod_revision: number }; prev_kv?: { value: string } }[];
-}
-
-const plain = { id: 0n, start: 0, withPrevious: false, notesProgress: false, takesFragments: false };
-
-function create(key: string, more: Partial<WantedWatch> = {}): WatchStreamRequest {
-  return { create: { ...plain, range: { from: key, to: `${key}\0` }, leftOut: new Set(), ...more } };
-}
+import { create, LARGE, revisionsIn, scene, shown, type Heard } from './watch-stream-fixtures.js';
 
 const ALL = { range: { from: '' } };
-
-/** Three of these fit a page, and four do not. */
-const LARGE = 'x'.repeat(0.3 * PAGE_BYTES);
-
-/** An answer in a line: `0 created @1`, `0 a2 a3 @3`. */
-function shown({ header, watch_id: id, created, canceled, compact_revision: compacted, fragment, events = [] }: Heard) {
-  const words = [created && 'created', canceled && 'canceled', compacted && `compacted ${compacted}`];
-  const changes = events.map(({ kv }) => kv.key + kv.mod_revision);
-  return [`${id}`, ...words, ...changes, fragment && '...', `@${header.revision}`].filter(Boolean).join(' ');
-}
-
-const revisionsIn = (answers: readonly Heard[]) =>
-  answers.flatMap(({ events = [] }) => events.map(({ kv }) => kv.mod_revision));
-
-async function scene(where: 'leader' | 'follower' | 'client' = 'leader') {
-  const cluster = await StoreCluster.start();
-  const leader = cluster.members.get(cluster.leader!)!;
-  const follower = ids.find((id) => id !== cluster.leader)!;
-  const store: CoordinationStore =
-    where === 'client' ? cluster.client().store : where === 'leader' ? leader : cluster.members.get(follower)!;
-  const [feed, calls] = [new WatchFeed(store), accessOf(leader).with({})];
-  await cluster.settled(store.get('a')); // a client looks for the leader first
-  const put = async (key: string, ...values: string[]): Promise<void> => {
-    for (const value of values) await cluster.settled(calls.put(key, value));
-  };
-  const together = (success: Operation[]) => cluster.settled(calls.transact({ compare: [], success, failure: [] }));
-
-  /** Lets all work end that needs no more than some milliseconds. */
-  async function idle(ms: number): Promise<void> {
-    for (let left = ms; left > 0; left--) await cluster.clock.run(1).then(() => new Promise(setImmediate));
-  }
-
-  /** A client that reads only when it is told to. */
-  function open() {
-    const [over, unsent] = [new AbortController(), [] as WatchStreamRequest[]];
-    let arrive = (): void => {};
-    async function* requests(): AsyncGenerator<WatchStreamRequest> {
-      for (;;) {
-        while (unsent.length === 0) await new Promise<void>((resolve) => (arrive = resolve));
-        yield unsent.shift()!;
-      }
-    }
-    const answers = new WatchStream(feed, over.signal).answerEach(requests());
-    onTestFinished(() => over.abort());
-    let next: Promise<void> | undefined;
-    const heard: Heard[] = [];
-    const take = async (): Promise<void> => {
-      heard.push((await answers.next()).value as Heard);
-      next = undefined;
-    };
-    /** All answers that come without a pause. */
-    async function read(most = Infinity): Promise<Heard[]> {
-      while (heard.length < most) {
-        next ??= take().catch(() => {});
-        await idle(5);
-        if ((next as unknown) !== undefined) break;
-      }
-      return heard.splice(0);
-    }
-    async function send(...some: WatchStreamRequest[]): Promise<void> {
-      unsent.push(...some);
-      arrive();
-      await idle(5);
-    }
-    return { over, unsent, send, read, lines: async () => (await read()).map(shown) };
-  }
-  return { cluster, leader, follower, store, feed, calls, put, together, open };
-}
 
 const putOf = (key: string, value = ''): Operation => ({ type: 'put', key, value, lease: '', withPrevious: false });
 
@@ -305,44 +212,6 @@ describe('large answers', () => {
       counts.push(revisionsIn(answers).length);
     } while (turns.length > 0);
     expect(counts.filter((count) => count > 0)).toEqual([5, 5, 5]);
-  });
-});
-
-describe('a slow reader', () => {
-  const eight = Array.from({ length: 8 }, () => LARGE);
-
-  it('gets each event once and in order, and does not hold up another stream', async () => {
-    const { put, open } = await scene();
-    const [slow, fast] = [open(), open()];
-    for (const client of [slow, fast]) await client.send(create('a'));
-    const found: Heard[] = [];
-    for (const value of eight) found.push(...(await put('a', value).then(() => fast.read())));
-    expect(revisionsIn(found)).toEqual([2, 3, 4, 5, 6, 7, 8, 9]);
-    const first = await slow.read(6);
-    await put('a', '');
-    const second = await slow.read();
-    await put('a', '');
-    expect(revisionsIn([...first, ...second, ...(await slow.read())])).toEqual([2, 3, 4, 5, 6, 7, 8, 9, 10, 11]);
-  });
-
-  it('has only a page kept for it, and learns that the rest is compacted', async () => {
-    const { put, open, cluster, calls } = await scene();
-    const client = open();
-    await client.send(create('a'));
-    await put('a', ...eight);
-    await cluster.settled(calls.compact(9));
-    const answers = await client.read();
-    expect([revisionsIn(answers), shown(answers.at(-1)!)]).toEqual([[2, 3, 4, 5], '0 canceled compacted 10 @9']);
-  });
-
-  it('has its requests left unread while the queue is full', async () => {
-    const { put, open } = await scene();
-    const client = open();
-    await client.send(create('a'));
-    await put('a', LARGE, LARGE, LARGE, LARGE);
-    await client.send(create('b'), create('c'), create('d'));
-    expect(client.unsent).toHaveLength(2);
-    expect((await client.lines()).slice(-3)).toEqual(['1 created @5', '2 created @5', '3 created @5']);
   });
 });
 

@@ -31,18 +31,21 @@ export const etcdMutants: readonly Mutant[] = [
   {
     name: 'queues events without a limit for a slow reader',
     ...inStream,
+    suite: 'test/services/coordination/etcd-gateway/watch-stream.system.test.ts',
     find: 'events !== null && !this.#isFull',
     replace: 'events !== null',
   },
   {
     name: 'drops the events that find no room',
     ...inStream,
+    suite: 'test/services/coordination/etcd-gateway/watch-stream.system.test.ts',
     find: 'if (watch.after >= last) return;',
     replace: 'return;',
   },
   {
     name: 'takes requests whose answers nobody reads',
     ...inStream,
+    suite: 'test/services/coordination/etcd-gateway/watch-stream.system.test.ts',
     find: 'while (this.#isFull) await this.#room.wait(Infinity);',
     replace: '',
   },

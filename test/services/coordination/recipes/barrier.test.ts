@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
 import { Barrier } from '../../../../src/entries/coordination.js';
-import { StoreCluster } from '../embedded/store-cluster.js';
 import { Owners } from '../owners.js';
 
 describe('a barrier', () => {
@@ -45,18 +44,6 @@ describe('a barrier', () => {
     await expect(owners.settled(barrier.wait({ timeoutMs: 50 }))).rejects.toMatchObject({ code: 'timeout' });
     await owners.settled(Promise.all([barrier.wait(), barrier.wait()]));
   });
-
-  it.each([300, 700, 1100, 2500])(
-    'counts a process once that gives up in a cut of %i ms, and comes again',
-    async (ms) => {
-      const cluster = await StoreCluster.start();
-      const { id, store } = cluster.client();
-      const wait = (timeoutMs: number): Promise<void> => new Barrier(store, 'import', 2).wait({ timeoutMs });
-      cluster.clock.after(900, () => cluster.cut(id));
-      cluster.clock.after(900 + ms, () => cluster.cut(id, false));
-      expect(await cluster.rejection(wait(1000).catch(() => wait(8000)))).toMatchObject({ code: 'timeout' });
-    },
-  );
 
   it('counts a process once that has lost its session before the store knows, and comes again', async () => {
     const owners = new Owners();

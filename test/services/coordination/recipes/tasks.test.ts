@@ -1,38 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { pauseInBackground } from '../../../../src/base/waiting/index.js';
-import {
-  Fence,
-  Tasks,
-  unavailableError,
-  type CoordinationStore,
-  type Fenced,
-  type Task,
-  type TasksOptions,
-} from '../../../../src/entries/coordination.js';
+import { Fence, type Fenced, type Task } from '../../../../src/entries/coordination.js';
 import { reasonOf, seededRandom } from '../../../../src/entries/core.js';
-import { seedsFor } from '../../../budget.js';
 import { wrongWall, YEAR_MS } from '../../../wrong-wall.js';
 import { Owners } from '../owners.js';
-import { SimulatedProcess } from '../simulated-process.js';
-
-const open = (store: CoordinationStore, options: TasksOptions = {}): Tasks =>
-  new Tasks(store, 'jobs', { ttlMs: 1000, random: seededRandom(1), ...options });
-
-type Handler = (task: Task) => unknown;
-
-/** Starts a worker, and returns what stops it. */
-function work(store: CoordinationStore, handler: Handler, options: TasksOptions & { concurrency?: number } = {}) {
-  const controller = new AbortController();
-  const { concurrency = 1, ...others } = options;
-  const working = open(store, others).work(handler, { concurrency, signal: controller.signal });
-  working.catch(() => {});
-  return async (): Promise<void> => {
-    controller.abort(new Error('the worker is to stop'));
-    await working;
-  };
-}
-
-const forever = (): Promise<never> => new Promise(() => {});
+import { checkDyingWorkers, forever, open, work } from './tasks-fixtures.js';
 
 describe('tasks', () => {
   it('are run, and have a result', async () => {
@@ -317,32 +289,6 @@ describe('a task whose worker is lost', () => {
     expect(await tasks.get('a')).toMatchObject({ result: 'in time', attempts: 2 });
   });
 
-  it('is given up when it ends each worker that runs it, and others are done', async () => {
-    const owners = new Owners();
-    const tasks = open(owners.open());
-    for (const id of ['a', 'bad', 'b', 'c']) await tasks.add(id, 1);
-    const random = seededRandom(3);
-    let deaths = 0;
-    for (let round = 0; round < 100; round++) {
-      const { store, pause } = owners.openPausing();
-      let isDead = false;
-      const handler = async ({ id }: Task): Promise<unknown> => {
-        if (id === 'bad') {
-          deaths++;
-          isDead = true;
-          pause();
-        }
-        await new Promise<void>((resolve) => void owners.clock.after(10, resolve));
-        return isDead ? forever() : id;
-      };
-      const stop = work(store, handler, { concurrency: 4, random });
-      await owners.run(1000);
-      if (!isDead) await owners.settled(stop());
-    }
-    const found = await Promise.all(['a', 'b', 'c', 'bad'].map((id) => tasks.get(id)));
-    expect([found.map((task) => task?.state), deaths]).toEqual([['done', 'done', 'done', 'failed'], 5]);
-  });
-
   it('keeps its result when the store was away at its end', async () => {
     const owners = new Owners();
     const { store, cut, mend } = owners.openCuttable();
@@ -437,83 +383,7 @@ describe('a task with parts', () => {
 });
 
 describe('tasks on a store with trouble', () => {
-  /** The store of a process that loses requests and answers, and that can die. */
-  function openLossy(owners: Owners, random: () => number, hasGuards: boolean) {
-    const process = new SimulatedProcess(owners.clock);
-    const { caps } = owners.open();
-    let isDead = false;
-    const store = owners.openOver(
-      async (call) => {
-        const luck = random();
-        if (isDead) return forever();
-        if (luck < 0.05) throw unavailableError('memory', 'the request was lost');
-        const result = await call();
-        if (isDead) return forever();
-        if (luck < 0.1) throw unavailableError('memory', 'the answer was lost');
-        return result;
-      },
-      undefined,
-      { clock: process, caps: { ...caps, guards: hasGuards } },
-    );
-    const die = (): void => {
-      isDead = true;
-      process.pause();
-    };
-    return { store, die };
-  }
-
-  const addParts = async (task: Task): Promise<unknown> => {
-    if (task.input === 'part') return 1;
-    const parts = await task.gather();
-    return parts === null ? task.split(Array.from({ length: 5 }, () => 'part')) : parts.length;
-  };
-
-  it.each([
-    ['with guards', true],
-    ['without guards', false],
-  ])('are all done though workers die, and leave nothing, %s', async (_, hasGuards) => {
-    for (const seed of seedsFor(1, 30)) {
-      const owners = new Owners();
-      const random = seededRandom(seed);
-      const start = (): (() => void) => {
-        const { store, die } = openLossy(owners, random, hasGuards);
-        work(store, addParts, { concurrency: 3, maxAttempts: 100, random, retryMs: 10, keepMs: 100_000 });
-        return die;
-      };
-      const workers = [start(), start(), start()];
-      const ids = Array.from({ length: 10 }, (_, id) => `${id}`);
-      const adder = open(openLossy(owners, random, hasGuards).store);
-      const adding = Promise.all(ids.map((id) => adder.add(id, 'whole')));
-      for (let death = 0; death < 20; death++) {
-        await owners.run(50 + random() * 100);
-        workers[death % 3]!();
-        workers[death % 3] = start();
-      }
-      await owners.settled(adding);
-      await owners.run(20_000);
-      const tasks = open(owners.open());
-      const results = await Promise.all(ids.map(async (id) => (await tasks.get(id))?.result));
-      expect([seed, results]).toEqual([seed, ids.map(() => 5)]);
-      await owners.run(300_000, 500);
-      const left = (await owners.open().list('tasks/')).entries.map(({ key }) => key);
-      expect([seed, left.filter((key) => !/bell|workers/.test(key))]).toEqual([seed, []]);
-    }
-  });
-
-  it('are begun in their order and without long pauses, though a request of each batch is lost', async () => {
-    const owners = new Owners();
-    const good = owners.open();
-    const ids = Array.from({ length: 100 }, (_, id) => id);
-    for (const id of ids) await open(good).add(`${id}`, id);
-    let reads = 0;
-    const store = owners.open({
-      get: (key) => (++reads % 10 === 0 ? Promise.reject(unavailableError('memory', 'it was lost')) : good.get(key)),
-    });
-    const begun: unknown[] = [];
-    work(store, ({ input }) => (begun.push(input), forever()), { concurrency: 200 });
-    await owners.run(500);
-    expect(begun).toEqual(ids);
-  });
+  it('are all done though workers die, and leave nothing, with guards', () => checkDyingWorkers(true));
 
   it('are done though there are things in the queue that are not tasks', async () => {
     const owners = new Owners();
@@ -532,25 +402,6 @@ describe('tasks on a store with trouble', () => {
 });
 
 describe('a queue of tasks', () => {
-  it('is not read as a whole to find the next task', async () => {
-    const owners = new Owners();
-    const good = owners.open();
-    const tasks = open(good);
-    for (let id = 0; id < 1000; id++) await tasks.add(`${id}`, id);
-    const limits: (number | undefined)[] = [];
-    const store = owners.open({
-      list(prefix, _, limit) {
-        if (prefix.endsWith('/due/')) limits.push(limit);
-        return good.list(prefix, { limit: limit! });
-      },
-    });
-    let run = 0;
-    work(store, () => ++run);
-    await owners.run(500);
-    expect(run).toBeGreaterThan(10);
-    expect(Math.max(...limits.map((limit) => limit ?? Infinity))).toBeLessThan(50);
-  });
-
   it('refuses tasks beyond its limit, and takes them again when there is room', async () => {
     const owners = new Owners();
     const tasks = open(owners.open(), { maxTasks: 10 });

@@ -26,16 +26,6 @@ it.each(['log', 'snapshot'])('goes on with leases, keys and delays after a resta
   expect((await engine.claim('q', claimOf('e'))).jobs).toMatchObject([{ id: 'j1' }]);
 });
 
-it('gives a job of any size around that of the largest result', async () => {
-  await using member = await openTestState(jobsState());
-  const engine = new EmbeddedEngine(member, member.clock);
-  for (let bytes = 15_600; bytes < 16_600; bytes += 30) {
-    const input = '€'.repeat(bytes / 3);
-    await engine.add([newJob(`j${bytes}`, { input })]);
-    expect((await engine.claim('q', claimOf(`c${bytes}`))).jobs).toMatchObject([{ input }]);
-  }
-});
-
 it.each([
   ['overloaded', 'failed', 'unavailable'],
   ['session-expired', 'unknown', 'unavailable'],
@@ -71,20 +61,6 @@ it('keeps the jobs whose leases ended in an outage for their workers, for 2.5 s'
   const late = await drive(clock, engine.claim('q', claimOf('late', { maxJobs: 2 })));
   expect(late.jobs).toMatchObject([{ id: 'j1', wasLost: true }]);
   for (const jobs of [client, ...all]) await drive(clock, jobs.close(), 100);
-});
-
-it('wakes an idle worker after its leader has crashed', async () => {
-  await using cluster = await openTestCluster(jobsState());
-  const { clock } = cluster;
-  const jobs = new Jobs(new EmbeddedEngine(cluster.client(), clock), { clock, pollMs: 3_600_000 });
-  const handler = vi.fn();
-  jobs.queue('q').work(handler);
-  await cluster.advance(1000);
-  await cluster.crash(await cluster.leader());
-  await cluster.state.add([newJob('a')]);
-  await cluster.advance(4000);
-  expect(handler).toHaveBeenCalledOnce();
-  await cluster.run(jobs.close());
 });
 
 it.each(seedsFor(1, 10))(

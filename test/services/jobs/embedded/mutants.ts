@@ -29,7 +29,7 @@ export const embeddedJobsMutants: readonly Mutant[] = [
   },
   {
     name: 'returns more jobs from a command than a result may have',
-    suite: cluster,
+    suite: 'test/services/jobs/embedded/cluster.system.test.ts',
     file: 'services/jobs/embedded/state.ts',
     find: 'MOST_RESULT_BYTES = 16_000',
     replace: 'MOST_RESULT_BYTES = 17_000',

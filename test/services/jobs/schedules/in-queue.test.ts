@@ -201,7 +201,7 @@ describe('missed slots', () => {
     expect(slots).toEqual(seconds(1, 2));
   });
 
-  it.each(seedsFor(3, 30))('runs or counts each slot once under all faults, with seed %d', async (seed) => {
+  it.each(seedsFor(1, 30))('runs or counts each slot once under all faults, with seed %d', async (seed) => {
     const { clock, replica, slots, jump, changes, info, engine } = world();
     const random = seededRandom(seed);
     const missed = (['skip', 'latest', 'all'] as const)[seed % 3]!;

@@ -13,6 +13,6 @@ onSqlite('the engine of jobs', (here) => {
 
   it('answers random calls as the model does', async () => {
     await using jobs = sqlJobs({ database: here.database });
-    await compareWithModel(jobs.engine, budget(5, 200));
+    await compareWithModel(jobs.engine, budget(2, 200));
   });
 });

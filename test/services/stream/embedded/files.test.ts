@@ -1,28 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { deferred, pause } from '../../../../src/base/waiting/index.js';
-import type { StreamEngine, StreamInfo } from '../../../../src/entries/stream.js';
 import { RECLAIM_MS } from '../../../../src/services/stream/embedded/service.js';
 import { budget } from '../../../budget.js';
-import { append, definition, readAll, record, World } from './world.js';
-
-const SMALL = { segmentBytes: 300, trailingEntries: 0, maxTrailingEntries: 0 };
-const ids = (from: number, to: number) => Array.from({ length: to - from }, (_, n) => `r${from + n}`);
-
-async function opened(members: string[], more: Partial<StreamInfo> = {}) {
-  const world = await World.open(members, SMALL);
-  const { engine } = world.client();
-  const stream = await world.run(engine.open(definition('s', more)));
-  const add = (from: number, to: number, key = 'k') =>
-    world.run(
-      append(
-        engine,
-        stream,
-        ids(from, to).map((id) => record(id, key)),
-      ),
-    );
-  const read = async (of: StreamEngine = engine) => (await world.run(readAll(of, stream))).map(({ id }) => id);
-  return { world, engine, stream, add, read, [Symbol.asyncDispose]: () => world[Symbol.asyncDispose]() };
-}
+import { append, record } from './world.js';
+import { ids, opened } from './files-fixtures.js';
 
 describe('a lone member', () => {
   it.each([0, 1, 2, 3, 4, 5, 6])('has all after a loss of power at step %d of a snapshot', async (step) => {
@@ -48,45 +29,6 @@ describe('a lone member', () => {
     expect(await add(19, 21)).toMatchObject({ added: 1, next: 21 });
   });
 
-  it('has the records, versions, ids and sizes of each stream and partition from its snapshot', async () => {
-    await using world = await World.open(['a'], SMALL);
-    const { engine } = world.client();
-    const places: [StreamInfo, number][] = [];
-    for (const name of ['x', 'plain', 'y']) {
-      const stream = await world.run(
-        engine.open(definition(name, { partitions: 3, versioned: name !== 'plain', maxBytes: 1e6 })),
-      );
-      for (const partition of [0, 1, 2]) places.push([stream, partition]);
-    }
-    const inEach = <Value>(call: (stream: StreamInfo, partition: number, at: number) => Promise<Value>) =>
-      world.run(Promise.all(places.map((place, at) => call(...place, at))));
-    const fill = (more: number) =>
-      inEach((stream, partition, at) =>
-        append(
-          engine,
-          stream,
-          ids(0, at + more).map((id, n) => record(id, n === 0 ? 'gone' : 'k')),
-          partition,
-        ),
-      );
-    const contents = () =>
-      inEach((stream, partition) =>
-        Promise.all([readAll(engine, stream, partition), engine.bounds(stream), engine.list()]),
-      );
-    await fill(2);
-    await inEach((stream, partition) =>
-      stream.versioned ? engine.erase(stream, partition, 'gone') : engine.trim(stream, partition, partition),
-    );
-    const before = await contents();
-    await world.snapshot('a');
-    await world.crash('a', () => 0);
-    await world.start('a');
-    expect(await contents()).toEqual(before);
-    expect(await fill(3)).toEqual(
-      places.map(([{ versioned }], at) => ({ added: 1, next: at + 3, version: versioned ? at + 2 : null })),
-    );
-  });
-
   it('reads no records at a start, and cuts off what is beyond its snapshot', async () => {
     await using scene = await opened(['a']);
     const { world, add } = scene;
@@ -102,25 +44,6 @@ describe('a lone member', () => {
     await world.start('a');
     expect(read).toEqual(['synced.records']);
     expect(await volume.contents()).toEqual(before);
-  });
-
-  it('reads the records of a key that lie close together in few calls', async () => {
-    await using world = await World.open(['a']);
-    const { engine } = world.client();
-    const stream = await world.run(engine.open(definition('s', { versioned: true })));
-    await world.run(
-      append(
-        engine,
-        stream,
-        ids(0, 1000).map((id) => record(id, 'k')),
-      ),
-    );
-    await world.snapshot('a');
-    let reads = 0;
-    world.volume('a').before = (call) => void (call === 'read' && reads++);
-    const { records } = await world.run(engine.readKey(stream, { partition: 0, key: 'k', afterVersion: 0 }));
-    expect(records.map(({ id }) => id)).toEqual(ids(0, 1000));
-    expect(reads).toBeLessThan(20);
   });
 
   it('deletes trimmed files only after a snapshot, which it takes for that', async () => {
@@ -284,32 +207,6 @@ describe('one of three members', () => {
     expect(await read(await world.lead('c'))).toEqual(ids(7, 30));
   });
 
-  it('fetches a file that was deleted, from a member that needs its vote first', async () => {
-    await using scene = await opened(['a', 'b', 'c']);
-    const { world, add, read } = scene;
-    await add(0, 20);
-    await world.clock.run(500);
-    await world.snapshot('c');
-    for (const id of world.ids) await world.crash(id);
-    await world.volume('c').files.remove((await world.volume('c').segments())[1]!);
-    for (const id of ['c', 'b']) await world.start(id);
-    expect(await read(await world.lead('c'))).toEqual(ids(0, 20));
-  });
-
-  it('does without a file that the others have trimmed', async () => {
-    await using scene = await opened(['a', 'b', 'c']);
-    const { world, engine, stream, add, read } = scene;
-    await add(0, 20);
-    await world.clock.run(500);
-    await world.snapshot('c');
-    await world.crash('c');
-    await world.volume('c').files.remove((await world.volume('c').segments())[0]!);
-    await world.run(engine.trim(stream, 0, 15));
-    await world.run(pause(world.clock, RECLAIM_MS + 500));
-    await world.start('c');
-    expect(await read(await world.lead('c'))).toEqual(ids(15, 20));
-  });
-
   it('gives no outdated end as a leader that is cut off', async () => {
     await using scene = await opened(['a', 'b', 'c']);
     const { world, stream } = scene;
@@ -320,46 +217,9 @@ describe('one of three members', () => {
     for (const id of ['b', 'c']) world.network.connect('a', id);
     expect(await world.run(bounds)).toMatchObject([{ end: 1 }]);
   });
-
-  it('wakes a client after the leader has crashed', async () => {
-    await using scene = await opened(['a', 'b', 'c']);
-    const { world, engine, stream, add } = scene;
-    const woken: unknown[] = [];
-    await world.lead('a');
-    engine.watch(stream, (partition) => woken.push(partition));
-    await world.clock.run(500);
-    await world.crash('a');
-    woken.length = 0;
-    await add(0, 1);
-    await world.clock.run(1000);
-    expect(woken).toEqual([0]);
-  });
 });
 
 describe('a leader whose disk fails', () => {
-  it('makes way when a read notices that it is full, and another member answers', async () => {
-    await using scene = await opened(['a', 'b', 'c']);
-    const { world, add, read } = scene;
-    await world.lead('a');
-    await add(0, 5);
-    world.volume('a').before = () => Promise.reject(Object.assign(new Error('no space left'), { code: 'ENOSPC' }));
-    expect(await read()).toEqual(ids(0, 5));
-    expect(world.running.get('a')!.member.status().failed?.message).toMatch(/make room on the disk/);
-  });
-
-  it("gives a new member, which knows no other yet, a follower's copy of a damaged file", async () => {
-    await using scene = await opened(['a', 'b', 'c']);
-    const { world, add, read } = scene;
-    await world.lead('a');
-    await add(0, 20);
-    await world.snapshot('a');
-    await world.volume('a').files.write((await world.volume('a').segments())[0]!, 100, new Uint8Array(50));
-    await world.start('d', { members: undefined as never });
-    await world.run(world.running.get('a')!.member.changeMembers({ type: 'add', member: { id: 'd', address: null } }));
-    await world.lead('d');
-    expect(await read()).toEqual(ids(0, 20));
-  });
-
   it('says which member has the damaged file, to the reader and to its operator', async () => {
     await using scene = await opened(['a', 'b', 'c']);
     const { world, add, read } = scene;

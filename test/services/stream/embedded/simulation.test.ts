@@ -73,7 +73,7 @@ it.each(SEEDS)('has each acknowledged record at its offset on every member: seed
   for (const id of world.ids) world.volume(id).delay = () => pause(world.clock, random() * 10);
   const histories = streams.map(() => new History());
   const writers = Promise.all(streams.map((stream, at) => write(world, engine, stream, histories[at]!)));
-  for (let fault = 0; fault < budget(7, 14); fault++) await disturb(world, random);
+  for (let fault = 0; fault < budget(4, 14); fault++) await disturb(world, random);
   for (const history of histories) history.isOver = true;
   await world.run(writers);
 

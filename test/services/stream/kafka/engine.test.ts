@@ -1,64 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { deferred, pause } from '../../../../src/base/waiting/index.js';
-import type { Assignment, Stream, StreamRecord } from '../../../../src/entries/stream.js';
+import type { Stream, StreamRecord } from '../../../../src/entries/stream.js';
 import { kafkaStreams } from '../../../../src/entries/stream/kafka.js';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { drive } from '../../jobs/drive.js';
-import { FakeKafka, refusal } from './fake-kafka.js';
-
-class World {
-  readonly clock = new VirtualClock(0, 1.8e12);
-  readonly kafka = new FakeKafka(this.clock);
-  readonly errors: unknown[] = [];
-  readonly opened: AsyncDisposable[] = [];
-  readonly streams = this.open();
-  readonly orders = this.streams.stream<unknown>('orders');
-
-  /** Another process. */
-  open() {
-    const { kafka, clock } = this;
-    const streams = kafkaStreams({ kafka, clock, onError: (error) => void this.errors.push(error), log: () => {} });
-    this.opened.push(streams);
-    return streams;
-  }
-
-  wait(ms = 1000): Promise<void> {
-    return pause(this.clock, ms);
-  }
-
-  append(...all: readonly unknown[]) {
-    return this.orders.append(all.map((data) => ({ data })));
-  }
-
-  failOnce(call: string, error: Error): void {
-    this.kafka.instead.set(call, () => Promise.reject(error));
-  }
-
-  /** A member that keeps each assignment until it is told to finish. */
-  async member() {
-    const { engine } = this.streams;
-    await this.append(1, 2, 3);
-    const runs: (Assignment & { finish(): void })[] = [];
-    const run = (assignment: Assignment): Promise<void> => {
-      const { promise, resolve } = deferred();
-      runs.push({ ...assignment, finish: resolve });
-      return promise;
-    };
-    const report = (error: unknown): void => void this.errors.push(error);
-    await engine.groups.join(await this.orders.status(), 'g', { id: 'me', ttlMs: 6000, drainMs: 100, report, run });
-    await this.wait();
-    return { runs, first: runs[0]!, consumer: this.kafka.membersOf('orders.g')[0]! };
-  }
-}
-
-function test(name: string, run: (world: World) => Promise<void>): void {
-  it(name, async () => {
-    const world = new World();
-    const closed = run(world).finally(() => Promise.all(world.opened.map(async (one) => one[Symbol.asyncDispose]())));
-    await drive(world.clock, closed, 50);
-    expect(world.kafka.connections).toBe(0);
-  });
-}
+import { refusal } from './fake-kafka.js';
+import { test } from './engine-fixtures.js';
 
 async function dataOf(records: AsyncIterable<StreamRecord>): Promise<unknown[]> {
   const all = [];
@@ -217,15 +161,6 @@ describe('reading', () => {
     await world.wait();
     world.kafka.partitionsOf('orders')[0]!.end = 1;
     await expect(reading).rejects.toEqual(withCode('foreign-position'));
-  });
-
-  test('fetches 2 MiB ahead, and disconnects after a minute without a call', async (world) => {
-    for (let count = 0; count < 4; count++) await world.append(...Array<string>(500).fill('x'.repeat(2500)));
-    await world.orders.read().next();
-    await world.wait();
-    expect(world.kafka.callsOf('pause')).toHaveLength(2); // the first is that of the join
-    await world.wait(60_000);
-    expect(world.kafka.consumers.size).toBe(0);
   });
 });
 

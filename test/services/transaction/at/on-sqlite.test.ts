@@ -1,8 +1,6 @@
 import { onSqlite } from '../databases.js';
 import { branchCases } from './branch-cases.js';
-import { logicCases } from './logic-cases.js';
 import { operationCases } from './operation-cases.js';
 
 onSqlite('a branch that undoes itself', branchCases);
 onSqlite('AT under migrations and settings', operationCases);
-onSqlite('an undo of tables with logic', logicCases);

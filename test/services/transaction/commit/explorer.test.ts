@@ -1,8 +1,7 @@
 import { expect, it } from 'vitest';
-import { explore, exploreMachines } from '../../../../src/entries/testing.js';
+import { exploreMachines } from '../../../../src/entries/testing.js';
 import { twoPhaseCommit } from '../../../../src/entries/transaction/commit.js';
 import { budget, isThorough } from '../../../budget.js';
-import { atomicCommitment } from '../../../models/atomic-commitment.js';
 import { commitMachines, type CommitModelOptions } from '../../../models/commit-machines.js';
 
 /** One timer starts a round, the next one gives up: the fewest states in which everything can happen. */
@@ -29,8 +28,4 @@ it.each<[string, CommitModelOptions]>([
 ])('two-phase commit ends alike when a crash takes writes that were not durable: %s', (_, options) => {
   const model = commitMachines(protocol, { ...options, crashes: 1, storage: 'later', network: { maxInFlight: 3 } });
   expect(exploreMachines(model, budget({ maxStates: 200 }, { maxStates: 100_000 })).violation).toBeNull();
-});
-
-it('participants that follow a decision before they pass it on end differently', () => {
-  expect(explore(atomicCommitment(2, 'afterwards')).violation?.name).toBe('all who decide agree');
 });

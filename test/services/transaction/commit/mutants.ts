@@ -110,7 +110,7 @@ export const commitMutants: readonly Mutant[] = [
   },
   {
     name: 'a checkpoint leaves out what is prepared',
-    suite: 'test/services/transaction/commit/journal.test.ts',
+    suite: 'test/services/transaction/commit/journal.system.test.ts',
     file: 'services/transaction/commit/two-phase/state.ts',
     find: "if (phase === 'prepared') yield { type: 'prepared',",
     replace: "if (phase === 'preparing') yield { type: 'prepared',",

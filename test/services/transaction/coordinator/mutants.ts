@@ -227,7 +227,7 @@ export const coordinatorMutants: readonly Mutant[] = [
   },
   {
     name: 'a transaction gets the steps of those whose id begins with its own',
-    suite: 'test/services/transaction/store/replicated.test.ts',
+    suite: 'test/services/transaction/store/replicated.system.test.ts',
     file: 'services/transaction/store/state.ts',
     find: 'to: `${id}\\x01`',
     replace: 'to: `${id}\\uffff`',

@@ -49,7 +49,7 @@ async function run({ program, writes, stop, timeoutMs = Infinity, later = progra
 }
 
 const STOPS = ['crash', 'crash before the next write', 'close'] as const;
-const seeds = seedsFor(3, 150);
+const seeds = seedsFor(2, 150);
 
 /** Stops a program at each of its writes. */
 async function* trialsOf(program: Program, random: () => number): AsyncGenerator<Trial> {

@@ -2,80 +2,12 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { EarliestDeadlineFirst, RoundRobin, StaticRoundRobin, type Balancer } from 'quorate/balancer';
 import { followEndpoints, PriorityLevels, type FollowEndpointsOptions } from 'quorate/balancer/layers';
-import { HealthChecks, type Endpoint } from 'quorate/health';
-
-type List = readonly Endpoint[] | readonly string[];
-
-/** A source that the test tells what to say, and that notes how it was ended. */
-class Source implements AsyncIterable<List> {
-  ended = 0;
-  #asked: Deferred<IteratorResult<List>> | undefined;
-
-  [Symbol.asyncIterator](): AsyncIterator<List> {
-    return {
-      next: () => (this.#asked = withResolvers()).promise,
-      return: async () => {
-        this.ended++;
-        return { done: true, value: undefined };
-      },
-    };
-  }
-
-  /** Says something that need not be a list, and waits until that was dealt with. */
-  async say(value: unknown): Promise<void> {
-    this.#asked!.resolve({ done: false, value: value as List });
-    await settle();
-  }
-
-  end(): void {
-    this.#asked!.resolve({ done: true, value: undefined });
-  }
-
-  fail(error: unknown): void {
-    this.#asked!.reject(error);
-  }
-}
-
-interface Deferred<T> {
-  readonly promise: Promise<T>;
-  readonly resolve: (value: T) => void;
-  readonly reject: (error: unknown) => void;
-}
-
-function withResolvers<T>(): Deferred<T> {
-  let resolve!: (value: T) => void;
-  let reject!: (error: unknown) => void;
-  const promise = new Promise<T>((...both) => ([resolve, reject] = both));
-  return { promise, resolve, reject };
-}
-
-async function settle(): Promise<void> {
-  for (let turn = 0; turn < 20; turn++) await Promise.resolve();
-}
-
-interface Following {
-  readonly source: Source;
-  readonly over: Promise<void>;
-  readonly errors: unknown[];
-}
-
-async function follow(
-  balancer: Pick<Balancer, 'nodes' | 'add' | 'remove'>,
-  options: FollowEndpointsOptions = {},
-): Promise<Following> {
-  const source = new Source();
-  const errors: unknown[] = [];
-  const over = followEndpoints(balancer, source, { onError: (error) => errors.push(error), ...options });
-  over.catch(() => {});
-  await settle();
-  return { source, over, errors };
-}
+import { HealthChecks } from 'quorate/health';
+import { follow, refused, settle, Source, type List } from './follow-endpoints-fixtures.js';
 
 function picks(balancer: Balancer, count: number): string {
   return Array.from({ length: count }, () => balancer.pick().node).join('');
 }
-
-const refused = expect.objectContaining({ code: 'endpoints-refused', outcome: 'failed' });
 
 describe('followEndpoints', () => {
   it('adds nodes of the first list', async () => {
@@ -209,16 +141,6 @@ describe('lists that followEndpoints does not take', () => {
     await source.say(['a', 'b', 'c']);
     expect(balancer.nodes).toEqual(['a', 'b']);
     expect(errors).toEqual([refused]);
-  });
-
-  it('one of more than 65536 nodes by default', async () => {
-    const balancer = new RoundRobin();
-    const { source, errors } = await follow(balancer);
-    const names = Array.from({ length: 65_537 }, (_, i) => `node-${i}`);
-    await source.say(names);
-    expect([balancer.nodes.length, errors]).toEqual([0, [refused]]);
-    await source.say(names.slice(1));
-    expect(balancer.nodes.length).toBe(65_536);
   });
 
   it.each([

@@ -116,7 +116,7 @@ export const requestsMutants: readonly Mutant[] = [
   },
   {
     name: 'nothing is shed while the queue stands',
-    suite: 'test/traffic/resilience/request-scheduler.test.ts',
+    suite: 'test/traffic/resilience/request-scheduler.system.test.ts',
     file: 'traffic/resilience/request-scheduler.ts',
     find: 'this.#shedAt = now + this.#intervalMs;',
     replace: 'this.#shedAt = Infinity;',

@@ -70,22 +70,6 @@ describe('a queue of deadlines', () => {
     fc.assert(fc.property(tick, start, fc.array(action, { maxLength: 100 }), run), { numRuns: budget(200, 1000) });
   });
 
-  it('is never early, and at most a tick late', () => {
-    const random = seedRandom(1);
-    const queue = new DeadlineQueue(10);
-    const deadlines = Array.from({ length: 5000 }, () => 30_000 * nextRandom(random));
-    for (const [index, deadline] of deadlines.entries()) queue.set(index, deadline);
-    let taken = 0;
-    for (let at = queue.nextAt; at < Infinity; at = queue.nextAt) {
-      for (const index of queue.take(at)) {
-        expect(at).toBeGreaterThanOrEqual(deadlines[index]!);
-        expect(at).toBeLessThan(deadlines[index]! + 10);
-        taken++;
-      }
-    }
-    expect(taken).toBe(5000);
-  });
-
   it('knows nothing of what was never set', () => {
     const queue = new DeadlineQueue(10);
     expect([queue.nextAt, queue.deadline(7), queue.take(1e9)]).toEqual([Infinity, Infinity, []]);

@@ -144,7 +144,7 @@ export const heartbeatMutants: readonly Mutant[] = [
   },
   {
     name: 'each heartbeat moves its deadline in the queue',
-    suite: 'test/traffic/detector/heartbeats/many-peers.test.ts',
+    suite: 'test/traffic/detector/heartbeats/many-peers.system.test.ts',
     file: 'traffic/detector/heartbeats/monitor.ts',
     find: 'if (deadline >= queue.deadline(index)) return;',
     replace: 'if (deadline === Infinity) return;',
@@ -193,7 +193,7 @@ export const heartbeatMutants: readonly Mutant[] = [
   },
   {
     name: 'deadlines of later rotations are due at once',
-    suite: 'test/traffic/detector/heartbeats/deadline-queue.test.ts',
+    suite: 'test/traffic/detector/heartbeats/deadline-queue.system.test.ts',
     file: 'traffic/detector/heartbeats/deadline-queue.ts',
     find: 'if (this.#tickOf(this.#deadlines[index]!) === this.#lowest) {',
     replace: 'if (this.#lowest >= -Infinity) {',

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { seedsFor } from '../../../budget.js';
 import { runHeartbeats, type Tally } from './heartbeat-simulation.js';
 
-const SEEDS = seedsFor(4, 200);
+const SEEDS = seedsFor(2, 200);
 
 describe('heartbeats in simulation', () => {
   it(`say nothing that cannot be, and trust all in the end, for ${SEEDS.length} seeds`, () => {
@@ -18,10 +18,5 @@ describe('heartbeats in simulation', () => {
     expect(total.stopped).toBeGreaterThan(2 * SEEDS.length);
     expect(total.paused).toBeGreaterThan(5 * SEEDS.length);
     expect(total.crashesNoticed).toBeGreaterThan(2 * SEEDS.length);
-  });
-
-  it('does the same for the same seed, and something else for another', () => {
-    expect(runHeartbeats(7).trace).toBe(runHeartbeats(7).trace);
-    expect(runHeartbeats(7).trace).not.toBe(runHeartbeats(8).trace);
   });
 });

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { RedisRateLimiter, SqlRateLimiter, type RedisRateLimiterOptions } from 'quorate/resilience';
-import { Database } from 'quorate/sql';
+import { RedisRateLimiter, type RedisRateLimiterOptions } from 'quorate/resilience';
 import { VirtualClock } from 'quorate/testing';
 import { busyClock } from '../../../busy-clock.js';
+import { hanging } from './shared-rate-limiter-fixtures.js';
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
@@ -225,26 +225,9 @@ describe('a shared limiter', () => {
 });
 
 describe('a limiter on a database that hangs', () => {
-  function hanging() {
-    const [clock, pool] = [new VirtualClock(), { taken: 0 }];
-    const database = new Database({ dialect: 'postgres', connect: () => new Promise(() => pool.taken++) });
-    return { clock, pool, limiter: new SqlRateLimiter({ database, limit: 1, windowMs: 1000, clock, onError() {} }) };
-  }
-
   it('does not use up the pool', async () => {
     const { clock, pool, limiter } = hanging();
     for (let i = 0; i < 120; i++) await Promise.all([limiter.allow(`${i}`), clock.run(3000)]);
     expect(pool.taken).toBeLessThan(10);
-  });
-
-  it.each([
-    ['keys', (i: number): [string, number] => [`${i}`, 1]],
-    ['costs of one key', (i: number): [string, number] => ['a', i]],
-  ])('lets 10,000 %s wait behind its one request', async (_, callOf) => {
-    const { clock, pool, limiter } = hanging();
-    for (let i = 0; i < 10_250; i++) void limiter.refund(...callOf(i));
-    await expect(limiter.allow('one more')).rejects.toMatchObject({ code: 'overloaded' });
-    expect(pool.taken).toBe(1);
-    await clock.run(2000);
   });
 });

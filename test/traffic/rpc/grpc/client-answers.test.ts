@@ -1,5 +1,4 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { once } from 'node:events';
 import { constants, type OutgoingHttpHeaders, type ServerHttp2Stream } from 'node:http2';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { describe, expect, it, onTestFinished } from 'vitest';
@@ -219,21 +218,6 @@ describe('a stream of the server', () => {
     await expect.poll(() => client.status().connections).toBe(0);
     expect(await drain(items)).toEqual({ items: all.slice(1) });
   });
-
-  it('holds the server back while it is not read, and no other call', async () => {
-    let sent = 0;
-    const { download, write } = await bare(async (stream, count) => {
-      if (count > 0) return echo(stream);
-      stream.respond(HEAD, { waitForTrailers: true });
-      for (; sent < 200; sent++) if (!stream.write(frame('a'.repeat(50_000)))) await once(stream, 'drain');
-      reply(stream, []);
-    });
-    const items = download(1);
-    await items.next();
-    for (let round = 0; round < 100; round++) await write(1);
-    expect(sent).toBeLessThan(20);
-    expect((await drain(items)).items).toHaveLength(199);
-  });
 });
 
 describe('a stream of the client', () => {
@@ -267,24 +251,6 @@ describe('a stream of the client', () => {
     }
     expect(await failureOf(upload(items()))).toMatchObject(expected);
     expect(await ended).toBe(constants.NGHTTP2_CANCEL);
-  });
-
-  it('is held back while the server does not read, and its source is ended when the server answers early', async () => {
-    let [given, isEnded] = [0, false];
-    function* items() {
-      try {
-        for (; ; given++) yield 'a'.repeat(50_000);
-      } finally {
-        isEnded = true;
-      }
-    }
-    const { upload, write, streams } = await bare((stream, count) => count > 0 && echo(stream));
-    const output = upload(items());
-    for (let round = 0; round < 100; round++) await write(1);
-    expect(given).toBeLessThan(10);
-    reply(streams[0]!, [frame('enough')]);
-    expect([await output, isEnded]).toEqual(['enough', true]);
-    await expect.poll(() => streams[0]!.closed).toBe(true);
   });
 });
 

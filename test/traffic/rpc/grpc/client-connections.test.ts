@@ -20,6 +20,7 @@ import {
   reply,
 } from './client-scene.js';
 import { dial, frame } from './scene.js';
+import { goAway, HEADERS, PING, RST_STREAM, SETTINGS, words } from './client-connections-fixtures.js';
 
 const {
   NGHTTP2_REFUSED_STREAM: REFUSED,
@@ -27,11 +28,6 @@ const {
   NGHTTP2_INTERNAL_ERROR,
   NGHTTP2_ENHANCE_YOUR_CALM,
 } = constants;
-const [HEADERS, RST_STREAM, SETTINGS, PING, GOAWAY] = [1, 3, 4, 6, 7];
-
-const words = (...values: number[]): Buffer => Buffer.from(Uint32Array.from(values).buffer).swap32();
-const goAway = (lastId: number, code: number, text = ''): Buffer =>
-  rawFrame(GOAWAY, 0, 0, Buffer.concat([words(lastId, code), Buffer.from(text)]));
 
 /** A server that sends its settings, and then only what the test writes. `ids` are those of the calls. */
 async function scripted(onCall: (socket: Socket, id: number) => unknown = () => {}) {
@@ -192,30 +188,6 @@ describe('connecting', () => {
     const { write } = clientOf([(await bareTcp()).address]);
     expect(await failureOf(write(1, { timeoutMs: 20 }))).toMatchObject({ code: 'timeout', outcome: 'failed' });
   });
-
-  it.each([
-    ['closes at once', (socket: Socket) => socket.destroy()],
-    ['speaks HTTP/1.1', (socket: Socket) => socket.end('HTTP/1.1 400 Bad Request\r\n\r\n')],
-    [
-      'says GOAWAY at once',
-      (socket: Socket) => socket.resume().end(Buffer.concat([rawFrame(SETTINGS, 0, 0), goAway(0, 0)])),
-    ],
-  ])(
-    'pauses longer each time when a server %s, whatever the number of calls, and reports it once',
-    async (_, onSocket) => {
-      const [clock, { address, sockets }] = [new VirtualClock(), await bareTcp(onSocket)];
-      const { write, client, errors } = clientOf([address], { clock, random: () => 0, timeoutMs: 4000 });
-      const calls = Array.from({ length: 20 }, () => failureOf(write(1)));
-      for (let ms = 0; ms < 4000; ms += 10) {
-        while (client.status().connections > 0) await new Promise(setImmediate);
-        await clock.run(10);
-      }
-      for (const error of await Promise.all(calls)) expect(error).toMatchObject({ outcome: 'failed' });
-      expect(sockets.length).toBeGreaterThanOrEqual(7);
-      expect(sockets.length).toBeLessThanOrEqual(8); // after 50, 100, 200, 400, 800, 1000 and 1000 ms
-      expect(errors).toHaveLength(1);
-    },
-  );
 
   it('begins again when the ids of streams are used up', async () => {
     const { write, sessions, address, streams } = await bare(echo);

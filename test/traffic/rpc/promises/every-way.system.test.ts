@@ -3,7 +3,7 @@ import { isInstalled } from '../../../engines/installed.js';
 import { BehindNginx, clientOf, WAYS } from './ways.js';
 import { failure, promises, shop, UNKNOWN } from './way-suite.js';
 
-describe.each(['WebSocket', 'fetch', 'reverseProxy'])('a call over %s', (name) => promises(WAYS[name]!));
+describe.each(['TCP', 'WebSocket', 'fetch', 'reverseProxy'])('a call over %s', (name) => promises(WAYS[name]!));
 
 describe.runIf(isInstalled('nginx'))('a call through nginx', () => {
   const nginx = new BehindNginx();

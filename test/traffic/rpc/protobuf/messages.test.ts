@@ -1,51 +1,10 @@
 import fc from 'fast-check';
-import protobuf from 'protobufjs';
 import { describe, expect, it } from 'vitest';
-import { codePoint } from '../../../code-point.js';
-import { MalformedError } from '../../../../src/base/core/errors.js';
-import { messageCodec, type Fields } from '../../../../src/traffic/rpc/protobuf/messages.js';
+import { messageCodec } from '../../../../src/traffic/rpc/protobuf/messages.js';
 import { budget } from '../../../budget.js';
-import { stock } from './shop.js';
+import { codec, fields, Message, values, written } from './messages-fixtures.js';
 
 const RUNS = { numRuns: budget(40, 300) };
-
-const fields: Fields = {
-  flag: [1, 'bool'],
-  small: [2, 'int32'],
-  signed: [3, 'int64'],
-  unsigned: [4, 'uint64'],
-  text: [16, 'string'],
-  data: [2048, 'bytes'],
-  numbers: [7, 'int64', 'repeated'],
-  inner: [8, () => fields],
-  parts: [536_870_911, () => fields, 'repeated'],
-};
-const codec = messageCodec<object>(fields);
-
-const Message = protobuf
-  .parse(
-    `syntax = "proto2"; message M {
-      optional bool flag = 1; optional int32 small = 2; optional int64 signed = 3; optional uint64 unsigned = 4;
-      optional string text = 16; optional bytes data = 2048; repeated int64 numbers = 7 [packed = true];
-      optional M inner = 8; repeated M parts = 536870911; }`,
-  )
-  .root.lookupType('M');
-
-const int64 = fc.bigInt(-(2n ** 63n), 2n ** 63n - 1n);
-const scalars = {
-  flag: fc.boolean(),
-  small: fc.integer(),
-  signed: int64,
-  unsigned: fc.bigInt(0n, 2n ** 64n - 1n),
-  text: fc.string({ unit: codePoint }),
-  data: fc.uint8Array({ maxLength: 200, size: 'max' }),
-  numbers: fc.array(int64, { minLength: 1 }),
-};
-const some = { requiredKeys: [], noNullPrototype: true };
-const flat = fc.record(scalars, some);
-const values = fc.record({ ...scalars, inner: flat, parts: fc.array(flat, { minLength: 1, maxLength: 2 }) }, some);
-
-const written = (value: object): Uint8Array => new Uint8Array(Message.encode(Message.fromObject(value)).finish());
 
 describe('messageCodec', () => {
   it('reads what protobufjs writes', () => {
@@ -93,20 +52,4 @@ describe('messageCodec', () => {
   ])('refuses %s', (_, bytes, problem) => {
     expect(() => codec.decode(Buffer.from(bytes, 'hex'))).toThrow(problem);
   });
-});
-
-it.each([
-  ['messageCodec', codec],
-  ['the codec of a .proto file', stock.codec!.of('', 'echoAll')!.input],
-])('%s throws only MalformedError for cut and random bytes', (_, reader) => {
-  const cut = fc.tuple(values.map(written), fc.nat()).map(([bytes, at]) => bytes.subarray(0, at % (bytes.length + 1)));
-  const errors = fc.sample(fc.oneof(cut, fc.uint8Array()), { numRuns: 400 }).flatMap((bytes) => {
-    try {
-      return (reader.decode(bytes), []);
-    } catch (error) {
-      return [(error as Error).cause ?? error];
-    }
-  });
-  expect(errors.length).toBeGreaterThan(100);
-  expect(errors.filter((error) => !(error instanceof MalformedError))).toEqual([]);
 });

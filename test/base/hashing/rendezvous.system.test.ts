@@ -1,0 +1,36 @@
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import { RendezvousHash } from 'quorate/hashing';
+import { minusLog, unitOf } from '../../../src/base/hashing/rendezvous.js';
+import { budget } from '../../budget.js';
+import { moved, names } from './moved.js';
+import { bits, edges } from './rendezvous-fixtures.js';
+
+describe('rendezvous hashing', () => {
+  it('moves as many keys as a greater weight brings, and no others', () => {
+    const before = new RendezvousHash(names(10));
+    const after = new RendezvousHash(names(10));
+    after.add('node-0003', 2);
+    let won = 0;
+    for (let i = 0; i < 20_000; i++) {
+      const [from, to] = [before.get(`key-${i}`), after.get(`key-${i}`)];
+      if (from === to) continue;
+      expect(to).toBe('node-0003');
+      won++;
+    }
+    expect(won / 20_000).toBeCloseTo(2 / 11 - 1 / 10, 2);
+    expect(moved(before, new RendezvousHash(names(9))).extra).toBe(0);
+  });
+});
+
+describe('the logarithm', () => {
+  it('decreases strictly, and is never below 1 - u', () => {
+    const check = (b: number): void => {
+      expect(minusLog(b)).toBeGreaterThanOrEqual(1 - unitOf(b));
+      if (b > 0) expect(minusLog(b)).toBeLessThan(minusLog(b - 1));
+    };
+    edges.forEach(check);
+    fc.assert(fc.property(bits, check), { numRuns: budget(300, 5000) });
+    for (let b = 2 ** 32 - 5000; b < 2 ** 32; b++) check(b); // where both margins are least
+  });
+});

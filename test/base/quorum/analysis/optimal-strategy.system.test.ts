@@ -1,0 +1,36 @@
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import { majority } from '../../../../src/entries/quorum.js';
+import { load, minimalQuorums, optimalStrategy } from '../../../../src/entries/quorum/analysis.js';
+import { anySystem } from '../naive.js';
+import { budget } from '../../../budget.js';
+import { anyPair, letters, lowerBound, near } from './optimal-strategy-fixtures.js';
+
+describe('optimalStrategy of any system', () => {
+  it('has the least load: no less is possible, by a bound of its own', async () => {
+    await fc.assert(
+      fc.asyncProperty(anyPair(6), fc.constantFrom(0, 0.25, 0.5, 0.9, 1), async (pair, fraction) => {
+        const strategy = await optimalStrategy({ ...pair, readFraction: fraction });
+        near(strategy.load(fraction), lowerBound({ ...pair, fraction, network: 12 }));
+        const sum = (picked: typeof strategy.reads): number =>
+          picked.reduce((p, { probability }) => p + probability, 0);
+        near(sum(strategy.reads), 1);
+        near(sum(strategy.writes), 1);
+      }),
+      { numRuns: budget(20, 300) },
+    );
+  });
+
+  it('of one system keeps the bounds of Naor and Wool, and a majority their equation', async () => {
+    await fc.assert(
+      fc.asyncProperty(anySystem(7), async (system) => {
+        fc.pre(minimalQuorums(system).every((one) => one.length * 2 > system.members.length));
+        const smallest = Math.min(...minimalQuorums(system).map(({ length }) => length));
+        const found = await load({ system });
+        expect(found).toBeGreaterThan(Math.max(1 / smallest, smallest / system.members.length) - 1e-6);
+      }),
+      { numRuns: budget(15, 200) },
+    );
+    for (const n of [1, 4, 7, 11]) near(await load({ system: majority(letters(n)) }), (Math.floor(n / 2) + 1) / n);
+  });
+});

@@ -1,0 +1,27 @@
+import { describe, expect, it } from 'vitest';
+import { gather } from '../../../src/entries/quorum.js';
+import { checkLinearizability, registerModel } from '../../../src/entries/testing.js';
+import { budget } from '../../budget.js';
+import { compare, history, type Reader } from './read-repair-fixtures.js';
+
+/** The same without the second half. */
+const plain: Reader = async ({ clock, read }, { read: system }) => {
+  const { yes } = await gather(read, system, { clock, timeoutMs: 1000, hedgeAfterMs: 40, stopRest: true });
+  return [...yes.values()].sort(compare).at(-1)!;
+};
+
+describe('a register that is read with readRepair', () => {
+  it('is not without the write back: a second read finds what is older', async () => {
+    let violations = 0;
+    for (let seed = 0; seed < budget(12, 150); seed++) {
+      const operations = await history(seed, plain);
+      const result = checkLinearizability(operations, registerModel('none'));
+      if (result.verdict !== 'violation') continue;
+      violations++;
+      const culprit = operations[result.culprit]!;
+      expect(culprit.input.op).toBe('read');
+    }
+
+    expect(violations).toBeGreaterThan(budget(0, 10));
+  });
+});

@@ -1,0 +1,14 @@
+import { it } from 'vitest';
+import { type StorePlace } from '../../../src/entries/testing.js';
+import { runCases } from '../../tools/testing/conformance/run-cases.js';
+import { allStoreCases } from './store-cases.js';
+
+/** These wait in real time, or make many requests. The system tests have all cases. */
+const SLOW = /an owner that|the engine has ended|no increment|seen everywhere/;
+
+export function runQuickCases(place: () => StorePlace | Promise<StorePlace>): void {
+  runCases(
+    allStoreCases({ place, maxExpiryDelayMs: 1000 }).filter(({ name }) => !SLOW.test(name)),
+    it.concurrent,
+  );
+}

@@ -1,0 +1,15 @@
+import { afterAll, beforeAll, describe } from 'vitest';
+import { connectConsul } from '../../../src/entries/coordination/consul.js';
+import { FakeConsul } from '../../engines/fake-consul.js';
+import { runQuickCases } from './conformance-fixtures.js';
+
+describe('the client of Consul, on a server that is played', () => {
+  const consul = new FakeConsul();
+  let [endpoints, places] = ['', 0];
+  beforeAll(async () => void (endpoints = await consul.start()));
+  afterAll(() => consul.stop());
+  runQuickCases(() => {
+    const prefix = `place ${++places}/`;
+    return { open: () => connectConsul({ endpoints, prefix, minTtlMs: 100 }) };
+  });
+});

@@ -1,0 +1,1 @@
+export const FULL = { code: 'store-full', outcome: 'failed' };

@@ -1,0 +1,17 @@
+import { describe, expect, it } from 'vitest';
+import { Barrier } from '../../../../src/entries/coordination.js';
+import { StoreCluster } from '../embedded/store-cluster.js';
+
+describe('a barrier', () => {
+  it.each([300, 700, 1100, 2500])(
+    'counts a process once that gives up in a cut of %i ms, and comes again',
+    async (ms) => {
+      const cluster = await StoreCluster.start();
+      const { id, store } = cluster.client();
+      const wait = (timeoutMs: number): Promise<void> => new Barrier(store, 'import', 2).wait({ timeoutMs });
+      cluster.clock.after(900, () => cluster.cut(id));
+      cluster.clock.after(900 + ms, () => cluster.cut(id, false));
+      expect(await cluster.rejection(wait(1000).catch(() => wait(8000)))).toMatchObject({ code: 'timeout' });
+    },
+  );
+});

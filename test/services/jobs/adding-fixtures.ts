@@ -1,0 +1,16 @@
+import { type JobEngine } from '../../../src/entries/jobs.js';
+import { range } from './world.js';
+
+export const MIB = 1024 ** 2;
+
+/** An engine that takes all jobs, and notes their inputs by request. */
+export function recording() {
+  const requests: unknown[][] = [];
+  const add: JobEngine['add'] = async (jobs) => (
+    requests.push(jobs.map(({ input }) => JSON.parse(input) as unknown)),
+    jobs.map(() => true)
+  );
+  return { requests, add };
+}
+
+export const many = (count: number) => range(count).map((input) => ({ input }));

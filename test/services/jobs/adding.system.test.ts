@@ -1,0 +1,32 @@
+import { describe, expect, it } from 'vitest';
+import { Adder } from '../../../src/services/jobs/adder.js';
+import { Link } from '../../../src/services/jobs/link.js';
+import { drive } from './drive.js';
+import { newJobs } from './embedded/drafts.js';
+import { overlay } from './model-engine.js';
+import { range, World } from './world.js';
+import { many, MIB, recording } from './adding-fixtures.js';
+
+describe('add', () => {
+  it('has no room while 100,000 jobs wait, and has it again once they are sent', async () => {
+    const { model, clock } = new World();
+    const adder = new Adder(new Link('Jobs', overlay(model, { add: async () => [] }), { clock }));
+    const jobs = newJobs(1000);
+    const sent = range(100).map(() => (adder.checkRoom(), adder.add(jobs, Promise.resolve())));
+    expect(() => adder.checkRoom()).toThrow(expect.objectContaining({ code: 'overloaded' }));
+    await drive(clock, Promise.all(sent));
+    expect(() => adder.checkRoom()).not.toThrow();
+  });
+});
+
+describe('addMany', () => {
+  it('sends up to 1,000 jobs or 4 MiB in a step', async () => {
+    const { requests, add } = recording();
+    const queue = new World().open({ add }).queue('q');
+    expect(await queue.addMany([])).toEqual([]);
+    expect(await queue.addMany(many(2001))).toHaveLength(2001);
+    expect(requests.flat()).toEqual(range(2001));
+    await queue.addMany(range(5).map(() => ({ input: 'x'.repeat(MIB - 2) })));
+    expect(requests.map(({ length }) => length)).toEqual([1000, 1000, 1, 4, 1]);
+  });
+});

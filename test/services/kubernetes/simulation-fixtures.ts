@@ -1,0 +1,136 @@
+import { pause, pauseInBackground } from '../../../src/base/waiting/index.js';
+import type { Grant } from '../../../src/entries/coordination.js';
+import { refusal } from './api-server.js';
+import { GoCandidate } from './go-candidate.js';
+import { World, type Fate, type Pod } from './world.js';
+
+/** Holders of ours and a candidate in Go, with pauses, cuts, late and lost messages, and clocks that differ. */
+export class Simulation extends World {
+  readonly problems: string[] = [];
+  /** When each term began, and whose it was. */
+  readonly terms: string[] = [];
+  readonly #pods: Pod[] = [];
+  /** By name: whether a process is still entitled to the Lease. */
+  readonly #holders = new Map<string, () => boolean>();
+  #token = 0n;
+  #isCalm = false;
+
+  async play(): Promise<void> {
+    this.#startGo();
+    this.#startElection('a');
+    this.#startElection('b');
+    this.#startMutex('c');
+    for (let step = 0; step < 40; step++) {
+      this.#fault();
+      await this.run(this.random() * 10_000);
+    }
+    this.#isCalm = true;
+    await this.run(30_000); // the longest fault
+    await this.until(() => [...this.#holders.values()].some((isEntitled) => isEntitled()));
+  }
+
+  #pick<Item>(items: readonly Item[]): Item {
+    return items[Math.floor(this.random() * items.length)]!;
+  }
+
+  #join(name: string): Pod {
+    const pod = this.pod(name, 0.996 + 0.008 * this.random());
+    pod.wallOffsetMs = (this.random() - 0.5) * 7_200_000;
+    pod.fateOf = () => this.#fate();
+    this.#pods.push(pod);
+    return pod;
+  }
+
+  #fate(): Fate {
+    if (this.#isCalm || this.random() < 0.8) return { requestMs: this.random() * 30, answerMs: this.random() * 30 };
+    return this.#pick<Fate>([
+      { requestMs: this.random() * 20_000 },
+      { answerMs: this.random() * 1000 },
+      { answerMs: this.random() * 5000 },
+      { requestMs: Infinity },
+      { answerMs: Infinity },
+      { answer: refusal(500, 'InternalError') },
+    ]);
+  }
+
+  #fault(): void {
+    const holder = this.server.lease?.spec.holderIdentity?.[0] ?? '';
+    const pod = (this.random() < 0.5 && this.#pods[[...'gabc'].indexOf(holder)]) || this.#pick(this.#pods);
+    const later = (end: () => void): unknown => this.clock.after(this.random() * 30_000, end);
+    const cutOff = (): unknown => ((pod.isCutOff = true), later(() => (pod.isCutOff = false)));
+    this.#pick<() => unknown>([
+      () => (pod.pause(), later(() => pod.resume())),
+      cutOff,
+      () => {
+        // The answer to a write is slow, and is the last one for a while.
+        const answerMs = this.random() * 5000;
+        pod.fateOf = ({ method }) => {
+          if (method !== 'PUT') return {};
+          pod.fateOf = () => this.#fate();
+          this.clock.after(answerMs + 10, cutOff);
+          return { answerMs };
+        };
+      },
+      () => (pod.wallOffsetMs += (this.random() - 0.5) * 20_000),
+      () => this.server.lease && this.server.edit({}, { labels: { at: this.clock.now() } }),
+    ])();
+  }
+
+  #begin(name: string, isEntitled: () => boolean): void {
+    this.#holders.delete(name);
+    for (const [other, isStill] of this.#holders) {
+      if (isStill() && isEntitled()) this.problems.push(`${name} and ${other} hold at ${this.clock.now()}`);
+    }
+    this.#holders.set(name, isEntitled);
+  }
+
+  #startGo(): void {
+    const pod = this.#join('go');
+    const go = new GoCandidate(pod, 'go');
+    let terms = 0;
+    void go.run(this.random, () => {
+      if (go.terms > terms) this.terms.push(`go ${this.clock.now()}`);
+      terms = go.terms;
+      this.#begin('go', () => pod.now() < go.entitledUntil - 150); // less the drift of the clocks
+    });
+  }
+
+  /** Work is entitled until it has stopped, but at most for the margin after its deadline, less the drift of the clocks. */
+  async #work(name: string, pod: Pod, ttlMs: number, grant: Grant, workMs: number): Promise<void> {
+    if (grant.token <= this.#token) this.problems.push(`the token ${grant.token} of ${name} follows ${this.#token}`);
+    this.#token = grant.token;
+    this.terms.push(`${name} ${this.clock.now()}`);
+    this.#begin(name, () => pod.now() < grant.validUntil + ttlMs / 3 - ttlMs / 100);
+    await pauseInBackground(pod, workMs, grant.signal);
+    await pause(pod, this.random() * ttlMs);
+    this.#holders.delete(name);
+  }
+
+  #startElection(name: string): void {
+    const [pod, ttlMs] = [this.#join(name), this.#pick([3000, 6000, 15_000])];
+    const election = pod.election({ ttlMs });
+    void election.run((grant) => this.#work(name, pod, ttlMs, grant, Infinity));
+    const resign = (): void => {
+      election.resign().catch(() => {}); // slow work outlasts it
+      pod.after(this.random() * 60_000, resign);
+    };
+    resign();
+  }
+
+  /** Two callers in one process, which also give up. */
+  #startMutex(name: string): void {
+    const [pod, ttlMs] = [this.#join(name), this.#pick([3000, 15_000])];
+    const mutex = pod.mutex({ ttlMs });
+    const call = async (caller: string): Promise<never> => {
+      for (;;) {
+        const taking = this.random() < 0.3 ? mutex.tryLock() : mutex.lock({ timeoutMs: this.random() * 30_000 });
+        const grant = await taking.catch(({ code }: { code: string }) => {
+          if (code !== 'timeout' && code !== 'unavailable') this.problems.push(`${caller} got ${code}`);
+        });
+        if (grant) await this.#work(caller, pod, ttlMs, grant, this.random() * 5000).then(() => grant.release());
+        await pause(pod, this.random() * 5000);
+      }
+    };
+    for (const caller of [`${name}1`, `${name}2`]) void call(caller);
+  }
+}

@@ -1,0 +1,11 @@
+import { describe, expect, it } from 'vitest';
+import { openWorld } from './world.js';
+
+describe('openReplicaRouter', () => {
+  it('waits for a primary that is slow to connect', async () => {
+    const { a, clock, open } = await openWorld();
+    a.state = 'frozen';
+    clock.after(3000, () => a.thaw());
+    expect((await open()).status().primary).toBe('a');
+  });
+});

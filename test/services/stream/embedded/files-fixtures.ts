@@ -1,0 +1,22 @@
+import type { StreamEngine, StreamInfo } from '../../../../src/entries/stream.js';
+import { append, definition, readAll, record, World } from './world.js';
+
+export const SMALL = { segmentBytes: 300, trailingEntries: 0, maxTrailingEntries: 0 };
+
+export const ids = (from: number, to: number) => Array.from({ length: to - from }, (_, n) => `r${from + n}`);
+
+export async function opened(members: string[], more: Partial<StreamInfo> = {}) {
+  const world = await World.open(members, SMALL);
+  const { engine } = world.client();
+  const stream = await world.run(engine.open(definition('s', more)));
+  const add = (from: number, to: number, key = 'k') =>
+    world.run(
+      append(
+        engine,
+        stream,
+        ids(from, to).map((id) => record(id, key)),
+      ),
+    );
+  const read = async (of: StreamEngine = engine) => (await world.run(readAll(of, stream))).map(({ id }) => id);
+  return { world, engine, stream, add, read, [Symbol.asyncDispose]: () => world[Symbol.asyncDispose]() };
+}

@@ -1,0 +1,44 @@
+import { expect, it, vi } from 'vitest';
+import { MemoryJournal, MemoryStore } from '../../../../src/entries/storage/memory.js';
+import { paxosCommit, twoPhaseCommit } from '../../../../src/entries/transaction/commit.js';
+import { committedBefore } from '../../../../src/services/transaction/commit/two-phase/state.js';
+import { remembers } from '../../../../src/services/transaction/paxos-commit/state.js';
+import { recover } from './journal-fixtures.js';
+
+it('a checkpoint of many blocks brings back transactions in doubt, and what operators did', async () => {
+  const [protocol, store] = [twoPhaseCommit(), new MemoryStore()];
+  const journal = new MemoryJournal({ store });
+  const checkpoint = vi.spyOn(journal, 'checkpoint');
+  const { state, opened } = await recover(journal, protocol, 'a');
+  const record = {
+    type: 'prepared',
+    transaction: 't',
+    attempt: 1,
+    coordinator: 'c',
+    participants: ['a', 'b'],
+  } as const;
+  protocol.replay(state as never, record);
+  await opened.append([record]);
+  const reason = 'größer '.repeat(140);
+  for (let i = 0; checkpoint.mock.calls.length === 0; i++)
+    await opened.addSettlement({ transaction: `s${i % 500}`, settled: 'aborted', reason, at: 1.5, decided: null });
+  await checkpoint.mock.results[0]!.value;
+  await journal.close();
+  const again = await recover(new MemoryJournal({ store }), protocol, 'a');
+  expect([again.state, again.opened.settlements.all]).toEqual([state, opened.settlements.all]);
+});
+
+it('the last 10,000 commits are remembered, also through a checkpoint, and much older ones are not', () => {
+  const [twoPhase, paxos] = [twoPhaseCommit(), paxosCommit({ acceptors: ['a'] })];
+  const [first, second] = [twoPhase.initialState('a'), paxos.initialState('a')];
+  for (let i = 0; i < 20_005; i++) {
+    twoPhase.replay(first, { type: 'ended', transaction: `t${i}`, attempt: 1 });
+    paxos.replay(second, { type: 'forgotten', transaction: `t${i}`, isCommitted: true });
+  }
+  const [third, fourth] = [twoPhase.initialState('a'), paxos.initialState('a')];
+  for (const record of twoPhase.recordsOf(first)) twoPhase.replay(third, record);
+  for (const record of paxos.recordsOf(second)) paxos.replay(fourth, record);
+  const names = ['t0', 't10005', 't20004'];
+  expect(names.map((name) => committedBefore(third, name))).toEqual([undefined, 1, 1]);
+  expect(names.map((name) => remembers(fourth, name))).toEqual([false, true, true]);
+});

@@ -1,0 +1,25 @@
+import { describe, expect, it } from 'vitest';
+import { owned, setUp } from './fleet-fixtures.js';
+
+describe('a delete', () => {
+  it('makes a member that missed more than 1000 forget everything, also when it misses one more', async () => {
+    const { a, b, network, clock } = setUp();
+    await b.fetch(owned('b'));
+    network.disconnect('a', 'b');
+    for (let i = 0; i < 1002; i++) await a.delete(`other:${i}`);
+    network.connect('a', 'b');
+    await clock.run(1000);
+    expect(b.status().own.entries).toBe(0);
+  });
+
+  it('makes a member that missed more than 1000 forget everything', async () => {
+    const { a, b, network, clock } = setUp();
+    const kept = owned('b');
+    await b.fetch(kept);
+    network.disconnect('a', 'b');
+    for (let i = 0; i < 1001; i++) await a.delete(`other:${i}`);
+    network.connect('a', 'b');
+    await clock.run(1000);
+    expect(b.status().own.entries).toBe(0);
+  });
+});

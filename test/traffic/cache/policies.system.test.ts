@@ -1,0 +1,13 @@
+import { expect, it } from 'vitest';
+import { WTinyLfu, type EvictionPolicyClass } from 'quorate/cache';
+import { zipfTrace } from './traces.js';
+import { setUp } from './policies-fixtures.js';
+
+function hits(Policy: EvictionPolicyClass, maxEntries: number, trace: readonly number[]): number {
+  const { request } = setUp(Policy, maxEntries);
+  return trace.filter(request).length;
+}
+
+it('W-TinyLFU has the pinned hits with 100 entries', () => {
+  expect(hits(WTinyLfu, 100, zipfTrace())).toBe(102_704);
+});

@@ -1,0 +1,24 @@
+import { describe, expect, it } from 'vitest';
+import { configureNfdE, configureNfdS } from '../../../src/entries/detector.js';
+import { measured } from './link-statistics-fixtures.js';
+
+describe('LinkStatistics', () => {
+  it('know the variance, and not the mean, when clocks are apart', () => {
+    const apart = measured({ offsetMs: -1.7e12 });
+    expect(apart.delay.meanMs).toBeNaN();
+    expect(apart.loss).toBe(measured().loss);
+    // A number near 1.7e12 has a resolution of 0.0002.
+    expect(Math.abs(apart.delay.varianceMs2 / measured().delay.varianceMs2 - 1)).toBeLessThan(1e-5);
+  });
+
+  it('go straight into a configuration', () => {
+    const wanted = { mistakeRecurrenceMs: 86_400_000, mistakeDurationMs: 1000 };
+    const ofE = configureNfdE({ ...wanted, detectionBeyondDelayMs: 1000, ...measured() });
+    expect(ofE.quality.mistakeRecurrenceMs).toBeGreaterThan(86_400_000);
+    const ofS = configureNfdS({ ...wanted, detectionTimeMs: 1000, ...measured({ synchronisedClocks: true }) });
+    expect(Math.abs(ofS.intervalMs / ofE.intervalMs - 1)).toBeLessThan(0.1);
+    expect(() => configureNfdS({ ...wanted, detectionTimeMs: 1000, ...measured() })).toThrow(
+      'delay.meanMs is NaN; it must be a number from 0; LinkStatistics measures it only with synchronisedClocks',
+    );
+  });
+});

@@ -1,0 +1,53 @@
+import { describe, expect, it } from 'vitest';
+import { seededRandom } from '../../../src/entries/core.js';
+import { exponentialDelay, qualityOfNfdS } from '../../../src/entries/detector.js';
+import { budget } from '../../budget.js';
+import { midpointSum, smooth, u, uniform } from './naive-quality.js';
+import { agrees, relative } from './quality-of-service-fixtures.js';
+
+describe('qualityOfNfdS', () => {
+  it('is what a fine sum says for other delays', () => {
+    const logLogistic = smooth((ms) => (ms <= 0 ? 1 : 1 / (1 + (ms / 30) ** 3)));
+    const late = smooth((ms) => 1 / (1 + Math.exp((ms - 437) / 0.05)));
+    const twoHumps = smooth((ms) => 0.5 / (1 + Math.exp((ms - 250) / 2)) + 0.5 / (1 + Math.exp((ms - 750) / 2)));
+    for (const delay of [logLogistic, uniform(0, 900), uniform(300, 310), late, twoHumps]) {
+      for (const shiftMs of budget([250], [0, 250, 1000, 2300])) {
+        for (const loss of [0, 0.02]) {
+          const any = { intervalMs: 1000, shiftMs, loss, delay };
+          if (u(0, any) > 1e-300) agrees(any, midpointSum(any, budget(200_000, 400_000)), 1e-6);
+        }
+      }
+    }
+  });
+
+  it('is what a simulation shows', () => {
+    const random = seededRandom(1);
+    const [intervalMs, shiftMs, loss, heartbeats] = [100, 130, 0.2, 300_000];
+    const arrivals = Array.from({ length: heartbeats + 3 }, (_, i) =>
+      random() < loss ? Infinity : i * intervalMs - 60 * Math.log(1 - random()),
+    );
+    const freshFrom = (i: number): number => Math.min(...arrivals.slice(i, i + 4));
+    let mistakes = 0;
+    let suspected = 0;
+    for (let i = 1; i < heartbeats; i++) {
+      const freshness = i * intervalMs + shiftMs;
+      const until = Math.min(freshFrom(i), freshness + intervalMs);
+      if (until <= freshness) continue;
+      suspected += until - freshness;
+      if (freshFrom(i - 1) < freshness) mistakes++;
+    }
+    const found = qualityOfNfdS({ intervalMs, shiftMs, loss, delay: exponentialDelay(60) });
+    expect(relative((heartbeats * intervalMs) / mistakes, found.mistakeRecurrenceMs)).toBeLessThan(0.02);
+    expect(relative(suspected / mistakes, found.mistakeDurationMs)).toBeLessThan(0.02);
+  });
+
+  it('is less exact, and no less soon there, when thousands of heartbeats may still come', () => {
+    let count = 0;
+    const exceeds = (ms: number): number => (count++, Math.exp(-ms / 10_000));
+    const found = qualityOfNfdS({ intervalMs: 1, shiftMs: 10_000, loss: 0, delay: { exceeds } });
+    const rate = 10_001 / 10_000; // all 10,001 heartbeats are there with exp(-x / 10,000) each
+    const expected = -Math.expm1(-rate) / rate / -Math.expm1(-10_001 / 10_000);
+    expect(relative(found.mistakeDurationMs, expected)).toBeLessThan(1e-6);
+    expect(count).toBeLessThan(10_000 * 500);
+  });
+});

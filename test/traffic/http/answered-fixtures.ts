@@ -1,0 +1,14 @@
+import type { RequestListener } from 'node:http';
+import { balancedFetch, type BalancedFetch } from 'quorate/http';
+import { VirtualClock } from 'quorate/testing';
+import { SmallServer } from '../health/node/small-server.js';
+
+/** A real server, and how busy it seems. */
+export async function serve(
+  answer: RequestListener,
+  clock?: VirtualClock,
+): Promise<{ api: BalancedFetch; inFlight: () => number }> {
+  const server = await SmallServer.http(answer);
+  const api = balancedFetch({ servers: [server.node], maxAttempts: 1, ...(clock && { clock }) });
+  return { api, inFlight: () => api.status()[0]!.inFlight };
+}

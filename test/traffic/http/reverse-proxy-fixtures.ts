@@ -1,0 +1,15 @@
+import { type RequestListener } from 'node:http';
+
+export const by =
+  (name: string): RequestListener =>
+  (_, response) =>
+    response.end(name);
+
+/** A promise, and what resolves it. */
+export function signal(): [Promise<void>, () => void] {
+  let resolve = (): void => {};
+  const promise = new Promise<void>((done) => (resolve = done));
+  return [promise, resolve];
+}
+
+export const upgrade = 'GET /chat HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\nUpgrade: chat\r\n\r\n';

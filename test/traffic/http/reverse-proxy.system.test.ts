@@ -1,0 +1,93 @@
+import { createHash, randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import { type IncomingMessage } from 'node:http';
+import { describe, expect, it } from 'vitest';
+import { SmallServer } from '../health/node/small-server.js';
+import { budget } from '../../budget.js';
+import { ProxyBench } from './proxy-bench.js';
+import { by, signal, upgrade } from './reverse-proxy-fixtures.js';
+
+describe('a request', () => {
+  it('keeps its large body whole, at the pace of a slow server', async () => {
+    const bytes = randomBytes(8 << 20);
+    let received = 0;
+    let isReading = false;
+    const bench = await ProxyBench.before((request, response) => {
+      const hash = createHash('sha256');
+      request.pause();
+      request.on('data', (chunk: Buffer) => {
+        received += chunk.length;
+        hash.update(chunk);
+      });
+      request.on('end', () => response.end(hash.digest('hex')));
+      setImmediate(() => {
+        isReading = true;
+        request.resume();
+      });
+    });
+    const answer = await bench.ask({ method: 'POST' }, bytes);
+    expect(isReading).toBe(true);
+    expect(received).toBe(bytes.length);
+    expect(answer.body).toBe(createHash('sha256').update(bytes).digest('hex'));
+  });
+});
+
+describe('an answer', () => {
+  it('waits for a client that reads slowly', async () => {
+    const length = budget(32, 64) << 20;
+    let sent = 0;
+    const bench = await ProxyBench.before(({ method }, response) => {
+      if (method === 'HEAD') return void response.end();
+      const chunk = Buffer.alloc(1 << 20);
+      const more = (): void => {
+        while (sent < length) {
+          sent += chunk.length;
+          if (!response.write(chunk)) return void response.once('drain', more);
+        }
+        response.end();
+      };
+      more();
+    });
+    const request = bench.open();
+    request.end();
+    const [message] = (await once(request, 'response')) as [IncomingMessage];
+    message.pause();
+    await new Promise((resolve) => setImmediate(resolve));
+    await bench.untilStill(() => sent);
+    expect(sent).toBeLessThan(length);
+    let received = 0;
+    for await (const part of message as AsyncIterable<Buffer>) received += part.length;
+    expect(received).toBe(length);
+  });
+});
+
+describe('a client that asks for another protocol', () => {
+  const agreed = 'HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: chat\r\n\r\n';
+
+  it('may go on before the server agrees, which fills no memory', async () => {
+    const [arrived, arrive] = signal();
+    const length = budget(32, 64) << 20;
+    let agree = (): void => {};
+    let received = 0;
+    const server = await SmallServer.http(by('page'));
+    server.onUpgrade((_, socket) => {
+      agree = () => void socket.write(agreed);
+      socket.on('data', (data) => {
+        received += data.length;
+        if (received === length) socket.end('all');
+      });
+      arrive();
+    });
+    const bench = await ProxyBench.start([server]);
+    const client = bench.connect();
+    client.write(upgrade);
+    await arrived;
+    let sent = 0;
+    const chunk = Buffer.alloc(1 << 20);
+    for (let i = 0; i < length; i += chunk.length) client.write(chunk, () => (sent += chunk.length));
+    await bench.untilStill(() => sent);
+    expect(sent).toBeLessThan(length);
+    agree();
+    expect((await client.toArray()).join('')).toMatch(/\r\n\r\nall$/);
+  });
+});

@@ -1,0 +1,24 @@
+import { describe, expect, it } from 'vitest';
+import { Load } from './request-scheduler-fixtures.js';
+
+describe('RequestScheduler', () => {
+  it('sheds the least important while the queue stands, ever more of them, and none when it is short again', async () => {
+    const load = new Load({ targetDelayMs: 100, intervalMs: 1000, maxQueued: 100_000 });
+    // 100 requests a second can be served; for 20 s 120 come, of which a third are less important.
+    for (let i = 0; i < 2400; i++)
+      load.clock.after((i * 1000) / 120, () => load.request(`${i % 3}`, i % 3 === 0 ? 1 : 0, 10));
+    await load.clock.run(20_000);
+    expect(load.refused.length).toBeGreaterThan(50);
+    expect(new Set(load.refused.map(({ name }) => name))).toEqual(new Set(['0']));
+    const gaps = load.refused.slice(1, 20).map(({ at }, i) => at - load.refused[i]!.at);
+    expect(gaps.at(-1)).toBeLessThan(gaps[0]!);
+    await load.clock.run(100_000);
+    const shed = load.refused.length;
+    expect(String(load.refused[0]!.error)).toContain(
+      'waiting time in the request scheduler reached its limit of 100 ms',
+    );
+    for (let i = 0; i < 500; i++) load.clock.after(i * 20, () => load.request('late', 1, 10));
+    await load.clock.run(20_000);
+    expect(load.refused).toHaveLength(shed);
+  });
+});

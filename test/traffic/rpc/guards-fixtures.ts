@@ -1,0 +1,28 @@
+import type { StandardSchema } from '../../../src/entries/core.js';
+import { defineService, implement, method, type, type Handlers } from '../../../src/entries/rpc.js';
+
+/** Takes only even numbers, and answers later. */
+const even: StandardSchema<number> = {
+  '~standard': {
+    version: 1,
+    vendor: 'test',
+    validate: async (value) =>
+      (value as number) % 2 === 0 ? { value: value as number } : { issues: [{ message: 'odd', path: [{ key: 'n' }] }] },
+  },
+};
+
+export const math = defineService('math', {
+  echo: method({ input: type<unknown>(), output: type<unknown>() }),
+  half: method({ input: even, output: even }),
+  halves: method({ input: even, output: even, stream: 'both' }),
+});
+
+export const handlers: Handlers<typeof math.methods> = {
+  echo: (value) => value,
+  half: (value) => value / 2,
+  async *halves(values) {
+    for await (const value of values) yield value / 2;
+  },
+};
+
+export const services = [implement(math, handlers)];

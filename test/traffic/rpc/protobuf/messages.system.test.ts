@@ -1,0 +1,21 @@
+import fc from 'fast-check';
+import { expect, it } from 'vitest';
+import { MalformedError } from '../../../../src/base/core/errors.js';
+import { stock } from './shop.js';
+import { codec, values, written } from './messages-fixtures.js';
+
+it.each([
+  ['messageCodec', codec],
+  ['the codec of a .proto file', stock.codec!.of('', 'echoAll')!.input],
+])('%s throws only MalformedError for cut and random bytes', (_, reader) => {
+  const cut = fc.tuple(values.map(written), fc.nat()).map(([bytes, at]) => bytes.subarray(0, at % (bytes.length + 1)));
+  const errors = fc.sample(fc.oneof(cut, fc.uint8Array()), { numRuns: 400 }).flatMap((bytes) => {
+    try {
+      return (reader.decode(bytes), []);
+    } catch (error) {
+      return [(error as Error).cause ?? error];
+    }
+  });
+  expect(errors.length).toBeGreaterThan(100);
+  expect(errors.filter((error) => !(error instanceof MalformedError))).toEqual([]);
+});
