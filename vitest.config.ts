@@ -45,7 +45,7 @@ const projectOf = (suite: Suite): UserWorkspaceConfig => ({
 export default defineConfig({
   test: {
     projects: suites.map(projectOf),
-    // One more than cores: some files wait for processes and sockets.
-    maxWorkers: availableParallelism() + 1,
+    // More than cores: some files wait for sockets, and system files for servers too.
+    maxWorkers: availableParallelism() + (suites.includes('system') ? 2 : 1),
   },
 });

@@ -3,17 +3,22 @@ import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { readExamples } from '../../scripts/api-examples.js';
 import { guides } from '../../scripts/manual.js';
+import { budget } from '../budget.js';
 import { calledNames, type CalledName } from './called-names.js';
 import { printedLines, promisedLines } from './example-output.js';
-import { canRun, withServers } from './example-servers.js';
+import { canRun, needsServer, withServers } from './example-servers.js';
 import { UserProject } from './user-project.js';
 
 const examples = readExamples();
 const ofStartPage = readFileSync('docs/index.md', 'utf8').matchAll(/^```ts \[(.*)\]\n([^]*?)^```$/gm);
 const programs = [
-  ...examples.map(({ module, names, code }) => ({ title: `${names[0]} of ${module}`, code })),
-  ...Array.from(ofStartPage, ([, title, code]) => ({ title: `${title} on the start page`, code: code! })),
+  ...examples.map(({ module, names, code }) => ({ title: `${names[0]} of ${module}`, page: module, code })),
+  ...Array.from(ofStartPage, ([, title, code]) => ({ title: `${title} on the start page`, page: title, code: code! })),
 ];
+/** The gate checks the types of all, and runs the first of each import path that needs no server. */
+const sample = programs
+  .filter(({ code }) => !needsServer(code))
+  .filter(({ page }, at, all) => page !== all[at - 1]?.page);
 let project: UserProject;
 let called: CalledName[];
 
@@ -50,9 +55,12 @@ describe('the examples', () => {
     expect(programs.filter(({ code }) => code.trimEnd().split('\n').length > 20)).toEqual([]);
   });
 
-  it.each(programs.filter(({ code }) => canRun(code)))('$title prints what its comments say', async ({ code }) => {
-    const { stdout, stderr } = await withServers(code, (text, env) => project.run(text, env));
-    const promised = promisedLines(code);
-    expect({ lines: printedLines(stdout, promised), stderr }).toEqual({ lines: promised, stderr: '' });
-  });
+  it.each(budget(sample, programs).filter(({ code }) => canRun(code)))(
+    '$title prints what its comments say',
+    async ({ code }) => {
+      const { stdout, stderr } = await withServers(code, (text, env) => project.run(text, env));
+      const promised = promisedLines(code);
+      expect({ lines: printedLines(stdout, promised), stderr }).toEqual({ lines: promised, stderr: '' });
+    },
+  );
 });

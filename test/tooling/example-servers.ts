@@ -37,6 +37,11 @@ const OWN_PORT = /\b41\d\d\b/g;
 
 const neededBy = (code: string) => SERVERS.filter(([port]) => new RegExp(`\\b${port}\\b`).test(code));
 
+/** Whether an example names a server. */
+export function needsServer(code: string): boolean {
+  return neededBy(code).length > 0;
+}
+
 /** Whether all servers that an example names are installed. */
 export function canRun(code: string): boolean {
   return neededBy(code).every(([, name]) => isInstalled(name));

@@ -129,7 +129,7 @@ describe.runIf(isInstalled('chromium'))('the page', () => {
     await members.get(other)!.close();
     await members.get(other)!.transport.close();
     await heading(page, 'The cluster is down: only 1 of 3 voting members is well.');
-    expect(members.get(watched)!.status().leader).toBeNull();
+    await expect.poll(() => members.get(watched)!.status().leader).toBeNull();
   });
 
   it.runIf(isThorough)(

@@ -306,7 +306,7 @@ export const resilienceMutants: readonly Mutant[] = [
   },
   {
     name: 'a refused request that is taken back lets another pass',
-    suite: 'test/frameworks/express-rate-limit.system.test.ts',
+    suite: 'test/frameworks/express-rate-limit.long.test.ts',
     file: 'traffic/resilience/fleet/express-store.ts',
     find: '      numbers[COUNT]!++;\n',
     replace: '',

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, it } from 'vitest';
 import { connectPostgresJobs, sqlJobs } from '../../../../src/entries/jobs/sql.js';
 import { jobEngineCases } from '../../../../src/entries/testing.js';
-import { budget } from '../../../budget.js';
+import { budget, isThorough } from '../../../budget.js';
 import { isInstalled } from '../../../engines/installed.js';
 import { postgresUrl, startPgbouncer, startPostgres, type PostgresServer } from '../../../engines/postgres.js';
 import { runCases } from '../../../tools/testing/conformance/run-cases.js';
@@ -33,5 +33,5 @@ describe.runIf(isInstalled('postgres'))('by url, serializable and behind PgBounc
   });
   afterAll(() => pooler.stop().then(() => server.stop()));
   const open = async () => (await connectPostgresJobs({ url: postgresUrl(pooler.port) })).engine;
-  runCases(jobEngineCases({ place: () => ({ open }) }));
+  runCases(jobEngineCases({ place: () => ({ open }) }).filter((one) => isThorough || !isHeavy(one)));
 });

@@ -3,7 +3,6 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { build } from 'esbuild';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { isThorough } from '../budget.js';
 import { entries } from '../../scripts/entries.js';
 import { freePorts } from '../process/free-ports.js';
 import { install, packCheckout, run } from '../tooling/installed-package.js';
@@ -77,7 +76,7 @@ describe('a bundle of every import, without optional packages, runs and names th
     expect(node(outfile)).toMatch(expected);
   });
 
-  it.runIf(isThorough)('by webpack', () => {
+  it('by webpack', () => {
     const pack = `require('webpack')({ mode: 'none', target: 'node20', entry: './main.mjs' }, (error, stats) =>
       console.log(error ?? stats.compilation.errors.join('\\n')));`;
     const { project, node } = projectWith({ ...files, 'pack.cjs': pack }, { webpack: 'webpack' });
@@ -111,13 +110,13 @@ describe('Jest, set up as the guide says, runs a test that uses a store and a tr
     expect(JSON.parse(node('--experimental-vm-modules', ...jest))).toMatchObject(passed);
   });
 
-  it.runIf(isThorough)('through Babel', () => {
+  it('through Babel', () => {
     const presets = [[join(modules, '@babel/preset-env'), { targets: { node: 'current' } }]];
     const { node } = projectWith({ 'jest.config.json': setting!, 'babel.config.json': { presets }, 'a.test.js': test });
     expect(JSON.parse(node(...jest))).toMatchObject(passed);
   });
 
-  it.runIf(isThorough)('through ts-jest, as in a project of NestJS', () => {
+  it('through ts-jest, as in a project of NestJS', () => {
     const compilerOptions = { module: 'commonjs', target: 'ES2022', allowJs: true, isolatedModules: true };
     const files = {
       'jest.config.json': { ...(JSON.parse(setting!) as object), transform: { '\\.[tj]s$': 'ts-jest' } },

@@ -8,7 +8,6 @@ import type { Channel } from '../../src/entries/core.js';
 import { Heartbeats, type HeartbeatsEvents } from '../../src/entries/detector/heartbeats.js';
 import { localGpid } from '../../src/entries/id/node.js';
 import { openTcpTransport } from '../../src/entries/transport/tcp.js';
-import { isThorough } from '../budget.js';
 import { bundledForTests } from './bundle.js';
 import { freePorts } from './free-ports.js';
 import type { HeartbeatsProcessOptions } from './heartbeats-process.js';
@@ -164,7 +163,7 @@ function burn({ onTestFinished }: TestContext): void {
 }
 
 // The quick tests see the same of the processes of the example.
-describe.runIf(isThorough).concurrent('heartbeats of a real process', () => {
+describe.concurrent('heartbeats of a real process', () => {
   it('stop with SIGSTOP and SIGKILL, return with SIGCONT, and tell a restart on the same port from a return', async (context) => {
     const monitor = await startMonitor(context);
     const { notes } = monitor;
