@@ -10,6 +10,13 @@ const headers = 'test/traffic/http/proxy-headers.test.ts';
 /** Bugs that proxies and balancing clients have had. Each must be found by its suite. */
 export const httpMutants: readonly Mutant[] = [
   {
+    name: 'a Request that comes with options loses its signal',
+    suite: 'test/traffic/http/request.test.ts',
+    file: 'traffic/http/request.ts',
+    find: 'init?.signal ?? original?.signal',
+    replace: 'init === undefined ? original?.signal : init.signal',
+  },
+  {
     name: 'a POST that may have arrived is sent again',
     suite: fetching,
     file: 'traffic/http/attempts.ts',

@@ -115,6 +115,14 @@ const bugs: Readonly<Record<string, readonly (readonly [string, string, string, 
     ],
     ['what may have happened runs again', 'middleware/idempotency.ts', " && told.outcome === 'failed'", ''],
   ],
+  'closing-notice': [
+    [
+      'callers that are still there are forgotten',
+      'server.ts',
+      'if (!connected.has(id)) callers',
+      'if (connected.has(id)) callers',
+    ],
+  ],
   guards: [
     [
       'a signal that is read late never aborts',
@@ -135,12 +143,6 @@ const bugs: Readonly<Record<string, readonly (readonly [string, string, string, 
       ') return;',
     ],
     ['items of streams are not checked', 'contract.ts', 'isUnchecked(schema) ? item :', 'schema ? item :'],
-    [
-      'callers that are still there are forgotten',
-      'server.ts',
-      'if (!connected.has(id)) callers',
-      'if (connected.has(id)) callers',
-    ],
     [
       'authentication that answers later lets everybody in',
       'middleware/authentication.ts',

@@ -1,0 +1,55 @@
+import { describe, expect, it } from 'vitest';
+import { VirtualClock } from 'quorate/testing';
+import { Attempts } from '../../../src/traffic/http/attempts.js';
+import { ServerPool } from '../../../src/traffic/http/server-pool.js';
+
+const GET = { url: '/', method: 'GET', headers: {}, canRepeat: true };
+
+function setUp(servers = ['a.test', 'b.test', 'c.test']) {
+  const options = { servers, clock: new VirtualClock(), timeoutMs: 900, attemptTimeoutMs: 70, random: () => 0 };
+  const pool = new ServerPool(options, { name: 'the pool', check: () => () => {}, stickyKey: undefined });
+  return { pool, turn: pool.pick(GET) };
+}
+
+it('a server that is listed again takes the new weight, and keeps its requests and its drain', async () => {
+  const { pool, turn } = setUp(['a.test']);
+  const drained = pool.drain('a.test');
+  pool.setServers([{ url: 'a.test', weight: 3 }]);
+  expect(pool.status()).toMatchObject([{ weight: 3, inFlight: 1, state: 'draining' }]);
+  expect(() => pool.pick(GET)).toThrow('is draining');
+  turn.done();
+  await drained;
+});
+
+it('an attempt has no more time than its request has left', () => {
+  const { pool } = setUp();
+  expect([pool.attemptMs(GET, 30), pool.attemptMs(GET, 300), pool.attemptMs({ ...GET, method: 'POST' }, 300)]).toEqual([
+    30, 70, 300,
+  ]);
+});
+
+describe('a request that may have arrived', () => {
+  function afterReset() {
+    const { pool, turn } = setUp();
+    const attempts = new Attempts(pool, GET, 900, turn);
+    return { attempts, second: attempts.afterError(turn, new Error('reset'), false)! };
+  }
+
+  it('stays in doubt after an attempt that was not sent', () => {
+    const { attempts, second } = afterReset();
+    attempts.afterError(second, new Error('refused'), true);
+    expect(attempts.error()).toMatchObject({ outcome: 'unknown', cause: { message: 'refused' } });
+  });
+
+  it('stays in doubt after a refusal', () => {
+    const { attempts, second } = afterReset();
+    attempts.afterAnswer(second, 503, 'draining; failed');
+    expect(attempts.errorField('draining; failed')).toBe('draining; unknown');
+  });
+});
+
+it.each([true, false])('a refused POST is repeated only if its body is still there: %s', (canRepeat) => {
+  const { pool, turn } = setUp();
+  const attempts = new Attempts(pool, { ...GET, method: 'POST', canRepeat }, 900, turn);
+  expect(attempts.afterAnswer(turn, 503, 'draining; failed') !== undefined).toBe(canRepeat);
+});

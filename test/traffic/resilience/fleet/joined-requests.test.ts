@@ -1,0 +1,80 @@
+import { describe, expect, it } from 'vitest';
+import { VirtualClock } from 'quorate/testing';
+import { deferred, type Deferred } from '../../../../src/base/waiting/index.js';
+import { JoinedRequests } from '../../../../src/traffic/resilience/fleet/joined-requests.js';
+import type { Charge } from '../../../../src/traffic/resilience/fleet/limit-store.js';
+
+function setUp(isPooled: boolean) {
+  const clock = new VirtualClock();
+  const batches: string[] = [];
+  const answers: Deferred<number[]>[] = [];
+  const charge = (charges: readonly Charge[]): Promise<number[]> => {
+    const answer = deferred<number[]>();
+    answers.push(answer);
+    batches.push(charges.map(({ key, cost }) => `${key}${cost}`).join());
+    return answer.promise;
+  };
+  const store = { name: 'the store', prefix: '', timeoutMs: 70, batchSize: 2, isPooled, charge };
+  const requests = new JoinedRequests({ store, capacity: 10, timeoutMs: 70, retryMs: 300, clock, report: () => {} });
+  const ask = (...keys: string[]) => Promise.all(keys.map((key) => requests.ask(key, 3)));
+  return { clock, batches, answers, requests, ask };
+}
+
+describe('joined requests', () => {
+  it('give each call the debt of its key and of the calls before it', async () => {
+    const { clock, answers, ask } = setUp(false);
+    const asked = ask('a', 'b', 'a', 'a');
+    await clock.run(0);
+    answers[0]!.resolve([4, 8]);
+    expect((await asked).map((one) => [one?.allowed, one?.debt])).toEqual([
+      [true, 7],
+      [false, 8],
+      [true, 10],
+      [false, 10],
+    ]);
+  });
+
+  it('go to a pool one at a time, and keys take turns', async () => {
+    const { clock, batches, answers, requests } = setUp(true);
+    for (const key of ['a', 'b', 'c']) for (const cost of [1, 2]) void requests.ask(key, cost);
+    for (let i = 0; i < 3; i++) {
+      await clock.run(0);
+      expect(batches).toHaveLength(i + 1);
+      answers[i]!.resolve([0, 0]);
+    }
+    expect(batches).toEqual(['a1,b1', 'c1,a2', 'b2,c2']);
+  });
+
+  it('give up the calls behind a timeout, and never charge them', async () => {
+    const { clock, batches, ask } = setUp(true);
+    const asked = ask('a', 'b', 'c');
+    await clock.run(369);
+    expect([...(await asked), ...(await ask('early'))]).toEqual([undefined, undefined, undefined, undefined]);
+    await clock.run(5);
+    void ask('d');
+    await clock.run(0);
+    expect(batches).toEqual(['a3,b3', 'd3']);
+  });
+
+  it('do not take an answer from before an outage for its end', async () => {
+    const { clock, answers, requests, ask } = setUp(false);
+    const asked = ask('a', 'b', 'c');
+    await clock.run(0);
+    answers[0]!.reject(new Error('away'));
+    answers[1]!.resolve([0]);
+    await asked;
+    expect(requests.isAway).toBe(true);
+  });
+
+  it('do not take a late error for a new outage', async () => {
+    const { clock, answers, requests, ask } = setUp(false);
+    void ask('a');
+    await clock.run(400);
+    void ask('b');
+    await clock.run(0);
+    answers[1]!.resolve([0]);
+    answers[0]!.reject(new Error('late'));
+    await clock.run(0);
+    expect(requests.isAway).toBe(false);
+  });
+});

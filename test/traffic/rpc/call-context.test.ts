@@ -1,0 +1,53 @@
+import { getEventListeners } from 'node:events';
+import { describe, expect, it } from 'vitest';
+import { VirtualClock } from 'quorate/testing';
+import { ServedCall, Signals } from '../../../src/traffic/rpc/call-context.js';
+
+function setUp(timeoutMs = 70) {
+  const clock = new VirtualClock(1234);
+  const caller = new AbortController();
+  const signals = new Signals(clock);
+  const arrived = { from: 'ann', metadata: 'a:1:2\n', timeoutMs, caller };
+  const call = new ServedCall({ service: 's', method: 'm', stream: 'none' }, arrived, signals, () => {});
+  return { clock, caller, signals, call };
+}
+
+describe('the context of a handler', () => {
+  it('keeps its deadline when its signal is read late', () => {
+    const { clock, call } = setUp();
+    clock.advance(50);
+    const { signal } = call;
+    clock.advance(19);
+    expect([signal.aborted, call.timeLeftMs]).toEqual([false, 1]);
+    clock.advance(3);
+    expect([signal.aborted, call.timeLeftMs]).toEqual([true, 0]);
+  });
+
+  it('is aborted by a server that closes, also without a deadline', () => {
+    const { signals, call } = setUp(Infinity);
+    const { signal } = call;
+    signals.abortAll('closed');
+    expect(signal.reason).toBe('closed');
+  });
+
+  it.each(['before', 'after'])('leaves no listener or deadline when its signal is first read %s its end', (when) => {
+    const { clock, caller, call } = setUp();
+    const early = when === 'before' ? call.signal : undefined;
+    call.end('ok', undefined);
+    const signal = early ?? call.signal;
+    clock.advance(100);
+    expect([signal.aborted, getEventListeners(caller.signal, 'abort')]).toEqual([false, []]);
+  });
+
+  it('keeps what middleware adds to its metadata', () => {
+    const { call } = setUp();
+    call.metadata['b'] = '3';
+    expect(call.metadata).toEqual({ a: '1:2', b: '3' });
+  });
+
+  it('counts as logged when any observer logs', () => {
+    const { call } = setUp();
+    for (const isLog of [false, true, false]) call.observe(() => {}, isLog);
+    expect(call.isLogged).toBe(true);
+  });
+});

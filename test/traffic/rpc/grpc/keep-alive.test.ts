@@ -1,0 +1,35 @@
+import { EventEmitter } from 'node:events';
+import type { Http2Session } from 'node:http2';
+import { expect, it, vi } from 'vitest';
+import { VirtualClock } from 'quorate/testing';
+import { keepAlive } from '../../../../src/traffic/rpc/grpc/keep-alive.js';
+
+function setUp(isNeeded = () => true) {
+  const clock = new VirtualClock();
+  const pings: number[] = [];
+  const ping = (answer: () => void): void => {
+    pings.push(clock.now());
+    clock.after(3, answer);
+  };
+  const session = Object.assign(new EventEmitter(), { ping, destroy: vi.fn() });
+  const pingNow = keepAlive(session as unknown as Http2Session, { clock, intervalMs: 70, timeoutMs: 9, isNeeded });
+  return { clock, pings, session, pingNow };
+}
+
+it('each answer to a ping keeps the session, and restarts the interval', () => {
+  const { clock, pings, session, pingNow } = setUp();
+  clock.advance(20);
+  pingNow();
+  clock.advance(200);
+  expect(pings).toEqual([20, 93, 166]);
+  expect(session.destroy).not.toHaveBeenCalled();
+});
+
+it('pings begin again after a time without calls, and end with the session', () => {
+  let asked = 0;
+  const { clock, pings, session } = setUp(() => ++asked > 2);
+  clock.advance(220);
+  session.emit('close');
+  clock.advance(220);
+  expect(pings).toEqual([210]);
+});

@@ -1,0 +1,76 @@
+import type { Http2Stream } from 'node:http2';
+import { PassThrough } from 'node:stream';
+import { describe, expect, it, vi } from 'vitest';
+import { envelope } from '../../../../src/traffic/rpc/envelopes.js';
+import { IncomingMessages } from '../../../../src/traffic/rpc/grpc/messages.js';
+import { OutgoingItems } from '../../../../src/traffic/rpc/grpc/outgoing-items.js';
+import type { OutgoingCall } from '../../../../src/traffic/rpc/outgoing-call.js';
+
+describe('incoming messages', () => {
+  function setUp(lengths: number[]) {
+    const stream = new PassThrough();
+    const held = { bytes: 0 };
+    const limits = { maxBytes: 9, remedy: '', hold: (bytes: number) => void (held.bytes += bytes) };
+    const messages = new IncomingMessages(stream as unknown as Http2Stream, undefined, limits);
+    stream.pause();
+    for (const length of lengths) stream.write(envelope(0, new Uint8Array(length)));
+    messages.end();
+    return { held, messages };
+  }
+
+  it('give back exactly the bytes that they held', async () => {
+    const { held, messages } = setUp([3, 0, 9]);
+    const left = [held.bytes];
+    while ((await messages.next()) !== undefined) left.push(held.bytes);
+    expect(left).toEqual([27, 19, 14, 0]);
+  });
+
+  it('end with the error of one that is too large, after those before it', async () => {
+    const { messages } = setUp([3, 10, 1]);
+    expect(await messages.next()).toHaveLength(3);
+    await expect(messages.next()).rejects.toMatchObject({ code: 'too-large' });
+  });
+
+  it('are dropped when the call fails', async () => {
+    const { messages } = setUp([1, 2, 3]);
+    await messages.next();
+    messages.fail(new Error('cancelled'));
+    await expect(messages.next()).rejects.toThrow('cancelled');
+  });
+});
+
+describe('outgoing items', () => {
+  function setUp(lengths: Iterable<number>) {
+    const call = { isTaken: false } as OutgoingCall;
+    return { call, items: new OutgoingItems(lengths, (length) => new Uint8Array(Number(length)), call) };
+  }
+
+  it('are all sent again, also when the second attempt is taken midway', async () => {
+    const { call, items } = setUp([1, 2, 3, 4]);
+    for (const index of [0, 1, 2, 0]) await items.at(index);
+    call.isTaken = true;
+    for (const index of [1, 2, 3]) expect(await items.at(index)).toHaveLength(index + 1);
+    expect(await items.at(4)).toBeUndefined();
+  });
+
+  it('are kept until their sum is too large', async () => {
+    const { call, items } = setUp([100_000, 100_000, 100_000]);
+    for (const index of [0, 1, 2]) {
+      await items.at(index);
+      expect(call.isTaken).toBe(index === 2);
+    }
+  });
+
+  it('allow no further attempt after an error', async () => {
+    const { call, items } = setUp([-1]);
+    await expect(items.at(0)).rejects.toThrow(RangeError);
+    expect(call.isTaken).toBe(true);
+  });
+
+  it('close their source, and report what that throws', async () => {
+    const error = new Error('cannot close');
+    const { items } = setUp(Object.assign([1, 2].values(), { return: vi.fn().mockRejectedValue(error) }));
+    await items.at(0);
+    expect(await new Promise((resolve) => items.close(resolve))).toBe(error);
+  });
+});

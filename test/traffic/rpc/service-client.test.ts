@@ -1,0 +1,49 @@
+import { describe, expect, it } from 'vitest';
+import { defineService, method, type, type CallOptions } from 'quorate/rpc';
+import type { OutgoingCall } from '../../../src/traffic/rpc/outgoing-call.js';
+import { serviceClient } from '../../../src/traffic/rpc/service-client.js';
+
+const numbers = { input: type<number>(), output: type<number>() };
+const service = defineService('s', {
+  one: method({ ...numbers, timeoutMs: 70 }),
+  many: method({ ...numbers, timeoutMs: 70, stream: 'server' }),
+});
+
+describe.each(['one', 'many'])('a call with %s of its outputs to come', (name) => {
+  function sent(options: CallOptions): Promise<OutgoingCall> {
+    return new Promise((resolve, reject) => {
+      const client = serviceClient(service, {
+        middleware: [],
+        timeoutMs: 900,
+        send: (_, call) => new Promise(() => resolve(call)),
+      });
+      (name === 'one' ? client.one(1, options) : client.many(1, options).next()).catch(reject);
+    });
+  }
+
+  it.each(['own', 'outer'] as const)('follows the %s signal of two, and keeps its other options', async (which) => {
+    const both = { own: new AbortController(), outer: new AbortController() };
+    const call = await sent({
+      signal: both.own.signal,
+      within: { signal: both.outer.signal, timeLeftMs: 30 },
+      key: 'k',
+    });
+    both[which].abort(which);
+    expect([call.signal?.reason, call.key, call.timeoutMs]).toEqual([which, 'k', 30]);
+  });
+
+  it('prefers its own time limit to that of its method and to a longer outer one', async () => {
+    expect((await sent({ timeoutMs: 130, within: { timeLeftMs: 500 } })).timeoutMs).toBe(130);
+    expect((await sent({})).timeoutMs).toBe(70);
+  });
+
+  it('is not sent when the outer call has no time left', async () => {
+    await expect(sent({ within: { timeLeftMs: 0 } })).rejects.toMatchObject({ code: 'timeout', outcome: 'failed' });
+  });
+
+  it('adds global metadata to a copy of its own', async () => {
+    const within = { metadata: { secret: 's', 'global-a': 'outer', 'global-b': 'outer' } };
+    const { metadata } = await sent({ metadata: Object.freeze({ 'global-a': 'own' }), within });
+    expect(metadata).toEqual({ 'global-a': 'own', 'global-b': 'outer' });
+  });
+});
