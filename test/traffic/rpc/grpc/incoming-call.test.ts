@@ -1,0 +1,74 @@
+import type { ServerHttp2Stream } from 'node:http2';
+import { PassThrough } from 'node:stream';
+import { describe, expect, it, vi } from 'vitest';
+import { messagePackCodec } from 'quorate/codec';
+import { implement, rpcServer } from 'quorate/rpc';
+import { VirtualClock } from 'quorate/testing';
+import { envelope } from '../../../../src/traffic/rpc/envelopes.js';
+import { IncomingCall } from '../../../../src/traffic/rpc/grpc/incoming-call.js';
+import { handlers, math } from '../guards-fixtures.js';
+
+/** A call whose input has come, but not its end. */
+function setUp(maxHeldBytes = 99) {
+  const clock = new VirtualClock();
+  const seen = { heldBytes: 0, timeLeftMs: -1 };
+  const echo: typeof handlers.echo = (_, { timeLeftMs }) => (seen.timeLeftMs = timeLeftMs);
+  const server = rpcServer({ services: [implement(math, { ...handlers, echo })], clock });
+  const stream = Object.assign(new PassThrough(), { respond: vi.fn(), close: vi.fn(), end: vi.fn() });
+  const fields = { ':path': '/math/echo', 'content-type': 'application/grpc+msgpack' };
+  const hold = (bytes: number): boolean => (seen.heldBytes += bytes) <= maxHeldBytes;
+  const call = new IncomingCall(stream as unknown as ServerHttp2Stream, fields, 'ann', {
+    maxMessageBytes: 9,
+    compresses: true,
+    hold,
+  });
+  stream.emit('data', envelope(0, messagePackCodec().encode(1)));
+  const answer = (afterMs = 0): Promise<void> => {
+    const answered = call.answer(server, 70);
+    clock.advance(afterMs);
+    stream.emit('end');
+    return answered;
+  };
+  return { seen, stream, call, answer };
+}
+
+describe('an incoming call', () => {
+  it.each([
+    [30, 40],
+    [70, -1],
+  ])('counts %i ms of waiting for its input against its deadline', async (ms, timeLeftMs) => {
+    const { seen, answer } = setUp();
+    await answer(ms);
+    expect(seen.timeLeftMs).toBe(timeLeftMs);
+  });
+
+  it.each([
+    ['input', 6],
+    ['output', 1],
+  ])('holds the bytes of its %s until it closes', async (part, bytes) => {
+    const { seen, call, answer } = setUp();
+    if (part === 'output') await answer();
+    expect(seen.heldBytes).toBe(bytes);
+    call.closed();
+    expect(seen.heldBytes).toBe(0);
+  });
+
+  it('is refused when the buffers are full, and gives its bytes back', async () => {
+    const { seen, call, answer } = setUp(5);
+    await answer();
+    call.closed();
+    expect(seen).toEqual({ heldBytes: 0, timeLeftMs: -1 });
+  });
+
+  it('is not compressed for a client that did not ask for it', async () => {
+    const { stream, answer } = setUp();
+    await answer();
+    expect(stream.respond.mock.calls[0]![0]).not.toHaveProperty('grpc-encoding');
+  });
+
+  it('has an aborted signal when that is first read after the client left', () => {
+    const { stream, call } = setUp();
+    stream.emit('aborted');
+    expect(call.signal.aborted).toBe(true);
+  });
+});
