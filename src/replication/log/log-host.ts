@@ -399,7 +399,8 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     const unwatch = watchLimit({ clock, timeoutMs, signal }, giveUp, giveUp);
     try {
       while (!end.signal.aborted) {
-        if (await this.log.reads.read({ signal: end.signal }).then(isMember, () => false)) return;
+        const isOpen = this.driver.over === null; // otherwise a read would wait until its timeout
+        if (isOpen && (await this.log.reads.read({ signal: end.signal }).then(isMember, () => false))) return;
         const cause = this.driver.failed;
         if (cause !== null) throw new NotReadyError(`${transport.id} has failed`, this.#problems(), { cause });
         this.driver.requireOpen();

@@ -404,6 +404,13 @@ export const hostMutants: readonly Mutant[] = [
     replace: '',
   },
   {
+    name: 'ready waits for a read on a node that has ended',
+    suite: 'test/replication/log/log-host.test.ts',
+    file: 'replication/log/log-host.ts',
+    find: 'const isOpen = this.driver.over === null;',
+    replace: 'const isOpen = true;',
+  },
+  {
     name: 'counts a member twice in a roll call',
     suite: 'test/replication/log/roll-call.test.ts',
     file: 'replication/log/roll-call.ts',

@@ -1,0 +1,85 @@
+import { describe, expect, it, vi } from 'vitest';
+import { MultiPaxosNode } from '../../../src/entries/paxos.js';
+import { RaftNode } from '../../../src/entries/raft.js';
+import { NotReadyError, type LogNodeOptions } from '../../../src/entries/host.js';
+import { line, startLogCluster, write, type MemberOptions } from './log-cluster.js';
+
+type Options = LogNodeOptions<string> & { readonly stalledWriteMs?: number };
+type Node = RaftNode<string> | MultiPaxosNode<string>;
+
+describe.each<[string, (options: Options) => Promise<Node>]>([
+  ['Raft', (options) => RaftNode.open(options)],
+  ['Multi-Paxos', (options) => MultiPaxosNode.open(options)],
+])('a node of %s', (_, open) => {
+  async function start(options: MemberOptions<Options> = {}) {
+    const onError = vi.fn();
+    const cluster = await startLogCluster<Node, Options>(open, { ids: ['a'], onError, ...options });
+    return { cluster, onError, ...cluster.get('a') };
+  }
+  const withAbsentFounder = { members: { a: null, b: null } };
+
+  it('leads at once if it is the only voter', async () => {
+    const { node } = await start();
+    expect(await node.propose(line('x'))).toBe('1: x');
+    expect(node.status()).toMatchObject({ problems: [], metrics: { leaderChanges: 1 } });
+  });
+
+  it('says at the timeout why it is not ready', async () => {
+    const { cluster, node } = await start(withAbsentFounder);
+    expect(await cluster.failure(node.ready({ timeoutMs: 15 }))).toMatchObject({
+      problems: [{ member: 'b', reason: 'never-up' }],
+    });
+  });
+
+  it('ends the wait for readiness by its signal, or by closing', async () => {
+    const { cluster, node } = await start(withAbsentFounder);
+    const end = new AbortController();
+    const waits = Promise.allSettled([node.ready({ signal: end.signal }), node.ready()]);
+    end.abort('enough');
+    await cluster.run(1);
+    await node.close();
+    await cluster.run(10);
+    expect(cluster.timers.armed).toBe(0);
+    expect(await waits).toMatchObject([{ reason: 'enough' }, { reason: { code: 'closed' } }]);
+    expect(node.status().problems).toEqual([]);
+  });
+
+  it('reports a failed disk, and is not ready and no leader then', async () => {
+    const { cluster, node, journal, onError } = await start();
+    await node.ready();
+    journal.beforeAppend = () => Promise.reject(new Error('broken'));
+    await cluster.failure(node.propose(line('x')));
+    await expect(node.ready()).rejects.toThrow(NotReadyError);
+    expect(node.status()).toMatchObject({ leader: null, problems: [{ reason: 'failed' }] });
+    expect(onError).toHaveBeenCalledOnce();
+  });
+
+  it('names a stalled disk only after stalledWriteMs', async () => {
+    const { cluster, node, journal } = await start({ stalledWriteMs: 200 });
+    await node.ready();
+    journal.beforeAppend = () => new Promise(() => {});
+    node.propose(line('x')).catch(() => {});
+    await cluster.run(150);
+    expect(node.status().problems).toEqual([]);
+    await cluster.run(60);
+    expect(node.status().problems[0]).toMatchObject({ reason: 'disk-stalled' });
+  });
+
+  it('gives a failed snapshot to its caller alone', async () => {
+    const { cluster, node, notebook, onError } = await start();
+    await write(cluster, cluster.get('a'), 'x');
+    notebook.snapshot = () => {
+      throw new Error('broken');
+    };
+    expect(await cluster.failure(node.snapshot())).toBeInstanceOf(Error);
+    expect(onError).not.toHaveBeenCalled();
+  });
+
+  it('gives up adding a voter that never answers, and takes the next change', async () => {
+    const { cluster, node } = await start({ callTimeoutMs: 50 });
+    await node.ready();
+    const adding = node.changeMembers({ type: 'add', member: { id: 'b', address: null }, role: 'voter' });
+    expect(String(await cluster.failure(adding))).toContain('b did not answer for 50 ms');
+    await cluster.settled(node.changeMembers({ type: 'remove', member: 'b' }));
+  });
+});
