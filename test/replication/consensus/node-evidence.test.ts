@@ -1,0 +1,57 @@
+import { expect, it } from 'vitest';
+import { evidenceOf } from '../../../src/replication/consensus/leader-log/node-evidence.js';
+
+/** A snapshot up to 4 in term 2, entries 5 and 6 in term 3, and 7 to 9 in term 5. Committed up to 7. */
+const evidence = evidenceOf({
+  role: 'follower',
+  currentTerm: 5,
+  commitIndex: 7,
+  configurations: [{ index: 6 }],
+  log: {
+    snapshotIndex: 4,
+    snapshotTerm: 2,
+    firstIndex: 5,
+    lastIndex: 9,
+    terms: [
+      { index: 5, term: 3 },
+      { index: 7, term: 5 },
+    ],
+  },
+} as never);
+const append = (prevLogIndex: number, prevLogTerm: number, ...terms: number[]) => ({
+  type: 'appendEntries',
+  term: 5,
+  prevLogIndex,
+  prevLogTerm,
+  entries: terms.map((term) => ({ term })),
+});
+
+it.each([
+  ['another last committed entry', append(5, 3, 3, 4, 5), 7],
+  ['other uncommitted entries', append(5, 3, 3, 5, 6), 0],
+  ['another committed predecessor', append(7, 4), 7],
+  ['another uncommitted predecessor', append(8, 4), 0],
+  ['too high a term within the snapshot', append(3, 3), 3],
+  ['the term of the snapshot', append(3, 2), 0],
+  ['an earlier term', { ...append(7, 4), term: 4 }, 0],
+  ['another snapshot', { type: 'installSnapshot', term: 5, lastIncludedIndex: 6, lastIncludedTerm: 4 }, 6],
+])('judges whether a leader with %s contradicts the committed log', (_, message, index) => {
+  expect(evidence.contradicts(message as never)).toBe(index);
+});
+
+it('only a success of this term between the configuration and the end of the log confirms', () => {
+  const replies = [{ matchIndex: 5 }, { matchIndex: 6 }, {}, { matchIndex: 10 }, { term: 4 }, { success: false }];
+  const reply = { type: 'appendEntriesReply', term: 5, success: true, matchIndex: 9 };
+  expect(replies.map((one) => evidence.confirms({ ...reply, ...one } as never))).toEqual([0, 6, 9, 0, 0, 0]);
+});
+
+it.each([
+  [{ conflictIndex: 6 }, true],
+  [{ conflictIndex: 7 }, false],
+  [{ conflictTerm: 2 }, true],
+  [{ conflictTerm: 3 }, false],
+  [{ conflictTerm: 2, prevLogIndex: 4 }, false],
+])('a refusal with %j proves the loss of entry 6: %s', (fields, lacks) => {
+  const reply = { type: 'appendEntriesReply', term: 5, round: 2, conflictTerm: 0, prevLogIndex: 9, ...fields };
+  expect(evidence.lacks(reply as never, { reign: 5, index: 6, round: 1 })).toBe(lacks);
+});

@@ -1,0 +1,105 @@
+import { describe, expect, it, vi } from 'vitest';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { MemberChanges, type MemberChangesOptions } from '../../../src/replication/log/member-changes.js';
+
+const members = (ids: string) => [...ids].map((id) => ({ id, address: `${id}:1` }));
+const remove = (member: string) => ({ type: 'remove', member }) as const;
+const add = (id: string, address = `${id}:1`) => ({ type: 'add', member: { id, address }, role: 'voter' }) as const;
+const untilAborted: MemberChangesOptions['submit'] = (_, signal) =>
+  new Promise((_, reject) => signal.addEventListener('abort', () => reject(signal.reason)));
+
+/** Leader a of the voters a, b and c and the learner d. Voter c is down. */
+function leader() {
+  const clock = new VirtualClock();
+  const view = { leader: 'a', silent: ['c'], peers: members('bcd') };
+  const submit = vi.fn<MemberChangesOptions['submit']>(async () => {});
+  const rollCall = vi.fn(async () => ['a', 'b']);
+  const changes = new MemberChanges({
+    clock,
+    submit,
+    rollCall,
+    callTimeoutMs: 1000,
+    electionTimeoutMs: 100,
+    transport: { id: 'a', status: () => ({ address: 'a:1', peers: view.peers }), setAddress() {} } as never,
+    leader: () => view.leader,
+    problems: () => [],
+    membership: () => ({ voters: members('abc'), learners: members('d') }),
+    canReach: ({ voters }, alive) => 2 * voters.filter(({ id }) => alive.includes(id)).length > voters.length,
+    standing: () => ({ voters: [...'abc'], silent: view.silent }) as never,
+  });
+  return { clock, view, submit, rollCall, changes };
+}
+
+describe('a change of members while a voter is down', () => {
+  it.each([
+    ['removes that voter', remove('c')],
+    ['moves that voter', add('c', 'c:2')],
+    ['adds a new voter', add('e')],
+  ])('is made if it %s', async (_, change) => {
+    const { changes, submit } = leader();
+    await changes.change(change);
+    expect(submit).toHaveBeenCalledOnce();
+  });
+
+  it.each([
+    ['removes', remove('b'), /\bc cannot be reached/],
+    ['moves', add('b', 'b:2'), /and b may not be reachable/],
+  ])('is refused if it %s a live voter, unless it is forced', async (_, change, message) => {
+    const { changes, submit } = leader();
+    await expect(changes.change(change)).rejects.toThrow(message);
+    expect(submit).not.toHaveBeenCalled();
+    await changes.change(change, { force: true });
+    expect(submit).toHaveBeenCalledOnce();
+  });
+
+  it('moves a live voter only to the address at which it answers', async () => {
+    const { changes, view } = leader();
+    view.peers[0] = { id: 'b', address: 'b:2' };
+    await expect(changes.change(add('b', 'b:2'))).resolves.toBeUndefined();
+    await expect(changes.change(add('b', 'd:1'))).rejects.toMatchObject({ code: 'no-live-majority' });
+  });
+
+  it('counts again if it depends on a learner that has just stopped answering', async () => {
+    const { changes, rollCall } = leader();
+    rollCall.mockResolvedValueOnce(['a', 'b']).mockResolvedValueOnce(['a']);
+    await expect(changes.change(add('d'))).rejects.toMatchObject({ code: 'no-live-majority' });
+  });
+
+  it('names a leader that was elected during the roll call', async () => {
+    const { changes, view } = leader();
+    const change = changes.change(remove('b'));
+    view.leader = 'b';
+    await expect(change).rejects.toMatchObject({ code: 'not-leader', leader: 'b' });
+  });
+
+  it('keeps other changes out, also right after an earlier one was cancelled', async () => {
+    const { changes, submit } = leader();
+    submit.mockImplementationOnce(untilAborted).mockImplementationOnce(untilAborted);
+    const begin = () => {
+      const end = new AbortController();
+      const change = changes.change(remove('c'), { force: true, signal: end.signal });
+      return async () => {
+        end.abort(new Error('cancelled'));
+        await expect(change).rejects.toThrow('cancelled');
+      };
+    };
+    const cancelled = begin()();
+    const cancel = begin();
+    await cancelled;
+    await expect(changes.change(remove('c'))).rejects.toMatchObject({ code: 'change-in-progress' });
+    await cancel();
+  });
+
+  it('is abandoned only when a new voter falls silent', async () => {
+    const { changes, submit, view, clock } = leader();
+    const failed = vi.fn();
+    submit.mockImplementation(untilAborted);
+    view.silent.push('d');
+    changes.change({ type: 'set', voters: members('abce'), learners: members('d') }).catch(failed);
+    await clock.run(1250);
+    expect(failed).not.toHaveBeenCalled();
+    view.silent.push('e');
+    await clock.run(150);
+    expect(String(failed.mock.lastCall)).toContain('e did not answer for 1000 ms');
+  });
+});

@@ -1,0 +1,15 @@
+import { expect, it } from 'vitest';
+import { NewVoters } from '../../../src/replication/log/new-voters.js';
+
+it.each([
+  [{ identity: 'j', introduced: true }, ['c j', 'd j', 'b j']],
+  [{ identity: null, introduced: true }, ['c joined', 'd joined', 'b joined']],
+  [{ identity: 'j', introduced: false }, []],
+])('a member with %j introduces itself to new and returning voters as %j', (state, expected) => {
+  const members = (ids: string) => [...ids].map((id) => ({ id, address: null }));
+  const sent: string[] = [];
+  const channel = { send: (to: string, { identity }: { identity: string }) => sent.push(`${to} ${identity}`) > 0 };
+  const voters = new NewVoters({ id: 'a', channel: channel as never, state, voters: members('b') });
+  for (const ids of ['abcd', 'acd', 'abcd']) voters.changed(members(ids));
+  expect(sent).toEqual(expected);
+});

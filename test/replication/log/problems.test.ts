@@ -1,0 +1,73 @@
+import { expect, it } from 'vitest';
+import { QuorateError } from '../../../src/entries/core.js';
+import { failureProblem, findProblems } from '../../../src/replication/log/problems.js';
+import { NotReadyError } from '../../../src/replication/log/ready.js';
+
+const up = (id: string) => ({ id, address: id, connected: true });
+const down = (id: string, reason?: string) => ({ ...up(id), connected: false, problem: reason && { reason } });
+const founding = { leader: null, admitted: false, introduced: false, introductions: { b: false } };
+
+it.each<[string, { state?: object; c?: object; b?: object; rest?: object }, string[]]>([
+  ['a healthy leader', {}, []],
+  ['a stranger', { rest: { isMember: false } }, ['a not-a-member']],
+  [
+    'a stalled disk and a silent peer',
+    { rest: { diskSilentMs: 9, silent: ['c'] } },
+    ['a disk-stalled', 'c not-answering'],
+  ],
+  ['a leader that reaches one peer', { c: down('c') }, ['c unreachable']],
+  ['a leader that reaches none', { b: down('b'), c: down('c') }, ['a no-majority', 'b unreachable', 'c unreachable']],
+  ['an election', { state: { leader: null } }, ['a no-leader']],
+  ['a follower without connections', { state: { leader: 'b' }, b: down('b'), c: down('c') }, []],
+  ['a follower whose dial failed', { state: { leader: 'b' }, c: down('c', 'not-listening') }, ['c not-listening']],
+  ['a connected peer with a problem', { c: { ...down('c', 'other-cluster'), connected: true } }, ['c other-cluster']],
+  [
+    'founders that are away',
+    { state: founding, b: down('b'), c: down('c', 'not-listening') },
+    ['b unreachable', 'c never-up'],
+  ],
+  [
+    'a founder that was up before',
+    { state: { ...founding, acquaintances: { c: 'x' } }, c: down('c') },
+    ['c unreachable'],
+  ],
+  ['a founder of another cluster', { state: founding, c: down('c', 'other-cluster') }, ['c other-cluster']],
+  ['a founder that is only connected', { state: founding }, ['c not-answering']],
+  [
+    'members without usable addresses',
+    { b: {}, c: {}, rest: { clusterProblems: [] } },
+    ['b invalid-address', 'c no-address'],
+  ],
+])('finds the problems of %s', (_, { state, b = up('b'), c = up('c'), rest }, expected) => {
+  const problems = findProblems({
+    id: 'a',
+    state: { leader: 'a', admitted: true, introduced: true, introductions: {}, acquaintances: {}, ...state },
+    members: [up('a'), up('b'), { id: 'c', address: null }],
+    isMember: true,
+    foundersNeeded: 3,
+    isQuorum: ({ length }) => length >= 2,
+    voters: [...'abc'],
+    silent: [],
+    diskSilentMs: 0,
+    transport: { address: 'a:1', peers: [b, c] } as never,
+    ...rest,
+  });
+  expect(problems.map(({ member, reason }) => `${member} ${reason}`)).toEqual(expected);
+});
+
+it.each([
+  ['journal-diverged', 'failed', 'old-copy'],
+  ['journal-full', 'failed', 'make room'],
+  ['journal-lost', 'journal-lost', 'own journal back'],
+  ['timeout', 'failed', 'fix the cause'],
+] as const)('a failure by %s has its own remedy', (code, reason, remedy) => {
+  const problem = failureProblem('a', new Error('failed', { cause: new QuorateError(code, 'cause') }));
+  expect(problem).toMatchObject({ reason, remedy: expect.stringContaining(remedy) });
+});
+
+it('NotReadyError names every problem, and each remedy once', () => {
+  const problems = ['start', 'wait', 'start'].map(
+    (remedy, at) => ({ member: 'a', reason: 'failed', message: `p${at}`, remedy }) as const,
+  );
+  expect(new NotReadyError('a', problems).message).toContain('a: p0, p2; start. p1; wait');
+});

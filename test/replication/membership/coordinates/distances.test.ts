@@ -1,0 +1,29 @@
+import { expect, it, vi } from 'vitest';
+import { distance } from '../../../../src/replication/membership/coordinates/coordinate.js';
+import { Distances } from '../../../../src/replication/membership/coordinates/distances.js';
+import { NetworkPosition } from '../../../../src/replication/membership/coordinates/position.js';
+
+it('measures by the newest coordinate of each member, and publishes its own', () => {
+  let answered: (ping: object) => void = () => {};
+  const locate = vi.fn();
+  const on = (_: string, listener: typeof answered) => (answered = listener);
+  const random = () => 0.9;
+  const distances = new Distances({ on, locate } as never, random);
+  const own = new NetworkPosition(random);
+  const other = new NetworkPosition(random);
+  expect(locate).toHaveBeenLastCalledWith(own.coordinate);
+  const answer = (peer: string, roundTripMs: number) => {
+    other.measured('a', 3 * roundTripMs, own.coordinate);
+    const coordinate = structuredClone(other.coordinate);
+    own.measured(peer, roundTripMs, coordinate);
+    answered({ peer, roundTripMs, coordinate });
+    return coordinate;
+  };
+  answer('b', 11);
+  const c = answer('c', 37);
+  const b = answer('b', 83);
+  answered({ peer: 'd', roundTripMs: 5, coordinate: null });
+  expect(locate).toHaveBeenLastCalledWith(own.coordinate);
+  expect([distances.to('b'), distances.between('b', 'c')]).toEqual([distance(own.coordinate, b), distance(b, c)]);
+  expect([distances.to('d'), distances.between('b', 'd')]).toEqual([undefined, undefined]);
+});

@@ -1,0 +1,36 @@
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { openMembership, type OpenMembershipOptions } from '../../../../src/entries/membership/node.js';
+
+async function open(name: string, options: Partial<OpenMembershipOptions> = {}) {
+  const member = await openMembership({ name, listen: { host: '127.0.0.1', port: 0 }, preset: 'local', ...options });
+  onTestFinished(() => member.close());
+  return member;
+}
+
+it('joins its seed with its metadata', async () => {
+  const a = await open('a', { metadata: { zone: 'x' } });
+  const b = await open('b', { seeds: [a.transport.address] });
+  await b.ready();
+  expect(b.member('a')).toMatchObject({ state: 'alive', metadata: { zone: 'x' } });
+});
+
+it('rotates its secret', async () => {
+  const member = await open('a', { secret: 'sixteen or more random bytes' });
+  const { id } = await member.rotateKey('sixteen or more other bytes');
+  expect(member.transport.keyring?.status()).toMatchObject([{ id }]);
+});
+
+it('leaves the group and closes its transport when it stops, once', async () => {
+  const member = await open('a');
+  const close = vi.spyOn(member.transport, 'close');
+  await Promise.all([member.stop(), member.stop()]);
+  expect(member.hasLeft).toBe(true);
+  expect(close).toHaveBeenCalledOnce();
+});
+
+it('waits for a seed only until the timeout or the signal', async () => {
+  const a = await open('a', { cluster: 'other', onError() {} });
+  const b = await open('b', { seeds: [a.transport.address], onError() {} });
+  await expect(b.ready({ timeoutMs: 1 })).rejects.toMatchObject({ code: 'no-seed' });
+  await expect(b.ready({ signal: AbortSignal.abort(new Error('enough')) })).rejects.toThrow('enough');
+});

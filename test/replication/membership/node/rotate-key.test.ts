@@ -1,0 +1,51 @@
+import { expect, it, vi } from 'vitest';
+import { QuorateError } from '../../../../src/entries/core.js';
+import { followKeys, rotateKey } from '../../../../src/replication/membership/node/rotate-key.js';
+
+/** A group of one whose keyring has two old keys. Member b misses the query with the given number. */
+function group(missed = 0) {
+  const calls: string[] = [];
+  const keyring = {
+    add: (secret: string) => (calls.push(`add ${secret}`), 'new'),
+    use: vi.fn((id: string) => calls.push(`use ${id}`)),
+    remove: (id: string) => calls.push(`remove ${id}`),
+    status: () => ['old', 'new', 'older'].map((id) => ({ id })),
+  };
+  const handlers = new Map<string, (value: unknown) => unknown>();
+  const given: object[] = [];
+  const query = async (name: string, value: unknown, options: object) => ({
+    answers: new Map([['a', handlers.get(name)?.(value)]]),
+    missing: given.push(options) === missed ? ['b'] : [],
+  });
+  const membership = { answer: handlers.set.bind(handlers), query } as never;
+  followKeys(membership, keyring as never);
+  return { calls, keyring, given, rotate: (options = {}) => rotateKey(membership, keyring as never, 's', options) };
+}
+const STEPS = ['add s', 'add s', 'use new', 'remove old', 'remove older'];
+
+it('adds the key, uses it and removes all others, with the options of the caller', async () => {
+  const { rotate, calls, given } = group();
+  const options = { timeoutMs: 7, signal: new AbortController().signal };
+  expect(await rotate(options)).toEqual({ id: 'new', isDone: true, missing: [] });
+  expect(calls).toEqual(STEPS);
+  expect(given).toEqual([options, options, options]);
+});
+
+it.each([
+  [1, 2],
+  [2, 3],
+  [3, 5],
+])('goes no further when a member misses step %i', async (missed, count) => {
+  const { rotate, calls } = group(missed);
+  expect(await rotate()).toEqual({ id: 'new', isDone: false, missing: ['b'] });
+  expect(calls).toEqual(STEPS.slice(0, count));
+});
+
+it('removes no key when a member cannot use the new one', async () => {
+  const { rotate, calls, keyring } = group();
+  keyring.use.mockImplementation(() => {
+    throw new QuorateError('not-found', 'no such key');
+  });
+  expect(await rotate()).toMatchObject({ isDone: false, missing: ['a'] });
+  expect(calls).toEqual(STEPS.slice(0, 2));
+});

@@ -1,0 +1,55 @@
+import { expect, it } from 'vitest';
+import { addDots, emptyContext, type CausalContext } from '../../../src/base/clock/context.js';
+import { without } from '../../../src/replication/merge/events.js';
+import { EarlyDeltas, MAX_EARLY_DELTAS, MAX_EARLY_RUNS } from '../../../src/replication/merge/replica/early-deltas.js';
+
+/** Deltas are the numbers of the events of one actor. */
+function waiting() {
+  const known = emptyContext();
+  const early = new EarlyDeltas({ lackingOf: (events: CausalContext) => without(events, known) } as never);
+  const add = (from: string, delta: number, causes = [delta - 1]) => {
+    const after = emptyContext();
+    for (const cause of causes) addDots(after, 'x', cause, cause);
+    early.add(from, after, delta as never);
+  };
+  const learn = (count: number) => {
+    const merged: number[] = [];
+    addDots(known, 'x', 1, count);
+    early.release((delta) => {
+      merged.push(Number(delta));
+      addDots(known, 'x', Number(delta), Number(delta));
+    });
+    return merged;
+  };
+  return { early, add, learn };
+}
+
+it('releases a chain that came in reverse, once, up to the next gap', () => {
+  const { add, learn } = waiting();
+  for (const delta of [6, 4, 3, 2]) add('b', delta);
+  expect([learn(1), learn(5)]).toEqual([[2, 3, 4], [6]]);
+});
+
+it('asks each sender once, the latest first, and again after its next delta', () => {
+  const { add, early } = waiting();
+  for (const from of 'bcdc') add(from, 2);
+  expect([1, 2, 3, 4].map(() => early.takePeerToAsk())).toEqual(['c', 'd', 'b', undefined]);
+  add('b', 3);
+  expect(early.takePeerToAsk()).toBe('b');
+});
+
+it('drops the oldest delta when too many wait', () => {
+  const { add, learn } = waiting();
+  for (let at = 0; at <= MAX_EARLY_DELTAS; at++) add('b', at + 2);
+  expect([learn(1).length, learn(2).length]).toEqual([0, MAX_EARLY_DELTAS]);
+});
+
+it('asks for a delta with too many causes to keep, and never merges it', () => {
+  const { add, learn, early } = waiting();
+  add(
+    'b',
+    9000,
+    Array.from({ length: MAX_EARLY_RUNS + 1 }, (_, at) => 2 * at + 2),
+  );
+  expect([learn(1), early.takePeerToAsk(), learn(8999)]).toEqual([[], 'b', []]);
+});

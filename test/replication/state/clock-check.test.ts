@@ -1,0 +1,77 @@
+import { expect, it, vi } from 'vitest';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { ClockCheck } from '../../../src/replication/state/clock-check.js';
+
+/** Members with clocks so far ahead of this one. Each answer takes 100 ms; `null` never answers. */
+function checking(ahead: Record<string, number | null>) {
+  const clock = new VirtualClock();
+  const time = { own: () => clock.now(), agree: vi.fn(), aheadMs: 0, disagrees: false };
+  const askedAt = new Set<number>();
+  const timeOf = (id: string) =>
+    new Promise((resolve) => {
+      const now = clock.now();
+      const ms = ahead[id];
+      askedAt.add(now);
+      if (typeof ms === 'number') clock.after(100, () => resolve(now + ms));
+    });
+  const check = new ClockCheck({ id: 'a', clock, time: time as never, others: () => Object.keys(ahead), timeOf });
+  return { clock, time, askedAt, check };
+}
+
+it('reports clocks that differ by more than a second and the round trip, until they are set', async () => {
+  const ahead = { b: 1100, c: 3100, d: -2000 };
+  const { clock, check } = checking(ahead);
+  await clock.run(2200);
+  expect(check.problems.map(({ member, message }) => `${member}: ${message}`)).toEqual([
+    'c: its clock is 3.0 s ahead of that of a',
+    'd: its clock is 2.0 s behind that of a',
+  ]);
+  ahead.c = 0;
+  await clock.run(30_000);
+  expect(check.problems).toMatchObject([{ member: 'd' }]);
+});
+
+it.each<[Record<string, number | null>, number[][]]>([
+  [{}, [[]]],
+  [{ b: -7, c: null }, [[-7]]],
+  [{ b: -7, c: NaN, d: null }, []],
+  [
+    { b: -7, c: 50, d: 109 },
+    [
+      [-7, 0],
+      [-7, 0, 9],
+    ],
+  ],
+])('agrees on a time only with a majority: %j', async (ahead, agreed) => {
+  const { clock, time } = checking(ahead);
+  await clock.run(2200);
+  expect(time.agree.mock.calls.flat()).toEqual(agreed);
+});
+
+it('compares at once after a jump, then every 5 s, until it is closed', async () => {
+  const { clock, time, askedAt, check } = checking({ b: 0 });
+  await clock.run(3500);
+  time.disagrees = true;
+  await clock.run(6000);
+  check.close();
+  await clock.run(6000);
+  expect([...askedAt]).toEqual([2000, 4000, 9000]);
+});
+
+it.each([
+  [-1000, 0, 0],
+  [-1001, 0, 100],
+  [-1001, -5000, 1000],
+])('a log %i ms ahead, with a peer %i ms ahead, is confirmed after %i ms', async (aheadMs, b, expected) => {
+  const { clock, time, check } = checking({ b, c: null });
+  time.aheadMs = aheadMs;
+  const confirmedAt = check.confirm().then(() => clock.now());
+  await clock.run(1500);
+  expect(await confirmedAt).toBe(expected);
+});
+
+it('reports a log that is ahead of the clocks', () => {
+  const { time, check } = checking({});
+  time.aheadMs = 1001;
+  expect(check.problems).toMatchObject([{ member: 'a', reason: 'clock-differs' }]);
+});

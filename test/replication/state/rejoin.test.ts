@@ -1,0 +1,49 @@
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { openFileJournal } from '../../../src/entries/storage/file.js';
+import { checkName, forgetFormerRun } from '../../../src/replication/state/node/rejoin.js';
+
+/** Member b returns with a journal of so many entries, beside a file of the user. */
+async function returning(problem: object, indexes = [1]) {
+  const directory = await mkdtemp(join(tmpdir(), 'quorate-rejoin-'));
+  const journal = await openFileJournal({ directory, cluster: 'one', node: 'b' });
+  onTestFinished(async () => {
+    await journal.close();
+    await rm(directory, { recursive: true });
+  });
+  await journal.append([
+    { group: 'raft', index: 1, data: Uint8Array.of(1) },
+    ...indexes.map((index) => ({ group: 'other', index, data: Uint8Array.of(1) })),
+  ]);
+  await writeFile(join(directory, 'notes.txt'), '');
+  const problems = [{ member: 'c', reason: 'unreachable' }, problem];
+  const cluster = { clusterStatus: vi.fn(async () => ({ members: [{ id: 'b' }], problems })), changeMembers: vi.fn() };
+  const clock = { now: () => 0, after: (_: number, due: () => void) => (queueMicrotask(due), () => {}) };
+  return { member: { id: 'b', cluster, clock } as never, cluster, journal, directory };
+}
+const gone = { member: 'b', reason: 'unreachable' };
+
+it('removes the former member and its journal, and no other file', async () => {
+  const { member, cluster, journal, directory } = await returning(gone);
+  await forgetFormerRun(member, journal);
+  expect(cluster.changeMembers).toHaveBeenCalledExactlyOnceWith({ type: 'remove', member: 'b' });
+  expect(await readdir(directory)).toEqual(['notes.txt']);
+});
+
+it.each([
+  ['still running', { member: 'b', reason: 'clock-differs' }, [1]],
+  ['another group', gone, [1, 2]],
+])('removes nothing and says "%s"', async (message, problem, indexes) => {
+  const { member, cluster, journal } = await returning(problem, indexes);
+  await expect(forgetFormerRun(member, journal)).rejects.toThrow(message);
+  expect(cluster.changeMembers).not.toHaveBeenCalled();
+});
+
+it('needs the cluster at the start only if it has no journal', async () => {
+  const { member, cluster, directory } = await returning(gone);
+  cluster.clusterStatus.mockRejectedValue(new Error('down'));
+  await checkName(member, directory);
+  await expect(checkName(member, join(directory, 'new'))).rejects.toThrow('down');
+});

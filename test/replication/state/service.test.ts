@@ -1,0 +1,81 @@
+import { expect, it, vi } from 'vitest';
+import { QuorateError } from '../../../src/entries/core.js';
+import { EFFECTS, StateService, TIME_OF_DAY } from '../../../src/replication/state/service.js';
+
+const bytes = Uint8Array.of(1);
+const { signal } = new AbortController();
+
+/** Member a, whose program cannot serve the data. It has not yet noticed that d is a member. */
+function outdated() {
+  const refusal = () => new QuorateError('not-served', 'outdated');
+  const peers = {
+    id: 'a',
+    all: [...'abc'],
+    refresh: () => void peers.all.push('d'),
+    reachable: (ids: string[]) => ids.slice(1),
+    ask: vi.fn((id: string) => id),
+  };
+  const log = { read: vi.fn(), status: () => ({ addresses: { a: 'a:1' } }) };
+  const node = { status: vi.fn(() => ({ id: 'a', leader: 'a' })), changeMembers: vi.fn(), transferLeadership: vi.fn() };
+  const cluster = { node, serveBackup: vi.fn() };
+  const onRequest = vi.fn(() => 'other');
+  const service = new StateService({
+    log,
+    peers,
+    cluster,
+    onRequest,
+    machine: { time: { own: () => 7 }, effects: { all: ['effect'] } },
+    versions: { refusal, refusalOfCall: refusal, serving: [...'abc'] },
+    dispatcher: { answer: () => 'dispatched' },
+  } as never);
+  const answer = (body: unknown, from = 'client', isInside = true) => service.answer(body, isInside, { from, signal });
+  return { answer, peers, log, onRequest, ...cluster };
+}
+
+it('tells its own time and effects, and addresses only on the transport of the members', () => {
+  const { answer } = outdated();
+  expect([TIME_OF_DAY, EFFECTS, 'effects', 'members'].map((body) => answer(body))).toEqual([
+    7,
+    ['effect'],
+    [],
+    { a: 'a:1' },
+  ]);
+  expect(answer('members', 'b', false)).toEqual({ a: null });
+});
+
+it('takes updates only from members, new ones too, on their transport', () => {
+  const { answer, onRequest } = outdated();
+  const body = { $propose: bytes };
+  expect([answer(body, 'd'), answer(body, 'b', false)]).toEqual(['dispatched', 'other']);
+  expect(onRequest).toHaveBeenCalledWith(body, signal);
+  expect(() => answer(body)).toThrow('does not know client');
+});
+
+it('forwards queries to the able members in turn, but never a second time', async () => {
+  const { answer } = outdated();
+  const body = { query: bytes };
+  expect(await Promise.all([answer(body), answer(body), answer(body, 'b', false)])).toEqual([...'bcb']);
+  await expect(answer(body, 'b')).rejects.toThrow('outdated');
+});
+
+it('forwards a watch with its digest, its signal and a timeout of its own', async () => {
+  const { answer, peers, log } = outdated();
+  const body = { $watch: bytes, digest: 'seen' };
+  await answer(body);
+  expect(log.read).toHaveBeenCalledWith({ signal });
+  expect(peers.ask).toHaveBeenCalledWith('b', body, { signal, timeoutMs: expect.any(Number) });
+});
+
+it('passes on the signal of an operator', async () => {
+  const { answer, node, serveBackup } = outdated();
+  for (const $cluster of ['change', 'transfer', 'backup']) await answer({ $cluster, to: 'b', change: 1, step: 2 });
+  expect(node.changeMembers).toHaveBeenCalledWith(1, { signal });
+  expect(node.transferLeadership).toHaveBeenCalledWith('b', { signal });
+  expect(serveBackup).toHaveBeenCalledWith(2, node, signal);
+});
+
+it('sends an operator to the leader', async () => {
+  const { answer, node } = outdated();
+  node.status.mockReturnValue({ id: 'a', leader: 'c' });
+  await expect(answer({ $cluster: 'backup' })).rejects.toMatchObject({ code: 'not-leader', leader: 'c' });
+});

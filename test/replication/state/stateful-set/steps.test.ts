@@ -1,0 +1,25 @@
+import { expect, it, vi } from 'vitest';
+import { QuorateError } from '../../../../src/entries/core.js';
+import { changeFor, isRoutine } from '../../../../src/replication/state/stateful-set/steps.js';
+
+const member = { id: 'db-1', address: 'db-1.db:7' };
+
+it.each([
+  ['learner', { type: 'add', member, role: 'learner' }],
+  ['voter', { type: 'add', member, role: 'voter' }],
+  ['remove', { type: 'remove', member: 'db-1' }],
+  ['welcome', { type: 'remove', member: 'db-1' }],
+])('the step %s makes its change with the signal, and only a welcome confirms the leader', async (type, change) => {
+  const node = { changeMembers: vi.fn(), read: vi.fn() };
+  const { signal } = new AbortController();
+  await changeFor({ type, id: 'db-1' } as never, node as never, { domain: 'db', port: 7 } as never, signal);
+  expect(node.changeMembers.mock.calls).toEqual([[change, { signal }]]);
+  expect(node.read.mock.calls).toEqual(type === 'welcome' ? [[{ signal }]] : []);
+});
+
+it('only the errors of a changing cluster are routine', () => {
+  const errors = (['not-leader', 'no-live-majority', 'journal-full'] as const).map(
+    (code) => new QuorateError(code, code),
+  );
+  expect([...errors, new Error('bug')].map(isRoutine)).toEqual([true, true, false, false]);
+});

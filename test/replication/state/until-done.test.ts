@@ -1,0 +1,18 @@
+import { expect, it, vi } from 'vitest';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { untilDone } from '../../../src/replication/state/node/until-done.js';
+
+it('reports each failure and tries again, and closing aborts the attempt under way', async () => {
+  const clock = new VirtualClock();
+  const report = vi.fn();
+  const attempt = vi.fn(
+    (signal: AbortSignal) => new Promise<void>((resolve) => signal.addEventListener('abort', () => resolve())),
+  );
+  attempt.mockRejectedValueOnce(new Error('first')).mockRejectedValueOnce(new Error('second'));
+  const attempts = untilDone(clock, attempt, report);
+  await clock.run(5000);
+  const closed = attempts.close();
+  expect(attempt.mock.calls[2]?.[0].aborted).toBe(true);
+  expect(report).toHaveBeenCalledTimes(2);
+  await closed;
+});
