@@ -134,3 +134,15 @@ export function startAsynchronous(setup: Setup = {}) {
 export function errorLike(code: string, message: string | RegExp = ''): object {
   return { code, message: expect.stringMatching(message) as unknown };
 }
+
+/** `a` went on alone, and died. `b` runs, and lacks `two`. */
+export async function onlyStaleLeft() {
+  const { scene, cluster } = await startSynchronous();
+  await scene.write('a', 'one');
+  await cluster.stop('b');
+  await scene.write('a', 'two');
+  await cluster.stop('a');
+  await cluster.start('b');
+  await cluster.run(400);
+  return { scene, cluster };
+}

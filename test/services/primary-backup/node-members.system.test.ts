@@ -8,16 +8,6 @@ const member = (id: NodeId) => ({ id, address: null });
 const voters = (...ids: NodeId[]) => ({ type: 'set', voters: ids.map(member), learners: [] }) as const;
 
 describe('changeMembers', () => {
-  it('resolves when a new voter is in sync, so that it can take over at once', async () => {
-    const { scene, cluster } = await startSynchronous({ ids: ['a'] });
-    await scene.write('a', 'one');
-    await scene.startBlank('b');
-    await cluster.settled(scene.node('a').changeMembers({ type: 'add', member: member('b') }));
-    await cluster.stop('a');
-    await scene.untilLeads('b', ['b']);
-    expect(scene.lines('b')).toEqual(['one']);
-  });
-
   it.each([{}, { failover: 'manual' }] as const)('replaces a dead backup of two members, with %o', async (setup) => {
     const { scene, cluster } = await startSynchronous(setup);
     await cluster.stop('b');
@@ -71,20 +61,6 @@ describe('changeMembers', () => {
     await cluster.stop('a');
     await scene.untilLeads('b', ['b']);
     expect(scene.lines('b')).toEqual(['one']);
-  });
-
-  it('refuses to leave fewer voters than acks needs', async () => {
-    const { scene, cluster } = await startSynchronous({ acks: 1 });
-    const error = await cluster.failure(scene.node('a').changeMembers({ type: 'remove', member: 'b' }));
-    expect(error).toMatchObject(errorLike('no-live-majority', 'fewer than 2 voters.*add a member first'));
-  });
-
-  it('has an unknown outcome while the store cannot take a new voter into the set', async () => {
-    const { scene, cluster } = await startSynchronous({ ids: ['a'], callTimeoutMs: 300 });
-    await scene.startBlank('b');
-    scene.link('a').fault = 'refused';
-    const error = await cluster.failure(scene.node('a').changeMembers({ type: 'add', member: member('b') }));
-    expect(error).toMatchObject({ code: 'timeout', outcome: 'unknown', cause: { code: 'unavailable' } });
   });
 
   it('does not count a learner', async () => {

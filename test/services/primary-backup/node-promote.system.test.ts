@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { errorLike, KEY, startSynchronous } from './node-cluster.js';
+import { errorLike, KEY, onlyStaleLeft, startSynchronous } from './node-cluster.js';
 
 const MANUAL = { failover: 'manual' } as const;
 const THREE = ['a', 'b', 'c'];
@@ -10,31 +10,7 @@ const problem = (message: string, remedy: string): object => ({
   remedy: expect.stringContaining(remedy) as unknown,
 });
 
-/** `a` went on alone, and died. `b` runs, and lacks `two`. */
-async function onlyStaleLeft() {
-  const { scene, cluster } = await startSynchronous();
-  await scene.write('a', 'one');
-  await cluster.stop('b');
-  await scene.write('a', 'two');
-  await cluster.stop('a');
-  await cluster.start('b');
-  await cluster.run(400);
-  return { scene, cluster };
-}
-
 describe('with manual failover', () => {
-  it('a backup waits, says whom to promote, and takes over when it is told to', async () => {
-    const { scene, cluster } = await startSynchronous(MANUAL);
-    await scene.write('a', 'one');
-    const { term } = scene.node('a').status();
-    await cluster.stop('a');
-    await cluster.run(500);
-    expect(scene.node('b').status().problems[0]).toMatchObject(problem('the primary a is silent', 'promote() on b'));
-    expect(await cluster.settled(scene.node('b').promote())).toBe(term + 1);
-    await scene.write('b', 'two');
-    expect(scene.lines('b')).toEqual(['one', 'two']);
-  });
-
   it('a primary that was restarted goes on by itself', async () => {
     const { scene, cluster } = await startSynchronous(MANUAL);
     await cluster.stop('a');
@@ -58,28 +34,6 @@ describe('promote', () => {
       outcome: 'failed',
     });
     expect(await cluster.settled(scene.node('a').transferLeadership('b'))).toBe('b');
-  });
-
-  it('has an unknown outcome when the store does not answer, and works when it does', async () => {
-    const { scene, cluster } = await startSynchronous(MANUAL);
-    await cluster.stop('a');
-    scene.link('b').fault = 'answersLost';
-    expect(await cluster.failure(scene.node('b').promote())).toMatchObject({
-      ...refusal('repair the store'),
-      outcome: 'unknown',
-      cause: { code: 'timeout' },
-    });
-    scene.link('b').fault = null;
-    await cluster.settled(scene.node('b').promote());
-    await scene.write('b', 'one');
-  });
-
-  it('is refused on a member that is not in sync; the one that it names takes over', async () => {
-    const { scene, cluster } = await onlyStaleLeft();
-    expect(scene.node('b').status().problems[0]).toMatchObject(problem('b is not in sync', 'start a'));
-    expect(await cluster.failure(scene.node('b').promote())).toMatchObject(refusal('b is not in sync.*start a'));
-    await cluster.start('a');
-    await scene.untilHas('b', ['one', 'two']);
   });
 
   it('is refused on a journal from before the epoch in the record', async () => {
@@ -156,14 +110,6 @@ describe('promote', () => {
 });
 
 describe('promote with force', () => {
-  it('makes a stale member the primary, without what it lacks', async () => {
-    const { scene, cluster } = await onlyStaleLeft();
-    await cluster.settled(scene.node('b').promote({ force: true }));
-    await scene.write('b', 'three');
-    expect(scene.lines('b')).toEqual(['one', 'three']);
-    expect(await scene.record()).toMatchObject({ primary: 'b', inSync: ['b'] });
-  });
-
   it('has the former primary drop what was lost when it is started again', async () => {
     const { scene, cluster } = await onlyStaleLeft();
     await cluster.settled(scene.node('b').promote({ force: true }));

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { line, many } from '../../replication/log/log-cluster.js';
-import { errorLike, startSynchronous } from './node-cluster.js';
+import { errorLike, onlyStaleLeft, startSynchronous } from './node-cluster.js';
 
 const THREE = ['a', 'b', 'c'];
 
@@ -273,5 +273,87 @@ describe('transferLeadership', () => {
     await cluster.settled((await cluster.start('b')).node.ready());
     const error = await cluster.failure(scene.node('a').transferLeadership('b'));
     expect(error).toMatchObject(errorLike('no-successor', 'b is not in sync'));
+  });
+});
+
+describe('changeMembers', () => {
+  it('resolves when a new voter is in sync, so that it can take over at once', async () => {
+    const { scene, cluster } = await startSynchronous({ ids: ['a'] });
+    await scene.write('a', 'one');
+    await scene.startBlank('b');
+    await cluster.settled(scene.node('a').changeMembers({ type: 'add', member: { id: 'b', address: null } }));
+    await cluster.stop('a');
+    await scene.untilLeads('b', ['b']);
+    expect(scene.lines('b')).toEqual(['one']);
+  });
+
+  it('refuses to leave fewer voters than acks needs', async () => {
+    const { scene, cluster } = await startSynchronous({ acks: 1 });
+    const error = await cluster.failure(scene.node('a').changeMembers({ type: 'remove', member: 'b' }));
+    expect(error).toMatchObject(errorLike('no-live-majority', 'fewer than 2 voters.*add a member first'));
+  });
+
+  it('has an unknown outcome while the store cannot take a new voter into the set', async () => {
+    const { scene, cluster } = await startSynchronous({ ids: ['a'], callTimeoutMs: 300 });
+    await scene.startBlank('b');
+    scene.link('a').fault = 'refused';
+    const error = await cluster.failure(
+      scene.node('a').changeMembers({ type: 'add', member: { id: 'b', address: null } }),
+    );
+    expect(error).toMatchObject({ code: 'timeout', outcome: 'unknown', cause: { code: 'unavailable' } });
+  });
+});
+
+describe('promote', () => {
+  it('with manual failover, a backup waits, says whom to promote, and takes over when it is told to', async () => {
+    const { scene, cluster } = await startSynchronous({ failover: 'manual' });
+    await scene.write('a', 'one');
+    const { term } = scene.node('a').status();
+    await cluster.stop('a');
+    await cluster.run(500);
+    expect(scene.node('b').status().problems[0]).toMatchObject({
+      reason: 'no-leader',
+      message: expect.stringContaining('the primary a is silent') as unknown,
+      remedy: expect.stringContaining('promote() on b') as unknown,
+    });
+    expect(await cluster.settled(scene.node('b').promote())).toBe(term + 1);
+    await scene.write('b', 'two');
+    expect(scene.lines('b')).toEqual(['one', 'two']);
+  });
+
+  it('has an unknown outcome when the store does not answer, and works when it does', async () => {
+    const { scene, cluster } = await startSynchronous({ failover: 'manual' });
+    await cluster.stop('a');
+    scene.link('b').fault = 'answersLost';
+    expect(await cluster.failure(scene.node('b').promote())).toMatchObject({
+      ...errorLike('not-promoted', 'repair the store'),
+      outcome: 'unknown',
+      cause: { code: 'timeout' },
+    });
+    scene.link('b').fault = null;
+    await cluster.settled(scene.node('b').promote());
+    await scene.write('b', 'one');
+  });
+
+  it('is refused on a member that is not in sync; the one that it names takes over', async () => {
+    const { scene, cluster } = await onlyStaleLeft();
+    expect(scene.node('b').status().problems[0]).toMatchObject({
+      reason: 'no-leader',
+      message: expect.stringContaining('b is not in sync') as unknown,
+      remedy: expect.stringContaining('start a') as unknown,
+    });
+    expect(await cluster.failure(scene.node('b').promote())).toMatchObject(
+      errorLike('not-promoted', 'b is not in sync.*start a'),
+    );
+    await cluster.start('a');
+    await scene.untilHas('b', ['one', 'two']);
+  });
+
+  it('with force makes a stale member the primary, without what it lacks', async () => {
+    const { scene, cluster } = await onlyStaleLeft();
+    await cluster.settled(scene.node('b').promote({ force: true }));
+    await scene.write('b', 'three');
+    expect(scene.lines('b')).toEqual(['one', 'three']);
+    expect(await scene.record()).toMatchObject({ primary: 'b', inSync: ['b'] });
   });
 });

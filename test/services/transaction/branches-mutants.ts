@@ -8,6 +8,13 @@ const xa = 'test/services/transaction/xa/branches.test.ts';
 /** Bugs that branches over databases have had: by XA, by undo images (AT), and by transactions that are held open (LCN). */
 export const branchesMutants: readonly Mutant[] = [
   {
+    name: 'XA: a branch that was rolled back can be prepared again',
+    suite: xa,
+    file: 'services/transaction/finish.ts',
+    find: "if ((await end()) && decision === 'commit') return;",
+    replace: 'if (await end()) return;',
+  },
+  {
     name: 'XA: recovery ends branches whose coordinator is only slow',
     suite: xa,
     file: 'services/transaction/xa/branches.ts',

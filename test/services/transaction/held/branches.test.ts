@@ -118,3 +118,27 @@ it('a held branch asks again until there is a decision', async () => {
   await server.clock.run(24_001);
   expect([server.notes, errors]).toEqual([['a'], []]);
 });
+
+it.each(['confirm', 'cancel', 'failure'] as const)(
+  'a held branch limits lock waits in MySQL until its %s',
+  async (end) => {
+    server = new MockServer('mysql');
+    const limits: string[] = [];
+    server.before = (text) => void limits.push(...(/(?<=lock_wait_timeout = )\S+$/.exec(text) ?? []));
+    const held = open({ lockTimeoutMs: 6100 });
+    const branch = held.branch(() => (end === 'failure' ? Promise.reject(new Error('no')) : null));
+    if (end === 'failure') await expect(branch.run(of('a'))).rejects.toThrow('no');
+    else {
+      await branch.run(of('a'));
+      await branch[end](of('a'));
+    }
+    expect([limits.slice(0, 2), held.size]).toEqual([['7', '@quorate_wait'], 0]);
+  },
+);
+
+it('a held branch follows the first of two decisions that come together', async () => {
+  const branch = open().branch(server.note('a'));
+  await branch.run(of('a'));
+  const ends = await server.settle(Promise.allSettled([branch.cancel(of('a')), branch.confirm(of('a'))]));
+  expect([ends, server.notes]).toMatchObject([[{ status: 'fulfilled' }, { reason: { code: 'branch-lost' } }], []]);
+});

@@ -50,3 +50,12 @@ it('a relay that closes gives up its own ranges at once, and no others', async (
   await renew(2, relays.slice(0, 2));
   expect(shares()).toEqual([8, 8, 0]);
 });
+
+it('a lease counts from before the database was asked', async () => {
+  const renewed = relays[0]!.renew(() => false);
+  clock.advance(999);
+  await renewed;
+  expect(shares()).toEqual([16, 0, 0]);
+  clock.advance(1);
+  expect(shares()).toEqual([0, 0, 0]);
+});

@@ -209,6 +209,27 @@ describe('a RabbitMQ consumer', () => {
     expect([handled, lines[0]!.calls]).toEqual([['a1'], ['prefetch 32', 'ack a1']]);
   });
 
+  it('does not count an outage of the database as attempts', async () => {
+    await consume(({ attempt }) => handled.push(String(attempt)), { maxBackoffMs: 100 });
+    failing = /./;
+    lines[0]!.deliver('a1');
+    await pass(500);
+    failing = null;
+    await pass(1100);
+    expect(handled).toEqual(['1']);
+  });
+
+  it('rejects content that is not UTF-8, and subscribes again when the broker cancels it', async () => {
+    const subscribe = vi.spyOn(MockAmqp.prototype, 'consume');
+    onTestFinished(() => subscribe.mockRestore());
+    await consume(note);
+    const deliver = subscribe.mock.calls[0]![1];
+    deliver({ content: Buffer.from([34, 255, 34]), properties: { messageId: 'a' } });
+    deliver(null);
+    await pass(200);
+    expect(lines.map(({ calls }) => calls.join())).toEqual(['prefetch 32,reject a,cancel', 'prefetch 32']);
+  });
+
   it('acknowledges nothing that did not commit', async () => {
     await consume(note);
     failing = /COMMIT/;

@@ -72,6 +72,32 @@ describe.each(['postgres', 'mysql'] as const)('a branch by XA on a mock of %s', 
     );
   });
 
+  it('does no work again after one cancel has rolled it back', async () => {
+    await leave('a');
+    await server.settle(noting('a').cancel(of('a')));
+    expect(await codeOf(noting('a').run(of('a')))).toBe('branch-ended');
+  });
+
+  it('is rolled back by hand, and only under its own names', async () => {
+    await leave('a');
+    const id = (await xa.prepared())[0]!;
+    for (const other of [{ branch: 'other' }, { transaction: 'other' }])
+      expect(await codeOf(xa.settle({ ...id, ...other }, 'abort', 'ann'))).toBe('not-prepared');
+    await server.settle(xa.settle(id, 'abort', 'ann'));
+    expect([server.notes, await xa.prepared()]).toEqual([[], []]);
+  });
+
+  it('is rolled back by recovery if its step failed in a transaction that commits', async () => {
+    await leave('a');
+    const steps = [{ name: of('a').branch, value: '{"error":{}}' }];
+    const store = { get: async () => ({ state: 'committed' as const, steps }) };
+    expect(await server.settle(xa.recover({ store, olderThanMs: 0 }))).toMatchObject([{ state: 'rolled-back' }]);
+  });
+
+  it('can be cancelled although its name is too long to prepare', async () => {
+    expect(await codeOf(noting('a').cancel(of('é'.repeat(40))))).toBe('ok');
+  });
+
   it('does no work after an early cancel', async () => {
     await server.settle(noting('a').cancel(of('a')));
     expect(await codeOf(noting('a').run(of('a')))).toBe('branch-ended');

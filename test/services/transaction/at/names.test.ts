@@ -1,0 +1,20 @@
+import { expect, it } from 'vitest';
+import { parseName } from '../../../../src/services/transaction/at/names.js';
+
+it.each([
+  ['postgres', 'Shop.OrderLines', 'shop.orderlines', '"shop"."orderlines"'],
+  ['postgres', '"Orders"', '"Orders"', '"Orders"'],
+  ['postgres', '"a""b""c"', '"a""b""c"', '"a""b""c"'],
+  ['mysql', 'Shop.`a``b``c`', 'Shop.`a``b``c`', '`Shop`.`a``b``c`'],
+  ['mysql', 'main.x', 'main.x', '`main`.`x`'],
+  ['sqlite', 'main.X', 'X', '"X"'],
+] as const)('%s reads the table name %s', (dialect, given, text, sql) => {
+  expect(parseName(dialect, given)).toMatchObject({ text, sql });
+});
+
+it('tables with similar names have short and distinct tables of images and locks', () => {
+  const tables = ['ab', '"aB"', '"a b"', 's.ab', 'x'.repeat(60), 'x'.repeat(61)].map((text) =>
+    parseName('postgres', text),
+  );
+  expect(new Set(tables.flatMap(({ undo, lock }) => [undo.slice(0, 63), lock.slice(0, 63)])).size).toBe(12);
+});

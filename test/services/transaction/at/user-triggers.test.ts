@@ -1,0 +1,31 @@
+import { expect, it } from 'vitest';
+import { columnOf, type Dialect } from '../../../../src/services/transaction/at/dialect.js';
+import { mysql } from '../../../../src/services/transaction/at/dialects/mysql.js';
+import { postgres } from '../../../../src/services/transaction/at/dialects/postgres.js';
+import { parseName } from '../../../../src/services/transaction/at/names.js';
+import { doubtsOfTriggers, onlyHinders } from '../../../../src/services/transaction/at/user-triggers.js';
+
+const query = async () => [];
+const columns: Dialect['columns'] = async (_, { table }, of) =>
+  table === 'installed' || (table === 'plain' && of === 'table') ? [columnOf({})] : [];
+
+it.each([
+  ['RAISE EXCEPTION', {}, true, ['may refuse']],
+  ['signal sqlstate', {}, true, ['may refuse']],
+  ['RAISE NOTICE', {}, false, []],
+  ['RAISE EXCEPTION', { isEnabled: false }, false, ['may refuse']],
+  ['RETURN NULL', { isBefore: true }, true, ['may refuse']],
+  ['RETURN NULL', {}, false, []],
+  ['IF @quorate_undoing IS NULL THEN SIGNAL', {}, false, []],
+  ['update or ignore installed', {}, true, ['constraint of installed']],
+  ['DELETE FROM ONLY plain', {}, false, ['writes to plain']],
+  ['INSERT INTO installed; UPDATE plain', {}, false, ['writes to plain', 'constraint of installed']],
+  ['SELECT 1 INTO variable', {}, false, []],
+])('the trigger "%s" with %j can be suspended: %s, or else is doubted', async (text, more, hinders, doubts) => {
+  const trigger = { name: 'g', text, isBefore: false, isEnabled: true, ...more };
+  const doubtsIn = (dialect: Dialect) =>
+    doubtsOfTriggers({ ...dialect, columns, triggers: async () => [trigger] }, query, parseName('mysql', 'x'));
+  expect(await onlyHinders({ ...postgres, columns }, query, trigger)).toBe(hinders);
+  expect(await doubtsIn(mysql)).toEqual(doubts.map((doubt): unknown => expect.stringContaining(doubt)));
+  expect(await doubtsIn(postgres)).toHaveLength(text.includes('plain') ? doubts.length : 0);
+});

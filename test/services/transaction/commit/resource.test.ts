@@ -1,0 +1,59 @@
+import { expect, it, vi } from 'vitest';
+import { VirtualClock } from '../../../../src/entries/testing.js';
+import type { Participant } from '../../../../src/services/transaction/commit/participant.js';
+import { RepeatedCalls } from '../../../../src/services/transaction/commit/repeated-calls.js';
+import { Resource } from '../../../../src/services/transaction/commit/resource.js';
+
+function start(given: Partial<Participant>) {
+  const clock = new VirtualClock();
+  const repeated = new RepeatedCalls(clock);
+  const answers: unknown[] = [];
+  const journal = { settlements: new Map(), addSettlement: () => Promise.reject(new Error('disk full')) };
+  const participant: Participant = { prepare: () => 'yes', commit() {}, abort() {}, ...given };
+  const resource = new Resource(
+    participant,
+    journal as never,
+    repeated,
+    (answer) => void answers.push(answer),
+    () => {},
+  );
+  return { clock, repeated, answers, resource };
+}
+
+it('a third call of a participant waits for the second after the first has ended', async () => {
+  const abort = vi.fn(() => new Promise<void>(() => {}));
+  const { clock, resource } = start({ abort });
+  resource.prepare('t');
+  for (const transaction of ['t', 't', 'other']) {
+    resource.end(transaction, 'aborted');
+    await clock.run(1);
+  }
+  expect(abort.mock.calls).toEqual([['t'], ['other']]);
+});
+
+it('an unknown vote is a no, and an unknown ending is not heuristic', async () => {
+  const { clock, resource, answers } = start({ prepare: () => true as never, abort: () => 7 as never });
+  resource.prepare('t');
+  resource.end('t', 'aborted');
+  await clock.run(1);
+  expect(answers).toMatchObject([{ vote: 'no' }, { heuristic: null }]);
+});
+
+it('a settlement that is not stored does not reach the participant', async () => {
+  const commit = vi.fn(() => {});
+  await expect(
+    start({ commit }).resource.settle({ transaction: 't', settled: 'committed', reason: 'ann', at: 0, decided: null }),
+  ).rejects.toThrow('disk full');
+  expect(commit).not.toHaveBeenCalled();
+});
+
+it('a participant gets neither repeated nor queued decisions after close', async () => {
+  const commit = vi.fn(() => Promise.reject(new Error('down')));
+  const { clock, resource, repeated, answers } = start({ commit });
+  resource.end('t', 'committed');
+  resource.end('t', 'committed');
+  await clock.run(0);
+  repeated.close();
+  await clock.run(60_000);
+  expect([commit.mock.calls, answers]).toEqual([[['t']], []]);
+});

@@ -1,0 +1,40 @@
+import { getEventListeners } from 'node:events';
+import { expect, it } from 'vitest';
+import { Waiters } from '../../../../src/services/transaction/coordinator/waiters.js';
+
+const reason = new Error('given up');
+
+it('a waiter that gives up frees its place, and the others get the result', async () => {
+  const waiters = new Waiters(3);
+  const leaving = new AbortController();
+  const { signal } = new AbortController();
+  const all = Promise.allSettled([leaving.signal, signal, undefined].map((each) => waiters.wait('a', each)));
+  expect(() => waiters.requireRoom()).toThrow();
+  leaving.abort(reason);
+  waiters.requireRoom();
+  waiters.settle({ id: 'a', state: 'committed', output: '{"value":7}' });
+  expect([waiters.size, waiters.next(9), getEventListeners(signal, 'abort')]).toEqual([0, [], []]);
+  expect(await all).toMatchObject([{ reason }, { value: 7 }, { value: 7 }]);
+});
+
+it('a waiter that ends twice is counted once', async () => {
+  const waiters = new Waiters(3);
+  void waiters.wait('a');
+  await expect(waiters.wait('a', AbortSignal.abort(reason), Promise.reject(new Error('late')))).rejects.toBe(reason);
+  expect(waiters.size).toBe(1);
+});
+
+it('awaited transactions are polled in turn', () => {
+  const waiters = new Waiters(3);
+  for (const id of 'abc') void waiters.wait(id);
+  expect([2, 2, 2].map((count) => waiters.next(count).join(''))).toEqual(['ab', 'ca', 'bc']);
+});
+
+it('close rejects present and later waiters', async () => {
+  const waiters = new Waiters(9);
+  const present = [...'aab'].map((id) => waiters.wait(id));
+  waiters.close(reason);
+  const all = Promise.allSettled([...present, waiters.wait('c')]);
+  expect(waiters.size).toBe(0);
+  expect(await all).toEqual(Array(4).fill({ status: 'rejected', reason }));
+});

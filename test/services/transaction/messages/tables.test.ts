@@ -1,0 +1,65 @@
+import { expect, it } from 'vitest';
+import { HalfTable } from '../../../../src/services/transaction/messages/half-table.js';
+import { MessageTable, toMessage } from '../../../../src/services/transaction/messages/message-table.js';
+import { refusal, script, type Answers } from '../script.js';
+
+it('a message is new in MySQL unless its id is a duplicate, and other errors are thrown', async () => {
+  const insert = (answers: Answers) => {
+    const { database, query } = script('mysql', answers);
+    return new MessageTable(database, 'm', 'due').insert(query, { id: 'a', key: 'k', text: '1' });
+  };
+  expect([await insert({}), await insert({ INSERT: refusal(1062) })]).toEqual([true, false]);
+  await expect(insert({ INSERT: refusal(1213) })).rejects.toThrow('1213');
+});
+
+it('messages are taken in order, whatever order the database returns', async () => {
+  const rows = [
+    [10, 0, 0],
+    [9, 0, 0],
+    [1, 2, 5],
+    [2, 1, 7],
+    [3, 1, 6],
+    [4, 0, 8],
+  ].map(([id, attempts, due]) => ({ id, attempts, due }));
+  const { database } = script('postgres', { 'message_key) IS NOT TRUE ORDER BY id': rows });
+  const { fresh, retries } = await new MessageTable(database, 'm', 'keys').take([0], [], 9, {
+    fresh: true,
+    retries: true,
+  });
+  expect([fresh, retries].map((all) => all.map(({ place }) => place))).toEqual([
+    [9, 10],
+    [4, 3, 2, 1],
+  ]);
+});
+
+it('exactly the given messages are removed in MySQL', async () => {
+  const { database, sent } = script('mysql');
+  await new MessageTable(database, 'm', 'keys').remove([3, 5, 8].map((id) => toMessage({ id })));
+  expect(sent.join()).toMatch(/DELETE m .* 3 AS place.* 5 AS place.* 8 AS place.* ON id = place/);
+});
+
+it.each([
+  [null, [[7]]],
+  ['calls: 12', [[7, 'calls: 11']]],
+  ['the check failed', []],
+])('a call gives up its share of a locked half message with the reason %s', async (reason, writes) => {
+  const { database, sent, values } = script('postgres', { 'FOR UPDATE': [{ id: 7, reason }] });
+  await new HalfTable(database, 'm', 'due').unshare('a');
+  expect(values.filter((_, at) => /^(UPDATE|DELETE)/.test(sent[at]!))).toEqual(writes);
+});
+
+it('the next page of half messages begins after the last row of a full one', async () => {
+  const answers = { SELECT: Array.from({ length: 500 }, (_, n) => ({ id: 2 * n })) };
+  const { database, values } = script('postgres', answers);
+  const pages = new HalfTable(database, 'm', 'due').idsOf('k');
+  await pages.next();
+  answers.SELECT = [{ id: 1000 }];
+  await pages.next();
+  expect([(await pages.next()).done, values]).toEqual([
+    true,
+    [
+      ['k', 0],
+      ['k', 998],
+    ],
+  ]);
+});

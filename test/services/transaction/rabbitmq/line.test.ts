@@ -1,0 +1,49 @@
+import { expect, it, vi } from 'vitest';
+import { VirtualClock } from '../../../../src/entries/testing.js';
+import { Line } from '../../../../src/services/transaction/rabbitmq/line.js';
+import { MockAmqp } from './mock-amqp.js';
+
+function start() {
+  const clock = new VirtualClock();
+  const channel = new MockAmqp();
+  const destroy = vi.fn();
+  const connection: MockAmqp = Object.assign(new MockAmqp(), { connection: { stream: { destroy } } });
+  connection.createConfirmChannel = async () => channel;
+  return {
+    clock,
+    channel,
+    connection,
+    destroy,
+    open: () => Line.open(async () => connection, clock, 100, new AbortController().signal),
+  };
+}
+
+it.each([
+  ['channel', 'error'],
+  ['channel', 'close'],
+  ['connection', 'error'],
+  ['connection', 'close'],
+] as const)('a line is lost and closed when its %s emits %s', async (part, event) => {
+  const scene = start();
+  scene.channel.close = () => Promise.reject(new Error('closed already'));
+  const line = await scene.open();
+  scene[part].emit(event, new Error('gone'));
+  await scene.clock.run(1);
+  expect([line.lost.reason, scene.connection.isClosed]).toMatchObject([{ code: 'unavailable' }, true]);
+});
+
+it('a connection that gives no channel is closed', async () => {
+  const { clock, connection, open } = start();
+  connection.createConfirmChannel = () => Promise.reject(new Error('no channel'));
+  await expect(open()).rejects.toThrow('no channel');
+  await clock.run(1);
+  expect(connection.isClosed).toBe(true);
+});
+
+it('the socket is destroyed if the broker does not answer a close', async () => {
+  const { clock, channel, destroy, open } = start();
+  channel.close = () => new Promise(() => {});
+  void (await open()).close();
+  await clock.run(2001);
+  expect(destroy).toHaveBeenCalledOnce();
+});

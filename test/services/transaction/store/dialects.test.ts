@@ -1,0 +1,95 @@
+import { expect, it, vi } from 'vitest';
+import { TransactionTable, type Query } from '../../../../src/entries/transaction.js';
+import { BulkWrites } from '../../../../src/services/transaction/store/bulk-writes.js';
+import { SharedWrites } from '../../../../src/services/transaction/store/shared-writes.js';
+import { cut } from '../intercept.js';
+import { refusal, script, type Answers } from '../script.js';
+
+const one = (query: Query, text: string) => query(text);
+
+it('a bulk insert in MySQL creates all transactions or none', async () => {
+  const create = (answers: Answers) =>
+    new BulkWrites('mysql', 't', 's').create(
+      script('mysql', answers).query,
+      ['a', 'b'].map((id) => ({ id, name: 'n', input: '1', dueInMs: 0 })),
+    );
+  expect([await create({}), await create({ INSERT: refusal(1062) })]).toEqual([new Set(['a', 'b']), new Set()]);
+  await expect(create({ INSERT: refusal(1213) })).rejects.toThrow('1213');
+});
+
+it.each(['postgres', 'mysql'] as const)(
+  'a bulk update in %s checks tokens under a lock, and keeps earlier results',
+  async (dialect) => {
+    const { query, sent } = script(dialect, {
+      'ORDER BY id FOR UPDATE': [{ id: 'a', token: '2', state: 'open', due: '9' }],
+    });
+    const updates = [1, 2, 3].map((token) => ({ id: 'a', token, change: { steps: [{ name: 'x', value: '1' }] } }));
+    expect(await new BulkWrites(dialect, 't', 's').update(query, updates)).toEqual([false, true, false]);
+    expect(sent.at(-1)).toMatch(dialect === 'mysql' ? /UPDATE step = step$/ : /DO NOTHING$/);
+  },
+);
+
+it.each([true, false])('a lone write needs no transaction only if it is one statement: %s', async (isSingle) => {
+  const { database, sent } = script('postgres');
+  await new SharedWrites(database).add({ one, isSingle: () => isSingle }, 'write');
+  expect(sent.includes('COMMIT')).toBe(!isSingle);
+});
+
+it('a lone write whose answer is lost has an unknown outcome, and is not repeated', async () => {
+  const { database, sent } = script('postgres', { write: cut() });
+  await expect(new SharedWrites(database).add({ one }, 'write')).rejects.toMatchObject({ outcome: 'unknown' });
+  expect(sent.filter((text) => text === 'write')).toHaveLength(1);
+});
+
+it('a lone write is repeated after a conflict', async () => {
+  const kind = { one: vi.fn(async () => 'done').mockRejectedValueOnce(refusal('40001')) };
+  expect(await new SharedWrites(script('postgres').database).add(kind, null)).toBe('done');
+});
+
+it.each(['postgres', 'mysql'] as const)('a claim in %s locks the rows that it reads', async (dialect) => {
+  const { database } = script(dialect, { 'FOR UPDATE SKIP LOCKED': [{ id: 'a', token: '2' }] });
+  expect(await new TransactionTable(database).claim({ owner: 'me', names: ['n'], leaseMs: 7, limit: 3 })).toMatchObject(
+    [{ id: 'a', token: 3 }],
+  );
+});
+
+const steps = [{ name: 'x', value: '1' }];
+
+it.each([{ steps }, { state: 'committing' as const }, { state: 'committing' as const, steps }])(
+  'the update %j in PostgreSQL is forced, and counts only if it finds its row',
+  async (change) => {
+    for (const rows of [[], [{}]]) {
+      const { database, sent } = script('postgres', { 'AND token =': rows });
+      expect(await new TransactionTable(database).update('a', 2, change)).toBe(rows.length > 0);
+      expect(sent.join()).not.toContain('synchronous_commit');
+    }
+  },
+);
+
+it.each([
+  [[], true],
+  [steps, false],
+])('an update with the steps %j is unforced, for one transaction: %s', async (given, isUnforced) => {
+  const { database, sent } = script('postgres');
+  await new TransactionTable(database).updateUnforced('a', 2, { state: 'committed', steps: given });
+  expect(sent.join().includes("'synchronous_commit', 'off', true")).toBe(isUnforced);
+});
+
+it.each(['postgres', 'mysql'] as const)('a step in %s is recorded under a lock on its claim', async (dialect) => {
+  const { database, query, sent } = script(dialect, { SELECT: [{}] });
+  await new TransactionTable(database).updateIn(query, 'a', 2, { steps });
+  expect(sent[0]).toMatch(/due > 0 (FOR SHARE|LOCK IN SHARE MODE)/);
+});
+
+it('a decision and its steps are one transaction in MySQL', async () => {
+  const { database, sent } = script('mysql', { SELECT: [{}] });
+  await new TransactionTable(database).update('a', 2, { state: 'committing', steps });
+  expect(sent.join()).toMatch(/(BEGIN|START TRANSACTION).*UPDATE.*INSERT.*COMMIT/s);
+});
+
+it('a second creation in MySQL reads the first past its snapshot', async () => {
+  const { database, query } = script('mysql', { INSERT: refusal(1062), 'LOCK IN SHARE MODE': [{ input: '1' }] });
+  expect(
+    await new TransactionTable(database).createIn(query, { id: 'a', name: 'n', input: '2', dueInMs: 0 }),
+  ).toMatchObject({ input: '1' });
+});

@@ -1,0 +1,99 @@
+import { describe, expect, it } from 'vitest';
+import { mysqlXa } from '../../../../src/services/transaction/xa/mysql.js';
+import { postgresXa } from '../../../../src/services/transaction/xa/postgres.js';
+import { refusal, script } from '../script.js';
+
+const coordinator = 'sixteen-letters-';
+const id = { coordinator, transaction: 't', branch: 'b' };
+
+describe('XA in MySQL', () => {
+  const engine = mysqlXa('fence');
+
+  it.each([
+    [7697013, 1],
+    [1, 7697013],
+  ])('with format %i also ends a branch of format %i', async (own, other) => {
+    const { query, sent } = script('mysql', { [`',${own}`]: refusal(1397) });
+    expect(await mysqlXa('fence', own).end(query, id, 'commit', true)).toBe(true);
+    expect(sent.at(-1)).toBe(`XA COMMIT 't','${coordinator}:b',${other}`);
+  });
+
+  it.each([true, false])('trusts a commit from another connection only if the fence shows it: %s', async (shows) => {
+    const { query, sent } = script('mysql', { 'FROM fence': shows ? [{}] : [] });
+    expect(await engine.end(query, id, 'commit', false)).toBe(shows);
+    expect(sent.join()).toContain('READ COMMITTED,SELECT 1 FROM fence');
+  });
+
+  it('counts a rollback by the server as an abort, and not as a commit', async () => {
+    const { query } = script('mysql', { XA: refusal(1402) });
+    expect([await engine.end(query, id, 'abort', true), await engine.end(query, id, 'commit', true)]).toEqual([
+      true,
+      false,
+    ]);
+  });
+
+  it('rolls back although XA END fails', async () => {
+    const { query, sent } = script('mysql', { 'XA END': refusal(1399) });
+    await engine.bounds(id, 1).undo(query);
+    expect(sent.join()).toMatch(/^XA END.*XA ROLLBACK/);
+  });
+
+  it('lists branches of both formats, if their uncommitted rows are in this database', async () => {
+    const data = new TextEncoder().encode(`t%3A${coordinator}:b`);
+    const prepared = { 'XA RECOVER': [1, 2, 7697013].map((formatID) => ({ formatID, gtrid_length: 4, data })) };
+    const { query, sent } = script('mysql', { ...prepared, 'AS age': [{ age: '17' }] });
+    expect(await engine.list(query)).toMatchObject(
+      [1, 7697013].map((format) => ({ transaction: 't:', ageMs: 17, name: `'t%3A','${coordinator}:b',${format}` })),
+    );
+    expect(sent.join()).toMatch(/READ UNCOMMITTED,SELECT .* \* 1000 AS age/);
+    expect(await engine.list(script('mysql', prepared).query)).toEqual([]);
+  });
+
+  it('explains a missing permission to list', async () => {
+    await expect(engine.list(script('mysql', { 'XA RECOVER': refusal(1401) }).query)).rejects.toMatchObject({
+      code: 'no-permission',
+    });
+  });
+
+  it.each([
+    ['transaction', 64],
+    ['branch', 47],
+  ])('takes a %s name of at most %i bytes', (part, bytes) => {
+    engine.bounds({ ...id, [part]: 'x'.repeat(bytes) }, 1);
+    expect(() => engine.bounds({ ...id, [part]: 'x'.repeat(bytes + 1) }, 1)).toThrow(`at most ${bytes}`);
+  });
+});
+
+describe('XA in PostgreSQL', () => {
+  it('leaves no transaction open when the branch exists', async () => {
+    const { query, sent } = script('postgres', { advisory: [{ is_free: false }] });
+    await expect(postgresXa.bounds(id, 1).begin(query)).rejects.toMatchObject({
+      code: 'branch-prepared',
+      outcome: 'unknown',
+    });
+    expect(sent.at(-1)).toBe('ROLLBACK');
+  });
+
+  it('asks the catalog if the driver does not say that it has prepared', async () => {
+    const { query } = script('postgres', { [`gid = 'quorate:${coordinator}:t:b'`]: [{}] });
+    await expect(postgresXa.bounds(id, 1).end(query)).resolves.toBeUndefined();
+  });
+
+  it('does not count a busy branch as ended', async () => {
+    expect(await postgresXa.end(script('postgres', { COMMIT: refusal('55000') }).query, id, 'commit', false)).toBe(
+      false,
+    );
+  });
+
+  it('lists only well-formed branches of its own database, with decoded names', async () => {
+    const rows = ['quorate:other', 'quorate:c:t%3A:b%25'].map((gid) => ({ gid, age: 3, tables: ['x'] }));
+    const { query } = script('postgres', { 'database = current_database() AND': rows });
+    expect(await postgresXa.list(query)).toMatchObject([{ transaction: 't:', branch: 'b%', ageMs: 3, tables: ['x'] }]);
+  });
+
+  it('escapes each character that could end or split a name', async () => {
+    const { query, sent } = script('postgres');
+    await postgresXa.end(query, { ...id, branch: "''\\%:😀" }, 'abort', false);
+    expect(sent).toEqual([`ROLLBACK PREPARED 'quorate:${coordinator}:t:%27%27%5C%25%3A%F0%9F%98%80'`]);
+  });
+});

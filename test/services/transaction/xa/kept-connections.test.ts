@@ -1,0 +1,50 @@
+import { expect, it } from 'vitest';
+import type { Query } from '../../../../src/entries/transaction.js';
+import {
+  CLOSING_MS,
+  KEEP_MS,
+  KeptConnections,
+  REST_MS,
+} from '../../../../src/services/transaction/xa/kept-connections.js';
+import { script } from '../script.js';
+
+function start() {
+  const server = script('mysql');
+  const kept = KeptConnections.of(server.database);
+  const send = (text: string) => async (query: Query) => void (await query(text));
+  const bounds = { begin: send('begin'), end: send('end'), undo: send('undo'), restore: send('restore') };
+  return { ...server, kept, prepare: (key: string, limit = 1) => kept.prepare(key, bounds, limit, async () => key) };
+}
+
+it('a kept connection gets its settings back before it is reused', async () => {
+  const { kept, prepare, clock, sent, discarded } = start();
+  await prepare('a');
+  await kept.end('a', async () => true);
+  await clock.run(1);
+  expect([sent.at(-1), discarded]).toEqual(['restore', [false]]);
+});
+
+it.each([
+  ['is not kept', 0],
+  ['fails to end it', 1],
+])('a branch waits for the close of a connection that %s', async (_, limit) => {
+  const { kept, prepare, clock, discarded } = start();
+  await prepare('a', limit);
+  const began = clock.now();
+  const ended = kept.end('a', () => Promise.reject(new Error('no'))).then((isEnded) => [isEnded, clock.now() - began]);
+  await clock.run(CLOSING_MS + 1);
+  expect([await ended, discarded]).toEqual([[false, CLOSING_MS], [true]]);
+});
+
+it('connections are kept again after the rest, and a quick decision starts no rest', async () => {
+  const { kept, prepare, clock } = start();
+  await prepare('slow');
+  await clock.run(REST_MS);
+  for (const key of ['a', 'b', 'c']) {
+    await clock.run(KEEP_MS + 1);
+    await prepare(key);
+    const ended = kept.end(key, async () => true);
+    await clock.run(CLOSING_MS);
+    expect(await ended).toBe(true);
+  }
+});
