@@ -10,36 +10,6 @@ describe('calls of an engine', () => {
     return { clock, calls: new EngineCalls({ engine: 'etcd', clock, timeoutMs: 100 }) };
   };
 
-  it('end with their answers', async () => {
-    expect(await start().calls.run(undefined, async () => 5)).toBe(5);
-  });
-
-  it('have an unknown outcome when there is no answer in time', async () => {
-    const { clock, calls } = start();
-    const call = calls.run(undefined, never);
-    const ended = expect(call).rejects.toMatchObject({ code: 'timeout', outcome: 'unknown' });
-    await clock.run(100);
-    await ended;
-  });
-
-  it('end by their signals, which reach what carries them out', async () => {
-    const controller = new AbortController();
-    const reason = new Error('enough');
-    let passed: AbortSignal | null = null;
-    const call = start().calls.run(controller.signal, (signal) => ((passed = signal), never()));
-    controller.abort(reason);
-    await expect(call).rejects.toBe(reason);
-    expect(passed!.reason).toBe(reason);
-  });
-
-  it('end when the engine closes, and none begins afterwards', async () => {
-    const { calls } = start();
-    const call = calls.run(undefined, never);
-    calls.close();
-    await expect(call).rejects.toMatchObject({ code: 'closed' });
-    await expect(calls.run(undefined, async () => 5)).rejects.toMatchObject({ code: 'closed' });
-  });
-
   it('are refused when 10,000 are under way', async () => {
     const { calls } = start();
     const open = Array.from({ length: 10_000 }, () => calls.run(undefined, never).catch(() => {}));

@@ -565,4 +565,11 @@ export const coordinationMutants: readonly Mutant[] = [
     find: 'if (first !== null) await findPlace',
     replace: 'if (false) await findPlace',
   },
+  {
+    name: 'keeps a waiter that has its own signal on a lost place',
+    suite: 'test/services/coordination/recipes/queue.test.ts',
+    file: 'services/coordination/recipes/queue.ts',
+    find: 'withAnySignal([given, session.signal],',
+    replace: 'withAnySignal([given ?? session.signal],',
+  },
 ];

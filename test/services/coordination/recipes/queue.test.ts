@@ -86,3 +86,23 @@ it('a barrier lets those pass who came first, whatever their keys are', async ()
   await owners.run(200);
   expect(passed.sort()).toEqual([2, 3, 4]);
 });
+
+it.each([
+  ['a signal', { signal: new AbortController().signal }],
+  ['a timeout', { timeoutMs: 60_000 }],
+])('a waiter with %s rejoins the queue as soon as its session is lost', async (_, options) => {
+  const owners = new Owners();
+  const other = owners.open();
+  const first = await new Mutex(other, 'job').lock();
+  const { store, pause, resume } = owners.openPausing();
+  const waiting = new Mutex(store, 'job', { ttlMs: 1000 }).lock(options);
+  await owners.run(50);
+  pause();
+  await owners.run(1100, 100);
+  expect(await keysOf(other)).toHaveLength(1);
+  resume();
+  await owners.run(500);
+  expect(await keysOf(other)).toHaveLength(2);
+  await first.release();
+  (await owners.settled(waiting)).requireHeld();
+});

@@ -1,0 +1,66 @@
+import { expect, it, vi } from 'vitest';
+import { QuorateError } from '../../../../src/base/core/errors.js';
+import { deferred } from '../../../../src/base/waiting/index.js';
+import { VirtualClock } from '../../../../src/entries/testing.js';
+import { chooseKeys } from '../../../../src/services/coordination/consul/choose-keys.js';
+import { Keys } from '../../../../src/services/coordination/consul/keys.js';
+import { Reader } from '../../../../src/services/coordination/consul/reader.js';
+import { MOST_BLOCKING, Waits } from '../../../../src/services/coordination/consul/waits.js';
+
+const { signal } = new AbortController();
+
+it('a limited listing makes up for keys that have just gone, and has each key once', async () => {
+  const pairs = ['b', 'bb', 'c', 'd'].map((Key) => ({ Key, Value: null, ModifyIndex: Key === 'bb' ? 9 : 2 }));
+  const client = {
+    ask: async () => ({ names: ['d', 'c', 'bb', 'b', 'a'], revision: 5n }),
+    transact: async (operations: { KV: { Key: string } }[]) => ({
+      pairs: operations.flatMap(({ KV }) => pairs.filter(({ Key }) => Key.startsWith(KV.Key))),
+    }),
+  };
+  const reader = new Reader(client as never, new Keys('', true));
+  const first = [{ key: 'b' }, { key: 'bb' }, { key: 'c' }];
+  for (const limit of [2, 3])
+    expect(await reader.first('', limit)).toMatchObject({ entries: first.slice(0, limit), revision: 9n });
+});
+
+it('a failed read is not an empty one', async () => {
+  const client = { transact: async () => ({ pairs: [], failure: { What: 'no leader' } }) };
+  await expect(new Reader(client as never, new Keys('', true)).trees(['a'])).rejects.toMatchObject({
+    code: 'unavailable',
+  });
+});
+
+it.each([
+  ['a.2eb/', 'a.2eb/'],
+  ['a.b/', 'a.b/'],
+  ['a', 'a.2eb/'],
+  ['other/', 'a.2eb/'],
+])('a token that may only read %s finds the prefix a.b/ at %s', async (readable, stored) => {
+  const refuse = () => Promise.reject(new QuorateError('unauthorized', 'denied'));
+  const ask = async ({ path, decode }: { path: string; decode: () => number }) =>
+    path.startsWith(`kv/${readable}`) ? decode() : refuse();
+  expect(await chooseKeys({ transact: refuse, ask } as never, 'a.b/', () => {})).toMatchObject({ stored });
+});
+
+it('waits that poll end each by its own keys, and get the error of a read', async () => {
+  const clock = new VirtualClock();
+  const trees = vi.fn(async () => ['ab', 'b', 'c', 'd'].map((key) => ({ key, revision: 2n })));
+  const waits = new Waits(
+    { trees, tree: () => deferred().promise, key: async () => ({ entries: [{}] }) } as never,
+    clock,
+  );
+  const changed = (key: string, revision: bigint) =>
+    waits.changed(key, { entries: [{ key, revision }] } as never, signal);
+  for (let n = 0; n < MOST_BLOCKING; n++) void changed('other', 1n);
+  const all = Promise.allSettled([
+    waits.untilGone('a', signal),
+    waits.untilGone('b', signal),
+    changed('c', 1n),
+    changed('d', 2n),
+    changed('e', 2n),
+  ]);
+  await clock.run(600);
+  trees.mockRejectedValue(new Error('away'));
+  await clock.run(600);
+  expect((await all).map(({ status }) => status === 'fulfilled')).toEqual([true, false, true, false, true]);
+});

@@ -1,0 +1,66 @@
+import { expect, it, vi } from 'vitest';
+import { QuorateError, TimeoutError } from '../../../../src/base/core/errors.js';
+import { accessOf, storeStatus } from '../../../../src/services/coordination/embedded/access.js';
+import { storeOf } from '../../../../src/services/coordination/embedded/client.js';
+import { EmbeddedEngine } from '../../../../src/services/coordination/embedded/engine.js';
+import { VirtualTime } from '../../../virtual-time.js';
+
+const { signal } = new AbortController();
+
+/** A store on a mock of the client of its cluster, whose commands and queries all time out. */
+function open() {
+  const time = new VirtualTime();
+  const signals: unknown[] = [];
+  const client = {
+    ask: vi.fn(async (): Promise<unknown> => []),
+    with(settings: { signal?: AbortSignal }) {
+      const call = () => {
+        signals.push(settings.signal);
+        return Promise.reject(new TimeoutError('it', 1));
+      };
+      return new Proxy({}, { get: () => call });
+    },
+  };
+  const whole = new Proxy(client, { get: (known, name): unknown => Reflect.get(known, name) ?? (() => signal) });
+  const store = storeOf(whole as never, { clock: time.clock, random: () => 0.5 });
+  return { time, store, signals, ask: client.ask, engine: new EmbeddedEngine(accessOf(store)) };
+}
+
+it.each<[string, (engine: EmbeddedEngine, given: AbortSignal) => Promise<unknown>]>([
+  ['openSession', (engine, given) => engine.openSession(1000, given)],
+  ['get', (engine, given) => engine.get('a', given)],
+  ['put', (engine, given) => engine.put('a', '', {}, given)],
+  ['enqueue', (engine, given) => engine.enqueue('a', 'b', '', undefined, given)],
+  ['delete', (engine, given) => engine.delete('a', {}, given)],
+  ['list', (engine, given) => engine.list('a', given)],
+  ['count', (engine, given) => engine.count('a', given)],
+  ['previous', (engine, given) => engine.previous('a', 1n, given)],
+])('%s passes on the signal of each call, and the outcome of a timeout', async (_, call) => {
+  const { engine, signals } = open();
+  for (const given of [signal, new AbortController().signal, signal]) {
+    await expect(call(engine, given)).rejects.toMatchObject({ code: 'timeout', outcome: 'unknown' });
+    expect(signals.pop()).toBe(given);
+  }
+});
+
+it('renewals and watches may be repeated, and a watch outlasts the wait of the member', async () => {
+  const { store, engine, ask } = open();
+  await accessOf(store).renew(['7'], signal);
+  ask.mockResolvedValue({ changes: null, revision: 9 });
+  expect(await engine.changesAfter('a', 3n, signal)).toEqual({ changes: null, revision: 9n });
+  expect(ask.mock.calls).toMatchObject([
+    [{ renew: ['7'] }, { signal, idempotent: true }],
+    [{ watch: { from: 'a', to: 'b', after: 3 } }, { signal, idempotent: true, timeoutMs: 40_000 }],
+  ]);
+});
+
+it('the status is asked for again during an outage, but not for ever', async () => {
+  const { time, store, ask } = open();
+  ask.mockImplementation(async () => {
+    time.clock.advance(4000);
+    throw new QuorateError('unavailable', 'no leader');
+  });
+  const failed = storeStatus(store).catch((error: unknown) => error);
+  await time.settled(failed);
+  expect(ask).toHaveBeenCalledTimes(3);
+});

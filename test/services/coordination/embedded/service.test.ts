@@ -1,0 +1,54 @@
+import { EventEmitter } from 'node:events';
+import { describe, expect, it, vi } from 'vitest';
+import { VirtualClock } from '../../../../src/entries/testing.js';
+import { StoreService } from '../../../../src/services/coordination/embedded/service.js';
+
+/** The service of the follower `a`, on a mock of its replica at revision 5. */
+function open() {
+  const clock = new VirtualClock();
+  const head = { revision: 5 };
+  const read = vi.fn(async () => void (head.revision = 7));
+  const node = Object.assign(new EventEmitter(), { status: () => ({ id: 'a', leader: 'b' }), read });
+  const local = { head: () => head, changesAfter: () => [] };
+  const replica = { node, local, newCallsIn: () => [], guard: () => {}, onApplied: () => () => {} };
+  const service = new StoreService(replica as never, {
+    clock,
+    random: undefined,
+    report: () => {},
+    limit: {} as never,
+  });
+  return { clock, node, service };
+}
+
+describe('a follower', () => {
+  it.each(['status', { watch: { from: '', after: 0 } }, { renew: ['1'] }, { left: ['1'] }])(
+    'sends %j to the leader',
+    async (request) => {
+      await expect(async () => open().service.answer(request)).rejects.toMatchObject({
+        code: 'not-leader',
+        leader: 'b',
+      });
+    },
+  );
+
+  it.each([null, { renew: ['1', 2] }, { watch: { from: '', after: -1 } }, { watch: { from: '', to: 1, after: 0 } }])(
+    'refuses %j',
+    (request) => {
+      expect(() => open().service.answer(request)).toThrow('does not know this request');
+    },
+  );
+
+  it.each(['the leader changes', 'it closes'])(
+    'catches up with a watch that is ahead, and answers when %s',
+    async (when) => {
+      const { clock, node, service } = open();
+      const answered = vi.fn();
+      void service.watch({ from: '', after: 6 }).then(answered);
+      await clock.run(1);
+      if (when === 'it closes') service.close();
+      else node.emit('leader');
+      await clock.run(1);
+      expect(answered.mock.calls).toEqual([[{ changes: [], revision: 7 }]]);
+    },
+  );
+});

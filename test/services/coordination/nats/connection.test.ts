@@ -1,0 +1,182 @@
+import { describe, expect, it, vi } from 'vitest';
+import { TimeoutError } from '../../../../src/base/core/errors.js';
+import { deferred } from '../../../../src/base/waiting/index.js';
+import { VirtualClock } from '../../../../src/entries/testing.js';
+import { NatsLink } from '../../../../src/services/coordination/nats/connection.js';
+import { dial } from '../../../../src/services/coordination/nats/dial.js';
+import { loginOf } from '../../../../src/services/coordination/nats/login.js';
+
+const { signal } = new AbortController();
+
+/** A link on a mock of the driver. */
+function open(info: object = { cluster: 'east' }) {
+  const clock = new VirtualClock();
+  let next = deferred<object>();
+  const connection = {
+    info,
+    publish: vi.fn(),
+    subscribe: vi.fn(),
+    reconnect: vi.fn(async () => {}),
+    close: vi.fn(),
+    protocol: { transport: { discard: vi.fn() } },
+    async *status() {
+      for (;;) yield await next.promise;
+    },
+  };
+  const options = { clock, hints: 'hints', report: vi.fn(), onReconnect: vi.fn() };
+  const link = new NatsLink({ connection } as never, options);
+  const emit = async (type: string, fields?: object): Promise<void> => {
+    next.resolve({ type, error: Object.assign(new Error('refused'), fields) });
+    next = deferred();
+    await clock.run(1);
+  };
+  const write = (action = async () => {}, until = signal) =>
+    link.run(until, 'unknown', action).catch((error: unknown) => error);
+  return { ...options, connection, link, emit, write };
+}
+
+describe('a link', () => {
+  it('fails the calls under way at each disconnect, and holds new ones until it is back', async () => {
+    const { emit, write, onReconnect } = open();
+    const action = vi.fn(async () => {});
+    for (let times = 0; times < 3; times++) {
+      const cut = write(() => deferred().promise);
+      await emit('disconnect');
+      expect(await cut).toMatchObject({ code: 'unavailable', outcome: 'unknown' });
+      const held = write(action);
+      await emit('disconnect');
+      expect(action).toHaveBeenCalledTimes(times);
+      await emit('reconnect');
+      expect(await held).toBeUndefined();
+    }
+    expect(onReconnect).toHaveBeenCalledTimes(3);
+  });
+
+  it('fails calls at once while the server refuses it, but not in the next outage', async () => {
+    const { emit, write } = open();
+    for (const type of ['disconnect', 'error']) await emit(type);
+    expect(await write()).toMatchObject({ code: 'unavailable', outcome: 'failed' });
+    for (const type of ['reconnect', 'error', 'disconnect']) await emit(type);
+    const held = write();
+    await emit('reconnect');
+    expect(await held).toBeUndefined();
+  });
+
+  it('sends nothing for a call that was given up', async () => {
+    expect(await open().write(undefined, AbortSignal.abort('late'))).toBe('late');
+  });
+
+  it.each([
+    ['leaves a server that is silent until a timeout', new TimeoutError('it', 1), false, 1],
+    ['stays with a server that answers other calls', new TimeoutError('it', 1), true, 0],
+    ['stays when a caller gives up', new Error('given up'), false, 0],
+  ])('%s', async (_, reason, answers, times) => {
+    const { write, connection } = open();
+    const call = new AbortController();
+    await write();
+    void write(() => deferred().promise, call.signal);
+    if (answers) await write();
+    call.abort(reason);
+    expect(connection.reconnect).toHaveBeenCalledTimes(times);
+  });
+
+  it.each([
+    [{ cluster: 'east' }, 1],
+    [{}, 0],
+  ])('leaves a server after two seconds without a leader, if it is in a cluster: %j', async (info, times) => {
+    const { write, connection, clock } = open(info);
+    const miss = () => write(() => Promise.reject(Object.assign(new Error('no leader'), { code: 10_008 })));
+    await miss();
+    await write();
+    for (const ms of [5000, 1000, 999, 1]) {
+      expect(connection.reconnect).not.toHaveBeenCalled();
+      clock.advance(ms);
+      await miss();
+    }
+    expect(connection.reconnect).toHaveBeenCalledTimes(times);
+  });
+
+  it('sends no hints from their refusal until it reconnects', async () => {
+    const { link, emit, connection, report } = open();
+    for (const subject of ['other', 'hints']) {
+      await emit('error', { operation: 'publish', subject });
+      link.tell(subject);
+    }
+    await emit('reconnect');
+    link.tell('again');
+    expect(connection.publish.mock.calls).toEqual([
+      ['hints', 'other'],
+      ['hints', 'again'],
+    ]);
+    expect(report).toHaveBeenCalledOnce();
+  });
+
+  it('subscribes again only after a refusal and a reconnect', async () => {
+    const { link, emit, connection } = open();
+    const counts = [];
+    for (const type of ['ping', 'reconnect', 'error', 'reconnect']) {
+      await emit(type, { operation: 'subscription', subject: 'hints' });
+      link.hear(() => {});
+      counts.push(connection.subscribe.mock.calls.length);
+    }
+    expect(counts).toEqual([1, 1, 1, 2]);
+  });
+
+  it('leaves no socket open', async () => {
+    const { link, connection } = open();
+    await link.close();
+    expect(connection.close).toHaveBeenCalledBefore(connection.protocol.transport.discard);
+  });
+});
+
+describe('the driver', () => {
+  async function optionsFor(...servers: string[]) {
+    const connect = vi.fn(
+      async (_: { tls: { checkServerIdentity(name: string, certificate: object): unknown } }) => {},
+    );
+    const login = loginOf({} as never, { servers, username: 'ann', password: 'secret', token: 't' });
+    await dial({ connect } as never, servers, login, {
+      clock: new VirtualClock(),
+      callTimeoutMs: 70,
+      tls: { ca: 'ours' },
+      report: () => {},
+    });
+    return connect.mock.calls[0]![0];
+  }
+
+  it('gets all servers, the login and TLS, and never stops reconnecting', async () => {
+    expect(await optionsFor('a', 'b')).toMatchObject({
+      servers: ['a', 'b'],
+      user: 'ann',
+      pass: 'secret',
+      token: 't',
+      tls: { ca: 'ours' },
+      timeout: 70,
+      maxReconnectAttempts: -1,
+      ignoreAuthErrorAbort: true,
+    });
+  });
+
+  it.each([
+    ['localhost', 'IP Address:192.0.2.2', true],
+    ['localhost', 'IP Address:192.0.2.3', false],
+    ['localhost', 'DNS:localhost', false],
+    ['other', 'IP Address:192.0.2.2', false],
+  ])('trusts a server that it calls %s with a certificate for %s: %s', async (name, subjectaltname, isTrusted) => {
+    const { tls } = await optionsFor('a', 'tls://192.0.2.2:4222');
+    expect(tls.checkServerIdentity(name, { subject: {}, subjectaltname }) === undefined).toBe(isTrusted);
+    expect(tls).toMatchObject({ ca: 'ours' });
+  });
+
+  it('gets credentials with plain line ends, and a seed without any', () => {
+    const read = (bytes: Uint8Array) => () => new TextDecoder().decode(bytes);
+    const texts = [{ credentials: 'a\r\nb\r\nc' }, { nkey: Buffer.from('SU\n') }].flatMap((secret) => {
+      const { authenticator } = loginOf({ credsAuthenticator: read, nkeyAuthenticator: read } as never, {
+        servers: 'a',
+        ...secret,
+      });
+      return [authenticator].flat().map((sign) => sign?.());
+    });
+    expect(texts).toEqual(['a\nb\nc\n', 'SU']);
+  });
+});

@@ -1,0 +1,180 @@
+import { describe, expect, it, vi } from 'vitest';
+import { TimeoutError } from '../../../../src/base/core/errors.js';
+import { deferred } from '../../../../src/base/waiting/index.js';
+import { VirtualClock } from '../../../../src/entries/testing.js';
+import { createPool, type PoolOptions } from '../../../../src/services/coordination/postgres/connections.js';
+import { storeError, isCollision, isUnprepared } from '../../../../src/services/coordination/postgres/errors.js';
+import { queryOf } from '../../../../src/services/coordination/postgres/own-pool.js';
+import { Statements } from '../../../../src/services/coordination/postgres/statements.js';
+
+const { signal } = new AbortController();
+const failure = (code: string, message = 'refused'): Error => Object.assign(new Error(message), { code });
+
+/** A mock of a pool of the driver. */
+function driverPool(url: string, options: { max: number; onnotice: (notice: object) => void }) {
+  return {
+    url,
+    options,
+    typed: (value: unknown, type: number) => [value, type],
+    unsafe: vi.fn(async (): Promise<object[]> => []),
+    listen: vi.fn(async () => {}),
+    end: vi.fn(async () => {}),
+  };
+}
+
+function open(changes?: Partial<PoolOptions>) {
+  const pools: ReturnType<typeof driverPool>[] = [];
+  const driver = (...args: Parameters<typeof driverPool>) => {
+    pools.push(driverPool(...args));
+    return pools.at(-1);
+  };
+  const settings = { clock: new VirtualClock(), callTimeoutMs: 6000, tls: null, report: vi.fn(), hint: vi.fn() };
+  const pool = createPool(driver as never, {
+    ...settings,
+    url: 'postgres://me@a,b,c/db',
+    maxConnections: 7,
+    channel: 'shop',
+    ...changes,
+  });
+  const demote = async (at: number): Promise<void> => {
+    pools[at]!.unsafe.mockRejectedValue(failure('25006'));
+    await expect(pool.query('', [], signal)).rejects.toThrow('refused');
+  };
+  const statements = new Statements({ ...settings, pool, schema: 'shop', pollMs: 1, warn: () => {} });
+  return { ...settings, pool, pools, usual: pools[0]!, demote, statements };
+}
+
+describe('a pool', () => {
+  it.each([
+    [2, [1]],
+    [3, [1, 1]],
+    [7, [5, 1]],
+  ])('divides %i connections into %j and one that listens', (maxConnections, sizes) => {
+    expect(open({ maxConnections }).pools.map(({ options }) => options.max)).toEqual(sizes);
+  });
+
+  it('looks for the primary within the time of a call, and checks its certificate', () => {
+    expect(open({ url: 'postgres://a,b', tls: { ca: 'ours' } }).usual.options).toMatchObject({
+      target_session_attrs: 'primary',
+      connect_timeout: 3,
+      prepare: false,
+      ssl: { ca: 'ours', rejectUnauthorized: true },
+    });
+  });
+
+  it('gives each parameter its type', async () => {
+    const { pool, usual } = open();
+    await pool.query('q', ['', null, Uint8Array.of(1)], signal);
+    expect(usual.unsafe).toHaveBeenCalledWith('q', [['', 25], null, [Uint8Array.of(1), 17]]);
+  });
+
+  it('sends nothing for a call that was given up', async () => {
+    await expect(open().pool.query('', [], AbortSignal.abort())).rejects.toThrow();
+  });
+
+  it('tries the next host first after each demotion, and replaces its connections once', async () => {
+    const { pools, usual, demote } = open();
+    await Promise.all([demote(0), demote(0)]);
+    await demote(2);
+    expect(pools.slice(2).map(({ url }) => url)).toEqual(['postgres://me@b,c,a/db', 'postgres://me@c,a,b/db']);
+    expect(usual.end.mock.calls).toEqual([[{ timeout: 6 }]]);
+  });
+
+  it('listens once, and again on the new primary', async () => {
+    const { pool, pools, hint, demote } = open();
+    pool.listen();
+    pool.listen();
+    await demote(0);
+    expect(pools.map(({ listen }) => listen.mock.calls)).toEqual([[['shop', hint]], [], [['shop', hint]]]);
+  });
+
+  it('reports a failure to listen, and tries again', async () => {
+    const { pool, usual, clock, report } = open();
+    usual.listen.mockRejectedValueOnce(failure('42501'));
+    pool.listen();
+    await clock.run(1);
+    pool.listen();
+    expect(report.mock.calls).toMatchObject([[{ code: 'unauthorized' }]]);
+    expect(usual.listen).toHaveBeenCalledTimes(2);
+  });
+
+  it.each([
+    ['cancels a statement that is still queued', null, new Error('given up'), [1, 2]],
+    ['reconnects after a timeout, without cancelling what was sent', {}, new TimeoutError('it', 1), [0, 3]],
+  ])('%s', (_, state, reason, expected) => {
+    const { pool, pools, usual } = open();
+    const cancel = vi.fn();
+    const call = new AbortController();
+    Object.assign(usual, { unsafe: () => Object.assign(deferred().promise, { state, cancel }) });
+    void pool.query('', [], call.signal);
+    call.abort(reason);
+    expect([cancel.mock.calls.length, pools.length]).toEqual(expected);
+  });
+
+  it('acknowledges no write whose wait for the standby was cancelled', async () => {
+    const { pool, usual } = open();
+    for (let times = 0; times < 3; times++) {
+      const writing = pool.query('', [], signal);
+      usual.options.onnotice({ routine: 'SyncRepWaitForLSN' });
+      await expect(writing).rejects.toMatchObject({ code: 'unavailable', outcome: 'unknown' });
+      await pool.query('', [], signal);
+    }
+  });
+
+  it('sends renewals on the usual connections only until their own one works', async () => {
+    const { pools, statements } = open();
+    pools[1]!.unsafe.mockRejectedValueOnce(failure('53300'));
+    for (let times = 0; times < 3; times++) await statements.run('renewal', undefined, (send) => send(''));
+    expect(pools.map(({ unsafe }) => unsafe.mock.calls.length)).toEqual([2, 3]);
+  });
+
+  it('ends all connections when it is closed, and opens no more', async () => {
+    const { pools, demote, statements } = open();
+    await statements.close();
+    await demote(0);
+    expect(pools.map(({ end }) => end.mock.calls.length)).toEqual([1, 1]);
+  });
+});
+
+describe('a connection of the program', () => {
+  const lend = (code: string, discard: () => void) => {
+    const connection = (work: (...args: unknown[]) => unknown) => work(() => Promise.reject(failure(code)), discard);
+    return queryOf({ dialect: 'postgres', connection } as never);
+  };
+
+  it.each([
+    ['25006', 1],
+    ['40001', 0],
+  ])('is discarded only if it leads to a standby: %s', async (code, times) => {
+    const discard = vi.fn();
+    await expect(lend(code, discard)('', [], signal)).rejects.toMatchObject({ code });
+    expect(discard).toHaveBeenCalledTimes(times);
+  });
+
+  it('is not used by a call that was given up', async () => {
+    await expect(lend('', () => {})('', [], AbortSignal.abort(new Error('late')))).rejects.toThrow('late');
+  });
+});
+
+it.each([
+  ['28P01', '', 'unauthorized', 'failed'],
+  ['3D000', '', 'wrong-server', 'failed'],
+  ['22021', '', 'invalid-key', 'failed'],
+  ['25006', '', 'unavailable', 'failed'],
+  ['55P03', '', 'unavailable', 'failed'],
+  ['55000', 'no replica identity', 'not-supported', 'failed'],
+  ['57P01', '', 'unavailable', 'unknown'],
+  ['57P03', '', 'unavailable', 'failed'],
+  ['08P01', 'no such user', 'unauthorized', 'failed'],
+  ['08P01', 'query_wait_timeout', 'unavailable', 'failed'],
+  ['08P01', 'server conn crashed', 'unavailable', 'unknown'],
+  ['ECONNRESET', '', 'unavailable', 'unknown'],
+])('the error %s "%s" is %s with outcome %s', (state, message, code, outcome) => {
+  expect(storeError(new Error('wrapped', { cause: failure(state, message) }))).toMatchObject({ code, outcome });
+});
+
+it('a statement is repeated only after a collision, or when the schema is missing', () => {
+  const codes = ['40001', '40003', '40P01', '23505', '57P01', '3F000', '42P01', '42883', '55000'];
+  expect(codes.filter((code) => isCollision(failure(code)))).toEqual(['40001', '40P01', '23505']);
+  expect(codes.filter((code) => isUnprepared(failure(code)))).toEqual(['3F000', '42P01', '42883']);
+});

@@ -1,0 +1,166 @@
+import { EventEmitter } from 'node:events';
+import { describe, expect, it, vi } from 'vitest';
+import { deferred } from '../../../../src/base/waiting/index.js';
+import { VirtualClock } from '../../../../src/entries/testing.js';
+import { redirectOf } from '../../../../src/services/coordination/redis/cluster.js';
+import { briefly, Connection, Subscription } from '../../../../src/services/coordination/redis/connection.js';
+import { storeError } from '../../../../src/services/coordination/redis/errors.js';
+import { checkScriptOptions, ScriptClient } from '../../../../src/services/coordination/redis/script-client.js';
+
+/** A script client on a mock of the driver. */
+function open(url = 'redis://a:1', users: object = {}) {
+  const clock = new VirtualClock();
+  const clients: Client[] = [];
+  const script = vi.fn(async () => 'done');
+  const subscribe = vi.fn(async () => {});
+  class Client extends EventEmitter {
+    readonly args: unknown[];
+    isEnded = false;
+    stream = { unref: vi.fn() };
+    quorate = script;
+    subscribe = subscribe;
+    connect = async () => {};
+    info = async (section: string) =>
+      section === 'memory' ? 'maxmemory:9\nmaxmemory_policy:allkeys-lfu' : 'aof_enabled:0';
+
+    constructor(...args: unknown[]) {
+      super();
+      this.args = args;
+      clients.push(this);
+    }
+
+    disconnect(): void {
+      if (this.isEnded) return;
+      this.isEnded = true;
+      this.emit('end');
+    }
+  }
+  const settings = checkScriptOptions({ url, clock, tls: { servername: 'cache' }, ...users });
+  const client = new ScriptClient(Client as never, settings, 'lua', ['first', 'second']);
+  const dial = async (signal: AbortSignal) => {
+    const dialed = new Client();
+    signal.addEventListener('abort', () => dialed.disconnect());
+    return dialed as never;
+  };
+  return { clock, settings, client, clients, script, subscribe, dial };
+}
+
+describe('a script client', () => {
+  it('declares all keys, and tells missing arguments from empty ones', async () => {
+    const { client, script } = open();
+    await client.run([0, '', null, undefined], undefined, ['third']);
+    expect(script).toHaveBeenCalledWith([3, 'first', 'second', 'third', 0, '', '\0', '\0']);
+  });
+
+  it('connects with its user and TLS, and lets the process end', async () => {
+    const { client, clients } = open('redis://a:1/2', { username: 'a@b', password: 'c/%' });
+    await client.run([]);
+    expect(clients[0]!.args).toMatchObject(['redis://a%40b:c%2F%25@a:1/2', { tls: { servername: 'cache' } }]);
+    expect(clients[0]!.stream.unref).toHaveBeenCalled();
+  });
+
+  it('gives sentinels only their own password', () => {
+    const { address } = open('redis+sentinel://s/main', { password: 'a', sentinelPassword: 'b' }).settings;
+    expect([address.urlOf('p'), ...address.sentinelUrlsOf('s')]).toEqual(['redis://:a@p', 'redis://:b@s']);
+  });
+
+  it('has a hash tag only in a cluster', () => {
+    expect([open().settings.prefix, open('redis+cluster://a').settings.prefix]).toEqual([
+      'quorate:',
+      'quorate:{quorate:}',
+    ]);
+  });
+
+  it('sends nothing for a call that is given up while it connects', async () => {
+    const { client, script, clock } = open();
+    const call = new AbortController();
+    const running = client.run([], call.signal);
+    call.abort();
+    await expect(running).rejects.toThrow();
+    await clock.run(1);
+    expect(script).not.toHaveBeenCalled();
+  });
+
+  it('names each setting that loses data', async () => {
+    expect(await open().client.risks('jobs')).toEqual([
+      expect.stringContaining('allkeys-lfu'),
+      expect.stringContaining('appendonly no'),
+    ]);
+  });
+
+  it('tells the remaining listeners of messages, and of both ends of a gap', async () => {
+    const { client, clients, clock, subscribe } = open();
+    const gone = vi.fn();
+    const heard: unknown[] = [];
+    client.listen(gone)();
+    await clock.run(300);
+    client.listen((message) => heard.push(message));
+    await clock.run(1);
+    clients[0]!.emit('message', 'first', 'a');
+    clients[0]!.disconnect();
+    await clock.run(1500);
+    clients[1]!.emit('message', 'first', 'b');
+    expect(heard).toEqual([null, 'a', null, null, 'b']);
+    expect(subscribe.mock.calls).toEqual([['first'], ['first']]);
+    expect(gone).not.toHaveBeenCalled();
+  });
+
+  it('ends all connections when it is closed', async () => {
+    const { client, clients } = open();
+    client.listen(() => {});
+    await client.run([]);
+    client.close();
+    await expect(client.run([])).rejects.toMatchObject({ code: 'closed' });
+    expect(clients.map(({ isEnded }) => isEnded)).toEqual([true, true]);
+  });
+});
+
+it('a retired connection ends with the last of its calls', async () => {
+  const { dial, clients } = open();
+  const connection = new Connection(dial);
+  const replies = [deferred(), deferred(), deferred()];
+  const calls = replies.map(({ promise }) => connection.run(undefined, () => promise));
+  connection.retire();
+  for (const [at, { resolve }] of replies.entries()) {
+    resolve();
+    await calls[at];
+    expect(clients[0]!.isEnded).toBe(at === 2);
+  }
+});
+
+it.each([
+  ['NOPERM no channels', 60_000, 1],
+  ['Connection is closed.', 1000, 0],
+])('a subscription that fails with "%s" is tried again after %i ms', async (message, ms, reports) => {
+  const { dial, clock, clients, subscribe } = open();
+  const report = vi.fn();
+  const subscription = new Subscription({ clock, open: dial, channels: [], take: () => {}, report });
+  subscribe.mockRejectedValueOnce(new Error(message));
+  const counts = [];
+  for (const step of [ms - 1, 1, ms, 1]) {
+    subscription.keep();
+    counts.push(clients.length);
+    await clock.run(step);
+  }
+  expect(counts).toEqual([1, 1, 2, 2]);
+  expect(report).toHaveBeenCalledTimes(reports);
+});
+
+it('a connection for one question ends with the answer', async () => {
+  expect(await briefly(new AbortController().signal, open().dial)).toMatchObject({ isEnded: true });
+});
+
+it('a redirect may name an IPv6 address, or only a port', () => {
+  expect(['MOVED 1 ::1:7', 'MOVED 1 :7'].map((words) => redirectOf(new Error(words), 'a1:63')?.host)).toEqual([
+    '[::1]:7',
+    'a1:7',
+  ]);
+});
+
+it('an error keeps no arguments of its command', () => {
+  const error = storeError(
+    Object.assign(new Error('ERR unknown command, with args beginning with: secret'), { command: 'secret' }),
+    'failed',
+  );
+  expect(error.message + JSON.stringify(error.cause)).not.toContain('secret');
+});

@@ -1,0 +1,47 @@
+import { describe, expect, it, vi } from 'vitest';
+import { QuorateError } from '../../../src/base/core/errors.js';
+import { deferred } from '../../../src/base/waiting/index.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { Holding } from '../../../src/services/shards/holding.js';
+
+function hold(run: () => unknown = () => {}) {
+  const session = new AbortController();
+  const rules = { run, drainMs: 100, clock: new VirtualClock(), report: vi.fn() };
+  const holding = new Holding(
+    { shard: 1, key: 'k', token: 1n },
+    { signal: session.signal, requireValid: () => {} } as never,
+    rules,
+  );
+  return { ...rules, session, holding };
+}
+
+describe('a held shard', () => {
+  it('aborts both signals at once when its session is lost', () => {
+    const { session, holding } = hold();
+    session.abort('lost');
+    expect([holding.owned.signal.reason, holding.owned.releasing.reason]).toEqual(['lost', 'lost']);
+  });
+
+  it('does not start when it is released at once, and is invalid afterwards', async () => {
+    const { run, holding } = hold(vi.fn());
+    holding.release();
+    await holding.ended;
+    expect(run).not.toHaveBeenCalled();
+    expect(holding.owned.requireValid).toThrow();
+  });
+
+  it('does not pass on the refusal of another shard as its own, since the call has begun', async () => {
+    const refusal = new QuorateError('not-owner', 'elsewhere', { outcome: 'failed' });
+    await expect(hold().holding.call(() => Promise.reject(refusal))).rejects.toMatchObject({ outcome: 'unknown' });
+  });
+
+  it.each([true, false])('reports an error during its release unless the release is its cause: %s', async (isCause) => {
+    const work = deferred();
+    const { holding, clock, report } = hold(() => work.promise);
+    await clock.run(1);
+    holding.release();
+    work.reject(new Error('stopped', isCause ? { cause: holding.owned.releasing.reason } : {}));
+    await holding.ended;
+    expect(report).toHaveBeenCalledTimes(isCause ? 0 : 1);
+  });
+});
