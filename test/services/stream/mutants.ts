@@ -111,4 +111,11 @@ export const streamMutants: readonly Mutant[] = [
     '{ offset: offsetAfter(done), death: null }',
     '{ offset: offsetAfter(0), death: null }',
   ),
+  bug(
+    'a transaction that ends early skips the rest of its batch',
+    'test/services/stream/in-transactions.test.ts',
+    'groups/in-transactions',
+    '{ offset: offsetAfter(done), death: null }',
+    '{ offset: offsetAfter(batch.length), death: null }',
+  ),
 ];

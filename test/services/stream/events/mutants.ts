@@ -32,4 +32,11 @@ export const eventMutants: readonly Mutant[] = [
     'clock.now() - since <= maxLagMs',
     'true',
   ),
+  bug(
+    'a date shifts the shared objects of a snapshot',
+    'snapshots',
+    'state-text',
+    'return note(dateAt(unpack(parts[0]!) as number));',
+    'return dateAt(unpack(parts[0]!) as number);',
+  ),
 ];

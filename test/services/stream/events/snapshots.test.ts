@@ -128,6 +128,16 @@ describe('the text of a state', () => {
     expect(Object.getPrototypeOf(copy)).toBe(Object.getPrototypeOf(state));
   });
 
+  it.each([[new Date(5)], [new Set([1])], [new Map([[1, 2]])], [[1]], [{ a: 1 }]])(
+    'keeps shared objects that come after %o',
+    (before) => {
+      const shared = { count: 1 };
+      const copy = parseState(toStateText([before, shared, shared, before])) as unknown[];
+      expect(copy[2]).toBe(copy[1]);
+      expect(copy[3]).toBe(copy[0]);
+    },
+  );
+
   it('keeps an object that is in two places one', () => {
     const line = { at: new Date(0), count: 1 };
     const state = { lines: new Map([['a', line]]), last: line, self: {} };

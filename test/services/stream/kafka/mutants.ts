@@ -14,4 +14,13 @@ export const kafkaStreamMutants: readonly Mutant[] = [
   bug('a producer goes on after a failure', 'connection', 'if (this.#open === open) this.#retire();', ''),
   bug('an owner commits after a later one', 'holding', 'if (stored.token > this.#mark.token)', 'if (false)'),
   bug('a commit that was not sent counts', 'membership', 'if (!this.#confirmed.has(partition))', 'if (false)'),
+  {
+    ...bug(
+      'a small append overtakes a large one',
+      'writer',
+      'sizes.set(partition, bytes);',
+      'if (before === 0 || bytes <= MAX_APPEND_BYTES) sizes.set(partition, bytes);',
+    ),
+    suite: 'test/services/stream/kafka/writer.test.ts',
+  },
 ];

@@ -1,0 +1,111 @@
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { RedisJobEngine } from '../../../../src/services/jobs/redis/engine.js';
+import { mockScript } from '../../link/mocked-script.js';
+
+function open() {
+  const script = mockScript();
+  const engine = new RedisJobEngine(script.Redis, script.settings);
+  onTestFinished(() => engine.close());
+  return { ...script, engine, sent: () => script.run.mock.lastCall![0].join() };
+}
+
+const JOB = { queue: 'q', id: 'a', key: 'k', priority: 2, input: 'in', meta: 'meta' };
+
+it('sends each job before its children, at any depth', async () => {
+  const { run, engine, sent, options } = open();
+  const leaf = { ...JOB, delayMs: 3, runAt: 4, maxJobs: 5, children: null };
+  const middle = { ...leaf, id: 'b', children: { group: 'h', jobs: [{ ...leaf, id: 'c' }] } };
+  const root = { ...leaf, children: { group: 'g', jobs: [middle, { ...leaf, id: 'd' }] } };
+  run.mockResolvedValue([1, null]);
+  expect(await engine.add([root, { ...leaf, id: 'e' }], options)).toEqual([true, false]);
+  expect(sent().replaceAll('k,2,in,meta,3,4,5', '*')).toBe('add,q,a,*,g,2,q,b,*,h,1,q,c,*,,0,q,d,*,,0,q,e,*,,0');
+  expect(run.mock.lastCall![1]).toBe(options.signal);
+});
+
+it.each([
+  [{}, ',,,1,,'],
+  [
+    { concurrency: 2, rate: { limit: 3, windowMs: 4 }, keyConcurrency: 5, keyRate: { limit: 6, windowMs: 7 } },
+    '2,3,4,5,6,7',
+  ],
+])('claims with the limits %j', async (limits, text) => {
+  const { run, engine, sent } = open();
+  run.mockResolvedValue([[], null]);
+  await engine.claim('q', { id: 'c', isRepeat: false, maxJobs: 8, ttlMs: 9, limits });
+  expect(sent()).toBe(`claim,q,c,8,9,${text}`);
+});
+
+it('reads each field of claimed jobs', async () => {
+  const { run, engine } = open();
+  run.mockResolvedValue([
+    [0, 1].map((lost) => ['a', 'k', 2, 'running', 3, 4, 5, 6, 7, 8, lost, 'in', 'meta', 'p', 'c', 'o']),
+    40,
+  ]);
+  const job = { ...JOB, state: 'running', attempts: 3, token: 4, children: 5, addedAt: 6, runAt: 7, finishedAt: 8 };
+  const jobs = [false, true].map((wasLost) => ({ ...job, progress: 'p', checkpoint: 'c', outcome: 'o', wasLost }));
+  expect(await engine.claim('q', { id: 'c', isRepeat: false, maxJobs: 8, ttlMs: 9, limits: {} })).toEqual({
+    jobs,
+    nextInMs: 40,
+  });
+});
+
+it('sends each settlement with its own time and texts', async () => {
+  const { engine, sent } = open();
+  await engine.settle('q', [
+    { id: 'a', claim: 'x', type: 'renew', ttlMs: 30, progress: 'p' },
+    { id: 'b', claim: 'y', type: 'retry', delayMs: 7, isUncounted: true, checkpoint: 'c' },
+    { id: 'c', claim: 'z', type: 'done', outcome: 'o' },
+  ]);
+  expect(sent()).toBe('settle,q,a,x,renew,30,0,p,,,b,y,retry,7,1,,c,,c,z,done,0,0,,,o');
+});
+
+it.each([0, 1])('reads the counts, with the pause flag %i', async (paused) => {
+  const { run, engine } = open();
+  run.mockResolvedValue([2, 3, 4, 5, 6, 7, paused]);
+  expect(await engine.counts('q')).toEqual({
+    waiting: 2,
+    running: 3,
+    done: 4,
+    dead: 5,
+    delayed: 6,
+    oldestMs: 7,
+    isPaused: paused === 1,
+  });
+});
+
+it('sweeps by age and count', async () => {
+  const { engine, sent } = open();
+  await engine.sweep('q', { state: 'dead', maxAgeMs: 70, maxCount: 3 });
+  expect(sent()).toBe('sweep,q,dead,70,3');
+});
+
+it.each([1, null])('says whether a schedule was changed, for the answer %s', async (answer) => {
+  const { run, engine, sent } = open();
+  run.mockResolvedValue(answer);
+  expect(await engine.changeSchedule('q', { name: 'n', expected: 'old', text: 'new', jobs: [] })).toBe(answer === 1);
+  expect(sent()).toBe('change_schedule,q,n,old,new');
+});
+
+it.each([
+  ['ready q', 1],
+  [null, 1],
+  ['ready q2', 0],
+  ['finished q', 0],
+])('the message %s wakes a worker %i times', (message, times) => {
+  const { publish, engine } = open();
+  const wake = vi.fn();
+  engine.watch('q', 'ready', wake);
+  publish(message);
+  expect(wake).toHaveBeenCalledTimes(times);
+});
+
+it.each([
+  ['QUEUEFULL 25 a.b', 'queue-full'],
+  ['OOM command', 'queue-full'],
+  ['KEYSLOST k', 'wrong-server'],
+  ['OTHERFORMAT k', 'wrong-server'],
+])('reads the refusal %s as %s', async (words, code) => {
+  const { run, engine } = open();
+  run.mockRejectedValue(new Error(words));
+  await expect(engine.add([])).rejects.toMatchObject({ code });
+});

@@ -1,0 +1,16 @@
+import { onTestFinished, vi } from 'vitest';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { checkScriptOptions, ScriptClient } from '../../../src/services/coordination/redis/script-client.js';
+
+/** Replaces the calls of scripts in Redis, for one test. */
+export function mockScript() {
+  const run = vi.spyOn(ScriptClient.prototype, 'run').mockResolvedValue([]);
+  const listen = vi.spyOn(ScriptClient.prototype, 'listen').mockReturnValue(() => {});
+  onTestFinished(() => {
+    run.mockRestore();
+    listen.mockRestore();
+  });
+  const settings = checkScriptOptions({ url: 'redis://unused.invalid', prefix: 'p:', clock: new VirtualClock() });
+  const publish = (message: string | null) => listen.mock.lastCall![0](message);
+  return { run, settings, publish, Redis: class {} as never, options: { signal: new AbortController().signal } };
+}

@@ -1,0 +1,15 @@
+import { expect, it } from 'vitest';
+import { checkLabel, encode } from '../../../src/services/link/texts.js';
+
+it.each([
+  ['a', 255],
+  ['é', 127],
+  ['€', 85],
+  ['😀', 63],
+])('255 bytes hold %s %i times', (sign, count) => {
+  const text = sign.repeat(count);
+  expect(checkLabel('key', text)).toBe(text);
+  expect(() => checkLabel('key', text + sign)).toThrow('255 bytes');
+  expect(encode('the input', text, 257)).toBe(`"${text}"`);
+  expect(() => encode('the input', text + sign, 257)).toThrow('the limit is 257');
+});

@@ -1,0 +1,118 @@
+import { expect, it, vi } from 'vitest';
+import { QuorateError } from '../../../src/entries/core.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { handleInTransactions } from '../../../src/services/stream/groups/in-transactions.js';
+import { infoOf } from './samples.js';
+import type { StoredOffset } from '../../../src/services/stream/groups/position-table.js';
+
+/** A page with the offsets 3, 5 and 8 that ends at 11, and a database that notes what each transaction commits. */
+function open(death: string | null = null, offsets = [3, 5, 8]) {
+  const clock = new VirtualClock();
+  const releasing = new AbortController();
+  const lost = new AbortController();
+  const steps: string[] = [];
+  let written: string[] = [];
+  const handler = vi.fn<(offset: number, attempt: number) => void>();
+  const commit = vi.fn<(written: string[]) => void>();
+  const judge = vi.fn((_record: unknown, attempts: number): object => ({ death: attempts }));
+  const page = { records: offsets.map((offset) => ({ offset })), next: 11 };
+  const run = {
+    assignment: { partition: 0, requireValid() {} },
+    source: { opened: { info: infoOf() }, log: { link: { clock, newId: () => 'me' } } },
+    handling: { parts: { group: 'g' }, counts: { handled: 0 }, judge, inPlace: (work: () => unknown) => work() },
+    releasing: releasing.signal,
+    signal: lost.signal,
+    advance: vi.fn(),
+    read: vi.fn().mockResolvedValueOnce(page).mockRejectedValue(new Error('no further page')),
+    originalOf: (record: unknown) => record,
+    bury: async ({ offset }: { offset: number }) => steps.push(`dead ${offset}`),
+    async attempt({ offset }: { offset: number }, { attempt }: { attempt: number }) {
+      written.push(`${offset}`);
+      handler(offset, attempt);
+    },
+  };
+  const table = {
+    claim: async () => ({ offset: 3, death }),
+    write: async (_query: unknown, _claim: unknown, { offset, death }: StoredOffset) =>
+      written.push(`${death === null ? 'to' : 'dying'} ${offset}`),
+    database: {
+      async transaction(work: () => Promise<void>) {
+        written = [];
+        await work();
+        commit(written);
+        steps.push(written.join(' '));
+      },
+    },
+  };
+  const end = () => handleInTransactions(run as never, table as never).catch(() => steps);
+  return { clock, releasing, lost, handler, commit, judge, run, end };
+}
+
+it('a transaction that runs out of time stores the position of the first unhandled record', async () => {
+  const { clock, handler, run, end } = open();
+  handler.mockImplementation(() => clock.advance(30));
+  expect(await end()).toEqual(['3 5 to 8', '8 to 11']);
+  expect(run.advance.mock.calls).toEqual([[3], [8], [11]]);
+  expect(run.handling.counts.handled).toBe(3);
+});
+
+it('a release commits the current record and starts no other', async () => {
+  const { releasing, handler, end } = open();
+  handler.mockImplementation(() => releasing.abort());
+  expect(await end()).toEqual(['3 to 5']);
+});
+
+it('nothing is committed or blamed once the partition is lost', async () => {
+  const { lost, handler, judge, end } = open(null, [3]);
+  handler.mockImplementationOnce(() => lost.abort());
+  expect(await end()).toEqual([]);
+  expect(judge).not.toHaveBeenCalled();
+});
+
+it('a page without records moves the position', async () => {
+  expect(await open(null, []).end()).toEqual(['to 11']);
+});
+
+it('a dead letter that the last owner began is finished without the handler', async () => {
+  expect(await open('1').end()).toEqual(['dying 3', 'dead 3', 'to 5', '5 8 to 11']);
+});
+
+it('only the record that makes a commit fail becomes a dead letter', async () => {
+  const { commit, end } = open();
+  commit.mockImplementation((written) => {
+    if (written.includes('5')) throw new Error('a deferred constraint');
+  });
+  expect(await end()).toEqual(['3 to 5', 'dying 5', 'dead 5', 'to 8', '8 to 11']);
+});
+
+it('each record has its own count of attempts', async () => {
+  const { handler, judge, end } = open();
+  handler.mockImplementation((offset) => {
+    if (offset > 3) throw new Error('failed');
+  });
+  await end();
+  expect(judge.mock.calls.map(([, attempts]) => attempts)).toEqual([1, 1]);
+});
+
+it.each(['not-held', 'commit-unknown', 'database-unavailable', 'missing-table', 'no-permission'] as const)(
+  'a commit that fails with %s ends the run',
+  async (code) => {
+    const { commit, end } = open();
+    commit.mockImplementationOnce(() => {
+      throw new QuorateError(code, 'failed');
+    });
+    expect(await end()).toEqual([]);
+  },
+);
+
+it.each([
+  ['database-unavailable', 0],
+  ['missing-table', 1],
+] as const)('a handler that fails because of %s is blamed %i times', async (code, times) => {
+  const { handler, judge, end } = open();
+  handler.mockImplementationOnce(() => {
+    throw new Error('wrapped', { cause: new QuorateError(code, 'failed') });
+  });
+  await end();
+  expect(judge).toHaveBeenCalledTimes(times);
+});

@@ -1,0 +1,61 @@
+import { expect, it, vi } from 'vitest';
+import { deferred, pause } from '../../../../src/base/waiting/index.js';
+import { VirtualClock } from '../../../../src/entries/testing.js';
+import { connected, Connection } from '../../../../src/services/stream/kafka/connection.js';
+import { fromKafka } from '../../../../src/services/stream/kafka/errors.js';
+
+function open() {
+  const clock = new VirtualClock();
+  const client = { connect: vi.fn(async () => {}), disconnect: vi.fn(async () => {}) };
+  return { clock, client, connection: new Connection(clock, () => connected(client)) };
+}
+
+it('disconnects a client that could not connect, and connects again for the next call', async () => {
+  const { client, connection } = open();
+  client.connect.mockRejectedValueOnce(new Error('refused'));
+  await expect(connection.use(async () => 1)).rejects.toThrow('refused');
+  expect(client.disconnect).toHaveBeenCalledOnce();
+  expect(await connection.use(async () => 2)).toBe(2);
+});
+
+it('keeps the new client when a call of the old one fails late', async () => {
+  const { client, connection } = open();
+  const late = deferred();
+  const call = connection.use(() => late.promise);
+  await expect(connection.use(() => Promise.reject(new Error('first')))).rejects.toThrow('first');
+  await connection.use(async () => {});
+  late.reject(new Error('late'));
+  await expect(call).rejects.toThrow('late');
+  await connection.use(async () => {});
+  expect(client.connect).toHaveBeenCalledTimes(2);
+});
+
+it('disconnects after its last call, and takes no more', async () => {
+  const { clock, client, connection } = open();
+  for (const ms of [10, 30, 20]) void connection.use(() => pause(clock, ms));
+  const closed = connection.close().then(() => client.disconnect.mock.calls.length);
+  await clock.run(29);
+  expect(client.disconnect).not.toHaveBeenCalled();
+  await clock.run(1);
+  expect(await closed).toBe(1);
+  await expect(connection.use(async () => {})).rejects.toMatchObject({ code: 'closed' });
+});
+
+it.each([
+  ['SASL_AUTHENTICATION_FAILED', 'unauthorized'],
+  ['RECORD_LIST_TOO_LARGE', 'too-large'],
+  ['INVALID_SESSION_TIMEOUT', 'not-supported'],
+  ['INCONSISTENT_GROUP_PROTOCOL', 'conflict'],
+  ['INVALID_RECORD', 'invalid-input'],
+  ['TOPIC_DELETION_DISABLED', 'not-supported'],
+  ['NOT_ENOUGH_REPLICAS', 'unavailable'],
+])('reads %s as %s, wherever the client has put it', (type, code) => {
+  const error = Object.assign(new Error('inner'), { type });
+  for (const holder of [
+    { cause: error },
+    { errors: [new Error('other'), error] },
+    { groups: [{}, { error }] },
+    { partitions: [{}, { error }] },
+  ])
+    expect(fromKafka(Object.assign(new Error('outer'), holder)).code).toBe(code);
+});

@@ -1,0 +1,77 @@
+import { expect, it, vi } from 'vitest';
+import { deferred } from '../../../../src/base/waiting/index.js';
+import { VirtualClock } from '../../../../src/entries/testing.js';
+import { Holding } from '../../../../src/services/stream/kafka/holding.js';
+import { never } from '../../jobs/world.js';
+import type { Assignment } from '../../../../src/services/stream/engine.js';
+
+const STORED = { offset: 5, token: 41, isCopy: true, seek: { id: 'old', offset: 2 } };
+const staleGeneration = () => Object.assign(new Error('refused'), { type: 'ILLEGAL_GENERATION' });
+
+async function open() {
+  const clock = new VirtualClock();
+  const started = deferred<Assignment>();
+  const run = (assignment: Assignment) => {
+    started.resolve(assignment);
+    return never();
+  };
+  const holder = {
+    member: { run, report: vi.fn() },
+    reader: { forget: vi.fn() },
+    retrying: { clock, backoffMs: 10, maxBackoffMs: 10 },
+    joins: 1,
+    isRebalancing: false,
+    isWorking: true,
+    checkSession: vi.fn(),
+    marks: async () => [{ offset: 0, token: 0, seek: null }, STORED],
+    commit: vi.fn(async () => {}),
+  };
+  const holding = new Holding(holder as never, 1);
+  return { clock, holder, holding, assignment: await started.promise };
+}
+
+it('stores a higher token before it starts, also if its clock is behind', async () => {
+  const { holder, assignment } = await open();
+  expect(holder.commit.mock.calls).toEqual([[1, { ...STORED, token: 42 }]]);
+  expect(assignment).toMatchObject({ ...STORED, token: 42n });
+});
+
+it.each([true, undefined])('commits with isCopy: %s, and keeps token and seek', async (isCopy) => {
+  const { holder, assignment } = await open();
+  await assignment.commit(0, isCopy);
+  expect(holder.commit).toHaveBeenLastCalledWith(1, { ...STORED, token: 42, offset: 0, isCopy: isCopy ?? false });
+});
+
+it('a seek ends the run, whose last commit does not undo it', async () => {
+  const { holder, holding, assignment } = await open();
+  await holding.seek({ id: 'new', offset: 1 });
+  expect(assignment.releasing.aborted).toBe(true);
+  await assignment.commit(9);
+  expect(holder.commit).toHaveBeenLastCalledWith(1, expect.objectContaining({ offset: 1 }));
+});
+
+it('loses the partition when Kafka refuses its generation', async () => {
+  const { clock, holder, assignment } = await open();
+  holder.commit.mockRejectedValueOnce(staleGeneration());
+  const result = assignment.commit(9).catch((error: unknown) => error);
+  await clock.run(100);
+  expect(await result).toMatchObject({ code: 'not-held' });
+  expect([assignment.signal.aborted, assignment.releasing.aborted]).toEqual([true, true]);
+  expect(holder.reader.forget).toHaveBeenCalledWith(1);
+});
+
+it('repeats a commit that was refused while it joined again', async () => {
+  const { clock, holder, assignment } = await open();
+  holder.commit.mockImplementationOnce(async () => {
+    holder.joins++;
+    throw staleGeneration();
+  });
+  await Promise.all([assignment.commit(9), clock.run(100)]);
+  expect(holder.commit).toHaveBeenCalledTimes(3);
+});
+
+it('notices an expired session when asked, without a timer', async () => {
+  const { holder, holding, assignment } = await open();
+  holder.checkSession.mockImplementation(() => holding.lose('expired'));
+  expect(() => assignment.requireValid()).toThrow('expired');
+});

@@ -1,0 +1,67 @@
+import { expect, it, vi } from 'vitest';
+import { Partition } from '../../../../src/services/stream/nats/partition.js';
+import { infoOf } from '../samples.js';
+
+const stateOf = (last: number, leader = 'a') => ({
+  config: { num_replicas: 3 },
+  cluster: { leader },
+  state: { last_seq: last },
+});
+const DRAFT = { subject: 's', headers: [], payload: new Uint8Array(10) };
+
+function open() {
+  const streams = { info: vi.fn(), getMessage: vi.fn(), purge: vi.fn() };
+  const publish = vi.fn();
+  const run = vi.fn((_signal: unknown, _outcome: string, action: (jetStream: object) => unknown) =>
+    action({ manager: { streams }, client: { publish } }),
+  );
+  const server = { run, maxPayloadBytes: 4000, open: { headers: () => ({ append() {} }) } };
+  return { streams, publish, run, partition: new Partition(server as never, 'p', infoOf(), 1) };
+}
+
+it.each([stateOf(9, ''), stateOf(6)])('after the sequence 7, refuses the state %j', async (state) => {
+  const { streams, partition } = open();
+  streams.info.mockResolvedValueOnce(stateOf(7)).mockResolvedValue(state);
+  await partition.info(undefined);
+  await expect(partition.info(undefined)).rejects.toMatchObject({ code: 'unavailable' });
+});
+
+it('refuses a state without its last message, also after a duplicate of an old one', async () => {
+  const { streams, publish, partition } = open();
+  publish.mockResolvedValueOnce({ seq: 7 }).mockResolvedValueOnce({ seq: 2, duplicate: true });
+  await partition.publish(undefined, [DRAFT, DRAFT]);
+  streams.info.mockResolvedValue(stateOf(6));
+  await expect(partition.info(undefined)).rejects.toMatchObject({ code: 'unavailable' });
+});
+
+it('a duplicate without a sequence is no acknowledgement', async () => {
+  const { publish, partition } = open();
+  publish.mockResolvedValue({ seq: 0, duplicate: true });
+  await expect(partition.publish(undefined, [DRAFT])).rejects.toMatchObject({ code: 'unavailable' });
+});
+
+it('a publish without an answer has an unknown outcome', async () => {
+  const { run, partition } = open();
+  const { signal } = new AbortController();
+  await partition.publish(signal, []);
+  expect(run).toHaveBeenCalledWith(signal, 'unknown', expect.anything());
+});
+
+it('a scan has each message once, and stops at the first empty answer', async () => {
+  const { streams, partition } = open();
+  for (const seq of [1, 3, 3, null, 5]) streams.getMessage.mockResolvedValueOnce(seq && { seq, time: new Date(0) });
+  expect(await partition.scan(undefined, { from: 1, count: 5 })).toMatchObject([{ sequence: 1 }, { sequence: 3 }]);
+});
+
+it('sends no purge that NATS would take for one of everything', async () => {
+  const { streams, partition } = open();
+  for (const seq of [0, 1, 2]) await partition.purge(undefined, { first: 1 } as never, seq);
+  expect(streams.purge.mock.calls).toEqual([[partition.name, { seq: 2 }]]);
+});
+
+it('counts the bytes of headers and spare bytes against the limit of the server', () => {
+  const { partition } = open();
+  const draft = { ...DRAFT, headers: [['h', '€'.repeat(1300)] as const] };
+  expect(partition.oversize(draft)).toBeUndefined();
+  expect(partition.oversize(draft, 70)).toMatchObject({ code: 'too-large' });
+});

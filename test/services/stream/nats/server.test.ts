@@ -1,0 +1,58 @@
+import { expect, it, vi } from 'vitest';
+import { VirtualClock } from '../../../../src/entries/testing.js';
+import { Server } from '../../../../src/services/stream/nats/server.js';
+
+const RANGE = { from: 11, count: 3, subject: 'key' };
+
+/** A consumer that delivers a message for each reply subject. */
+function open(replies: readonly string[]) {
+  const clock = new VirtualClock();
+  const consumers = { add: vi.fn(async () => ({ name: 'c', num_pending: 9 })), delete: vi.fn(async () => {}) };
+  const unsubscribe = vi.fn();
+  const subscribe = vi.fn((_inbox: string, _options: { callback(error: null, message: object): void }) => ({
+    unsubscribe,
+  }));
+  const publish = () => replies.forEach((reply) => subscribe.mock.lastCall![1].callback(null, { reply }));
+  const jetStream = { connection: { subscribe, publish }, manager: { consumers, getOptions: () => ({}) } };
+  const run = (_signal: unknown, _outcome: string, action: (jetStream: object) => unknown) => action(jetStream);
+  const server = new Server(
+    { link: { run }, createInbox: () => 'inbox' } as never,
+    { clock, callTimeoutMs: 5000 } as never,
+  );
+  return {
+    clock,
+    consumers,
+    unsubscribe,
+    pull: async () => (await Promise.all([server.pull(undefined, 's', RANGE), clock.run(3000)]))[0],
+  };
+}
+
+const replyOf = (number: number, account = '') => `$JS.ACK.${account}s.c.1.${10 + number}.${number}.77000123.0`;
+
+it.each(['', 'domain.account.'])('reads sequences and times from replies with the account "%s"', async (account) => {
+  const { pull } = open([1, 2, 3].map((number) => replyOf(number, account)));
+  expect(await pull()).toMatchObject([11, 12, 13].map((sequence) => ({ sequence, time: 77 })));
+});
+
+it('a page ends before a message that was lost', async () => {
+  expect(await open([replyOf(1), replyOf(3), replyOf(4)]).pull()).toMatchObject([{ sequence: 11 }]);
+});
+
+it('asks for the start and the subject of the range', async () => {
+  const { consumers, pull } = open(['']);
+  await pull();
+  expect(consumers.add).toHaveBeenCalledWith(
+    's',
+    expect.objectContaining({ opt_start_seq: 11, filter_subject: 'key' }),
+  );
+});
+
+it('removes a silent consumer, and tries the next one only after a rest', async () => {
+  const { clock, consumers, unsubscribe, pull } = open([]);
+  expect([await pull(), await pull()]).toEqual([[], []]);
+  expect(consumers.delete.mock.calls).toEqual([['s', 'c']]);
+  expect(unsubscribe).toHaveBeenCalledOnce();
+  await clock.run(10_000);
+  await pull();
+  expect(consumers.add).toHaveBeenCalledTimes(2);
+});

@@ -1,0 +1,60 @@
+import { expect, it, vi } from 'vitest';
+import { pause } from '../../../src/base/waiting/index.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { PartitionRun } from '../../../src/services/stream/groups/partition-run.js';
+import { range } from '../jobs/world.js';
+
+function open(until = Infinity) {
+  const clock = new VirtualClock();
+  const { signal } = new AbortController();
+  const read = async (from: number) => ({
+    records: range(3).map((at) => ({ offset: from + at })),
+    next: from + 3,
+    end: 99,
+  });
+  const commit = vi.fn((_offset: number) => pause(clock, 10));
+  const release = vi.fn();
+  const handling = { parts: { link: { clock }, rules: { drainMs: 1000 } }, intake: { hold: () => release } };
+  const assignment = { offset: 0, signal, releasing: signal, read, commit };
+  const run = new PartitionRun(
+    assignment as never,
+    { log: { link: { clock } }, until } as never,
+    handling as never,
+    vi.fn(),
+  );
+  const work = (steps: () => Promise<void>) => Promise.all([run.run(steps), clock.run(500)]);
+  return { clock, commit, release, run, work };
+}
+
+it('gives back the memory of each finished page, and of the rest when it ends', async () => {
+  const { release, run, work } = open();
+  await work(async () => {
+    for (const from of [0, 3, 6, 9]) await run.read(from);
+    run.advance(6);
+    expect(release).toHaveBeenCalledTimes(2);
+  });
+  expect(release).toHaveBeenCalledTimes(4);
+});
+
+it('cuts a page at its limit', async () => {
+  expect(await open(5).run.read(3)).toEqual({ records: [{ offset: 3 }, { offset: 4 }], next: 5, end: 5 });
+});
+
+it('commits what was finished during a commit, also if the work then fails', async () => {
+  const { clock, commit, run, work } = open();
+  const working = work(async () => {
+    run.advance(1);
+    await pause(clock, 5);
+    run.advance(2);
+    throw new Error('failed');
+  });
+  await expect(working).rejects.toThrow('failed');
+  expect(commit.mock.calls.map(([offset]) => offset)).toEqual([1, 2]);
+});
+
+it('stops handlers and reads when a commit fails', async () => {
+  const { commit, run, work } = open();
+  commit.mockRejectedValue(new Error('refused'));
+  await expect(work(async () => run.advance(1))).rejects.toThrow('refused');
+  expect([run.signal.aborted, run.releasing.aborted]).toEqual([true, true]);
+});

@@ -1,0 +1,121 @@
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { RedisStreamEngine } from '../../../../src/services/stream/redis/engine.js';
+import { range } from '../../jobs/world.js';
+import { mockScript } from '../../link/mocked-script.js';
+import { infoOf, recordOf } from '../samples.js';
+import { memoryStore } from '../../../../src/entries/coordination.js';
+
+function open() {
+  const script = mockScript();
+  const engine = new RedisStreamEngine(script.Redis, script.settings, memoryStore({ clock: script.settings.clock }));
+  onTestFinished(() => engine.close());
+  return { ...script, engine };
+}
+
+it('sends the wanted limits, and returns the stored definition', async () => {
+  const { run, engine } = open();
+  run.mockResolvedValue(['s0', '5', 'other', '1', '', '70']);
+  expect(await engine.open({ ...infoOf(), maxBytes: 900 })).toEqual({
+    ...infoOf(5),
+    id: 's0',
+    hash: 'other',
+    versioned: true,
+    maxAgeMs: 70,
+  });
+  expect(run.mock.lastCall![0]).toEqual(['open', 'orders', 's1', 3, 'murmur2', 0, 900, '']);
+});
+
+it('points each append at the key of its partition', async () => {
+  const { run, engine, options } = open();
+  const appends = [
+    { partition: 2, expected: 0, records: [{ ...recordOf('a'), key: 'k', headers: { h: 'v' } }] },
+    { partition: 0, expected: null, records: [recordOf('b'), recordOf('c')] },
+    { partition: 2, expected: 4, records: [recordOf('d')] },
+  ];
+  await engine.append(infoOf(), appends, options);
+  const [args, signal, keys] = run.mock.lastCall!;
+  expect(args.join()).toBe('append,s1,1,0,1,a,k,{"h":"v"},1,45,2,,2,b,,,1,34,c,,,1,34,1,4,1,d,,,1,34');
+  expect(signal).toBe(options.signal);
+  expect(keys?.slice(3)).toEqual(['p:stream:orders:2', 'p:stream:orders:0']);
+});
+
+it('gives each append its own result', async () => {
+  const { run, engine } = open();
+  run.mockResolvedValue([[2, 7], [0, 9, 4], ['maxBytes', '10'], ['maxmemory']]);
+  const appends = range(4).map(() => ({ partition: 0, expected: null, records: [recordOf('a')] }));
+  const full = { refused: { code: 'stream-full' } };
+  expect(await engine.append(infoOf(), appends)).toMatchObject([
+    { added: 2, next: 7, version: null },
+    { added: 0, next: 9, version: 4 },
+    full,
+    full,
+  ]);
+});
+
+it('reads records, also with values that look like names of fields', async () => {
+  const { run, engine } = open();
+  const entries = ['12-1 id key key data data 1 time 50 version 3 headers {"h":"v"}', '13-1 id b data 1 time 51'];
+  run.mockResolvedValue([entries.map((entry) => entry.replaceAll(' ', '\0')), '14', 20]);
+  const records = [
+    { id: 'key', key: 'data', data: '1', headers: { h: 'v' }, offset: 12, time: 50, version: 3 },
+    { ...recordOf('b'), offset: 13, time: 51, version: null },
+  ];
+  expect(await engine.read(infoOf(), 1, 12)).toEqual({ records, next: 14, end: 20 });
+});
+
+it('tells a new key from an erased one', async () => {
+  const { run, engine } = open();
+  const read = () => engine.readKey(infoOf(), { partition: 1, key: 'k', afterVersion: 0 });
+  run.mockResolvedValueOnce([[], 0]).mockResolvedValueOnce([[], -1]);
+  expect(await read()).toEqual({ records: [], version: 0 });
+  await expect(read()).rejects.toThrow('erased');
+});
+
+it('collects the bounds of more partitions than one script takes', async () => {
+  const { run, engine } = open();
+  run.mockImplementation(async (_args, _signal, keys = []) =>
+    keys.slice(3).map((key) => [Number(key.split(':')[3]), 99, 5]),
+  );
+  expect(await engine.bounds(infoOf(67))).toEqual(range(67).map((start) => ({ start, end: 99, bytes: 5 })));
+});
+
+it('sweeps all partitions, and has more to do if any has', async () => {
+  const { run, engine } = open();
+  run.mockResolvedValue(0).mockResolvedValueOnce(1);
+  expect(await engine.sweep(infoOf(17))).toBe(true);
+  expect(run).toHaveBeenCalledTimes(3);
+  expect(await engine.sweep(infoOf(17))).toBe(false);
+});
+
+it.each([
+  ['erase', 'k'],
+  ['trim', 7],
+] as const)('repeats %s until nothing is left', async (call, what) => {
+  const { run, engine } = open();
+  run.mockResolvedValue(0).mockResolvedValueOnce(1).mockResolvedValueOnce(1);
+  await engine[call](infoOf(), 2, what as never);
+  expect(run.mock.calls.map(([args, , keys]) => [...args, keys?.[3]])).toEqual(
+    range(3).map(() => [call, 's1', what, 'p:stream:orders:2']),
+  );
+});
+
+it('wakes for each partition of its own stream, and after a gap', () => {
+  const { publish, engine } = open();
+  const wake = vi.fn();
+  engine.watch(infoOf(), wake);
+  for (const message of ['s1 0 12 2', 's11 1', 's11', null, 's1']) publish(message);
+  expect(wake.mock.calls).toEqual([[0], [12], [2], [null], [null]]);
+});
+
+it.each([
+  ['DELETED;', 'stream-deleted'],
+  ['TRIMMED 1 2 3;', 'trimmed'],
+  ['TOOMANY;', 'stream-full'],
+  ['OOM command', 'stream-full'],
+  ['KEYSLOST k;', 'wrong-server'],
+  ['OTHERFORMAT k;', 'unknown-format'],
+])('reads the refusal %s as %s', async (words, code) => {
+  const { run, engine } = open();
+  run.mockRejectedValue(new Error(words));
+  await expect(engine.read(infoOf(), 1, 2)).rejects.toMatchObject({ code });
+});

@@ -1,0 +1,49 @@
+import { expect, it, vi } from 'vitest';
+import { pause } from '../../../src/base/waiting/index.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { SharedRequests } from '../../../src/services/stream/shared-requests.js';
+import { away, range } from '../jobs/world.js';
+
+function open() {
+  const clock = new VirtualClock();
+  const shared = new SharedRequests();
+  let count = 0;
+  const request = vi.fn((signal: AbortSignal) => pause(clock, 10, signal).then(() => ++count));
+  const ask = (caller = new AbortController()) => shared.ask('q', caller.signal, request).catch(() => 'failed');
+  return { clock, request, ask };
+}
+
+it('callers who come during a request share the next one', async () => {
+  const { clock, ask } = open();
+  const answers = [ask(), ask()];
+  for (const ms of [3, 3, 6, 3]) {
+    await clock.run(ms);
+    answers.push(ask());
+  }
+  await clock.run(50);
+  expect(await Promise.all(answers)).toEqual([1, 1, 2, 2, 3, 3]);
+});
+
+it('a request is aborted only when its last caller has left', async () => {
+  const { clock, request, ask } = open();
+  const callers = range(3).map(() => new AbortController());
+  for (const caller of callers) void ask(caller);
+  const aborted = [];
+  await clock.run(1);
+  for (const caller of callers) {
+    caller.abort();
+    await clock.run(1);
+    aborted.push(request.mock.lastCall![0].aborted);
+  }
+  expect(aborted).toEqual([false, false, true]);
+});
+
+it('a failure does not reach the callers of the next request', async () => {
+  const { clock, request, ask } = open();
+  request.mockImplementationOnce(() => pause(clock, 10).then(() => Promise.reject(away())));
+  const first = ask();
+  await clock.run(1);
+  const second = ask();
+  await clock.run(50);
+  expect([await first, await second]).toEqual(['failed', 1]);
+});

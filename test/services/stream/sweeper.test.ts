@@ -1,0 +1,43 @@
+import { expect, it, vi } from 'vitest';
+import { QuorateError } from '../../../src/entries/core.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { Link } from '../../../src/services/link/link.js';
+import { Sweeper } from '../../../src/services/stream/sweeper.js';
+import { away } from '../jobs/world.js';
+import { infoOf } from './samples.js';
+
+function open() {
+  const clock = new VirtualClock();
+  const sweep = vi.fn(async () => false);
+  const engine = { name: 'the engine', caps: { wakes: false, administers: true }, async close() {}, sweep };
+  const link = new Link('Streams', engine, { clock, onError() {} });
+  return { clock, sweep, start: () => new Sweeper(link as never, { ...infoOf(), maxBytes: 1600 }) };
+}
+
+it('sweeps each time that small appends add up to a sixteenth of maxBytes', async () => {
+  const { clock, sweep, start } = open();
+  const sweeper = start();
+  const counts = [];
+  while (counts.length < 6) {
+    sweeper.appended(35);
+    await clock.run(10);
+    counts.push(sweep.mock.calls.length);
+  }
+  expect(counts).toEqual([1, 1, 2, 2, 2, 3]);
+});
+
+it('goes on until nothing is left, also after a failure', async () => {
+  const { clock, sweep, start } = open();
+  sweep.mockResolvedValueOnce(true).mockRejectedValueOnce(away()).mockResolvedValueOnce(true);
+  start();
+  await clock.run(5000);
+  expect(sweep).toHaveBeenCalledTimes(4);
+});
+
+it('stops when the stream is deleted', async () => {
+  const { clock, sweep, start } = open();
+  sweep.mockRejectedValue(new QuorateError('stream-deleted', 'gone'));
+  start();
+  await clock.run(200_000);
+  expect(sweep).toHaveBeenCalledOnce();
+});

@@ -1,0 +1,45 @@
+import { expect, it } from 'vitest';
+import { Trail } from '../../../src/services/stream/trail.js';
+import { infoOf, recordOf } from './samples.js';
+
+/** A partition of 200 records in pages of two. Those from `lostFrom` on were written again, with the same ids. */
+const pagesOf =
+  (lostFrom = Infinity) =>
+  async (from: number) => ({
+    records: [from, from + 1].map((offset) => ({
+      ...recordOf(`${offset}`),
+      offset,
+      time: Number(offset >= lostFrom),
+      version: null,
+    })),
+    next: from + 2,
+    end: 200,
+  });
+
+async function trailOf(from: number, to: number) {
+  const trail = new Trail({ caps: { reusesOffsets: true } } as never, infoOf());
+  for (let next = from; next < to;) ({ next } = await trail.read(1, next, pagesOf()));
+  return trail;
+}
+
+it.each([5, 65, 66, 67])('notices that the last of %i records was written again', async (count) => {
+  const trail = await trailOf(0, count);
+  await trail.read(2, 0, pagesOf());
+  await expect(trail.read(1, count, pagesOf(count - 1))).rejects.toMatchObject({ code: 'foreign-position' });
+});
+
+it('forgets what it has seen when the reader jumps', async () => {
+  const trail = await trailOf(0, 9);
+  expect(await trail.read(1, 3, pagesOf(0))).toMatchObject({ records: [{ offset: 3 }], next: 4 });
+});
+
+it.each([
+  { from: 0, start: 0, lostFrom: 6, intact: 6 },
+  { from: 0, start: 0, lostFrom: 0, intact: 0 },
+  { from: 0, start: 7, lostFrom: 5, intact: 7 },
+  { from: 4, start: 0, lostFrom: 4, intact: 4 },
+  { from: 4, start: 0, lostFrom: 2, intact: undefined },
+])('finds where to go back to: %j', async ({ from, start, lostFrom, intact }) => {
+  const trail = await trailOf(from, 9);
+  expect(await trail.intactUntil(1, start, pagesOf(lostFrom))).toBe(intact);
+});
