@@ -1,5 +1,4 @@
 import type { CommitNode } from '../../../services/transaction/commit/node.js';
-import type { CommitDecision } from '../../../services/transaction/commit/participant.js';
 import type { Coordinator } from '../../../services/transaction/coordinator/coordinator.js';
 import type { PartArgument } from '../part.js';
 import { hasMethods, liveUnlessFailed, type Kind } from './kind.js';
@@ -52,7 +51,11 @@ export const commitKind: Kind = {
             reason,
           },
           run: (args) =>
-            part.settle(args['id'] as string, args['decision'] as CommitDecision, args['reason'] as string),
+            part.settle(
+              args['id'] as string,
+              args['decision'] === 'commit' ? 'committed' : 'aborted',
+              args['reason'] as string,
+            ),
         },
       },
     };

@@ -162,8 +162,8 @@ it('gives a commit node the decision of the operator, and only a valid one', asy
   for (const decision of ['abort', 'maybe', 'commit'])
     await command(inspection, 'node/settle', { id: '7', decision, reason: 'lost' });
   expect(node.settle.mock.calls).toEqual([
-    ['7', 'abort', 'lost'],
-    ['7', 'commit', 'lost'],
+    ['7', 'aborted', 'lost'],
+    ['7', 'committed', 'lost'],
   ]);
 });
 
