@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { RaftNode } from '../../../src/entries/raft.js';
 import { openFileJournal } from '../../../src/entries/storage/file.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
+import { parseCommand } from '../../../src/tools/cli/arguments.js';
 import { runCommand } from '../../../src/tools/cli/run.js';
 import { entry, source } from '../../io/storage/records.js';
 import { journalOptions, temporaryDirectory, withJournal } from '../../io/storage/temporary-place.js';
@@ -218,4 +219,12 @@ describe('quorate journal backup --every', () => {
     expect(await ended).toBe(0);
     expect(await readdir(join(root, 'backups'))).toEqual([]);
   });
+});
+
+it.each([
+  ['backup a b --every 90', { regularly: { everyMs: 90_000, keep: 7 } }],
+  ['backup a b --every 1 --keep 3 --key-file k', { regularly: { keep: 3, keys: { file: 'k' } } }],
+  ['restore a b --as-new-cluster c --member x --key-file k', { keys: { file: 'k', acceptPlain: false } }],
+])('quorate journal %s means %j', (line, meaning) => {
+  expect(parseCommand(['journal', ...line.split(' ')])).toMatchObject(meaning);
 });

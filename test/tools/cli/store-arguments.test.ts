@@ -22,7 +22,25 @@ it.each<[string, object]>([
     { statefulSet: { domain: 'app.shop' }, store: { secretFile: 's', cluster: 'c' } },
   ],
   ['cluster add d=d:4', { operation: { id: 'd', address: 'd:4', learner: false, force: false } }],
+  [`${START} --rejoin --listen x:9 --max-bytes 77`, { join: false, rejoin: true, listen: 'x:9', maxBytes: 77 }],
+  [`${START} --group jobs --key-file k`, { keeps: 'jobs', keys: { file: 'k', acceptPlain: false } }],
+  [`${START} --key-file k --accept-plain`, { keeps: 'store', keys: { acceptPlain: true } }],
+  [`${START} --http-port 80 --http-host x --token-file t`, { http: { host: 'x' }, tokenFile: 't' }],
+  [
+    `${START} --etcd-port 9 --etcd-cert-file c --etcd-key-file k --etcd-ca-file a`,
+    { etcd: { tls: { cert: 'c', key: 'k', ca: 'a' } } },
+  ],
+  ['kv get k --secret-file s --cluster c', { store: { secretFile: 's', cluster: 'c' } }],
+  ['kv get k --store etcd://x', { store: { url: 'etcd://x' } }],
+  ['cluster add d=d:4 --learner', { operation: { learner: true, force: false } }],
+  ['cluster transfer c --group jobs', { group: 'jobs', operation: { to: 'c' } }],
   ['cluster remove b --force', { operation: { id: 'b', force: true } }],
 ])('quorate %s means %j', (line, meaning) => {
   expect(parseStoreCommand(line.split(' '), { QUORATE_MEMBERS: 'a=a:1,b=b:2,c=c:3' })).toMatchObject(meaning);
+});
+
+it('the name of the cluster comes from the environment, unless an option gives it', () => {
+  const parse = (...flags: string[]) =>
+    parseStoreCommand(['kv', 'list', ...flags], { QUORATE_MEMBERS: 'a=a:1', QUORATE_CLUSTER: 'x' });
+  expect([parse(), parse('--cluster', 'y')]).toMatchObject([{ store: { cluster: 'x' } }, { store: { cluster: 'y' } }]);
 });

@@ -1,3 +1,4 @@
+import { EventEmitter } from 'node:events';
 import { Writable } from 'node:stream';
 import { Console } from 'node:console';
 import { describe, expect, it, vi } from 'vitest';
@@ -101,4 +102,17 @@ it('counts the lines of any logger', () => {
   const log = countLines(logger);
   log('fatal', 'over', { id: 1 });
   expect([logger.error.mock.calls, log.status().fatal]).toEqual([[['over', { id: 1 }]], 1]);
+});
+
+it.each([
+  ['leader', null, 'warn', { leader: null }],
+  ['leader', 'b', 'info', { leader: 'b' }],
+  ['tooLarge', { index: 3 }, 'warn', { index: 3 }],
+  ['installed', 7, 'info', { index: 7 }],
+])('logs the event %s with %j at level %s', (event, value, level, fields) => {
+  const node = new EventEmitter();
+  const log = vi.fn();
+  logEvents(node, log);
+  node.emit(event, value);
+  expect(log.mock.calls).toEqual([[level, expect.any(String), fields]]);
 });

@@ -314,3 +314,12 @@ it('adding a collector does not look at the others', () => {
   metrics.add(jobs(2), { queue: 'mail' })();
   expect(looks).toBe(0);
 });
+
+it('removing a collector frees only its own labels, and only once', () => {
+  const metrics = new Metrics();
+  const [remove] = ['a', 'b', 'c'].map((queue) => metrics.add(jobs(1), { queue }));
+  remove!();
+  metrics.add(jobs(2), { queue: 'a' });
+  remove!();
+  for (const queue of 'abc') expect(() => metrics.add(jobs(3), { queue })).toThrow('must be different');
+});

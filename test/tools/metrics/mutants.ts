@@ -8,4 +8,11 @@ export const metricsMutants: readonly Mutant[] = [
     find: '.peers.filter(({ id }) => Object.hasOwn(status.addresses, id))',
     replace: '.peers',
   },
+  {
+    name: 'removing one collector forgets the others of its kind',
+    suite: 'test/tools/metrics/metrics.test.ts',
+    file: 'tools/metrics/metrics.ts',
+    find: 'if (keys?.delete(key) && keys.size === 0) this.#named.delete(name);',
+    replace: 'if (keys?.delete(key)) this.#named.delete(name);',
+  },
 ];

@@ -1,7 +1,8 @@
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { Histogram } from '../../../src/entries/core.js';
 import { callSpans, collector, counter, exportMetrics, histogram, Metrics } from '../../../src/entries/metrics.js';
 import { defineService, implement, method, rpcClient, rpcServer, type } from '../../../src/entries/rpc.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import { FakeOpenTelemetry } from './fake-opentelemetry.js';
 
@@ -90,4 +91,34 @@ describe('a warning comes', () => {
     callSpans(telemetry.api, { side: 'client', onWarning });
     expect(warnings).toEqual([expect.stringContaining('another copy of @opentelemetry/api, 1.4.0')]);
   });
+});
+
+it('exportMetrics creates each instrument once, with its kind and unit', () => {
+  const meter = { createObservableGauge: vi.fn(), createObservableCounter: vi.fn(), addBatchObservableCallback() {} };
+  const metrics = new Metrics();
+  const counters = ['x_bytes_total', 'x_seconds_total'].map((name) => counter(name, 'X.', () => 1));
+  for (const part of 'abc')
+    metrics.add(
+      collector(() => 0, counters),
+      { part },
+    );
+  exportMetrics(metrics, { ...telemetry.api, metrics: { ...telemetry.api.metrics, getMeter: () => meter } });
+  expect(meter.createObservableCounter.mock.calls).toMatchObject([
+    ['x_bytes_total', { unit: 'By' }],
+    ['x_seconds_total', { unit: 's' }],
+    ['quorate_metrics_errors_total', { unit: '1' }],
+  ]);
+});
+
+it('callSpans record the seconds and the error of a call that fails', async () => {
+  const clock = new VirtualClock();
+  const error = new Error('sold out');
+  clock.advance(17);
+  const call = callSpans(telemetry.api, { side: 'client', clock })(() => {
+    clock.advance(1250);
+    throw error;
+  });
+  await expect(call('', { service: 'stock', method: 'reserve', metadata: {} } as never)).rejects.toBe(error);
+  expect(telemetry.recorded).toMatchObject([['rpc.client.call.duration', 1.25, { 'error.type': 'internal' }]]);
+  expect(telemetry.errors).toEqual(['sold out', error]);
 });

@@ -3,6 +3,7 @@ import {
   breakerMetrics,
   cacheMetrics,
   commitMetrics,
+  jobMetrics,
   limitMetrics,
   membershipMetrics,
   primaryBackupMetrics,
@@ -13,7 +14,9 @@ import {
   storeMetrics,
   transactionMetrics,
   transportMetrics,
+  workerMetrics,
 } from '../../../src/entries/metrics.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
 import { valuesOf } from './values.js';
 
 /** A part with this status. The numbers of a status differ, so a metric that reads the wrong one fails. */
@@ -233,5 +236,34 @@ it('replicaRouterMetrics give each number its own series', () => {
     'quorate_replicas_reads_total{route="fallback"}': 3,
     quorate_replicas_waiting: 4,
     quorate_replicas_failovers_total: 5,
+  });
+});
+
+it('jobMetrics give each number its own series', () => {
+  const { metrics } = jobMetrics({ engine: {} as never }, { clock: new VirtualClock(), onError() {} });
+  const queue = { name: 'a', waiting: 7, running: 2, done: 3, dead: 4, delayed: 5, oldestMs: 1250, isPaused: true };
+  expect(valuesOf({ metrics, read: () => ({ queues: [queue], ageMs: 0 }) })).toMatchObject({
+    'quorate_jobs{queue="a",state="waiting"}': 7,
+    'quorate_jobs{queue="a",state="running"}': 2,
+    'quorate_jobs{queue="a",state="done"}': 3,
+    'quorate_jobs{queue="a",state="dead"}': 4,
+    'quorate_jobs_delayed{queue="a"}': 5,
+    'quorate_jobs_oldest_seconds{queue="a"}': 1.25,
+    'quorate_jobs_paused{queue="a"}': 1,
+  });
+});
+
+it('workerMetrics give each number its own series', () => {
+  const took = (sum: number) => ({ limits: [], within: [], count: 1, sum });
+  const status = () => ({ running: 1, done: 2, retried: 3, dead: 4, lost: 5 });
+  const durations = () => ({ waitSeconds: took(6), runSeconds: took(7) });
+  expect(valuesOf(workerMetrics({ status, durations } as never))).toMatchObject({
+    quorate_worker_running: 1,
+    'quorate_worker_attempts_total{outcome="done"}': 2,
+    'quorate_worker_attempts_total{outcome="retried"}': 3,
+    'quorate_worker_attempts_total{outcome="dead"}': 4,
+    'quorate_worker_attempts_total{outcome="lost"}': 5,
+    quorate_worker_wait_duration_seconds_sum: 6,
+    quorate_worker_run_duration_seconds_sum: 7,
   });
 });

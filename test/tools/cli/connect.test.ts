@@ -1,0 +1,77 @@
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { expect, it, vi } from 'vitest';
+import { withEngine, type EnginePlace } from '../../../src/tools/cli/engines.js';
+import { natsOptions, urlOf } from '../../../src/tools/cli/store/connect.js';
+import { temporaryDirectory } from '../../io/storage/temporary-place.js';
+
+async function fileWith(text: string): Promise<string> {
+  const path = join(await temporaryDirectory(), 'file');
+  await writeFile(path, text);
+  return path;
+}
+
+/** Runs a failing command on mock engines, and returns what happened, in order. */
+async function stepsAt(place: EnginePlace): Promise<unknown[]> {
+  const steps: unknown[] = [];
+  const open = (name: string, options: unknown): AsyncDisposable => {
+    steps.push({ [name]: options });
+    return { [Symbol.asyncDispose]: () => Promise.resolve(void steps.push('closed')) };
+  };
+  await withEngine(
+    place,
+    {
+      kept: 'queues',
+      tables: ['usual', 'jobs'],
+      sql: ({ prefix }) => open('sql', prefix),
+      members: (options) => Promise.resolve(open('members', options)),
+      redis: (options) => Promise.resolve(open('redis', options)),
+      other: vi.fn(),
+    },
+    async () => {
+      await Promise.resolve();
+      steps.push('used');
+      throw new Error('failed');
+    },
+  ).catch((error: Error) => steps.push(error.message));
+  return steps;
+}
+
+it.each(['redis', 'rediss', 'redis+sentinel', 'rediss+cluster'])(
+  '%s gets the prefix and TLS of the address',
+  async (scheme) => {
+    const url = `${scheme}://me:pw@a:1,b:2/3`;
+    expect(await stepsAt({ url: `${url}?prefix=shop&servername=c`, members: {}, secretFile: null })).toEqual([
+      { redis: { url, prefix: 'shop', tls: { servername: 'c' }, timeoutMs: 10_000 } },
+      'used',
+      'closed',
+      'failed',
+    ]);
+  },
+);
+
+it('members get the name of the cluster and the secret', async () => {
+  const given = { members: { a: 'a:1', b: 'b:2' }, cluster: 'shop' };
+  const [opened] = await stepsAt({ ...given, url: null, secretFile: await fileWith('word\n') });
+  expect(opened).toEqual({ members: { ...given, secret: 'word', timeoutMs: 10_000, callTimeoutMs: 4000 } });
+});
+
+it.each([
+  [undefined, 'usual'],
+  ['shop', 'shop'],
+])('a database without the tables of --prefix %s is not used', async (prefix, used) => {
+  expect(await stepsAt({ database: `sqlite:${await fileWith('')}`, prefix })).toEqual([
+    { sql: used },
+    'closed',
+    expect.stringContaining(`no table ${used}_jobs`),
+  ]);
+});
+
+it.each([
+  ['word@a,b', { token: 'word' }],
+  ['me:pw@a,b', { username: 'me', password: 'pw' }],
+  ['a,b?token=t&replicas=3&tls=true', { token: 't', replicas: 3, tls: {} }],
+  ['a,b?credentials=c&nkey=n', { credentials: 'c', nkey: 'n' }],
+])('nats://%s means %j', async (address, options) => {
+  expect(natsOptions(await urlOf('nats', `nats://${address}`))).toEqual({ servers: ['a', 'b'], ...options });
+});

@@ -1,0 +1,56 @@
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { Jobs } from '../../../src/entries/jobs.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { JOB_ENGINES } from '../../../src/tools/cli/jobs/connect.js';
+import { ModelEngine } from '../../services/jobs/model-engine.js';
+import { quorate } from './in-process.js';
+import { quiet } from './jobs-command-cases.js';
+
+/** A queue in memory, which the command gets in place of a connection. */
+async function mailWith(ids: string) {
+  const jobs = new Jobs(new ModelEngine(new VirtualClock()), quiet);
+  jobs[Symbol.asyncDispose] = () => Promise.resolve(); // the next command needs them too
+  const connect = vi.spyOn(JOB_ENGINES, 'members').mockResolvedValue(jobs);
+  onTestFinished(() => {
+    connect.mockRestore();
+    return jobs.close();
+  });
+  const queue = jobs.queue('mail', { maxAttempts: 1 });
+  await queue.addMany([...ids].map((id) => ({ id, input: id })));
+  return queue;
+}
+
+const call = (line: string) => quorate('jobs', ...line.split(' '), '--member', 'a=mock');
+
+it('adds to an unknown queue only with --create, with all options', async () => {
+  await mailWith('a');
+  const add = 'add new 7 --id x --key k --priority 5';
+  expect((await call(add)).code).toBe(1);
+  expect((await call(`${add} --create`)).out).toBe('added x\n');
+  expect((await call(add)).out).toContain('nothing was added');
+  expect(JSON.parse((await call('show new x --json')).out)).toMatchObject({ input: 7, key: 'k', priority: 5 });
+});
+
+it('pauses and resumes a queue', async () => {
+  const queue = await mailWith('abc');
+  await call('pause mail');
+  expect((await call('queues')).out).toMatch(/\nmail +3 +0 +0 +0 +0 .*paused\n$/);
+  await call('resume mail');
+  expect((await queue.counts()).isPaused).toBe(false);
+});
+
+it('retries and removes the jobs that are named, and lists up to one limit for all states', async () => {
+  const queue = await mailWith('abcdefg');
+  const worker = queue.work(() => Promise.reject(new Error('no address')));
+  await Promise.allSettled([...'abcdefg'].map((id) => queue.result(id)));
+  await worker.close();
+  await call('retry mail a c e');
+  await call('remove mail b d f');
+  expect(await queue.counts()).toMatchObject({ waiting: 3, dead: 1 });
+  const { out, error } = await call('list mail --limit 3');
+  expect([out.match(/dead|waiting/g), error]).toEqual([
+    ['dead', 'waiting', 'waiting'],
+    expect.stringContaining('raise --limit'),
+  ]);
+  expect((await call('retry mail --all')).out).toBe('retried 1 job\n');
+});

@@ -1,0 +1,58 @@
+import { channel } from 'node:diagnostics_channel';
+import { expect, it } from 'vitest';
+import { QuorateError } from '../../../src/entries/core.js';
+import { Traces } from './real-opentelemetry.js';
+
+type Run = () => Promise<unknown>;
+const nothing: Run = () => Promise.resolve();
+
+/** Announces work on its channel as the library does, and returns it with what the listeners have added. */
+async function traced(name: string, facts: object, run = nothing): Promise<object> {
+  const work: { around?: (run: Run) => Promise<unknown> } = { ...facts };
+  channel(`tracing:quorate:${name}:start`).publish(work);
+  await (work.around?.(run) ?? run());
+  return { ...work, around: undefined };
+}
+
+it.each([
+  [['request', 'serve'], { channel: 'x' }, 'caller > request x > serve x'],
+  [['outbox', 'relay', 'inbox'], { name: 'x' }, 'caller > create x > send x > process x'],
+  [['job-add', 'job-run'], { queue: 'x', ids: ['1'] }, 'caller > send x > process x'],
+])('a trace is carried through %j, whatever span is active there', async (steps, facts, path) => {
+  const traces = new Traces();
+  let work: object = facts;
+  for (const step of steps)
+    work = await traces.within(step === steps[0] ? 'caller' : 'other', () => traced(step, work));
+  expect(traces.paths(path.split(' > ').at(-1)!)).toEqual([path]);
+});
+
+it.each([
+  ['call', { name: 'x' }, 'caller > x > inner'],
+  ['inbox', { name: 'x' }, 'caller > process x > inner'],
+  ['relay', { name: 'x' }, 'send x > inner'],
+  ['request', { channel: 'rpc' }, 'caller > inner'],
+  ['serve', { channel: 'x' }, 'inner'],
+  ['propose', {}, 'inner'],
+  ['batch', {}, 'inner'],
+])('work within %s of %j without a trace of its own is at %s', async (name, facts, path) => {
+  const traces = new Traces();
+  await traces.within('caller', () => traced(name, facts, () => traces.within('inner', nothing)));
+  expect(traces.paths('inner')).toEqual([path]);
+});
+
+it('requests and proposals in the background have no spans, nor has anything after the end', async () => {
+  const traces = new Traces();
+  for (const name of ['request', 'serve', 'propose']) await traced(name, { channel: 'x' });
+  traces.end();
+  for (const name of ['call', 'inbox', 'job-run']) await traced(name, { name: 'x' });
+  expect(traces.spans).toEqual([]);
+});
+
+it('the span of a failed call has the code of the error, but not its message', async () => {
+  const traces = new Traces();
+  const error = new QuorateError('conflict', 'private');
+  await expect(traced('call', { name: 'x' }, () => Promise.reject(error))).rejects.toBe(error);
+  expect(traces.spans.map(({ status, events, attributes }) => [status, events, attributes['error.type']])).toEqual([
+    [{ code: 2 }, [], 'conflict'],
+  ]);
+});

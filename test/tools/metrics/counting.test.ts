@@ -1,0 +1,42 @@
+import { expect, it, vi } from 'vitest';
+import { QuorateError } from '../../../src/entries/core.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { keepCounting } from '../../../src/tools/metrics/collectors/counting.js';
+
+async function counting() {
+  const clock = new VirtualClock();
+  const end = new AbortController();
+  const count = vi.fn(() => Promise.resolve({ at: clock.now() }));
+  const onError = vi.fn();
+  const read = keepCounting(
+    { call: 'test', what: 'jobs', engine: 'mock', count },
+    { clock, onError, everyMs: 70, signal: end.signal },
+  );
+  await clock.run(3);
+  return { clock, end, count, onError, read };
+}
+
+it('counts are missing after a failure, until the next count', async () => {
+  const { clock, count, onError, read } = await counting();
+  count.mockRejectedValueOnce(new Error('away'));
+  await clock.run(70);
+  expect([read(), onError.mock.calls.length]).toEqual([null, 1]);
+  await clock.run(70);
+  expect(read()).toEqual({ at: 140, ageMs: 3 });
+});
+
+it.each(['its signal', 'a closed engine'])('counting ends quietly at %s', async (why) => {
+  const { clock, count, end, onError, read } = await counting();
+  if (why === 'its signal') end.abort();
+  else count.mockRejectedValueOnce(new QuorateError('closed', 'closed'));
+  await clock.run(300);
+  expect([read(), onError.mock.calls]).toEqual([null, []]);
+});
+
+it('counts from before a freeze are left out', async () => {
+  const { clock, read } = await counting();
+  clock.advance(40_067);
+  expect(read()).toEqual({ at: 0, ageMs: 40_070 });
+  clock.advance(1);
+  expect(read()).toBeNull();
+});

@@ -1,0 +1,67 @@
+import { expect, it } from 'vitest';
+import {
+  confirmed,
+  firstRecord,
+  keyOf,
+  startOf,
+  withWanted,
+  type ChangeMember,
+} from '../../../src/tools/supervisor/rollout/changes.js';
+
+const OLD = startOf({ command: ['web'], env: { A: '1', B: '2' } }, '1');
+const FIRST = firstRecord({ web: OLD });
+const NEW = { starts: { web: { ...OLD, version: '2' } }, isDeployed: false };
+
+/** Three ready members, of which b has these facts. */
+function members(facts: Partial<ChangeMember> = {}): ChangeMember[] {
+  const usual = {
+    program: 'web',
+    version: '1',
+    group: '',
+    ends: 0,
+    isReady: true,
+    isAway: false,
+    isLeader: false,
+    isFinished: false,
+    hasEnded: false,
+  };
+  return ['a', 'b', 'c'].map((name) => ({ ...usual, name, ...(name === 'b' && facts) }));
+}
+
+it.each([
+  [{ cwd: '/srv' }, true],
+  [{ env: { A: '1', B: '3' } }, true],
+  [{ isLost: true }, true],
+  [{ env: { B: '2', A: '1' } }, false],
+] as const)('whether %j needs a restart: %s', (change, isNeeded) => {
+  expect(keyOf({ ...OLD, ...change }) !== keyOf(OLD)).toBe(isNeeded);
+});
+
+it.each([
+  [{ isReady: false }, '1'],
+  [{ isReady: false, isAway: true }, '0'],
+  [{ isReady: false, cannotWait: true }, '0'],
+])('a member with %j begins with change %s', (facts, b) => {
+  expect(withWanted(FIRST, NEW, members(facts)).versions).toEqual({ a: '0', b, c: '0' });
+});
+
+it('the first version restarts nothing once another is deployed', () => {
+  expect(withWanted(FIRST, { ...NEW, isDeployed: true }, members()).rollout).toBeNull();
+});
+
+it('a change that is under way does not begin again', () => {
+  const record = withWanted(FIRST, NEW, members());
+  expect(withWanted(record, NEW, members())).toEqual(record);
+});
+
+it.each([
+  ['1', {}, '1'],
+  ['0', {}, '0'],
+  ['1', { isReady: false }, '0'],
+  ['0', { isAway: true }, '1'],
+])('when the last member has change %s and %j, the way back leads to change %s', (b, facts, base) => {
+  const record = { ...withWanted(FIRST, NEW, members()), versions: { a: '1', b, c: '1' } };
+  expect(confirmed(record, members(facts)).deployed).toBe(base);
+  const next = withWanted(record, { ...NEW, starts: { web: { ...OLD, version: '3' } } }, members(facts));
+  expect(next.rollout).toMatchObject({ to: '2', from: { a: base, b: base, c: base } });
+});

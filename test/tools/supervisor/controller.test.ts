@@ -1,0 +1,47 @@
+import { expect, it, vi } from 'vitest';
+import { QuorateError } from '../../../src/entries/core.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { Controller } from '../../../src/tools/supervisor/fleet/controller.js';
+import type { FleetView } from '../../../src/tools/supervisor/fleet/view.js';
+import { checkRollout } from '../../../src/tools/supervisor/rollout/rollout.js';
+
+const { signal } = new AbortController();
+const BEGUN: FleetView = {
+  plan: { programs: { web: { command: ['web'], hosts: ['a'] } }, version: '1' },
+  record: { versions: {}, rollout: { to: '2', from: { 'a/web': '1' }, phase: 'forward', reason: null } },
+  revision: 5n,
+  hosts: new Map(),
+};
+
+function control(doesUpgrades = true) {
+  const put = vi.fn(() => Promise.resolve(9n));
+  const store = { put, clock: new VirtualClock() } as never;
+  const rules = { rollout: checkRollout(), gate: null, gateMs: 1 };
+  const controller = new Controller({ store, rules, prefix: 'shop/', report() {} }, doesUpgrades);
+  return { put, next: (revision: bigint) => controller.next({ ...BEGUN, revision }, signal) };
+}
+
+it('a controller writes only over the record that it has seen, and waits to see its own write', async () => {
+  const { put, next } = control();
+  for (const revision of [5n, 5n, 8n, 9n, 0n]) await next(revision);
+  expect(put.mock.calls).toEqual(
+    [5n, 9n, 0n].map((ifRevision): unknown[] => [
+      'shop/versions',
+      expect.stringContaining('"a/web":"2"'),
+      { ifRevision, signal },
+    ]),
+  );
+});
+
+it('a controller goes on after a conflict, and passes on other errors', async () => {
+  const { put, next } = control();
+  put.mockRejectedValueOnce(new QuorateError('conflict', 'changed')).mockRejectedValueOnce(new Error('away'));
+  await next(5n);
+  await expect(next(6n)).rejects.toThrow('away');
+});
+
+it('a controller that only stands in for changes leaves upgrades alone', async () => {
+  const { put, next } = control(false);
+  await next(5n);
+  expect(put).not.toHaveBeenCalled();
+});

@@ -1,0 +1,67 @@
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import { systemClock } from '../../../src/entries/core.js';
+import { findProgram } from '../../../src/tools/supervisor/run/launch.js';
+import { isAlive, readProcess } from '../../../src/tools/supervisor/run/processes.js';
+import { Run } from '../../../src/tools/supervisor/run/run.js';
+import { Agents, leftOf, outputOf, shell } from './agents.js';
+
+const agents = new Agents();
+
+function start(script: string, stopMs: number, directory = agents.folder()): Run {
+  return Run.start(
+    { directory, cwd: directory, command: shell(script), env: { PATH: process.env['PATH'] } },
+    systemClock,
+    stopMs,
+  );
+}
+
+it('a run keeps both outputs and the exit code, and ends what it has left behind', async () => {
+  const run = start('echo a; echo b >&2; mkfifo pipe; read line <pipe & exit 3', 0);
+  expect(await run.ended()).toEqual({ code: 3, signal: null });
+  expect([outputOf(run.directory), leftOf(run.directory), run.wasStopped]).toEqual(['a\nb\n', 0, false]);
+});
+
+it.each([
+  [60_000, 'SIGTERM'],
+  [0, 'SIGKILL'],
+])('a run with stopMs %i that is stopped as it starts ends by %s', async (stopMs, signal) => {
+  const run = start('exec sleep 20', stopMs);
+  run.stop();
+  expect([await run.ended(), run.wasStopped]).toEqual([{ code: null, signal }, true]);
+  expect(await Run.adopt(run.directory, systemClock, 0)).toBe('ended');
+});
+
+it('a run goes on after a hold that fails, and the next agent knows it from others with its pid', async () => {
+  const run = start('exec sleep 20', 0);
+  const ended = run.ended();
+  agents.onEnd(async () => {
+    run.stop();
+    await ended;
+  });
+  await expect.poll(() => run.id, { interval: 2 }).not.toBeNull();
+  const id = run.id!;
+  expect(() =>
+    run.hold(() => {
+      throw new Error('full');
+    }),
+  ).toThrow('full');
+  expect(readProcess(id.pid)?.state).not.toBe('T');
+  expect(await Run.adopt(run.directory, systemClock, 0)).toHaveProperty('id', id);
+  expect([id, { ...id, startTicks: '1' }, { ...id, boot: 'other' }].map(isAlive)).toEqual([true, false, false]);
+});
+
+it('a folder that the next agent has claimed starts no program', async () => {
+  const directory = agents.folder();
+  expect(await Run.adopt(directory, systemClock, 0)).toBe('none');
+  expect((await start('exit 0', 0, directory).ended()).error).toContain('was not started');
+});
+
+it('a program is the first executable file of its name on the PATH', () => {
+  const root = agents.folder();
+  for (const folder of ['a/web', 'b', 'c', 'd']) mkdirSync(join(root, folder), { recursive: true });
+  for (const folder of 'bcd') writeFileSync(join(root, folder, 'web'), '', { mode: folder === 'b' ? 0o600 : 0o700 });
+  expect(findProgram('web', root, 'a:b:c:d')).toBe(join(root, 'c/web'));
+  expect(() => findProgram('web', root, 'b:none')).toThrow('not executable');
+});

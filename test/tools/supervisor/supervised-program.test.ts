@@ -1,0 +1,102 @@
+import { statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterEach, expect, it, vi } from 'vitest';
+import type { ProgramOptions } from '../../../src/entries/supervisor.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { checkPrograms } from '../../../src/tools/supervisor/agent/options.js';
+import { SupervisedProgram } from '../../../src/tools/supervisor/agent/supervised-program.js';
+import { Run } from '../../../src/tools/supervisor/run/run.js';
+import { Agents } from './agents.js';
+
+const agents = new Agents();
+afterEach(() => void vi.restoreAllMocks().unstubAllEnvs());
+
+const programOf = (options: Partial<ProgramOptions>) => checkPrograms({ web: { command: ['web'], ...options } })[0]!;
+const runIn = (directory: string): Run =>
+  ({
+    directory,
+    id: {},
+    wasStopped: true,
+    hold: (action: () => void) => action(),
+    ended: () => Promise.resolve({ code: 3, signal: null }),
+  }) as never;
+
+/** A program in version 7, whose runs are mocks. */
+function started(options: Partial<ProgramOptions> = {}) {
+  const clock = new VirtualClock();
+  const folder = agents.folder();
+  const start = vi.spyOn(Run, 'start').mockImplementation(({ directory }) => runIn(directory));
+  vi.spyOn(Run, 'adopt').mockImplementation((directory) => Promise.resolve(runIn(directory)));
+  const open = (own = options) => new SupervisedProgram(programOf(own), folder, clock);
+  const program = open();
+  program.start('7', '/releases', 3);
+  const write = (file: string, text: string) => writeFileSync(join(program.run!.directory, file), text);
+  return { clock, start, open, program, write };
+}
+
+it('a program starts in its version, with its own variables over those of the agent', () => {
+  vi.stubEnv('A', 'agent').stubEnv('B', 'agent').stubEnv('WATCHDOG_USEC', '1');
+  const [{ cwd, env }, , stopMs] = started({ env: { B: 'own' }, stopMs: 13 }).start.mock.lastCall!;
+  expect([cwd, stopMs]).toEqual(['/releases/7', 13]);
+  expect([env['A'], env['B'], env['WATCHDOG_USEC'], env['QUORATE_VERSION']]).toEqual(['agent', 'own', undefined, '7']);
+});
+
+it.each([
+  [{ stopMs: 1 }, '7', 'running'],
+  [{}, '8', 'outdated'],
+  [{ cwd: '/srv' }, '7', 'outdated'],
+  [{ env: { A: '1' } }, '7', 'outdated'],
+  [{ command: ['other'] }, '7', 'outdated'],
+])('the next agent, with %j and version %s, finds a program %s', async (options, version, found) => {
+  const next = started().open(options);
+  expect([await next.adopt(version), next.version]).toEqual([found, '7']);
+});
+
+it('a program that has ended does not lead, and the next agent knows how it ended', async () => {
+  const { program, write, open } = started();
+  write('notice', 'LEADER=1');
+  program.look(100);
+  await program.ended();
+  expect([program.notice.leader, program.run]).toEqual([false, null]);
+  const next = open();
+  expect([await next.adopt('7'), next.lastEnd]).toMatchObject(['ended', { code: 3, stopped: true }]);
+});
+
+it.each(['started', 'message'])('a program that is ready by %s follows its notices', (ready) => {
+  const { program, write } = started({ ready });
+  const looks = ['', 'READY=1', 'READY=0'].map((text) => {
+    write('notice', text);
+    return program.look(100);
+  });
+  expect(looks).toEqual([ready === 'started', true, false]);
+});
+
+it('a program is ready by the last answer of its address, and not by one for the run before', async () => {
+  const fetch = vi.spyOn(globalThis, 'fetch');
+  const { program, clock } = started({ ready: 'http://mock.invalid' });
+  for (const status of [200, 302, 503, 204]) {
+    fetch.mockResolvedValue(new Response(null, { status }));
+    await clock.run(500);
+    program.look(100);
+    await clock.run(1);
+    expect(program.look(100)).toBe(status < 300);
+  }
+  program.start('7', null, 3);
+  expect(program.look(100)).toBe(false);
+});
+
+it('the output of a program is cut only above its limit', () => {
+  const { program, write } = started();
+  write('output', '12345');
+  const sizes = [5, 4].map((limit) => {
+    program.look(limit);
+    return statSync(join(program.run!.directory, 'output')).size;
+  });
+  expect(sizes).toEqual([5, 0]);
+});
+
+it('a program needs a restart only for another key, and gets its stopMs at once', () => {
+  const { program } = started();
+  const restarts = [...'aabb'].map((key) => program.assign({ key, version: '7', program: programOf({ stopMs: 13 }) }));
+  expect([restarts, program.run!.stopMs]).toEqual([[false, false, true, false], 13]);
+});

@@ -1,0 +1,36 @@
+import { expect, it } from 'vitest';
+import { measureDetector } from '../../../../src/tools/testing/detector/measure.js';
+
+/** Measures a timeout of 13 ms with a heartbeat every 10 ms. */
+function measured(arrivals: readonly number[], warmUpHeartbeats: number) {
+  let last = 0;
+  const set = (at: number): void => void (last = at);
+  const detector = { heartbeat: set, restore: set, state: () => last, deadline: () => last + 13 };
+  const sentAt = Float64Array.from(arrivals, (_, at) => at * 10);
+  return measureDetector(
+    detector as never,
+    { intervalMs: 10, sentAt, arrivedAt: Float64Array.from(arrivals) },
+    { warmUpHeartbeats },
+  );
+}
+
+it('counts mistakes from the end of the warm-up to the last heartbeat', () => {
+  // It suspects from 13 to 17, from 34 to 42, and from 55 on.
+  expect(measured([0, 17, 21, Infinity, 42, Infinity, 67], 2)).toMatchObject({
+    heartbeats: 5,
+    observedMs: 40,
+    mistakes: 2,
+    mistakeDurationMs: { value: 6.5 },
+    mistakeRecurrenceMs: { value: 20 },
+    mistakesPerSecond: { value: 50 },
+    queryAccuracy: { value: 1 - 13 / 40 },
+    detectionTimeMs: { value: (14 + 4 + 15 + 5 + 20) / 5 },
+  });
+});
+
+it('a heartbeat that was overtaken delays the detection of a crash', () => {
+  expect(measured([1, 27, 22, 31], 0)).toMatchObject({
+    maxDetectionTimeMs: 30,
+    detectionTimeMs: { value: (14 + 30 + 20 + 14) / 4 },
+  });
+});
