@@ -25,4 +25,11 @@ export const sqlMutants: readonly Mutant[] = [
     find: 'if (hasEnded())',
     replace: 'if (false)',
   },
+  {
+    name: 'a read hides the failed COMMIT of an earlier write',
+    suite: 'test/io/sql/database.test.ts',
+    file: 'io/sql/database.ts',
+    find: 'hasWritten ||= !',
+    replace: 'hasWritten = !',
+  },
 ];

@@ -139,6 +139,32 @@ describe('keys', () => {
     expect(await replayed(encrypted(below, [NEW]).journal)).toEqual(['g=both', 'g2:g2']);
   });
 
+  it.each([...'fgh'])('are in use while only the checkpoint of group %s needs them', async (quiet) => {
+    const { journal } = encrypted();
+    for (const group of 'fgh') {
+      journal.useKeys({ keys: group === quiet ? [OLD, NEW] : [NEW, OLD] });
+      await journal.checkpoint(group, source('state'), { keepFrom: 1, carry: [] });
+    }
+    expect(await journal.keysInUse()).toEqual([keyId(OLD), keyId(NEW)].sort());
+  });
+
+  it('may be wiped by the caller once the journal has them', async () => {
+    const key = Buffer.from(OLD);
+    const { below, journal } = encrypted(undefined, [key]);
+    key.fill(0);
+    await journal.checkpoint('g', source('state'), { keepFrom: 1, carry: [] });
+    expect(await replayed(encrypted(below).journal)).toEqual(['g=state']);
+  });
+
+  it('of other groups are not needed to replay one group', async () => {
+    const { below, journal } = encrypted();
+    await journal.append([entry('f', 1)]);
+    journal.useKeys({ keys: [NEW] });
+    await journal.append([entry('g', 1)]);
+    for (const reader of [journal, decryptReplay(below, { keys: [NEW] })])
+      expect(await replayed({ replay: () => reader.replay({ group: 'g' }) })).toEqual(['g1:g1']);
+  });
+
   it('that are missing are named', async () => {
     const { below, journal } = encrypted();
     await journal.append([entry('g', 1)]);

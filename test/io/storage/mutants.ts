@@ -282,4 +282,12 @@ export const storageMutants: readonly Mutant[] = [
     find: '[group.entries, group.loose]',
     replace: '[group.entries]',
   },
+  {
+    name: 'omits a key that only a later checkpoint needs',
+    suite: 'test/io/storage/encrypted-journal.test.ts',
+    file: 'io/storage/encrypted/encrypted-journal.ts',
+    find: "found.add(keyNameIn(item.type === 'record' ? item.record.data : await headOf(item.chunks)));",
+    replace:
+      "if (item.type === 'record' || found.size === 0) found.add(keyNameIn(item.type === 'record' ? item.record.data : await headOf(item.chunks)));",
+  },
 ];

@@ -98,3 +98,24 @@ describe('what a custom transport counts', () => {
     expect(close).toHaveBeenCalledOnce();
   });
 });
+
+it('answers where a peer last wrote from, unless it was given an address', async () => {
+  const used: string[] = [];
+  await using node = createTransport({ id: 'a', address: 'here', send: (_, to) => void used.push(to.address) });
+  const channel = node.channel('c');
+  channel.listen({ message: (from) => void channel.send(from, 1) });
+  for (const replyTo of ['first', 'second', 'third']) {
+    if (replyTo === 'third') node.setAddress('b', 'given');
+    node.receive(encodePacket({ from: 'b', to: 'a', replyTo, channel: 'c', body: Uint8Array.of(1) }));
+  }
+  await new Promise((resolve) => setImmediate(resolve));
+  expect(used).toEqual(['first', 'second', 'given']);
+});
+
+it('has room again after each packet that could not be sent', async () => {
+  const send = () => Promise.reject(new Error('no'));
+  await using node = createTransport({ id: 'a', send, onError() {} });
+  for (const message of [1, 2, 3]) node.channel('c').send('b', message);
+  await new Promise((resolve) => setImmediate(resolve));
+  expect(node.status().peers).toMatchObject([{ sent: 3, queuedBytes: 0 }]);
+});

@@ -226,4 +226,11 @@ export const transportMutants: readonly Mutant[] = [
     find: 'sending.counter++',
     replace: 'sending.counter',
   },
+  {
+    name: 'reports a write as done after its first part',
+    suite: 'test/io/transport/ws-stream.test.ts',
+    file: 'io/transport/websocket/node/ws-stream.ts',
+    find: '(last ? ws.send(part, sent) : ws.send(part))',
+    replace: '(last ? ws.send(part, sent) : ws.send(part, sent))',
+  },
 ];

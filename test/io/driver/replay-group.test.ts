@@ -1,0 +1,38 @@
+import { expect, it } from 'vitest';
+import { EncryptedJournal } from '../../../src/entries/storage/encrypted.js';
+import { MemoryJournal } from '../../../src/entries/storage/memory.js';
+import { replayGroup } from '../../../src/io/driver/replay-group.js';
+import { entry, source } from '../storage/records.js';
+
+async function replay(journal: MemoryJournal): Promise<string[]> {
+  const seen: string[] = [];
+  const note = (data: Uint8Array) => seen.push(Buffer.from(data).toString());
+  await replayGroup(
+    journal,
+    'g',
+    ({ data }) => note(data),
+    async (chunks) => {
+      for await (const chunk of chunks) note(chunk);
+    },
+  );
+  return seen;
+}
+
+it('leaves out other groups where a journal replays all', async () => {
+  const journal = new MemoryJournal();
+  for (const group of 'fgh') {
+    await journal.checkpoint(group, source(group), { keepFrom: 1, carry: [] });
+    await journal.append([entry(group, 1)]);
+  }
+  const all = journal.replay();
+  journal.replay = () => all;
+  expect(await replay(journal)).toEqual(['g', 'g1']);
+});
+
+it.each(['record', 'checkpoint'])('refuses an encrypted %s', async (kind) => {
+  const below = new MemoryJournal();
+  const journal = new EncryptedJournal(below, { keys: [new Uint8Array(32)] });
+  if (kind === 'record') await journal.append([entry('g', 1)]);
+  else await journal.checkpoint('g', source('state'), { keepFrom: 1, carry: [] });
+  await expect(replay(below)).rejects.toMatchObject({ code: 'journal-key' });
+});

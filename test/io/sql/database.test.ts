@@ -1,0 +1,136 @@
+import { describe, expect, it, vi } from 'vitest';
+import { writeAlone } from '../../../src/io/sql/autocommit.js';
+import type { Query } from '../../../src/io/sql/query.js';
+import { afterCommit } from '../../../src/io/sql/statements.js';
+import { muteWarnings } from './statement-cases.js';
+import { fail, mockDatabase } from './mock-database.js';
+
+const running =
+  (...texts: string[]) =>
+  async (query: Query) => {
+    for (const text of texts) await query(text);
+  };
+const failingAt = (at: string, code: string | number) => mockDatabase('mysql', (text) => text === at && fail(code));
+
+describe('a connection of MySQL with autocommit off', () => {
+  it.each(['UPDATE,SELECT', 'SELECT,UPDATE', 'INSERT INTO a SELECT 1'])(
+    'reports a lost COMMIT after %s',
+    async (texts) => {
+      const { database } = failingAt('COMMIT', 'EPIPE');
+      await expect(database.connection(running(...texts.split(',')))).rejects.toMatchObject({ code: 'commit-unknown' });
+    },
+  );
+
+  it('is closed without an error if COMMIT fails after reads', async () => {
+    const { database, log } = failingAt('COMMIT', 1180);
+    await database.connection(running('SELECT', ' select'));
+    expect(log.slice(2)).toEqual(['COMMIT', 'closed']);
+  });
+
+  it('is kept if COMMIT is refused because of an XA branch', async () => {
+    const { database, log } = failingAt('COMMIT', 1399);
+    await database.connection(running('XA START'));
+    expect(log.at(-1)).toBe('kept');
+  });
+
+  it('commits what follows a committed statement', async () => {
+    const { database, log } = mockDatabase('mysql', (text) => ({ serverStatus: text === 'a' ? 2 : 3 }));
+    await database.connection(running('a', 'b'));
+    expect(log.join()).toBe('a,b,COMMIT,kept');
+  });
+
+  it.each([
+    [/^b/, 'kept'],
+    [/^b|ROLLBACK/, 'closed'],
+  ])('rolls back when %s fails, and is %s', async (failing, end) => {
+    const { database, log } = mockDatabase('mysql', (text) => failing.test(text) && fail(1064));
+    await expect(database.connection(running('a', 'b'))).rejects.toThrow('1064');
+    expect(log).toEqual(['a', 'b', 'ROLLBACK', end]);
+  });
+});
+
+it.each(['connection', 'borrow'] as const)('%s closes a discarded connection', async (method) => {
+  const { database, log } = mockDatabase('postgres');
+  await database[method](async (_, discard) => discard());
+  expect(log).toEqual(['closed']);
+});
+
+it('runs a late query on another connection, with its values', async () => {
+  muteWarnings();
+  const { database, log } = mockDatabase('postgres', (_, [id]) => [{ id }]);
+  const late = await database.connection(async (query) => query);
+  expect(await late('SELECT', [7])).toEqual([{ id: 7 }]);
+  expect(log.join()).toBe('kept,SELECT,kept');
+});
+
+it('retries a single write maxRetries times, and leaves autocommit on', async () => {
+  const { database, sent, settle } = mockDatabase('mysql', (text) =>
+    text === 'UPDATE' ? fail(1213) : [{ autocommit: 1 }],
+  );
+  expect(await settle(writeAlone(database, running('UPDATE')))).toMatchObject({ errno: 1213 });
+  expect(sent(/UPDATE|SET/).join()).toBe('UPDATE,UPDATE,UPDATE');
+});
+
+describe('a transaction', () => {
+  const bounds = { begin: running('begin'), end: running('end'), undo: running('undo') };
+
+  it('closes its connection if its bounds say so, also after a failure', async () => {
+    const { database, log } = mockDatabase('postgres');
+    await expect(database.transaction(() => fail('22000'), { ...bounds, closes: true })).rejects.toThrow('22000');
+    expect(log.join()).toBe('begin,undo,closed');
+  });
+
+  it('calls no listener when COMMIT fails', async () => {
+    const listener = vi.fn();
+    await expect(
+      failingAt('COMMIT', 1180).database.transaction((query) => afterCommit(query, listener)),
+    ).rejects.toThrow('1180');
+    expect(listener).not.toHaveBeenCalled();
+  });
+
+  it('sends the values that a queued statement had when it was called', async () => {
+    const { database } = mockDatabase('postgres', (_, [id]) => [{ id }]);
+    const values = [0];
+    const rows = await database.transaction((query) =>
+      Promise.all([1, 2, 3].map((id) => query('SELECT', values.fill(id)))),
+    );
+    expect(rows.flat()).toEqual([{ id: 1 }, { id: 2 }, { id: 3 }]);
+  });
+
+  it.each([
+    ['TRUNCATE a', 'begin,begin,UPDATE,UPDATE'],
+    ['LOCK TABLES a', 'begin,UPDATE,UPDATE'],
+  ])('goes on after %s as %s', async (text, expected) => {
+    muteWarnings();
+    const { database, sent } = mockDatabase('mysql');
+    await database.transaction(running(text, 'UPDATE', 'UPDATE'), bounds);
+    expect(sent(/begin|UPDATE/).join()).toBe(expected);
+  });
+
+  it.each([
+    ['mysql', 'BEGIN', 1568],
+    ['postgres', 'SELECT 1; COMMIT', '25P01'],
+  ] as const)('that is indivisible fails in %s after %s', async (dialect, text, code) => {
+    const { database } = mockDatabase(dialect, (sent) => /READ WRITE|^SAVEPOINT/.test(sent) && fail(code));
+    await expect(database.transaction(running(text), { ...bounds, indivisible: true })).rejects.toMatchObject({
+      code: 'transaction-over',
+    });
+  });
+
+  it.each([
+    ['open', 1568, 'COMMIT'],
+    ['ended', 0, 'ROLLBACK'],
+    ['unknown', 1105, 'ROLLBACK'],
+  ])('ends correctly when its state is %s after a caught error', async (_, probe, end) => {
+    const { database, log, settle } = mockDatabase('mysql', (text) =>
+      text === 'CALL' ? fail(1644) : text.startsWith('SET') && probe > 0 && fail(probe),
+    );
+    await settle(database.transaction((query) => query('CALL').catch(() => {})));
+    expect(log.at(-2)).toBe(end);
+  });
+
+  it('reports the first error of PostgreSQL, not the refusals that follow', async () => {
+    const { database } = mockDatabase('postgres', (text) => /^\d/.test(text) && fail(text));
+    await expect(database.transaction((query) => query('23505').catch(() => query('25P02')))).rejects.toThrow('23505');
+  });
+});

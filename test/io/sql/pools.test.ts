@@ -1,0 +1,168 @@
+import { EventEmitter } from 'node:events';
+import { describe, expect, it, vi } from 'vitest';
+import { mysqlDatabase, postgresDatabase } from '../../../src/io/sql/drivers.js';
+import { listenerOf } from '../../../src/io/sql/listen.js';
+import { connectionOf } from '../../../src/io/sql/orm-connection.js';
+import { muteWarnings } from './statement-cases.js';
+import { fail, mockDatabase } from './mock-database.js';
+
+describe('a pool of pg', () => {
+  it('has one listener for errors, and so has a client while it is lent', async () => {
+    const client = Object.assign(new EventEmitter(), { query: async () => [], release() {} });
+    const pool = Object.assign(new EventEmitter(), { connect: async () => client });
+    postgresDatabase(pool);
+    const whileLent = await postgresDatabase(pool).connection(async () => client.listenerCount('error'));
+    expect([pool.listenerCount('error'), whileLent, client.listenerCount('error')]).toEqual([1, 1, 0]);
+  });
+
+  function listening() {
+    const client = Object.assign(new EventEmitter(), { connect: vi.fn(), query: vi.fn(), end: vi.fn(async () => {}) });
+    const Client = vi.fn(function () {
+      return client;
+    });
+    return { client, Client, listen: listenerOf({ Client: Client as never, options: 'settings' })! };
+  }
+
+  it('listens on a client of its own, until it is stopped', async () => {
+    const { client, Client, listen } = listening();
+    const heard: string[] = [];
+    const stop = await listen(
+      's.jobs',
+      (text) => heard.push(text),
+      () => heard.push('end'),
+    );
+    for (const payload of 'ab') client.emit('notification', { payload });
+    client.emit('error');
+    await stop();
+    expect([Client.mock.calls, client.query.mock.calls, heard]).toEqual([
+      [['settings']],
+      [['LISTEN "s.jobs"']],
+      ['a', 'b', 'end'],
+    ]);
+    expect(client.end).toHaveBeenCalledOnce();
+  });
+
+  it('ends a client that cannot listen', async () => {
+    const { client, listen } = listening();
+    client.query.mockRejectedValue(new Error('no'));
+    await expect(listen('jobs', vi.fn(), vi.fn())).rejects.toThrow('no');
+    expect(client.end).toHaveBeenCalledOnce();
+  });
+});
+
+describe('a pool of postgres', () => {
+  it('gets the values, and its connection back', async () => {
+    const connection = { unsafe: vi.fn(async () => []), release: vi.fn() };
+    await postgresDatabase({ reserve: async () => connection }).connection((query) => query('SELECT', [1, 2]));
+    expect([connection.unsafe.mock.calls, connection.release.mock.calls]).toEqual([[['SELECT', [1, 2]]], [[]]]);
+  });
+
+  it('reports the end of a listener when it connects for the second time', async () => {
+    const onEnd = vi.fn();
+    const unlisten = vi.fn();
+    let connected = () => {};
+    const listen = listenerOf({ listen: async (_, __, onListen) => ((connected = onListen), { unlisten }) })!;
+    const stop = await listen('jobs', vi.fn(), onEnd);
+    expect([1, 2].map(() => (connected(), onEnd.mock.calls.length))).toEqual([0, 1]);
+    await stop();
+    expect(unlisten).toHaveBeenCalledOnce();
+  });
+});
+
+describe('a pool of mysql2', () => {
+  function open(length: number) {
+    const query = vi.fn(async (_text: string, _values: unknown[]) => [{ length }]);
+    const connection = { query, connection: {}, release: vi.fn(), destroy: vi.fn() };
+    return { ...connection, database: mysqlDatabase({ getConnection: async () => connection }) };
+  }
+
+  it('ends transactions whatever completion_type says', async () => {
+    const { database, query } = open(1);
+    await database.transaction(() => {});
+    expect(query).toHaveBeenLastCalledWith('COMMIT AND NO CHAIN NO RELEASE', []);
+    await expect(database.transaction(() => fail(1064))).rejects.toThrow('1064');
+    expect(query).toHaveBeenLastCalledWith('ROLLBACK AND NO CHAIN NO RELEASE', []);
+  });
+
+  it('doubles each quote where backslashes do not escape, also in lists and on later use', async () => {
+    muteWarnings();
+    const { database, query } = open(2);
+    for (let use = 0; use < 2; use++) {
+      await database.borrow((run) => run('SELECT', ["a'b'c", ['\\', '\n', '"']]));
+      const values = query.mock.lastCall![1].flat() as { toSqlString(): string }[];
+      expect(values.map((value) => value.toSqlString())).toEqual(["'a''b''c'", "'\\'", "'\n'", `'"'`]);
+    }
+  });
+
+  it('leaves escaping to the driver where backslashes escape', async () => {
+    const { database, query } = open(1);
+    await database.borrow((run) => run('SELECT', ["\\'"]));
+    expect(query).toHaveBeenLastCalledWith('SELECT', ["\\'"]);
+  });
+
+  it('destroys a connection that fails at once', async () => {
+    const { database, query, destroy } = open(1);
+    query.mockRejectedValue(new Error('no'));
+    await expect(database.transaction(() => {})).rejects.toMatchObject({ code: 'database-unavailable' });
+    expect(destroy).toHaveBeenCalledOnce();
+  });
+});
+
+describe('a connection that is lent to an ORM', () => {
+  type Method = (...given: unknown[]) => unknown;
+
+  it.each(['query', 'execute', 'batch', 'prepare', 'queryStream'])(
+    'passes %s on only during the transaction',
+    async (name) => {
+      const method = vi.fn();
+      const late = await mockDatabase('mysql', undefined, { [name]: method }).database.transaction(async (query) => {
+        const call = connectionOf<Record<string, Method>>(query)[name]!;
+        await call('UPDATE', [1]);
+        return call;
+      });
+      await expect(Promise.resolve('UPDATE').then(late)).rejects.toMatchObject({ code: 'transaction-over' });
+      expect(method.mock.calls).toEqual([['UPDATE', [1]]]);
+    },
+  );
+
+  it('makes savepoints of transactions in a row, and ignores release', async () => {
+    const raw = vi.fn<Method>();
+    const client = { query: vi.fn<Method>(), beginTransaction: raw, commit: raw, rollback: raw, release: raw };
+    await mockDatabase('postgres', undefined, client).database.transaction(async (query) => {
+      for (const name of ['beginTransaction', 'rollback', 'beginTransaction', 'commit', 'release'] as const)
+        await connectionOf<typeof client>(query)[name]();
+    });
+    expect(client.query.mock.calls).toEqual(
+      ['', 'ROLLBACK TO ', '', 'RELEASE '].map((verb) => [`${verb}SAVEPOINT quorate_orm`]),
+    );
+    expect(raw).not.toHaveBeenCalled();
+  });
+
+  it('gives results and errors to callbacks, and does not commit after a fatal one', async () => {
+    const error = new Error('rolled back');
+    const client = {
+      connection: { query: (text: string, done: Method) => done(text === 'UPDATE' ? error : null, 'rows', 'fields') },
+    };
+    const done = vi.fn();
+    const { database, settle } = mockDatabase('mysql', undefined, client);
+    const ended = database.transaction((query) => {
+      for (const text of ['SELECT', 'UPDATE']) connectionOf<typeof client>(query).connection.query(text, done);
+    });
+    expect(await settle(ended)).toBe(error);
+    expect(done.mock.calls).toEqual([[null, 'rows', 'fields'], [error]]);
+  });
+
+  it('does not commit in PostgreSQL after an error that only the ORM saw', async () => {
+    const { database } = mockDatabase('postgres', (text) => text === 'SELECT 1' && fail('25P02'), {});
+    await expect(database.transaction((query) => void connectionOf(query))).rejects.toThrow('25P02');
+  });
+
+  it.each(['tag', 'unsafe'])('notices a connection of postgres that is lost in %s', async (way) => {
+    const tag = Object.assign(() => fail('EPIPE'), { unsafe: () => fail('EPIPE') });
+    const ended = mockDatabase('postgres', undefined, tag).database.transaction((query) => {
+      const lent = connectionOf<typeof tag>(query);
+      return (way === 'tag' ? lent() : lent.unsafe()).catch(() => {});
+    });
+    await expect(ended).rejects.toMatchObject({ code: 'database-unavailable' });
+  });
+});

@@ -1,0 +1,89 @@
+import { expect, it } from 'vitest';
+import { createMissing } from '../../../src/io/sql/create.js';
+import { creationOf, exactTypes } from '../../../src/io/sql/schema.js';
+import { SqlSession } from '../../../src/io/sql/session.js';
+import { SqlTable } from '../../../src/io/sql/table.js';
+import { sql } from '../../../src/io/sql/template.js';
+import { fail, mockDatabase } from './mock-database.js';
+
+const schema = creationOf('postgres', 's.a', {
+  columns: 'x, y',
+  indexes: [
+    ['x', 'x'],
+    ['y', 'y'],
+  ],
+});
+
+it.each([
+  ['42P07', 11],
+  ['55P03', 11],
+  ['42501', 1],
+])('rolls back a creation that fails with %s, %i times', async (code, attempts) => {
+  const { database, sent, settle } = mockDatabase('postgres', (text) => text.startsWith('CREATE') && fail(code));
+  expect(await settle(createMissing(database, schema))).toMatchObject({ code });
+  expect(sent(/ROLLBACK/)).toHaveLength(attempts);
+});
+
+it('adds each missing index to a table in a schema, also after another process has added one', async () => {
+  const { database, sent } = mockDatabase('postgres', (text, values) =>
+    values.join() === 's,a' ? [{}] : text === schema[1] && fail('42P07'),
+  );
+  await createMissing(database, schema);
+  expect(sent(/^(CREATE|COMMIT|ROLLBACK)/)).toEqual([
+    schema[1],
+    'ROLLBACK',
+    'CREATE INDEX IF NOT EXISTS a_y ON s.a (y)',
+    'COMMIT',
+  ]);
+});
+
+it('creates a transactional table in MySQL, and restores the settings', async () => {
+  const { database, log } = mockDatabase('mysql');
+  await createMissing(database, schema.slice(0, 1));
+  expect(log.join()).toMatch(/InnoDB.*CREATE TABLE.*default_storage_engine = @quorate_engine/);
+});
+
+it('compares names by their bytes', () => {
+  expect([exactTypes('mysql', 77).name, exactTypes('postgres').name]).toEqual(['varbinary(77)', 'text COLLATE "C"']);
+});
+
+it.each([
+  ['mysql', /<= UNIX_TIMESTAMP\(\) - \? \/ 1000 AND done LIMIT 7/],
+  ['postgres', /<= CURRENT_TIMESTAMP - \$1 \* interval '1 millisecond' AND done LIMIT 7/],
+] as const)('cleans only old rows that meet the condition in %s', async (dialect, pattern) => {
+  const { database, sent } = mockDatabase(dialect, (_, [age]) => age === 1234 && { rows: [{}, {}], rowCount: 2 });
+  expect(await new SqlTable(database, 'a', () => []).clean(1234, 7, 'done')).toBe(2);
+  expect(sent(pattern)).toHaveLength(1);
+});
+
+it.each(['mysql', 'postgres'] as const)('locks the first rows in %s as asked', async (dialect) => {
+  const { query, log } = mockDatabase(dialect);
+  const session = new SqlSession(dialect, 'q', query);
+  for (const locking of [undefined, 'wait', 'skip'] as const)
+    await session.run`${session.first(3, sql`SELECT`, locking)}`;
+  expect(log.map((text) => /FOR[A-Z ]+/.exec(text)?.[0])).toEqual([undefined, 'FOR UPDATE', 'FOR UPDATE SKIP LOCKED']);
+});
+
+it('gathers the rows of all parts of a long list', async () => {
+  const session = new SqlSession('postgres', 'q', (text) => [{ text }]);
+  const ids = Array.from({ length: 803 }, (_, id) => id);
+  const rows = await session.each(ids, (part) => sql`${part}`);
+  expect(rows.map((row) => row['text']).join()).toBe(ids.join());
+});
+
+it('upserts each column in MySQL', async () => {
+  const { query, log } = mockDatabase('mysql');
+  await new SqlSession('mysql', 'q', query).upsert('a', 'id', 'x, y', [
+    { id: 1, x: 0, y: 2 },
+    { y: 3, id: 4 },
+  ]);
+  expect(log).toEqual([
+    'INSERT INTO q_a (id,x,y) VALUES (1,0,2),(4,NULL,3) ON DUPLICATE KEY UPDATE x = VALUES(x), y = VALUES(y)',
+  ]);
+});
+
+it('deletes by keys and condition in MySQL', async () => {
+  const { query, log } = mockDatabase('mysql');
+  await new SqlSession('mysql', 'q', query).delete('a', 'id', [1, 2], sql`AND done`);
+  expect(log[0]).toMatch(/^DELETE q_a FROM \(SELECT 1 AS wanted UNION ALL SELECT 2 .* WHERE id = wanted AND done$/);
+});

@@ -1,0 +1,33 @@
+import { expect, it, vi } from 'vitest';
+import { copyJournal } from '../../../src/io/storage/file/backup.js';
+import { Store } from '../../../src/io/storage/file/store.js';
+
+const emptyStore = () => new Store({} as never, 'journal', {} as never);
+
+it('keeps its first failure, and changes no file after it', async () => {
+  const store = emptyStore();
+  const touch = vi.fn(async () => {});
+  const release = vi.fn();
+  store.segments.push({ trim: touch, release } as never);
+  for (const code of ['ENOSPC', 'EIO']) store.fail({ code });
+  await expect(store.change(touch)).rejects.toMatchObject({ code: 'journal-full' });
+  await store.closeFiles();
+  expect([touch.mock.calls.length, release.mock.calls.length]).toEqual([0, 1]);
+});
+
+it('lists and closes the checkpoint of each group, also if closing fails', async () => {
+  const store = emptyStore();
+  const release = vi.fn(() => Promise.reject(new Error('no')));
+  store.group('without');
+  for (const sequence of [1, 2, 3]) store.group(`g${sequence}`).checkpoint = { facts: { sequence }, release } as never;
+  expect(store.currentMetadata().checkpoints).toEqual({ g1: 1, g2: 2, g3: 3 });
+  await store.closeFiles();
+  expect(release).toHaveBeenCalledTimes(3);
+});
+
+it('refuses to copy a file that has become shorter, and closes the copy', async () => {
+  const close = vi.fn();
+  const source = { metadata: {} as never, files: [{ name: 'a', bytes: 5, read: async () => 4 }] };
+  await expect(copyJournal(source, 'backup', { open: async () => ({ close }) } as never)).rejects.toThrow('shorter');
+  expect(close).toHaveBeenCalledOnce();
+});

@@ -1,0 +1,76 @@
+import { EventEmitter } from 'node:events';
+import { expect, it, vi } from 'vitest';
+import { Arrivals, ArrivingStream } from '../../../src/io/transport/tcp/arriving-stream.js';
+import { takeUpgrades } from '../../../src/io/transport/websocket/node/shared-server.js';
+
+const socketOf = (ends = {}) =>
+  Object.assign(new EventEmitter(), { remoteAddress: 'a', remotePort: 1, localAddress: 'b', ...ends });
+
+function arriving() {
+  const socket = socketOf();
+  const stream = new ArrivingStream(socket as never);
+  const closed = vi.fn();
+  stream.begin({ connected() {}, data() {}, closed });
+  const carrier = {
+    remote: 'a',
+    host: 'a',
+    certificate: null,
+    begin: vi.fn(),
+    write: vi.fn(),
+    end: vi.fn(),
+    destroy: vi.fn(),
+  };
+  return { socket, stream, closed, carrier };
+}
+
+it('tells sockets apart by both addresses and the port, and hands each out once', () => {
+  const arrivals = new Arrivals();
+  const sockets = [{}, { remoteAddress: 'c' }, { remotePort: 2 }, { localAddress: 'c' }].map(socketOf) as never[];
+  const streams: unknown[] = sockets.map((socket) => arrivals.add(socket));
+  expect([...sockets, ...sockets].map((socket) => streams.indexOf(arrivals.take(socket)))).toEqual([
+    0, 1, 2, 3, -1, -1, -1, -1,
+  ]);
+});
+
+it.each([0, 1])('forgets a closed socket, but not its successor (socket %i closes)', (closing) => {
+  const arrivals = new Arrivals();
+  const sockets = [socketOf(), socketOf()];
+  const [, last] = sockets.map((socket) => arrivals.add(socket as never));
+  sockets[closing]!.emit('close');
+  expect(arrivals.take(socketOf() as never)).toBe(closing === 0 ? last : null);
+});
+
+it('destroys a carrier that arrives after its socket broke', () => {
+  const { socket, stream, closed, carrier } = arriving();
+  socket.emit('error', new Error('reset'));
+  socket.emit('close');
+  stream.arrived(carrier);
+  expect([closed, carrier.destroy, carrier.begin].map(({ mock }) => mock.calls.length)).toEqual([1, 1, 0]);
+});
+
+it('leaves the end to a carrier that has arrived', () => {
+  const { socket, stream, closed, carrier } = arriving();
+  stream.arrived(carrier);
+  stream.end();
+  socket.emit('close');
+  expect([closed, carrier.destroy, carrier.end].map(({ mock }) => mock.calls.length)).toEqual([0, 0, 1]);
+});
+
+it('serves each path of a shared server until its own transport leaves, and restores the server', () => {
+  const shouldUpgradeCallback = () => true;
+  const server = Object.assign(new EventEmitter(), { shouldUpgradeCallback });
+  const taken: string[] = [];
+  const take = (path: string) => takeUpgrades(server as never, path, () => taken.push(path));
+  const leave = take('/a');
+  const others = ['/b', '/c'].map(take);
+  leave();
+  others.push(take('/a'));
+  leave();
+  for (const url of ['/c?x', '/a', '/b']) server.emit('upgrade', { url, headers: { upgrade: 'WebSocket' } });
+  for (const stop of others) stop();
+  expect([taken.join(''), server.listenerCount('upgrade'), server.shouldUpgradeCallback]).toEqual([
+    '/c/a/b',
+    0,
+    shouldUpgradeCallback,
+  ]);
+});

@@ -1,0 +1,14 @@
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { Questions } from '../../../src/io/transport/gossip/questions.js';
+
+it('gives each question its own answer, and asks no more once all have ended', async () => {
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const asked: Uint8Array[] = [];
+  const questions = new Questions('a', (_, body) => asked.push(body));
+  const ends = Promise.allSettled([1, 2, 3].map(() => questions.who({ endpoint: () => ({}) } as never, undefined)));
+  questions.answered('b', new Questions('b', () => {}).answer(asked[1]!)!);
+  questions.close();
+  expect(await ends).toMatchObject([{ reason: { code: 'closed' } }, { value: 'b' }, { reason: { code: 'closed' } }]);
+  expect(vi.getTimerCount()).toBe(0);
+});

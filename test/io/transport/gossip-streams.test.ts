@@ -1,0 +1,88 @@
+import { EventEmitter } from 'node:events';
+import { expect, it, vi } from 'vitest';
+import { Counters } from '../../../src/io/transport/counters.js';
+import { Streams } from '../../../src/io/transport/gossip/streams.js';
+
+class MockSocket extends EventEmitter {
+  destroyed = false;
+  timeout = 0;
+  writableLength = 0;
+  readonly write = vi.fn<(bytes: Buffer, done?: (error?: Error) => void) => void>();
+  readonly end = vi.fn();
+  cork() {}
+  uncork() {}
+  setNoDelay() {}
+  setTimeout(ms: number) {
+    this.timeout = ms;
+  }
+  destroy() {
+    this.destroyed = true;
+    this.emit('close');
+  }
+}
+
+function setUp() {
+  const server = new EventEmitter();
+  const deliver = vi.fn();
+  const open = (bytes: Buffer) => {
+    const [kind, from] = bytes.toString().split(' ');
+    return { kind, from } as never;
+  };
+  const limits = { maxConnections: 2, maxFrameBytes: 100, handshakeTimeoutMs: 7, idleTimeoutMs: 30 };
+  const streams = new Streams(server as never, limits as never, new Counters(), { greet: vi.fn(), open, deliver });
+  const accept = (...packets: string[]) => {
+    const socket = new MockSocket();
+    server.emit('connection', socket);
+    socket.emit('data', Buffer.concat(packets.flatMap((text) => [Buffer.of(0, 0, 0, text.length), Buffer.from(text)])));
+    return socket;
+  };
+  const peer = { id: 'a', target: null, endpoint: () => null, sent: 0, sentBytes: 0, queuedBytes: 0, dropped: 0 };
+  return { accept, deliver, peer, send: (bytes = 1) => streams.send(peer as never, Buffer.alloc(bytes)) };
+}
+
+it('keeps greeted connections at the limit, and takes another when one has closed', () => {
+  const { accept } = setUp();
+  const sockets = [accept('greeting a'), accept('greeting b'), accept()];
+  expect(sockets.map(({ destroyed }) => destroyed)).toEqual([false, false, true]);
+  sockets[0]!.destroy();
+  expect(accept().destroyed).toBe(false);
+});
+
+it('reads nothing more after a message in the name of another peer', () => {
+  const { accept, deliver } = setUp();
+  expect(accept('greeting a', 'message a', 'message b', 'message a').destroyed).toBe(true);
+  expect(deliver).toHaveBeenCalledOnce();
+});
+
+it('answers on the newer connection when the older one closes, until that ends too', () => {
+  const { accept, send } = setUp();
+  const older = accept('greeting a');
+  const newer = accept('greeting a');
+  older.destroy();
+  expect(send()).toBeNull();
+  newer.emit('end');
+  expect(send()).toBe('unreachable');
+});
+
+it('queues two frames of the largest size at most', () => {
+  const { accept, send } = setUp();
+  accept('greeting a').writableLength = 150;
+  expect([send(50), send(51)]).toEqual([null, 'queue-full']);
+});
+
+it('counts bytes as queued until they are written or lost', () => {
+  const { accept, send, peer } = setUp();
+  const socket = accept('greeting a');
+  for (const bytes of [1, 2, 3]) send(bytes);
+  expect(peer.queuedBytes).toBe(18);
+  for (const [bytes, done] of socket.write.mock.calls) done?.(bytes.length === 3 ? new Error('reset') : undefined);
+  expect(peer).toMatchObject({ queuedBytes: 0, sent: 2, dropped: 1 });
+});
+
+it('ends an idle connection later than its dialer would, and destroys it if it stays open', () => {
+  const socket = setUp().accept('greeting a');
+  socket.emit('timeout');
+  expect([socket.timeout, socket.end.mock.calls.length, socket.destroyed]).toEqual([60, 1, false]);
+  socket.emit('timeout');
+  expect(socket.destroyed).toBe(true);
+});

@@ -1,0 +1,34 @@
+import { EventEmitter } from 'node:events';
+import { expect, it, vi } from 'vitest';
+import { openPort } from '../../../src/io/transport/worker/message-port.js';
+
+const listeners = () => ({ message: vi.fn(), unreadable: vi.fn(), gone: vi.fn() });
+
+it.each([
+  ['exit', 'gone'],
+  ['close', 'gone'],
+  ['messageerror', 'unreadable'],
+] as const)('reports %s as %s, and leaves no listener', (name, event) => {
+  const worker = Object.assign(new EventEmitter(), { postMessage() {} });
+  const events = listeners();
+  const port = openPort(worker, events);
+  worker.emit(name);
+  port.close();
+  expect([events[event].mock.calls.length, worker.eventNames()]).toEqual([1, []]);
+});
+
+it('reads the global scope of a worker until it is closed, and does not end the worker', () => {
+  const scope = Object.assign(new EventTarget(), { postMessage() {}, close: vi.fn() });
+  const events = listeners();
+  const port = openPort(scope, events);
+  scope.dispatchEvent(new MessageEvent('message', { data: 1 }));
+  port.close();
+  scope.dispatchEvent(new MessageEvent('message', { data: 2 }));
+  expect([events.message.mock.calls, scope.close.mock.calls]).toEqual([[[1]], []]);
+});
+
+it('starts and closes a MessagePort', () => {
+  const port = Object.assign(new EventTarget(), { postMessage() {}, start: vi.fn(), close: vi.fn() });
+  openPort(port, listeners()).close();
+  expect([port.start.mock.calls.length, port.close.mock.calls.length]).toEqual([1, 1]);
+});

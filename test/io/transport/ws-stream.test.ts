@@ -1,0 +1,54 @@
+import { EventEmitter } from 'node:events';
+import { expect, it, vi } from 'vitest';
+import { MAX_MESSAGE_BYTES } from '../../../src/io/transport/websocket/message.js';
+import { WsStream } from '../../../src/io/transport/websocket/node/ws-stream.js';
+
+function dial() {
+  const send = vi.fn<(part: Uint8Array, sent?: (error?: Error) => void) => void>();
+  const ws = Object.assign(new EventEmitter(), { OPEN: 1, readyState: 1, send, terminate: vi.fn(), close: vi.fn() });
+  const stream = new WsStream(ws as never, null, { remote: 'b', host: 'b', keepAliveMs: 1200, certified: true });
+  const closed = vi.fn();
+  stream.begin({ connected() {}, data() {}, closed });
+  return { ws, stream, closed, written: vi.fn() };
+}
+
+it.each([2 * MAX_MESSAGE_BYTES + 1, 3 * MAX_MESSAGE_BYTES])(
+  'a write of %i bytes ends when its last part has left',
+  (bytes) => {
+    const { ws, stream, written } = dial();
+    stream.write(new Uint8Array(bytes), written);
+    expect(ws.send.mock.calls.map(([, sent]) => (sent?.(), written.mock.calls.length))).toEqual([0, 0, 1]);
+  },
+);
+
+it('a failed write does not count as written', () => {
+  const { ws, stream, written } = dial();
+  stream.write(Uint8Array.of(1), written);
+  ws.send.mock.lastCall![1]!(new Error('reset'));
+  expect(written).not.toHaveBeenCalled();
+});
+
+it('an error ends the WebSocket at once, and is reported', () => {
+  const { ws, closed } = dial();
+  const error = new Error('reset');
+  ws.emit('error', error);
+  expect(ws.terminate).toHaveBeenCalledOnce();
+  ws.emit('close');
+  expect(closed.mock.calls).toEqual([[error, undefined]]);
+});
+
+it.each([
+  ['end', 1, 0],
+  ['destroy', 0, 1],
+] as const)('%s closes %i times and terminates %i times', (method, ...counts) => {
+  const { ws, stream } = dial();
+  stream[method]();
+  expect([ws.close.mock.calls.length, ws.terminate.mock.calls.length]).toEqual(counts);
+});
+
+it('a dialed socket gets keep-alive, and has no valid certificate without TLS', () => {
+  const { ws, stream } = dial();
+  const setKeepAlive = vi.fn();
+  ws.emit('upgrade', { socket: { setKeepAlive } });
+  expect([setKeepAlive.mock.calls, stream.certificate?.problem]).toEqual([[[true, 2000]], 'it came without TLS']);
+});
