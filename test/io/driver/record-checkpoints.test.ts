@@ -46,3 +46,7 @@ it('checkpoints of records are written one at a time, and go on after each failu
     expect([written.mock.calls.length, report.mock.calls.length]).toEqual([count, count]);
   }
 });
+
+it('the distance between checkpoints follows the last one, not the sum of all', async () => {
+  expect(await checkpointsAfter([1000, 3000, 3000, 3000], 2000)).toEqual([1, 2, 3, 4]);
+});

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { EncryptedJournal } from '../../../src/entries/storage/encrypted.js';
 import { MemoryJournal } from '../../../src/entries/storage/memory.js';
+import { checkpoint } from '../../../src/io/driver/checkpoint.js';
 import { replayGroup } from '../../../src/io/driver/replay-group.js';
 import { entry, source } from '../storage/records.js';
 
@@ -35,4 +36,17 @@ it.each(['record', 'checkpoint'])('refuses an encrypted %s', async (kind) => {
   if (kind === 'record') await journal.append([entry('g', 1)]);
   else await journal.checkpoint('g', source('state'), { keepFrom: 1, carry: [] });
   await expect(replay(below)).rejects.toMatchObject({ code: 'journal-key' });
+});
+
+it('waits for a checkpoint that is under way, also after a second one was refused', async () => {
+  const journal = new MemoryJournal();
+  async function* slowly() {
+    for (let turn = 0; turn < 3; turn++) await new Promise((resolve) => setImmediate(resolve));
+    yield* source('state');
+  }
+  const options = { keepFrom: 1, carry: [] };
+  const first = checkpoint(journal, 'g', slowly(), options);
+  await expect(checkpoint(journal, 'g', source('other'), options)).rejects.toThrow();
+  expect(await replay(journal)).toEqual(['state']);
+  await first;
 });

@@ -1,4 +1,4 @@
-import { expect, it, vi } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import type { ByteStream, ByteStreamListener } from '../../../src/io/transport/stream/byte-stream.js';
 import { Connection, type ConnectionOwner } from '../../../src/io/transport/stream/connection.js';
 import { Pulse } from '../../../src/io/transport/stream/pulse.js';
@@ -50,15 +50,41 @@ it('a peer that pings again and again, and reads no answer, fills no memory', as
 });
 
 it('writes the first 32 messages of a turn before the turn ends', () => {
-  const stream = new StuckStream();
-  const write = vi.spyOn(stream, 'write');
-  const connection = connect(stream);
-  const names = { cluster: 'c', id: 'b', incarnation: 'i', to: 'a' };
-  connection.open({ ...names, version: 1, maxFrameBytes: 1000, nonce: null, features: [] }, 0);
+  const { connection, write } = opened();
   const writes = Array.from({ length: 40 }, () => {
     connection.send(1, 'calls', Uint8Array.of(7));
     return write.mock.calls.length;
   });
-  connection.destroy();
   expect(writes.indexOf(1) + 1).toBe(32);
+});
+
+function opened() {
+  const stream = new StuckStream();
+  const write = vi.spyOn<ByteStream, 'write'>(stream, 'write');
+  const connection = connect(stream);
+  const names = { cluster: 'c', id: 'b', incarnation: 'i', to: 'a' };
+  connection.open({ ...names, version: 1, maxFrameBytes: 1000, nonce: null, features: [] }, 0);
+  onTestFinished(() => connection.destroy());
+  return { connection, write };
+}
+
+it('counts a write that is under way against the limit, until it ends', async () => {
+  const { connection, write } = opened();
+  const send = (bytes: number) => connection.send(1, 'c', new Uint8Array(bytes));
+  send(588); // 600 bytes with its header and the name of the channel
+  await Promise.resolve();
+  expect([send(396), send(395)]).toEqual(['queue-full', null]);
+  write.mock.lastCall![1]();
+  expect([connection.queuedBytes, write.mock.calls.length]).toEqual([400, 2]);
+});
+
+it('writes the rest once when it closes during a write', async () => {
+  const { connection, write } = opened();
+  for (const byte of [1, 2, 3]) {
+    connection.send(1, 'c', Uint8Array.of(byte));
+    await Promise.resolve();
+  }
+  void connection.close(1000);
+  write.mock.calls[0]![1]();
+  expect(write.mock.calls.map(([bytes]) => bytes.at(-1))).toEqual([1, 3]);
 });
