@@ -53,7 +53,7 @@ export class FakeNatsBuckets {
       status: () => [],
       publish: (_: string, text: string) => this.#subscribers.forEach((each) => each(null, { string: () => text })),
       subscribe: (_: string, { callback }: { callback: Subscriber }) => this.#subscribers.push(callback),
-      request: async (subject: string) => ({ json: () => this.stream(subject.split('.').at(-1)!) }),
+      request: async (subject: string) => ({ json: () => this.stream(subject.split('.').at(-1)) }),
       close: async () => {},
     };
     const streams = {

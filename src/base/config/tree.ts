@@ -1,3 +1,4 @@
+import { isDate } from '../core/date.js';
 import { isPlain } from '../core/is-plain.js';
 import { Secret } from './secret.js';
 import type { ConfigValues } from './source.js';
@@ -98,10 +99,6 @@ export function isSame(one: unknown, other: unknown): boolean {
     names.length === Object.keys(other).length &&
     names.every((name) => Object.hasOwn(other, name) && isSame(one[name], other[name]))
   );
-}
-
-function isDate(value: unknown): boolean {
-  return Object.prototype.toString.call(value) === '[object Date]';
 }
 
 /** Freezes groups and lists. What a schema made of other classes stays as it is. */

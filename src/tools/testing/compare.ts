@@ -1,4 +1,5 @@
 import { isBytes } from '../../base/core/bytes.js';
+import { isDate } from '../../base/core/date.js';
 
 /** How long a value may get in a message. */
 const SHOWN_CHARACTERS = 200;
@@ -36,7 +37,7 @@ function partsOf(value: unknown): Parts | null {
   if (Array.isArray(value)) return { kind: 'array', parts: new Map(value.entries()) };
   if (value instanceof Map) return { kind: 'map', parts: new Map([...value].entries()) };
   if (value instanceof Set) return { kind: 'set', parts: new Map([...value].entries()) };
-  if (value instanceof Date) return { kind: 'date', parts: new Map([['time', value.getTime()]]) };
+  if (isDate(value)) return { kind: 'date', parts: new Map([['time', value.getTime()]]) };
   return { kind: 'object', parts: new Map(Object.entries(value)) };
 }
 

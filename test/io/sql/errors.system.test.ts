@@ -1,7 +1,7 @@
 import { createPool, type Pool } from 'mysql2/promise';
 import pg from 'pg';
 import { expect, it } from 'vitest';
-import { BranchFence, Database, mysqlDatabase, postgresDatabase } from '../../../src/entries/transaction.js';
+import { BranchFence, type Database, mysqlDatabase, postgresDatabase } from '../../../src/entries/transaction.js';
 import { isFinal } from '../../../src/services/transaction/coordinator/errors.js';
 import { ALL_SERVERS, onDatabases } from '../../services/transaction/databases.js';
 

@@ -1,4 +1,4 @@
-import { Socket } from 'node:dgram';
+import type { Socket } from 'node:dgram';
 import { openUdpTransport, type UdpTransport, type UdpTransportOptions } from '../../../src/entries/transport/udp.js';
 
 export const LOOPBACK = { host: '127.0.0.1', port: 0 };

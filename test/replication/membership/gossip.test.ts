@@ -78,7 +78,7 @@ describe('a member', () => {
 
   it.each([{ a: '1' }, { a: '1', b: '3' }, { a: '1', b: '2', c: '3' }])('tells that metadata became %j', (metadata) => {
     const solo = new Solo().meet(memberOf('x', { metadata: { a: '1', b: '2' } }));
-    solo.gossip('x', memberOf('x', { incarnation: 1, metadata: metadata as Record<string, string> }));
+    solo.gossip('x', memberOf('x', { incarnation: 1, metadata }));
     expect(solo.told('updated')).toHaveLength(1);
   });
 

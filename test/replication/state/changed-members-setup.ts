@@ -1,5 +1,5 @@
 import { counter, defineState, type Replica } from '../../../src/entries/state.js';
-import { StateCluster } from './cluster.js';
+import type { StateCluster } from './cluster.js';
 
 export const adds = defineState(
   { adds: counter() },

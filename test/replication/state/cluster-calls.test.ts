@@ -17,7 +17,7 @@ function operate() {
   const node = { status: () => ({ id: 'a', leader: 'a' }), changeMembers: vi.fn(), transferLeadership: vi.fn() };
   const ask = vi.fn((request: object) => answerOperator({ node } as never, request as never, undefined));
   const calls = clusterCalls({
-    route: { ask, problems: [] } as never,
+    route: { ask, problems: [] },
     clock: time.clock,
     random: () => 1,
     callTimeoutMs: 1000,

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect } from 'vitest';
-import type { JobEngine, JobLimits, NewJob, Settlement, StoredJob } from '../../../src/entries/jobs.js';
+import type { JobEngine, JobLimits, NewJob, StoredJob } from '../../../src/entries/jobs.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { ModelEngine } from './model-engine.js';
 
@@ -57,7 +57,7 @@ async function play(engine: JobEngine, queue: string, steps: readonly Step[], ha
     if (type === 'remove') return engine.remove(queue, [ids[pick % ids.length]!]);
     const texts = { outcome: name, progress: `progress of ${name}`, checkpoint: `checkpoint of ${name}` };
     const job = held.at(-1 - (pick % Math.min(held.length, 4)))!;
-    return engine.settle(queue, [{ ...job, type, ...texts, ttlMs: ms, delayMs: ms } as Settlement]);
+    return engine.settle(queue, [{ ...job, type, ...texts, ttlMs: ms, delayMs: ms }]);
   };
   const answers: unknown[] = [];
   for (const one of steps) answers.push(await answerTo(one, `step${answers.length}`));

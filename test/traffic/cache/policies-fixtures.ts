@@ -1,4 +1,4 @@
-import { Cache, Lru, type Entry, type EvictionPolicyClass } from 'quorate/cache';
+import { Cache, type Lru, type Entry, type EvictionPolicyClass } from 'quorate/cache';
 import { seededRandom } from 'quorate/core';
 
 /** A cache that gets what it lacks, and what it gave up. */

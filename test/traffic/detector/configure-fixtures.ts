@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { isQuorateError } from '../../../src/entries/core.js';
-import { configureNfdS, UnattainableQualityError, type NfdSRequirements } from '../../../src/entries/detector.js';
+import { configureNfdS, type UnattainableQualityError, type NfdSRequirements } from '../../../src/entries/detector.js';
 
 /** What the configuration throws. */
 export function refusal(requirements: NfdSRequirements): UnattainableQualityError | undefined {

@@ -1,6 +1,6 @@
 import type { RequestListener } from 'node:http';
 import { balancedFetch, type BalancedFetch } from 'quorate/http';
-import { VirtualClock } from 'quorate/testing';
+import type { VirtualClock } from 'quorate/testing';
 import { SmallServer } from '../health/node/small-server.js';
 
 /** A real server, and how busy it seems. */

@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import { MemoryJournal } from '../../../../src/entries/storage/memory.js';
+import type { MemoryJournal } from '../../../../src/entries/storage/memory.js';
 import { type AnyCommitProtocol } from '../../../../src/entries/transaction/commit.js';
 import { CommitJournal } from '../../../../src/services/transaction/commit/journal.js';
 

@@ -9,7 +9,7 @@ import {
   type ReplayResult,
 } from '../../../../src/entries/testing.js';
 import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
-import { ZabNode } from '../../../../src/entries/zab.js';
+import type { ZabNode } from '../../../../src/entries/zab.js';
 
 const members: Record<NodeId, null> = { a: null, b: null, c: null };
 
