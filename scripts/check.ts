@@ -8,12 +8,10 @@ interface Outcome {
 
 /**
  * Everything that can be said of the project without running it: each step is an npm script of that name, and each runs
- * even if others fail, except those behind the build, which need it. Two lanes, because most steps keep one core busy.
+ * even if others fail, except those behind the build, which need it. Two lanes, because most steps keep one core busy,
+ * and lint takes about as long as all others.
  */
-const lanes = [
-  ['types', 'lint', 'docs'],
-  ['format', 'unused', 'build', 'package', 'size'],
-];
+const lanes = [['lint'], ['types', 'docs', 'format', 'unused', 'build', 'package', 'size']];
 
 async function runLane(steps: readonly string[]): Promise<Outcome[]> {
   const outcomes: Outcome[] = [];

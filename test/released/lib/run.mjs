@@ -14,7 +14,8 @@ for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.e
 
 /** Runs Node.js, and resolves with all that it said. Rejects with that unless it ends with 0. */
 async function runNode(lane, args) {
-  const env = { ...process.env, VITEST_POOL_ID: `${lane}` };
+  // Node.js reads extra certificates at each start, and no check needs them.
+  const env = { ...process.env, NODE_EXTRA_CA_CERTS: undefined, VITEST_POOL_ID: `${lane}` };
   const child = spawn(process.execPath, args, { cwd: CHECKOUT, env, timeout: LONGEST_MS, killSignal: 'SIGKILL' });
   running.add(child);
   let said = '';
