@@ -279,3 +279,20 @@ describe('MementoHash', () => {
     expect(memento.toJSON()).toMatchObject({ buckets: 10, removed: [] });
   });
 });
+
+it.each(algorithms)('$name hashing keeps no trace of nodes that left and came back', ({ make }) => {
+  for (const count of [5, 6, 9]) {
+    const nodes = all.slice(0, count);
+    const changed = make(nodes);
+    const fresh = make(nodes);
+    for (const node of nodes.slice(-2)) {
+      changed.remove(node);
+      changed.add(node);
+    }
+    for (const node of nodes.slice(0, 2)) {
+      changed.remove(node);
+      fresh.remove(node);
+    }
+    expect(someKeys.map((key) => changed.get(key))).toEqual(someKeys.map((key) => fresh.get(key)));
+  }
+});

@@ -177,4 +177,11 @@ export const hashingMutants: readonly Mutant[] = [
     find: 'own ^ SKIP',
     replace: 'own',
   },
+  {
+    name: 'a bucket that comes back leaves its replacement with a wrong position',
+    suite: 'test/base/hashing/buckets.test.ts',
+    file: 'base/hashing/anchor.ts',
+    find: 'this.#L[this.#W[count]!] = count;',
+    replace: 'this.#L[this.#W[count]!] = bucket;',
+  },
 ];

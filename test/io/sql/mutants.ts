@@ -32,4 +32,11 @@ export const sqlMutants: readonly Mutant[] = [
     find: 'hasWritten ||= !',
     replace: 'hasWritten = !',
   },
+  {
+    name: 'the clock of MySQL follows the zone of the session',
+    suite: 'test/io/sql/statements.test.ts',
+    file: 'io/sql/session.ts',
+    find: 'UTC_TIMESTAMP(6)',
+    replace: 'CURRENT_TIMESTAMP(6)',
+  },
 ];

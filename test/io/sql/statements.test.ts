@@ -3,6 +3,8 @@ import { Database, type Query } from '../../../src/entries/transaction.js';
 import { controlOf, mayEnd } from '../../../src/io/sql/ending.js';
 import { cut } from '../../services/transaction/intercept.js';
 import { ignore, muteWarnings } from './statement-cases.js';
+import { MICROS } from '../../../src/io/sql/session.js';
+import { NOW } from '../../../src/services/transaction/store/bulk-writes.js';
 
 it('warns of work that ends its transaction, and does not repeat it', async () => {
   const warnings = muteWarnings();
@@ -38,4 +40,11 @@ it('asks the server only after statements that may have ended the transaction', 
   const texts = ['(SELECT 1);', 'SET @a = 1', 'SET autocommit = 1', 'CALL pay()', 'SELECT 1; COMMIT'];
   expect(texts.map((text) => mayEnd('mysql', text))).toEqual([false, false, true, true, true]);
   expect(texts.map((text) => mayEnd('postgres', text))).toEqual([false, false, false, false, true]);
+});
+
+it.each([
+  ['microseconds', MICROS],
+  ['milliseconds', NOW],
+])('asks MySQL for the time in %s by UTC, not by the zone of the session', (_, { mysql }) => {
+  expect(mysql).toMatch(/'1970-01-01', UTC_TIMESTAMP\([36]\)/);
 });

@@ -375,4 +375,11 @@ export const stateMutants: readonly Mutant[] = [
     find: "listed.voter ? 'voter' : 'learner'",
     replace: "'voter'",
   },
+  {
+    name: 'probes stop when the first of several watches ends',
+    suite: 'test/replication/state/watch.test.ts',
+    file: 'replication/state/watches/watches.ts',
+    find: 'this.#open.delete(watch) && this.#open.size === 0 && this.#stopProbing()',
+    replace: 'this.#open.delete(watch) && this.#stopProbing()',
+  },
 ];

@@ -4,6 +4,10 @@ import { openTestCluster, openTestState } from '../../../src/entries/state/testi
 import { intercept } from '../../io/requests/intercept.js';
 import { ids, StateCluster } from './cluster.js';
 import { ran, collections, state, follow } from './watch-setup.js';
+import { pauseInBackground } from '../../../src/base/waiting/index.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { READ } from '../../../src/replication/state/watches/protocol.js';
+import { Watches } from '../../../src/replication/state/watches/watches.js';
 
 describe('a watch gives the answer, and the next one after a change', () => {
   it.each<[string, unknown[], string, unknown[], unknown[]]>([
@@ -247,4 +251,31 @@ describe('a watch is refused', () => {
   ])('with %s', (message, query, args) => {
     expect(() => new StateCluster<typeof state>().client(state).watch(query as 'sum', args as [])).toThrow(message);
   });
+});
+
+it('probes the member once a period until the last of several watches ends', async () => {
+  const clock = new VirtualClock();
+  let probes = 0;
+  const watches = new Watches({
+    definition: state,
+    clock,
+    random: () => 0,
+    callTimeoutMs: 1000,
+    maxWatches: 3,
+    reporting: {},
+    ask: async (request, { signal }) => (request === READ ? probes++ : pauseInBackground(clock, 60_000, signal)),
+    asked: () => 'a',
+    news: () => new AbortController().signal,
+    repeated: (_, ask) => ask(),
+  });
+  const open = ['a', 'b', 'c'].map((key) => watches.open('get', [key]));
+  const reads = open.map((watch) => watch.next());
+  const counts: number[] = [];
+  for (const watch of open) {
+    await watch.return();
+    await clock.run(1500);
+    counts.push(probes);
+  }
+  await Promise.all(reads);
+  expect(counts).toEqual([1, 2, 2]);
 });

@@ -278,3 +278,30 @@ describe('addMany', () => {
     await expect(added).rejects.toMatchObject({ code: 'queue-full', outcome: 'unknown', message });
   });
 });
+
+it('keeps the order of a key while several of its jobs wait for open transactions', async () => {
+  const world = new World();
+  const engine = recording();
+  const commits = [deferred(), deferred()];
+  const add: JobEngine['add'] = async (jobs, options) => {
+    const commit = commits[Number(jobs[0]!.input)];
+    if (commit && options?.givesWay) throw new QuorateError('conflict', 'a transaction has the id');
+    await commit?.promise;
+    return engine.add(jobs, options);
+  };
+  const queue = world.open({ add }).queue('q');
+  const added: Promise<unknown>[] = [];
+  const send = (input: number, key: string) => {
+    added.push(queue.add(input, { key }));
+    return world.run(20);
+  };
+  await send(0, 'k');
+  await send(1, 'k');
+  commits[0]!.resolve();
+  await world.run(20);
+  await send(2, 'k');
+  await send(3, 'other');
+  commits[1]!.resolve();
+  await world.end(Promise.all(added));
+  expect(engine.requests.flat()).toEqual([0, 3, 1, 2]);
+});

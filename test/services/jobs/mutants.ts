@@ -146,4 +146,18 @@ export const jobsMutants: readonly Mutant[] = [
     find: 'if (count === 0) return;',
     replace: 'return;',
   },
+  {
+    name: 'a job overtakes the second of its key that waits aside',
+    suite: 'test/services/jobs/adding.test.ts',
+    file: 'services/jobs/adder.ts',
+    find: 'if (this.#linesAside.get(line) === request) this',
+    replace: 'if (this.#linesAside.has(line)) this',
+  },
+  {
+    name: 'dead jobs are kept only as long as done ones',
+    suite: 'test/services/jobs/queue.test.ts',
+    file: 'services/jobs/rules.ts',
+    find: "retentionOf('keep.dead', keep.dead, 30 * DAY_MS)",
+    replace: "retentionOf('keep.dead', keep.dead ?? keep.done, 30 * DAY_MS)",
+  },
 ];

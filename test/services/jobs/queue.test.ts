@@ -4,6 +4,7 @@ import { VirtualClock } from '../../../src/entries/testing.js';
 import { changeJobs, countQueues, retryDead } from '../../../src/services/jobs/operate.js';
 import { ModelEngine } from './model-engine.js';
 import { away, never, range, World } from './world.js';
+import { rulesOf } from '../../../src/services/jobs/rules.js';
 
 it('runs a parent with the results of its children, after a retry of one', async () => {
   const [clock, onError] = [new VirtualClock(), vi.fn()];
@@ -261,4 +262,18 @@ describe('finished jobs', () => {
       { ...done, state: 'dead', maxAgeMs: 30 * 86_400_000 },
     ]);
   });
+});
+
+it.each([
+  ['done', 'maxAgeMs'],
+  ['done', 'maxCount'],
+  ['dead', 'maxAgeMs'],
+  ['dead', 'maxCount'],
+] as const)('leaves the other defaults when only keep.%s.%s is set', (state, limit) => {
+  const expected = {
+    done: { maxAgeMs: 86_400_000, maxCount: 10_000 },
+    dead: { maxAgeMs: 30 * 86_400_000, maxCount: 10_000 },
+  };
+  expected[state][limit] = 7;
+  expect(rulesOf('q', { keep: { [state]: { [limit]: 7 } } }).keep).toEqual(expected);
 });

@@ -226,4 +226,11 @@ export const supervisorMutants: readonly Mutant[] = [
     find: 'if (size <= maxBytes) return;',
     replace: 'if (size <= maxBytes || existsSync(`${output}.old`)) return;',
   },
+  {
+    name: 'a group is known only with both its leader and a marked member',
+    suite: 'test/tools/supervisor/processes.test.ts',
+    file: 'tools/supervisor/run/processes.ts',
+    find: '=== leader.startTicks || marked.some(',
+    replace: '=== leader.startTicks && marked.some(',
+  },
 ];

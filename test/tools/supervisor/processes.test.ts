@@ -1,5 +1,7 @@
+import fs from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { describe, expect, it } from 'vitest';
-import { parseStat } from '../../../src/tools/supervisor/run/processes.js';
+import { parseStat, remainsOf } from '../../../src/tools/supervisor/run/processes.js';
 
 /** A line of `/proc/PID/stat`. */
 function stat(name: string, state = 'S'): string {
@@ -14,5 +16,53 @@ describe('a line of /proc/PID/stat', () => {
 
   it.each(['', 'none\n', '12 (sh) S 1', '(sh) S 1 2 3'])('is refused when it is %j', (text) => {
     expect(parseStat(text)).toBeNull();
+  });
+});
+
+describe('the remains of a process', () => {
+  /** Above any real pid. The pids and groups of the cases count from it. */
+  const BASE = 10_000_000;
+  const leader = { pid: 0, group: 0, ticks: 22, state: 'S', environment: '' };
+  const child = { ...leader, pid: 1 };
+  const marked = { ...leader, pid: 2, environment: 'A=1\0RUN=1\0' };
+
+  /** The pids that are found in a mock of `/proc`. */
+  function remainsAmong(processes: readonly (typeof leader)[], boot = 'now'): number[] {
+    const files = new Map<unknown, string>([['/proc/sys/kernel/random/boot_id', 'now\n']]);
+    for (const { pid, group, ticks, state, environment } of processes) {
+      files.set(
+        `/proc/${BASE + pid}/stat`,
+        `${BASE + pid} (sh) ${state} 1 ${BASE + group} ${'0 '.repeat(16)}${ticks} 0`,
+      );
+      files.set(`/proc/${BASE + pid}/environ`, environment);
+    }
+    const { readdirSync, readFileSync } = fs;
+    Object.assign(fs, {
+      readdirSync: () => processes.map(({ pid }) => String(BASE + pid)),
+      readFileSync: (path: string) => files.get(path) ?? '',
+    });
+    syncBuiltinESMExports();
+    try {
+      return remainsOf({ pid: BASE, startTicks: '22', boot }, 'RUN=1').map(({ pid }) => pid - BASE);
+    } finally {
+      Object.assign(fs, { readdirSync, readFileSync });
+      syncBuiltinESMExports();
+    }
+  }
+
+  it.each([
+    ['include the group of a leader that runs', [leader, child], [0, 1]],
+    ['include the group of a dead leader if a member has the mark', [child, marked], [1, 2]],
+    ['include what has the mark in another group, which vouches for no group', [child, { ...marked, group: 2 }], [2]],
+    ['exclude the group of a later process with the same pid', [{ ...leader, ticks: 23 }, child], []],
+    ['exclude other groups', [leader, { ...child, group: 1 }], [0]],
+    ['exclude zombies', [leader, { ...child, state: 'Z' }], [0]],
+    ['exclude similar marks', [{ ...marked, environment: 'RUN=12\0RERUN=1\0' }], []],
+  ])('%s', (_, processes, expected) => {
+    expect(remainsAmong(processes)).toEqual(expected);
+  });
+
+  it('are none after a reboot', () => {
+    expect(remainsAmong([leader, child, marked], 'earlier')).toEqual([]);
   });
 });

@@ -177,4 +177,11 @@ export const healthMutants: readonly Mutant[] = [
     find: 'if (isHealthy(node)) listener(node);',
     replace: 'listener(node);',
   },
+  {
+    name: 'an aborted signal stops a rollback',
+    suite: 'test/traffic/health/rolling-restart.test.ts',
+    file: 'traffic/health/rolling-restart.ts',
+    find: 'const signal = rollingBack ? undefined : this.#options.signal;',
+    replace: 'const signal = this.#options.signal;',
+  },
 ];

@@ -362,3 +362,16 @@ it('stops no further node when one that was restarted has fallen ill since', asy
   const error = await time.rejection(rollingRestart([...'abcd'], actions, { clock: time.clock, noticeMs: 0 }));
   expect([error, stopped]).toMatchObject([{ node: 'd', step: 'check' }, ['a', 'b', 'c']]);
 });
+
+it.each(NODES)('rolls all back although the signal aborts while %s fails to become healthy', async (broken) => {
+  const fleet = new Fleet();
+  const controller = new AbortController();
+  const isHealthy = (node: string): boolean => {
+    if (node !== broken || fleet.versions.get(node) === 1) return true;
+    controller.abort();
+    return false;
+  };
+  await fleet.restart({ signal: controller.signal, healthyDeadlineMs: 200 }, { ...fleet.previous, isHealthy });
+  expect(controller.signal.aborted).toBe(true);
+  expect([...fleet.versions.values()]).toEqual([1, 1, 1]);
+});

@@ -240,4 +240,11 @@ export const httpMutants: readonly Mutant[] = [
     find: 'server.idle = undefined;',
     replace: '',
   },
+  {
+    name: 'a closing proxy waits only for the first of its requests',
+    suite: 'test/traffic/http/reverse-proxy.test.ts',
+    file: 'traffic/http/node/proxy-host.ts',
+    find: 'else if (this.#exchanges.size === 0) this.#whenIdle();',
+    replace: 'else this.#whenIdle();',
+  },
 ];

@@ -818,3 +818,20 @@ describe('reverseProxy', () => {
     expect(checks).toBe(0);
   });
 });
+
+it('closes only after the last of several open requests', async () => {
+  const [arrived, arrive] = signal();
+  const ends = new Map<string | undefined, () => void>();
+  const bench = await ProxyBench.before(({ url }, response) => {
+    ends.set(url, () => void response.end(url));
+    if (ends.size === 3) arrive();
+  });
+  const requests = ['/a', '/b', '/c'].map((path) => ({ path, answer: bench.ask({ path }) }));
+  await arrived;
+  const closing = bench.proxy.close();
+  for (const { path, answer } of requests) {
+    ends.get(path)!();
+    expect(await answer).toMatchObject({ status: 200, body: path });
+  }
+  await closing;
+});

@@ -157,6 +157,12 @@ const bugs: Readonly<Record<string, readonly (readonly [string, string, string, 
   ],
   'grpc/client-answers': [
     [
+      'the codecs of a gRPC client come before that of the service',
+      'grpc/client.ts',
+      '[codec, ...given]',
+      '[...given, codec]',
+    ],
+    [
       'an answer without a status has succeeded',
       'grpc/client-stream.ts',
       'this.#end(errorOfEnd(this.#stream!, this.#request.connection, undefined))',

@@ -44,4 +44,11 @@ export const rangesMutants: readonly Mutant[] = [
     find: 'reader.round < MAX_ROUNDS ? reply : null',
     replace: 'reply',
   },
+  {
+    name: 'an emptied last page stays',
+    suite: 'test/replication/merge/ranges/range-set.test.ts',
+    file: 'replication/merge/ranges/range-set.ts',
+    find: 'if (this.#pages[number]?.keys.length === 0) this.#pages.splice(number, 1);',
+    replace: 'if (this.#pages[first]?.keys.length === 0) this.#pages.splice(first, 1);',
+  },
 ];

@@ -29,3 +29,11 @@ it.each([1, 7, 600])('lists, sums and divides ranges across pages that were fill
   for (const key of left) set.set(key, 'v2');
   check(left, 'v2');
 });
+
+it.each([0, 1, 2])('finds all other keys after page %i of three full ones was emptied', (page) => {
+  const keys = Array.from({ length: 3 * 256 }, (_, at) => `k${1000 + at}`);
+  const set = new RangeSet();
+  for (const key of keys) set.set(key, 'v1');
+  for (const key of keys.splice(page * 256, 256)) set.delete(key);
+  expect(keys.filter((key) => !set.delete(key))).toEqual([]);
+});

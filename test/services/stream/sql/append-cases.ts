@@ -93,4 +93,18 @@ export function appendCases(here: DatabasesHere): void {
       code: 'stream-deleted',
     });
   });
+
+  it('are refused as a whole, wherever an erased key is among their keys', async () => {
+    const stream = await streamOn(here.database, newName(), { ...versioned, partitions: 1 });
+    await stream.append({ key: 'x', data: 'x' });
+    await stream.erase('x');
+    for (const keys of ['xab', 'axb', 'abx']) {
+      const records = [...keys].map((key) => ({ key, data: key }));
+      await expect(here.database.transaction((query) => stream.append(records, { query }))).rejects.toMatchObject({
+        code: 'erased',
+      });
+      await expect(stream.append(records)).rejects.toThrow('the key "x"');
+    }
+    expect(await dataOf(stream)).toEqual([]);
+  });
 }

@@ -19,4 +19,11 @@ export const sqlStreamMutants: readonly Mutant[] = [
     find: '< locked.now - KNOWN_MS;',
     replace: '<= locked.now;',
   },
+  {
+    name: 'only the first key of an append is checked for erasure',
+    suite: 'test/services/stream/sql/on-sqlite.test.ts',
+    file: 'services/stream/sql/append.ts',
+    find: 'fresh.find((record) => this.#versionOf(lineOf(part, record.key!)) === ERASED)',
+    replace: 'fresh.find(() => this.#versionOf(lineOf(part, key)) === ERASED)',
+  },
 ];

@@ -4,7 +4,7 @@ import { gunzipSync, gzipSync } from 'node:zlib';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { deferred } from '../../../../src/base/waiting/index.js';
 import { meaningOf } from '../../../../src/entries/core.js';
-import { implement, RequestError, type Metadata } from '../../../../src/entries/rpc.js';
+import { implement, jsonCodec, RequestError, type Metadata } from '../../../../src/entries/rpc.js';
 import type { GrpcClientOptions } from '../../../../src/entries/rpc/grpc.js';
 import { VirtualClock } from '../../../../src/tools/testing/virtual-clock.js';
 import { envelope } from '../../../../src/traffic/rpc/envelopes.js';
@@ -339,4 +339,18 @@ describe('onMetadata', () => {
     void drain(download(1, { onMetadata: got.resolve }));
     expect(await got.promise).toMatchObject({ region: 'a' });
   });
+});
+
+it.each([
+  ['the codec of the service before those of the client', jsonCodec(), 'application/grpc+json'],
+  [
+    'the first codec of the client if that of the service lacks the method',
+    { ...jsonCodec(), of: () => undefined },
+    'application/grpc+first',
+  ],
+])('sends with %s', async (_, codec, expected) => {
+  const codecs = ['first', 'second'].map((name) => ({ ...jsonCodec(), type: `application/${name}` }));
+  const { client, heads } = await bare(onlyHead(NOT_FOUND), { codecs });
+  await failureOf(client.service({ ...kinds, codec }).write(1));
+  expect(heads).toMatchObject([{ 'content-type': expected }]);
 });
