@@ -20,7 +20,7 @@ describe('a pool of pg', () => {
     const Client = vi.fn(function () {
       return client;
     });
-    return { client, Client, listen: listenerOf({ Client: Client as never, options: 'settings' })! };
+    return { client, Client, listen: listenerOf({ Client: Client, options: 'settings' })! };
   }
 
   it('listens on a client of its own, until it is stopped', async () => {

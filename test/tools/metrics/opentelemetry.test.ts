@@ -118,7 +118,7 @@ it('callSpans record the seconds and the error of a call that fails', async () =
     clock.advance(1250);
     throw error;
   });
-  await expect(call('', { service: 'stock', method: 'reserve', metadata: {} } as never)).rejects.toBe(error);
+  await expect(call('', { service: 'stock', method: 'reserve', metadata: {} })).rejects.toBe(error);
   expect(telemetry.recorded).toMatchObject([['rpc.client.call.duration', 1.25, { 'error.type': 'internal' }]]);
   expect(telemetry.errors).toEqual(['sold out', error]);
 });
