@@ -54,6 +54,7 @@ describe.runIf(isInstalled('nginx'))('the proxy before nginx', () => {
     const bench = await ProxyBench.start([nginx.url]);
     const request = bench.open({ method: 'POST', headers: { connection: 'keep-alive' } }).on('error', () => {});
     expect((await answerTo(request.end(file))).status).toBe(413);
+    request.destroy(); // Node.js has no listener for a write that fails after the whole answer
   });
 
   it('lets nginx refuse a body before the client sends it', async () => {
