@@ -171,7 +171,8 @@ async function findStrategy(problem: Problem, optimize: Measure, limits: Problem
   const kinds = kindsOf(problem);
   const { columns, rows } = programOf(problem, kinds, optimize === 'load' || limits.load !== undefined);
   const unit = unitsOf(problem);
-  const limited = Object.entries(limits).map(([measure, max], i) => ({
+  const given = Object.entries(limits).filter(([measure]) => limits[measure as Measure] !== undefined);
+  const limited = given.map(([measure, max], i) => ({
     measure: measure as Measure,
     row: rows.length + i,
     max: max / unit[measure as Measure],

@@ -298,3 +298,8 @@ describe('options of optimalStrategy', () => {
     expect(await load({ system: and() })).toBe(0);
   });
 });
+
+it('a limit that is undefined is no limit', async () => {
+  const limits = { network: undefined as never };
+  expect((await optimalStrategy({ system: majority(['a', 'b', 'c']), limits })).load()).toBeCloseTo(2 / 3, 6);
+});
