@@ -129,3 +129,14 @@ it('encodeContext refuses runs that addDots does not make', () => {
   for (const a of [[], [1, 1], [3], [3, 4, 5, 6]])
     expect(() => encodeContext({ vector: {}, beyond: { a } })).toThrow('beyond.a');
 });
+
+it('a count of 0 is not encoded', () => {
+  expect(decodeContext(encodeContext({ vector: { a: 0, b: 2 }, beyond: {} })).vector).toEqual({ b: 2 });
+});
+
+it('runs are valid only under the id of a node', () => {
+  expect(['a', 'a b'].map((node) => isCausalContext({ vector: {}, beyond: { [node]: [2, 3] } }))).toEqual([
+    true,
+    false,
+  ]);
+});

@@ -94,3 +94,13 @@ it('writeDotted refuses a vector that would make the versions invalid', () => {
   for (const read of [{ 'a b': 1 }, { a: 0.5 }])
     expect(() => writeDotted({}, 'a', 'x', read as never)).toThrow('read is');
 });
+
+it('a merge with an older state brings no replaced value back', () => {
+  const older = { a: { count: 2, values: ['v2', 'v1'] } };
+  const newer = { a: { count: 3, values: ['v3'] } };
+  expect([mergeDotted(older, newer), mergeDotted(newer, older)]).toEqual([newer, newer]);
+});
+
+it.each([1.5, '1', Infinity])('versions with the count %o are not valid', (count) => {
+  expect(isDottedVersions({ a: { count, values: [] } })).toBe(false);
+});

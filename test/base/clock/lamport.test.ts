@@ -38,3 +38,8 @@ describe('compareLamportTimestamps', () => {
     expect(compareLamportTimestamps(a1, { ...a1 })).toBe(0);
   });
 });
+
+it('timestamps of one time are ordered by node, in both directions', () => {
+  const orders = [...'abc'].map((node) => compareLamportTimestamps({ time: 1, node }, { time: 1, node: 'b' }));
+  expect(orders).toEqual([-1, 0, 1]);
+});

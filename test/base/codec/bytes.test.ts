@@ -108,3 +108,11 @@ describe('counts and pieces', () => {
     expect(() => new ByteReader(Uint8Array.from(bytes))[part]()).toThrow(MalformedError);
   });
 });
+
+it('truncating never brings back bytes that were cut off', () => {
+  const writer = new ByteWriter();
+  for (const byte of [1, 2, 3]) writer.byte(byte);
+  writer.truncate(1);
+  writer.truncate(3);
+  expect([...writer.written()]).toEqual([1]);
+});

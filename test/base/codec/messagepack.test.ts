@@ -223,3 +223,15 @@ describe('what cannot be encoded', () => {
     expect(() => messagePackCodec({ maxValues: 0.5 })).toThrow('maxValues is 0.5');
   });
 });
+
+it('names the part that cannot be encoded, not a valid one before it', () => {
+  const value = { a: null, b: Uint8Array.of(1), c: [1, 2], d: undefined, e: NaN };
+  expect(() => codec.encode(value)).toThrow(/^e is NaN/);
+});
+
+it.each([
+  [0xed, 0x20, 0x80],
+  [0xed, 0xa0, 0x20],
+])('refuses a text with the damaged surrogate %i %i %i', (...bytes) => {
+  expect(() => codec.decode(Uint8Array.of(0xa3, ...bytes))).toThrow(MalformedError);
+});

@@ -263,3 +263,38 @@ describe('a secret', () => {
     expect(config.status().version).toBe(2);
   });
 });
+
+it('converts fractions, also for a schema whose paths hold objects', async () => {
+  const validate = (value: unknown) =>
+    typeof (value as ConfigValues)['ratio'] === 'number'
+      ? { value }
+      : { issues: [{ message: 'not a number', path: [{ key: 'ratio' }] }] };
+  expect(await read({ '~standard': { version: 1, vendor: 'test', validate } }, { ratio: '0.25' })).toEqual({
+    ratio: 0.25,
+  });
+});
+
+it('converts texts in each of several unions', async () => {
+  const server = z.union([z.object({ port: z.number() }), z.object({ isLocal: z.boolean() })]);
+  const given = { a: { port: '1' }, b: { isLocal: 'yes' }, c: { port: '3' } };
+  expect(await read(z.record(z.string(), server), given)).toEqual({
+    a: { port: 1 },
+    b: { isLocal: true },
+    c: { port: 3 },
+  });
+});
+
+it('keeps two settings apart that the schema spells alike', async () => {
+  const given = { maxSize: 1, max_size: 2 };
+  expect(await read(z.object({ maxSize: z.number(), max_size: z.number() }), given)).toEqual(given);
+});
+
+it('leaves each item of a refused list out of the message', async () => {
+  const schema = refusing(() => 'got hunter2, 1234', ['keys']);
+  await expect(read(schema, { keys: ['', 'hunter2', 1234n] })).rejects.toThrow(/: got …, …$/);
+});
+
+it('finds a secret that is not the first text of a copied group', async () => {
+  const schema = z.object({ a: z.object({ key: z.string().transform(secret) }), b: z.unknown() });
+  await expect(read(schema, { a: { host: 'h', key: 'k' }, b: '${a}' })).rejects.toThrow('contains the secret a.key');
+});

@@ -246,3 +246,25 @@ it('a config names an unknown setting that is added later, though its value stay
   await config.reload();
   expect(config.status()).toMatchObject({ version: 1, ignored: ['prot (changing)'] });
 });
+
+it('a config repeats a warning only after it was gone', async () => {
+  let warnings = ['a'];
+  const logged: string[] = [];
+  const source = { name: 'file', read: () => ({ values: { port: 1 }, warnings }) };
+  const { config } = await open([source], { log: (_, message) => logged.push(message) });
+  for (warnings of [['a', 'b'], ['b'], ['a', 'b']]) await config.reload();
+  expect(logged).toEqual(['a', 'b', 'a']);
+});
+
+it('a reload does not fail with the reload that it waits for', async () => {
+  const source = new ChangingSource({ port: 1 });
+  const { config } = await open([source]);
+  source.said = new Error('away');
+  const failing = config.reload();
+  while (source.reads < 2) await Promise.resolve();
+  source.said = { port: 2 };
+  expect(await Promise.allSettled([failing, config.reload()])).toMatchObject([
+    { status: 'rejected' },
+    { value: { port: 2 } },
+  ]);
+});

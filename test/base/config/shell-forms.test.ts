@@ -221,3 +221,12 @@ describe('a variable', () => {
     expect(config.value).toEqual({ a: { pin: '007', port: 80 } });
   });
 });
+
+it.each([
+  ['${MY-HOST}', 'h'],
+  ['${MY-PORT:80}', '80'],
+  ['${offset:+5}', 3],
+])('%s is %j: its sign is not an operator of a shell', async (a, wanted) => {
+  const { value } = await read(defaults({ a, offset: 3 }), environment({ variables: { 'MY-HOST': 'h' } }));
+  expect(value['a']).toBe(wanted);
+});

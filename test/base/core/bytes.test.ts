@@ -1,6 +1,7 @@
 import { runInNewContext } from 'node:vm';
 import { expect, it } from 'vitest';
 import { allocateBytes, checkBytes, copyBytes, isBytes } from '../../../src/entries/core.js';
+import { equalBytes } from '../../../src/base/core/bytes.js';
 
 it('gives zeroed pieces of any length that do not overlap', () => {
   const lengths = [0, 1, 64, 65, 100, 1024, 1025, 5000, 1024, 1000, 100_000];
@@ -35,4 +36,9 @@ it('knows bytes of another realm, and nothing else', () => {
     expect(isBytes(other)).toBe(false);
   }
   expect(() => checkBytes('command', 'abc')).toThrow('command is "abc"; it must be a Uint8Array');
+});
+
+it('takes bytes for equal only if length and content are the same', () => {
+  const equalsAbc = (text: string) => equalBytes(Buffer.from(text), Buffer.from('abc'));
+  expect(['abc', 'ab', 'abcd', 'xbc', 'abx'].filter(equalsAbc)).toEqual(['abc']);
 });

@@ -1,3 +1,4 @@
+import { runInNewContext } from 'node:vm';
 import { expect, test } from 'vitest';
 import { isShortage, reasonOf } from '../../../src/entries/core.js';
 
@@ -37,4 +38,8 @@ test.each([
   ['nothing', null, false],
 ])('whether this machine was short of something is told of %s', (_, error, expected) => {
   expect(isShortage(error)).toBe(expected);
+});
+
+test('an error of another realm is read as an error', () => {
+  expect(reasonOf(runInNewContext('new Error("no route")'))).toBe('no route');
 });

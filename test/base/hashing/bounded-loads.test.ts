@@ -166,3 +166,10 @@ it.each<[string, (loads: BoundedLoads) => unknown, Record<string, number>]>([
   for (let i = 0; i < 24; i++) loads.acquire('hot');
   expect(Object.fromEntries(loads.loads)).toEqual(expected);
 });
+
+it('stays with the first node if only nodes without points have room', () => {
+  const placement = (nodes: Nodes) => new HashRing(nodes, { pointsPerNode: 1 });
+  const loads = new BoundedLoads(['a'], { epsilon: 0, placement });
+  loads.add('light', 0.4);
+  for (let i = 0; i < 10; i++) expect(loads.acquire('key')?.node).toBe('a');
+});

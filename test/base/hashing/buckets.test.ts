@@ -7,6 +7,7 @@ import { derive32, mix32 } from '../../../src/base/hashing/mix.js';
 import { budget } from '../../budget.js';
 import { consistentHashSuite } from './consistent-hash-suite.js';
 import { moved, names } from './moved.js';
+import { checkBucketState } from '../../../src/base/hashing/bucket-hash.js';
 
 consistentHashSuite('AnchorHash', {
   make: (nodes) => new AnchorHash(nodes, { capacity: 100 }),
@@ -295,4 +296,9 @@ it.each(algorithms)('$name hashing keeps no trace of nodes that left and came ba
     }
     expect(someKeys.map((key) => changed.get(key))).toEqual(someKeys.map((key) => fresh.get(key)));
   }
+});
+
+it('a state with a negative bucket is refused', () => {
+  const state = { algorithm: 'anchor', buckets: 3, nodes: ['a', 'b'], removed: [-1] };
+  expect(() => checkBucketState(state, 'anchor')).toThrow('a removed bucket does not exist');
 });

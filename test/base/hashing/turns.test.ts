@@ -16,3 +16,15 @@ it('looks at light nodes only when they take a slot', () => {
   expect(looks).toBeLessThan(2000);
   expect(turns.nodesAt(1000)).toHaveLength(1000);
 });
+
+it.each([0.1, 0.3, 0.35, 0.7])('gives the weight %d the same turns as a look at every turn would', (weight) => {
+  for (const highest of [0.9, 1, 2.1]) {
+    const turns = new Turns([highest, weight], 200);
+    let due = 0;
+    for (let turn = 1; turn <= 100; turn++) {
+      const isDue = turn * weight >= due;
+      if (isDue) due += highest;
+      expect(turns.nodesAt(turn).includes(1)).toBe(isDue);
+    }
+  }
+});

@@ -190,3 +190,7 @@ describe('what is no quorum system, or no vote', () => {
     expect(() => tally(majority(['a']), { a: 1 as never })).toThrow('the vote of a is 1; it must be true or false');
   });
 });
+
+it('a vote of null is still to come', () => {
+  expect(tally(majority(['a', 'b', 'c']), { a: true, b: false, c: null as never })).toBe('pending');
+});

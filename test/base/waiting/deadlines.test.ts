@@ -86,3 +86,15 @@ it('has no timer when it is closed', () => {
   calls.deadlines.close();
   expect(calls.counting.armed).toBe(0);
 });
+
+it('drops answered calls that are behind an open one, and keeps the open ones', () => {
+  const calls = new Calls();
+  for (let call = 0; call < 1000; call++) {
+    calls.add(call, 100 + call);
+    if (call % 400 !== 0) calls.open.delete(call);
+  }
+  const before = calls.looks;
+  calls.clock.advance(2000);
+  expect(calls.expired).toEqual([0, 400, 800]);
+  expect(calls.looks - before).toBeLessThan(100);
+});

@@ -1,6 +1,6 @@
 import { EventEmitter } from 'node:events';
-import { afterEach, describe, expect, it, vi } from 'vitest';
-import { systemClock } from 'quorate/core';
+import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { ClosedError, systemClock } from 'quorate/core';
 import { VirtualClock } from 'quorate/testing';
 import type * as Shutdown from '../../../src/base/waiting/shutdown.js';
 import { catchWarnings } from '../../warnings.js';
@@ -10,8 +10,8 @@ let copies = 0;
 
 afterEach(() => void vi.restoreAllMocks());
 
-/** Signals a mock of the process. The module stops only once, so each call loads a copy. */
-async function signalled(parts: readonly Shutdown.StopOnSignalsOptions[], listen: 'on' | 'once') {
+/** Mocks the process. The module stops only once, so each call loads a copy. */
+async function mockProcess() {
   const url = new URL(`../../../src/base/waiting/shutdown.ts?copy=${++copies}`, import.meta.url);
   const { stopOnSignals } = (await import(url.href)) as typeof Shutdown;
   const clock = new VirtualClock();
@@ -19,17 +19,26 @@ async function signalled(parts: readonly Shutdown.StopOnSignalsOptions[], listen
   for (const name of ['on', 'once', 'off', 'prependListener', 'listenerCount', 'rawListeners'] as const)
     vi.spyOn(process, name).mockImplementation(events[name].bind(events) as never);
   vi.spyOn(systemClock, 'after').mockImplementation((ms, callback) => clock.after(ms, callback));
+  vi.spyOn(systemClock, 'now').mockImplementation(() => clock.now());
+  vi.spyOn(systemClock, 'soon').mockImplementation(queueMicrotask);
   const exit = vi.spyOn(process, 'exit').mockReturnValue(undefined as never);
   catchWarnings();
-  events[listen]('SIGTERM', () => {});
-  for (const options of parts)
-    stopOnSignals(() => new Promise<void>((resolve) => clock.after(STOP_MS, resolve)), options);
-  events.emit('SIGTERM', 'SIGTERM');
-  return async function exitsWithin(ms: number): Promise<boolean> {
+  const exitsWithin = async (ms: number): Promise<boolean> => {
     await clock.run(ms);
     await new Promise(setImmediate);
     return exit.mock.calls.length > 0;
   };
+  const stopSlowly = () => new Promise<void>((resolve) => clock.after(STOP_MS, resolve));
+  const terminate = () => events.emit('SIGTERM', 'SIGTERM');
+  return { stopOnSignals, events, exit, exitsWithin, stopSlowly, terminate };
+}
+
+async function signalled(parts: readonly Shutdown.StopOnSignalsOptions[], listen: 'on' | 'once') {
+  const { stopOnSignals, events, exitsWithin, stopSlowly, terminate } = await mockProcess();
+  events[listen]('SIGTERM', () => {});
+  for (const options of parts) stopOnSignals(stopSlowly, options);
+  terminate();
+  return exitsWithin;
 }
 
 describe.each(['on', 'once'] as const)('a process with a signal handler added by %s', (listen) => {
@@ -47,4 +56,77 @@ describe.each(['on', 'once'] as const)('a process with a signal handler added by
     const exitsWithin = await signalled([{ exitAfterMs: Infinity }], listen);
     expect(await exitsWithin(2 ** 32)).toBe(false);
   });
+});
+
+describe('a process without a signal handler of its own', () => {
+  it.each([
+    ['SIGINT', 130],
+    ['SIGTERM', 143],
+  ])('stops its parts in reverse order at %s, and exits with %i', async (signal, code) => {
+    const { stopOnSignals, events, exit, exitsWithin, stopSlowly } = await mockProcess();
+    const stopped: string[] = [];
+    for (const name of 'abc') stopOnSignals(() => stopSlowly().then(() => stopped.push(name)));
+    events.emit(signal, signal);
+    expect(await exitsWithin(3 * STOP_MS - 1)).toBe(false);
+    await exitsWithin(1);
+    expect([stopped.join(''), exit.mock.calls, events.listenerCount(signal)]).toEqual(['cba', [[code]], 0]);
+  });
+
+  it('reports parts that fail or are late, stops the others, and waits for all', async () => {
+    const { stopOnSignals, terminate, exitsWithin, stopSlowly } = await mockProcess();
+    const onError = vi.fn();
+    const last = vi.fn();
+    stopOnSignals(last);
+    stopOnSignals(() => Promise.reject(new Error('stuck')), { onError });
+    stopOnSignals(stopSlowly, { timeoutMs: 100, onError });
+    terminate();
+    expect(await exitsWithin(STOP_MS - 1)).toBe(false);
+    expect(onError.mock.calls).toMatchObject([[{ code: 'timeout' }], [{ message: 'stuck' }]]);
+    expect(last).toHaveBeenCalledOnce();
+    expect(await exitsWithin(1)).toBe(true);
+  });
+
+  it('exits at once at a second signal', async () => {
+    const { stopOnSignals, terminate, exit, stopSlowly } = await mockProcess();
+    const cancel = stopOnSignals(stopSlowly);
+    terminate();
+    cancel(); // as a part does when it closes
+    terminate();
+    expect(exit).toHaveBeenCalledOnce();
+  });
+
+  it('listens until the last part is cancelled, also if another is cancelled twice', async () => {
+    const { stopOnSignals, events } = await mockProcess();
+    const cancels = [0, 1, 2].map(() => stopOnSignals(() => {}));
+    expect([0, 0, 1, 2].map((at) => (cancels[at]!(), events.listenerCount('SIGTERM')))).toEqual([1, 1, 1, 0]);
+  });
+
+  it('ignores only the errors of closed parts while it stops', async () => {
+    const { stopOnSignals, terminate, events, stopSlowly } = await mockProcess();
+    stopOnSignals(stopSlowly);
+    terminate();
+    expect(events.emit('uncaughtException', new ClosedError('the queue'))).toBe(true);
+    expect(() => events.emit('uncaughtException', new Error('a bug'))).toThrow('a bug');
+  });
+
+  it('does not wait for the handler of the package signal-exit', async () => {
+    const { stopOnSignals, terminate, events, exitsWithin, stopSlowly } = await mockProcess();
+    vi.stubGlobal(Symbol.for('signal-exit emitter'), { count: 1 });
+    onTestFinished(() => void vi.unstubAllGlobals());
+    events.on('SIGTERM', () => {});
+    stopOnSignals(stopSlowly);
+    terminate();
+    expect(await exitsWithin(STOP_MS)).toBe(true);
+  });
+});
+
+it('a handler that removes itself and raises the signal again does not cut the stop short', async () => {
+  const { stopOnSignals, terminate, events, exitsWithin, stopSlowly } = await mockProcess();
+  events.on('SIGTERM', function raiseAgain() {
+    events.off('SIGTERM', raiseAgain);
+    terminate();
+  });
+  stopOnSignals(stopSlowly);
+  terminate();
+  expect([await exitsWithin(STOP_MS - 1), await exitsWithin(1)]).toEqual([false, true]);
 });

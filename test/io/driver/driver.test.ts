@@ -586,3 +586,27 @@ it('holds 65536 messages while the disk hangs, drops more and counts them', asyn
   expect(stage.left.slice(1)).toHaveLength(65_536);
   expect(stage.left.at(-1)).toBe('65535 to b');
 });
+
+it('fails once if an output that follows a write throws, and the write fails too', async () => {
+  const stage = new Stage();
+  const error = new Error('not applied');
+  stage.onDeliver = () => {
+    throw error;
+  };
+  stage.command({ writes: ['record'], outputs: [output('first'), output('second')] });
+  await stage.rest();
+  stage.disk[0]!.fail(new Error('no room'));
+  await stage.rest();
+  expect(stage.failures).toEqual([error]);
+  expect(stage.left).toEqual(['store record', 'first']);
+});
+
+it('steps an input that arrives during a step without effects', async () => {
+  const stage = new Stage();
+  stage.puppet.onStep = ({ type }) => {
+    if (type === 'wake') stage.command({ outputs: [output('late')] });
+  };
+  stage.driver.start();
+  await stage.rest();
+  expect(stage.left).toEqual(['late']);
+});

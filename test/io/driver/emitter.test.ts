@@ -86,3 +86,9 @@ describe('an emitter of this package', () => {
     expect(newEmitter().setMaxListeners(1).getMaxListeners()).toBe(0);
   });
 });
+
+it('removing all listeners of one event keeps those of others', () => {
+  const emitter = newEmitter();
+  for (const event of ['leader', 'closed'] as const) emitter.on(event, () => {});
+  expect(emitter.removeAllListeners('leader').eventNames()).toEqual(['closed']);
+});

@@ -1,6 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import { RecordCheckpoints, recordChunks } from '../../../src/io/driver/record-checkpoints.js';
+import { QuorateError } from '../../../src/entries/core.js';
 
 /** Has records of these sizes appended, one after the other; returns how many checkpoints were written by then. */
 async function checkpointsAfter(sizes: readonly number[], stateBytes: number): Promise<number[]> {
@@ -50,3 +51,16 @@ it('checkpoints of records are written one at a time, and go on after each failu
 it('the distance between checkpoints follows the last one, not the sum of all', async () => {
   expect(await checkpointsAfter([1000, 3000, 3000, 3000], 2000)).toEqual([1, 2, 3, 4]);
 });
+
+it.each(['closed', 'overloaded', 'checkpoint-replaced'])(
+  'a checkpoint that ends with %s is not reported',
+  async (code) => {
+    const journal = new MemoryJournal();
+    const written = vi.spyOn(journal, 'checkpoint').mockRejectedValue(new QuorateError(code, code));
+    const report = vi.fn();
+    const options = { journal, group: 'g', everyBytes: 1, chunks: () => recordChunks([]), report };
+    new RecordCheckpoints(options).appended([{ group: 'g', index: 0, data: new Uint8Array(4) }]);
+    await expect(written.mock.results[0]!.value).rejects.toThrow(code);
+    expect(report).not.toHaveBeenCalled();
+  },
+);

@@ -1,3 +1,4 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { tracingChannel } from 'node:diagnostics_channel';
 import { afterEach, describe, expect, it } from 'vitest';
 import {
@@ -10,6 +11,7 @@ import {
 } from '../../../src/entries/host.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import { StoreCluster } from '../../services/coordination/embedded/store-cluster.js';
+import { currentTrace } from '../../../src/io/requests/traced.js';
 
 const TRACEPARENT = '00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01';
 const ends: (() => unknown)[] = [];
@@ -79,4 +81,12 @@ describe('the tracing channels', () => {
     expect(proposed[0]).toMatch(/^start {"bytes":\d+}$/);
     expect(proposed.at(-1)).toMatch(/^asyncEnd/);
   });
+});
+
+it('the current trace can be resumed later, while requests are traced', () => {
+  const spans = new AsyncLocalStorage<string>();
+  ends.push(() => spans.disable());
+  listen('quorate:request');
+  const resume = spans.run('caller', currentTrace)!;
+  expect(spans.run('other', () => resume(() => spans.getStore()))).toBe('caller');
 });

@@ -133,3 +133,22 @@ it('refuses a transaction of the user once it is closed', async () => {
   access.close();
   await expect(access.within(query, undefined, work)).rejects.toMatchObject({ code: 'closed' });
 });
+
+it('accepts PostgreSQL with the encoding SQL_ASCII', async () => {
+  const { access, sent } = setUp({ server_encoding: () => [{ value: 'SQL_ASCII' }] });
+  await access.createTables();
+  expect(sent(/^CREATE/)).toEqual(tables.schema);
+});
+
+it('a transaction that loses its connection at COMMIT has an unknown outcome', async () => {
+  const { access } = setUp({ pg_class: () => [{}], BEGIN: () => [], COMMIT: () => fail('EPIPE') });
+  await expect(access.transaction(undefined, work)).rejects.toMatchObject({ code: 'unavailable', outcome: 'unknown' });
+});
+
+it('a single statement that loses its connection before it is sent has failed', async () => {
+  const { access } = setUp({
+    transaction_isolation: () => [{ value: 'false' }],
+    'BEGIN ISOLATION': () => fail('EPIPE'),
+  });
+  await expect(access.alone(undefined, work)).rejects.toMatchObject({ code: 'unavailable', outcome: 'failed' });
+});

@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import { writeAlone } from '../../../src/io/sql/autocommit.js';
 import type { Query } from '../../../src/io/sql/query.js';
-import { afterCommit } from '../../../src/io/sql/statements.js';
+import { afterCommit, statementsOf } from '../../../src/io/sql/statements.js';
 import { muteWarnings } from './statement-cases.js';
 import { fail, mockDatabase } from './mock-database.js';
 
@@ -133,4 +133,43 @@ describe('a transaction', () => {
     const { database } = mockDatabase('postgres', (text) => /^\d/.test(text) && fail(text));
     await expect(database.transaction((query) => query('23505').catch(() => query('25P02')))).rejects.toThrow('23505');
   });
+});
+
+it('closes a connection that was discarded during a transaction', async () => {
+  const { database, log } = mockDatabase('postgres');
+  await database.transaction((query) => statementsOf(query)!.discardConnection());
+  expect(log).toEqual(['BEGIN', 'COMMIT', 'closed']);
+});
+
+it('does not repeat work that MySQL committed before a statement met a deadlock', async () => {
+  muteWarnings();
+  const { database, sent, settle } = failingAt('TRUNCATE a', 1213);
+  expect(await settle(database.transaction(running('UPDATE', 'TRUNCATE a')))).toMatchObject({ errno: 1213 });
+  expect(sent(/UPDATE/)).toHaveLength(1);
+});
+
+it('sends no more work to PostgreSQL after a COMMIT of the work has failed', async () => {
+  const { database, sent } = mockDatabase('postgres', (text) =>
+    text === 'commit' ? fail('23505') : text.startsWith('SAVEPOINT') && fail('25P01'),
+  );
+  await expect(database.transaction((query) => query('commit').catch(() => query('UPDATE')))).rejects.toThrow('23505');
+  expect(sent(/UPDATE/)).toEqual([]);
+});
+
+it('reports the first of the errors that end a transaction', async () => {
+  const ended = mockDatabase('postgres').database.transaction((query) => {
+    for (const message of ['first', 'second']) statementsOf(query)!.fail(new Error(message));
+  });
+  await expect(ended).rejects.toThrow('first');
+});
+
+it('keeps the result of a single write if autocommit cannot be turned off again', async () => {
+  const { database } = mockDatabase('mysql', (text) =>
+    text === 'SET autocommit = 0' ? fail('EPIPE') : [{ autocommit: 0 }],
+  );
+  expect(await writeAlone(database, async () => 'written')).toBe('written');
+});
+
+it('refuses an unknown dialect', () => {
+  expect(() => mockDatabase('mariadb' as never)).toThrow(/^dialect is/);
 });

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { mysqlDatabase, postgresDatabase, sqliteDatabase, TransactionTable } from '../../../src/entries/transaction.js';
 import { writeAlone } from '../../../src/io/sql/autocommit.js';
 import { changedRows, rowsOf, withWrittenNames } from '../../../src/io/sql/query.js';
@@ -104,4 +104,31 @@ it('turns autocommit of MySQL on for a single write, and off again also if that 
   const { log, mysql } = pools((text) => (text === 'UPDATE' ? Promise.reject(new Error('no')) : [{ autocommit: 0 }]));
   await expect(writeAlone(mysql, (query) => query('UPDATE'))).rejects.toThrow('no');
   expect(log.slice(1, 4)).toEqual(['SET autocommit = 1', 'UPDATE', 'SET autocommit = 0']);
+});
+
+it('gives booleans to SQLite as numbers', async () => {
+  const all = vi.fn();
+  await sqliteDatabase({ prepare: () => ({ all, run() {} }) }).connection((query) =>
+    query('SELECT', [true, false, '1']),
+  );
+  expect(all.mock.calls).toEqual([[1, 0, '1']]);
+});
+
+it('keeps the 100 statements of SQLite that were used last', async () => {
+  const prepare = vi.fn((_text: string) => ({ reader: false, all() {}, run() {} }));
+  await sqliteDatabase({ prepare }).connection(async (query) => {
+    for (let n = 0; n < 100; n++) await query(`UPDATE ${n}`);
+    prepare.mockClear();
+    for (const n of [0, 100, 0, 2, 1]) await query(`UPDATE ${n}`);
+  });
+  expect(prepare.mock.calls).toEqual([['UPDATE 100'], ['UPDATE 1']]);
+});
+
+it.each([
+  ['sqlite', 'changes()'],
+  ['mysql', 'ROW_COUNT()'],
+] as const)('asks %s for %s if the driver does not count changed rows', async (dialect, call) => {
+  const query = vi.fn(() => [{ changed: 3 }]);
+  expect(await changedRows(dialect, query, [])).toBe(3);
+  expect(query).toHaveBeenCalledWith(`SELECT ${call} AS changed`, []);
 });

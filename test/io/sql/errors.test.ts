@@ -1,7 +1,17 @@
 import { expect, it } from 'vitest';
 import { QuorateError } from '../../../src/entries/core.js';
 import { BranchFence, Database } from '../../../src/entries/transaction.js';
-import { faultOf, fullReasonOf, isPermanent } from '../../../src/io/sql/errors.js';
+import {
+  faultOf,
+  fullReasonOf,
+  isForbidden,
+  isLockedByBranch,
+  isLockTimeout,
+  isPermanent,
+  isRefusedLogin,
+  LOCKED_BY_BRANCH,
+  preparedFaultOf,
+} from '../../../src/io/sql/errors.js';
 import { statement } from '../../../src/io/sql/statement.js';
 
 const error = (fields: object, message = ''): Error => Object.assign(new Error(message), fields);
@@ -100,4 +110,60 @@ it('closes connections to a replica of MySQL', async () => {
   const writing = new Database({ dialect: 'mysql', connect }).connection((run) => run('INSERT'));
   await expect(writing).rejects.toMatchObject({ code: 'database-unavailable' });
   expect(released).toEqual([true]);
+});
+
+it.each([
+  ['conflict', ['40001', '55P03'], [1205, 1020, 1614, 3572]],
+  ['duplicate', ['42P07', '42701', '42710'], [1050, 1060, 1062]],
+  ['missing', ['42703'], [1054]],
+  ['lost', ['25006', '25P03', '25P04', '57P02', '57P03', '57P04', '57P05'], [1053, 1927, 1792, 1836, 4031]],
+  ['lost', ['08006', 'ETIMEDOUT', 'PROTOCOL_CONNECTION_LOST', 'ER_SOCKET_TIMEOUT', 'CONNECTION_CLOSED'], []],
+  ['other', ['57014'], [1290]],
+])('finds the fault %s in the codes %j and the numbers %j, also behind Prisma', (fault, codes, numbers) => {
+  for (const code of codes) expect(faultOf(error({ code }))).toBe(fault);
+  for (const errno of numbers) expect(faultOf(error({ errno }))).toBe(fault);
+  for (const code of [...codes, ...numbers]) {
+    const driverAdapterError = error({ cause: { originalCode: `${code}` } });
+    expect(faultOf(driverAdapterError)).toBe(fault);
+    expect(faultOf(error({ code: 'P2010', meta: { driverAdapterError } }))).toBe(fault);
+  }
+});
+
+it.each([
+  [{ code: 'ERR_SQLITE_ERROR', errcode: 517 }, 'database is locked', 'conflict', false],
+  [{ code: 'ERR_SQLITE_ERROR', errcode: 6 }, 'database table is locked', 'conflict', false],
+  [{ code: 'ERR_SQLITE_ERROR', errcode: 1811 }, LOCKED_BY_BRANCH, 'conflict', false],
+  [{ code: 'ERR_SQLITE_ERROR', errcode: 1555 }, '', 'duplicate', true],
+  [{ code: 'ERR_SQLITE_ERROR', errcode: 2067 }, '', 'duplicate', true],
+  [{ code: 'ERR_SQLITE_ERROR', errcode: 1 }, 'duplicate column name: a', 'duplicate', true],
+  [{ code: 'ERR_SQLITE_ERROR', errcode: 13 }, 'database or disk is full', 'other', false],
+  [{ code: 'SQLITE_CONSTRAINT' }, 'UNIQUE constraint failed: a.id', 'duplicate', true],
+  [{ code: 'SQLITE_CONSTRAINT' }, 'CHECK constraint failed: id', 'other', true],
+  [{ code: '08P01', routine: 'exec_bind_message', severity: 'ERROR' }, '', 'other', true],
+  [{ code: '08P01', routine: 'PostgresMain', severity: 'FATAL' }, '', 'lost', false],
+  [{ code: '08P01', severity: 'ERROR' }, '', 'lost', false],
+  [{ code: 'UNDEFINED_VALUE' }, '', 'other', true],
+  [{ fatal: true }, '', 'lost', false],
+  [{}, 'Query read timeout', 'lost', false],
+])('reads %o with the message %j as %s, permanent: %s', (fields, message, fault, permanent) => {
+  const found = error(fields, message);
+  expect([faultOf(found), isPermanent(found)]).toEqual([fault, permanent]);
+});
+
+it.each([
+  [isForbidden, { code: 'SQLITE_READONLY' }, { code: 'SQLITE_BUSY' }],
+  [isForbidden, { code: 'ERR_SQLITE_ERROR', errcode: 8 }, { code: 'ERR_SQLITE_ERROR', errcode: 5 }],
+  [isForbidden, { errno: 1143 }, { errno: 1146 }],
+  [isRefusedLogin, { code: 'ER_ACCESS_DENIED_ERROR', sqlState: '28000' }, { sqlState: '08004' }],
+  [isLockTimeout, { errno: 1205 }, { errno: 1213 }],
+  [isLockTimeout, { code: '55P03' }, { code: '40P01' }],
+  [isLockedByBranch, { code: '55P03', message: LOCKED_BY_BRANCH }, { code: '55P03' }],
+])('%o holds for %o, and not for %o', (holds, yes, no) => {
+  expect([yes, no].map((fields) => holds(byOrm(error(fields))))).toEqual([true, false]);
+});
+
+it('knows why a prepared transaction was refused', () => {
+  expect(['42704', '55000', '53200'].map((code) => preparedFaultOf({ code }))).toEqual(['absent', 'not-now', 'full']);
+  const ofMysql = [1397, 1402, 1440].map((errno) => preparedFaultOf({ errno, code: 'ER_XA' }));
+  expect(ofMysql).toEqual(['absent', 'rolled-back', 'exists']);
 });

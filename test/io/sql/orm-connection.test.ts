@@ -1,5 +1,5 @@
 import Sqlite from 'libsql';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import {
   affectedRows,
   connectionOf,
@@ -8,6 +8,7 @@ import {
   templateQuery,
 } from '../../../src/entries/sql.js';
 import { rowsOf } from '../../../src/io/sql/query.js';
+import { mockDatabase } from './mock-database.js';
 
 const over = expect.objectContaining({ code: 'transaction-over' }) as Error;
 
@@ -83,4 +84,54 @@ it.each([
   ['SELECT ?, `?`, ?', ['SELECT ', ', `?`, ', ''], ['a', 'b']],
 ])('makes a template of %s', (text, parts, values) => {
   expect(templateQuery((given, ...rest) => [[...given], rest])(text, ['a', 'b'])).toEqual([parts, values]);
+});
+
+it('does not count selected rows as affected', () => {
+  const results = [
+    { rows: [{}], rowCount: 1, command: 'SELECT' },
+    Object.assign([{}], { count: 1, command: 'SELECT' }),
+  ];
+  expect(results.map((result) => affectedRows(rowsOf(result)))).toEqual([undefined, undefined]);
+});
+
+describe('a lent driver', () => {
+  const lend = <Driver>(driver: Driver, work: (lent: Driver) => unknown) =>
+    mockDatabase('postgres', undefined, driver).database.transaction((query) => work(connectionOf<Driver>(query)));
+
+  it.each([{ text: 'BEGIN' }, { sql: 'BEGIN' }])('makes a savepoint of %o', async (statement) => {
+    const query = vi.fn<(statement: object) => unknown>();
+    await lend({ query }, (lent) => lent.query(statement));
+    expect(query.mock.calls).toEqual([['SAVEPOINT quorate_orm']]);
+  });
+
+  it('returns cursors and streams at once', async () => {
+    const query = (...given: unknown[]) => given;
+    const cursor = [{ submit() {} }, [1], () => {}];
+    await lend({ query, connection: { query } }, (lent) => {
+      expect(lent.query(...cursor)).toEqual(cursor);
+      expect(lent.connection.query('SELECT', [1])).toEqual(['SELECT', [1]]);
+    });
+  });
+
+  it('keeps its class, and stays guarded in a chain of calls', async () => {
+    await lend(new Set<number>(), (lent) => {
+      expect(lent.constructor).toBe(Set);
+      expect(lent.add(1) === lent).toBe(true);
+    });
+  });
+
+  it('returns the helpers of postgres as they are', async () => {
+    const helper = (name: string) => ({ name });
+    expect(await lend(helper, (lent) => lent('notes'))).toEqual({ name: 'notes' });
+  });
+
+  it('is refused if the connection has none', async () => {
+    await expect(lend(undefined, vi.fn())).rejects.toMatchObject({ code: 'invalid-option' });
+  });
+
+  it.each(['inTransaction', 'isTransaction'])('fails the work when %s of SQLite turns false', async (flag) => {
+    const handle = { [flag]: false, exec() {} };
+    const { database } = mockDatabase('sqlite', undefined, handle);
+    await expect(database.transaction((query) => connectionOf<typeof handle>(query).exec())).rejects.toEqual(over);
+  });
 });

@@ -5,6 +5,10 @@ import { listenerOf } from '../../../src/io/sql/listen.js';
 import { connectionOf } from '../../../src/io/sql/orm-connection.js';
 import { muteWarnings } from './statement-cases.js';
 import { fail, mockDatabase } from './mock-database.js';
+import { borrowed } from '../../../src/io/sql/access.js';
+import { forgetWarnings } from '../../../src/base/core/report.js';
+import { escaperOf } from '../../../src/io/sql/old-drivers.js';
+import { catchWarnings } from '../../warnings.js';
 
 describe('a pool of pg', () => {
   it('has one listener for errors, and so has a client while it is lent', async () => {
@@ -164,5 +168,33 @@ describe('a connection that is lent to an ORM', () => {
       return (way === 'tag' ? lent() : lent.unsafe()).catch(() => {});
     });
     await expect(ended).rejects.toMatchObject({ code: 'database-unavailable' });
+  });
+});
+
+it('a borrowed database listens through its pool', async () => {
+  const pool = { reserve: vi.fn(), listen: vi.fn() };
+  await borrowed(postgresDatabase(pool)).listen!('jobs', vi.fn(), vi.fn());
+  expect(pool.listen).toHaveBeenCalledOnce();
+});
+
+describe('old and unsuitable drivers', () => {
+  const escaperFor = (row: object) => escaperOf({ query: () => [[row], []], connection: {} });
+
+  it.each<[string, () => unknown, string[]]>([
+    ['an old postgres', () => postgresDatabase({ reserve() {}, file() {} } as never), ['old-driver']],
+    ['a new postgres', () => postgresDatabase({ reserve() {}, file() {}, identifier() {} } as never), []],
+    ['rowsAsArray', () => escaperFor([1]), ['unreadable-rows']],
+    ['nestTables', () => escaperFor({ '': { length: 1 } }), ['unreadable-rows']],
+  ])('have the right warnings for %s', async (_, open, codes) => {
+    forgetWarnings();
+    const warnings = catchWarnings();
+    await open();
+    expect(warnings.map(({ code }) => code)).toEqual(codes);
+  });
+
+  it('get values that need no escaping as they are', async () => {
+    catchWarnings();
+    const values = [1, null, 'plain', Buffer.from("'")];
+    expect((await escaperFor({ length: 2 }))(values)).toEqual(values);
   });
 });

@@ -1,10 +1,11 @@
 import { expect, it } from 'vitest';
-import { createMissing } from '../../../src/io/sql/create.js';
+import { createMissing, hasTable } from '../../../src/io/sql/create.js';
 import { creationOf, exactTypes } from '../../../src/io/sql/schema.js';
 import { SqlSession } from '../../../src/io/sql/session.js';
 import { SqlTable } from '../../../src/io/sql/table.js';
 import { sql } from '../../../src/io/sql/template.js';
 import { fail, mockDatabase } from './mock-database.js';
+import { catchWarnings } from '../../warnings.js';
 
 const schema = creationOf('postgres', 's.a', {
   columns: 'x, y',
@@ -86,4 +87,32 @@ it('deletes by keys and condition in MySQL', async () => {
   const { query, log } = mockDatabase('mysql');
   await new SqlSession('mysql', 'q', query).delete('a', 'id', [1, 2], sql`AND done`);
   expect(log[0]).toMatch(/^DELETE q_a FROM \(SELECT 1 AS wanted UNION ALL SELECT 2 .* WHERE id = wanted AND done$/);
+});
+
+it('declares all indexes of MySQL inside the table', () => {
+  const indexes = [['x', 'x'] as const, ['both', 'y, x', 'y > 0'] as const];
+  expect(creationOf('mysql', 'a', { columns: 'x, y', indexes })).toEqual([
+    'CREATE TABLE IF NOT EXISTS a (x, y, INDEX by_x (x), INDEX by_both (y, x))',
+  ]);
+});
+
+it('warns of an index that it may not add, and adds the next', async () => {
+  const warnings = catchWarnings();
+  const { database, log } = mockDatabase('postgres', (text, values) =>
+    values.join() === 's,a' ? [{}] : text === schema[1] && fail('42501'),
+  );
+  await createMissing(database, schema);
+  expect(warnings).toMatchObject([{ code: '42501' }]);
+  expect(log).toContain(schema[2]);
+});
+
+it('does not take a deadlock for a missing table', async () => {
+  await expect(hasTable('mysql', () => fail(1213), 'a')).rejects.toThrow('1213');
+});
+
+it('asks MySQL for whole milliseconds', async () => {
+  const { query, log } = mockDatabase('mysql');
+  const session = new SqlSession('mysql', 'q', query);
+  await session.run`${session.now}`;
+  expect(log[0]).toMatch(/MICROSECOND.* DIV 1000\)$/);
 });

@@ -46,3 +46,44 @@ it('watchers poll each time that their connection goes silent, until another one
     expect([await wokenIn(1000), listen.mock.calls.length]).toEqual(['', connections]);
   }
 });
+
+it('watchers poll as soon as their connection ends, and listen again after a failed attempt', async () => {
+  const { wokenIn, listeners, listen } = setUp();
+  await wokenIn(100);
+  listen.mockRejectedValueOnce(new Error('refused'));
+  const [, , onEnd] = listen.mock.lastCall!;
+  onEnd();
+  expect([await wokenIn(500), listeners.size]).toEqual(['abcabc', 0]);
+  await wokenIn(2000);
+  expect([await wokenIn(1000), listeners.size, listen.mock.calls.length]).toEqual(['', 1, 3]);
+});
+
+it('a watcher that is cancelled at once is never woken', async () => {
+  const { wokenIn, cancels } = setUp();
+  cancels[1]!();
+  expect(await wokenIn(100)).toMatch(/^(ac)+$/);
+});
+
+it('announcements go on after one has failed', async () => {
+  const { sender, wokenIn, listeners } = setUp();
+  await wokenIn(100);
+  listeners.set(
+    vi.fn().mockImplementationOnce(() => {
+      throw new Error('lost');
+    }),
+    'jobs',
+  );
+  sender.announce('other');
+  sender.announce('b');
+  expect(await wokenIn(100)).toBe('b');
+});
+
+it('closing ends the connection that listens', async () => {
+  const { sender, wokenIn, listeners } = setUp();
+  sender.watch('a', () => {});
+  await wokenIn(100);
+  expect(listeners.size).toBe(2);
+  await sender.close();
+  await wokenIn(100);
+  expect(listeners.size).toBe(1);
+});

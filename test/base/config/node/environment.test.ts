@@ -133,3 +133,19 @@ it('refuses a prefix and names that are not texts', () => {
   expect(() => environment({ prefix: 1 as never })).toThrow('prefix is 1');
   expect(() => environment({ names: { PORT: '' } })).toThrow('names.PORT is ""');
 });
+
+it('a variable that is undefined does not clash with one that is set', async () => {
+  const variables = { PORT: undefined, S_PORT: '80' };
+  expect(await read(environment({ prefix: 'S_', names: { PORT: 'port' }, variables }))).toEqual({ port: 80 });
+});
+
+it('two variables for one nested setting are refused', async () => {
+  const variables = { S_DATABASE__URL: 'a', s_database__url: 'b' };
+  await expect(read(environment({ prefix: 'S_', variables }))).rejects.toThrow('is set twice');
+});
+
+it('variables with the names of a Kubernetes service, but other values, are settings', async () => {
+  const variables = { S_PORT_80_TCP_ADDR: '10.0.0.1', S_SERVICE_HOST: 'mine', S_SERVICE_PORT: '81' };
+  await using config = await openConfig({ schema: z.unknown(), sources: [environment({ prefix: 'S_', variables })] });
+  expect(config.value).toEqual({ serviceHost: 'mine', servicePort: '81' });
+});

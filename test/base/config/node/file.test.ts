@@ -220,3 +220,12 @@ describe('a file', () => {
     ]);
   });
 });
+
+it.each([
+  ['# nothing yet', {}],
+  ['a: null\nb: ~\nc:\nd: &unused\n? e', { a: null, b: null }],
+  ['a: 0.25\nb: 1e30', { a: 0.25, b: 1e30 }],
+])('the YAML %j has the settings %o', async (text, settings) => {
+  await using config = await openConfig({ schema: z.unknown(), sources: [file(write('a.yaml', text))] });
+  expect(config.value).toEqual(settings);
+});

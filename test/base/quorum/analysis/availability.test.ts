@@ -145,3 +145,9 @@ describe('failureProbability', () => {
     expect(() => failureProbability(majority(['a', 'b']), { a: 0.1 })).toThrow('probability of b is undefined');
   });
 });
+
+it('weights beyond 16 bits give the same probability as small ones', () => {
+  const failureWith = (weight: number) =>
+    failureProbability(and(weighted(letters(5).map((id) => [id, weight] as const)), or(...letters(5))), 0.1);
+  expect(failureWith(2 ** 16)).toBeCloseTo(failureWith(1), 12);
+});

@@ -1,0 +1,14 @@
+import { expect, it } from 'vitest';
+import { Listeners } from '../../../src/base/core/listeners.js';
+
+it('gives all listeners the changes in one order, also those that a listener makes', () => {
+  const listeners = new Listeners<[number]>();
+  const seen: number[] = [];
+  listeners.add((change) => {
+    if (change < 3) listeners.tell(change + 1);
+  });
+  listeners.add((change) => seen.push(change));
+  listeners.tell(1);
+  listeners.tell(4);
+  expect(seen).toEqual([1, 2, 3, 4]);
+});
