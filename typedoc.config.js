@@ -9,6 +9,7 @@ export default {
   tsconfig: 'tsconfig.build.json',
   // What two entries export is described in the first: machines in `raft/core`, so that `raft` has what programs need.
   entryPoints: entries.map(({ source }) => source).sort((a, b) => Number(isCore(b)) - Number(isCore(a))),
+  skipErrorChecking: true, // `npm run types` checks them
   out: 'docs/api',
   readme: 'none',
   plugin: ['./scripts/typedoc-plugin.js', './scripts/typedoc-usage.js'],

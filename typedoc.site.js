@@ -8,7 +8,6 @@ export default {
   plugin: ['typedoc-plugin-markdown', ...(options.plugin ?? []), './scripts/site-plugin.js'],
   groupOrder: [...sections.map(({ title }) => title), ...(options.groupOrder ?? [])],
   theme: 'short',
-  skipErrorChecking: true, // `npm run docs` is the check
   treatWarningsAsErrors: false,
   entryFileName: 'index',
   navigation: { includeGroups: true, includeFolders: false },

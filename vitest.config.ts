@@ -11,6 +11,8 @@ const suites = suitesOf(process.env['TEST_SUITE']);
 const needsVite = !process.argv.includes('run') || process.argv.some((argument) => argument.startsWith('--coverage'));
 // Short tests spend a quarter of their time in V8's optimizer, on code that soon stops running. Only Node.js 20 has this flag.
 const lateOptimizing = process.version.startsWith('v20.') ? ['--interrupt-budget=1000000'] : [];
+// Node.js reads these certificates at each start. Tests start many processes, and bring their own certificates.
+if (!suites.includes('long')) delete process.env['NODE_EXTRA_CA_CERTS'];
 
 const projectOf = (suite: Suite): UserWorkspaceConfig => ({
   resolve: {
