@@ -229,3 +229,13 @@ it('a wait ends at once with the second change, when the first was not enough', 
   expect(shard.sessions.waiting).toBe(0);
   await answer;
 });
+
+it('a call is made if the replica has caught up unnoticed when the time is up', async () => {
+  const clock = new VirtualClock();
+  const status = { appliedIndex: 1 };
+  using replica = new SessionReplica({ ...positionsOf({ status: () => status, onApplied: () => () => {} }), clock });
+  const answer = replica.run('1:state=0.2', () => 'made');
+  status.appliedIndex = 2;
+  await clock.run(1000);
+  expect(await answer).toEqual({ value: 'made', token: '1:state=0.2' });
+});

@@ -106,3 +106,17 @@ it('formatToken refuses what parseToken would', () => {
   expect(() => formatToken(shards(1001))).toThrow('at most 1000 shards');
   for (const index of [-1, 0.5, 2 ** 53]) expect(() => formatToken({ a: { epoch: 0, index } })).toThrow('token.a');
 });
+
+it('a session refuses shard 1001, and keeps what it has seen', () => {
+  const session = new Session();
+  const full = formatToken(
+    Object.fromEntries(Array.from({ length: 1000 }, (_, n) => [`s${n}`, { epoch: 0, index: 1 }])),
+  );
+  session.receive(full);
+  expect(() => session.receive('1:more=0.1')).toThrow(expect.objectContaining({ code: 'overloaded' }));
+  expect(session.token).toBe(full);
+});
+
+it('an epoch beyond the safe integers is malformed', () => {
+  expect(() => parseToken('1:a=9007199254740993.1')).toThrow(expect.objectContaining({ code: 'malformed' }));
+});

@@ -104,3 +104,10 @@ describe('a route whose answer is late', () => {
     expect(network.sent.get('client')).toBe(101);
   });
 });
+
+it('a member does not name a leader that was replaced during its read', async () => {
+  const log = fakeLog('a', 'b');
+  log.read = async () => log.elect('c');
+  const news = new LeaderNews(log as unknown as ReplicatedLog, new VirtualClock(), 2);
+  expect(await news.answer({ $leader: 'a' })).toEqual({ leader: 'c' });
+});

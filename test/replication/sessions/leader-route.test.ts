@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { Transport } from '../../../src/entries/core.js';
 import { openRequests, type ReplicatedLog } from '../../../src/entries/host.js';
 import { LeaderRoute, serveClients } from '../../../src/entries/host/sessions.js';
@@ -136,4 +136,51 @@ it('a call that waits for a silent member to say who the members are ends with i
   await expect(new LeaderRoute({ transport, requests, members: ['a'] }).ask(1, giveUp.signal)).rejects.toThrow(
     'enough',
   );
+});
+
+/** A route to `a` and `b`, which answer requests as the test says. */
+function routeTo(answer: (id: string, body: unknown) => unknown) {
+  const clock = new VirtualClock();
+  const network = new MemoryNetwork({ clock });
+  for (const id of 'ab')
+    openRequests(network.transport(id).channel('clients'), { clock }).serve((body) => answer(id, body));
+  const transport = network.transport('client');
+  const requests = openRequests(transport.channel('clients'), { clock, timeoutMs: 60_000 });
+  onTestFinished(() => requests.close());
+  return { clock, route: new LeaderRoute({ transport, requests, members: ['a', 'b'] }) };
+}
+
+it('a command at a member that stops answering pings ends with an unknown outcome', async () => {
+  const { clock, route } = routeTo((): unknown => (clock.now() === 0 ? {} : new Promise(() => {})));
+  await settled(clock, route.propose(Uint8Array.of(1)));
+  const rejected = vi.fn();
+  route.propose(Uint8Array.of(2)).catch(rejected);
+  await clock.run(6000);
+  expect(rejected).not.toHaveBeenCalled();
+  await clock.run(1000);
+  expect(rejected.mock.calls).toMatchObject([[{ code: 'unavailable', outcome: 'unknown' }]]);
+});
+
+it('a member that had no news of a leader is asked again', async () => {
+  const news = vi.fn<() => unknown>().mockReturnValueOnce({ leader: null }).mockReturnValue({ leader: 'b' });
+  const { clock, route } = routeTo((id, body) => {
+    if (body === 'members') return {};
+    return id === 'a' ? new Promise(() => {}) : news();
+  });
+  route.propose(Uint8Array.of(1)).catch(() => {});
+  await clock.run(500);
+  expect(route.knownLeader).toBe('b');
+});
+
+it.each(['a', 'stranger'])('a route turns to the next member when a refuses and names %s', async (named) => {
+  const { clock, route } = routeTo((_, body) => (body === 'members' ? {} : Promise.reject(new NotLeaderError(named))));
+  await expect(settled(clock, route.propose(Uint8Array.of(1)))).rejects.toMatchObject({ code: 'not-leader' });
+  expect([route.leader, route.knownLeader]).toEqual(['b', null]);
+});
+
+it('a route never forgets the member of its own process', () => {
+  const { route } = start(() => 'a', { a: null });
+  route.addMembers(['client']);
+  route.addMembers(Array.from({ length: 256 }, (_, i) => `m${i}`));
+  expect(route.members.slice(0, 2)).toEqual(['client', 'm0']);
 });

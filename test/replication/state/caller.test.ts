@@ -1,5 +1,9 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { QuorateError } from '../../../src/entries/core.js';
 import { counter, defineState } from '../../../src/entries/state.js';
+import { DEFAULT_LIMITS } from '../../../src/replication/sessions/limits.js';
+import { Caller } from '../../../src/replication/state/caller.js';
+import { VirtualTime } from '../../virtual-time.js';
 import { ids, StateCluster } from './cluster.js';
 
 const adds = defineState({ adds: counter() }, { add: ({ adds }) => adds.add() }, { adds: ({ adds }) => adds.value });
@@ -51,5 +55,53 @@ describe('a query without an answer', () => {
     cluster.clock.after(5000, () => void client.close());
     expect(await cluster.rejection(asked)).toMatchObject({ code: 'closed' });
     expect(cluster.clock.now()).toBe(5000);
+  });
+});
+
+describe('a caller', () => {
+  function start() {
+    const time = new VirtualTime();
+    const route = {
+      propose: vi.fn(),
+      ask: vi.fn<(...args: unknown[]) => Promise<unknown>>(),
+      news: () => new AbortController().signal,
+    };
+    const caller = new Caller({
+      definition: adds,
+      route: route as never,
+      clock: time.clock,
+      random: () => 0.5,
+      callTimeoutMs: 1000,
+      reporting: {},
+    });
+    onTestFinished(() => caller.close());
+    return { time, route, caller, state: caller.calls<typeof adds>() };
+  }
+
+  it('does not repeat in a new session what the expired one may have applied', async () => {
+    const { time, route, state } = start();
+    route.propose
+      .mockResolvedValueOnce({ type: 'opened', session: 1, used: false, limits: DEFAULT_LIMITS, rules: 2 })
+      .mockRejectedValueOnce(new QuorateError('timeout', 'late', { outcome: 'unknown' }))
+      .mockResolvedValueOnce({ type: 'refused', code: 'session-expired' });
+    expect(await time.rejection(state.add())).toMatchObject({ code: 'session-expired', outcome: 'unknown' });
+    expect(route.propose).toHaveBeenCalledTimes(3);
+  });
+
+  it('does not let a query follow one new leader after another', async () => {
+    const { time, route, state } = start();
+    for (const outcome of ['failed', 'unknown'] as const)
+      route.ask.mockRejectedValueOnce(new QuorateError('not-leader', 'replaced', { outcome }));
+    route.ask.mockResolvedValue({ value: 7 });
+    expect(await time.settled(state.adds())).toBe(7);
+    expect(route.ask.mock.calls.map(([, , , follows]) => follows)).toEqual([true, true, false]);
+  });
+
+  it('rejects each open query when it closes', async () => {
+    const { route, caller, state } = start();
+    route.ask.mockReturnValue(new Promise(() => {}));
+    const calls = Promise.allSettled([state.adds(), state.adds(), state.adds()]);
+    await caller.close();
+    expect(await calls).toMatchObject(Array(3).fill({ reason: { code: 'closed', outcome: 'failed' } }));
   });
 });

@@ -1,6 +1,7 @@
 import { Readable } from 'node:stream';
 import { describe, expect, it, vi } from 'vitest';
-import { QuorateError } from '../../../src/entries/core.js';
+import { QuorateError, TimeoutError } from '../../../src/entries/core.js';
+import { RequestError } from '../../../src/entries/host.js';
 import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import { clusterCalls } from '../../../src/replication/state/cluster/calls.js';
 import { answerOperator } from '../../../src/replication/state/cluster/service.js';
@@ -111,4 +112,29 @@ it('rejoin keeps a journal that has a second entry or a checkpoint', async () =>
   await journal.checkpoint('compacted', Readable.from([data]), { keepFrom: 9, carry: [] });
   const groups = ['empty', 'founded', 'used', 'compacted'];
   expect(await Promise.all(groups.map((group) => hasHistory(journal, group)))).toEqual([false, false, true, true]);
+});
+
+it.each([
+  ['its own timeout', new TimeoutError('the request', 1), true, 'timeout'],
+  [
+    'a timeout that the leader reports',
+    new RequestError('timeout', 'd is silent', { outcome: 'unknown' }),
+    false,
+    'timeout',
+  ],
+  ['another change', new RequestError('change-in-progress', 'busy', { outcome: 'failed' }), true, 'change-in-progress'],
+])('a change of members that keeps meeting %s is retried only if that can help', async (_, error, isRetried, code) => {
+  const time = new VirtualTime();
+  const ask = vi.fn(() => Promise.reject(error));
+  const calls = clusterCalls({ route: { ask, problems: [] }, clock: time.clock, random: () => 0.5, callTimeoutMs: 50 });
+  expect(await time.rejection(calls.changeMembers(removal))).toMatchObject({ code, outcome: error.outcome });
+  expect(ask.mock.calls.length > 1).toBe(isRetried);
+});
+
+it.each([
+  { $cluster: 'transfer', from: 'a', to: 'b' },
+  { $cluster: 'backup', step: null },
+] as const)('a leader that cannot serve %j says so', async (request) => {
+  const node = { status: () => ({ id: 'a', leader: 'a' }) };
+  await expect(answerOperator({ node } as never, request, undefined)).rejects.toMatchObject({ code: 'not-supported' });
 });

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { isBytes, type NodeId, type Transport } from '../../../src/entries/core.js';
 import { RequestError } from '../../../src/entries/host.js';
 import { isWorthRepeating } from '../../../src/entries/host/sessions.js';
@@ -113,4 +113,18 @@ describe('when a batch does not work', () => {
     await two();
     expect(requests).toEqual([2, 1, 1]);
   });
+});
+
+it.each([
+  ['reply-dropped', [3, 1, 1, 1]],
+  ['timeout', [3, 3]],
+])('after a batch ends with %s, its commands may be retried, and the requests hold %j', async (code, sizes) => {
+  const error = new RequestError(code, 'lost', { outcome: 'unknown', details: { reason: 'too-large' } });
+  const propose = vi.fn((_: Uint8Array) => Promise.reject(error));
+  const requests = new CommandRequests({ propose }, new VirtualClock());
+  const sendThree = () =>
+    Promise.all([1, 2, 3].map((n) => requests.propose(Uint8Array.of(0xf8, n)).catch(isWorthRepeating)));
+  expect(await sendThree()).toEqual([true, true, true]);
+  await sendThree();
+  expect(propose.mock.calls.map(([bytes]) => commandsIn(bytes).length)).toEqual(sizes);
 });

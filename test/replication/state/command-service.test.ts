@@ -1,5 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { QuorateError } from '../../../src/entries/core.js';
+import { encodeBatch } from '../../../src/replication/state/batch.js';
 import { CommandService } from '../../../src/replication/state/command-service.js';
 
 function serving() {
@@ -31,5 +32,29 @@ describe('the changeover to updates', () => {
     kind.announced = [];
     log.propose.mockRejectedValue(new QuorateError('timeout', 'late', { outcome: 'unknown' }));
     await expect(service.propose(Uint8Array.of(0))).rejects.toMatchObject({ outcome: 'failed' });
+  });
+});
+
+describe('a log of calls without batches, on a member of another version than the data', () => {
+  const upkeep = Uint8Array.of(0xf9);
+  const call = Uint8Array.of(0xfa);
+
+  it.each([
+    ['takes a command that calls no function', upkeep, { value: 'taken' }],
+    ['refuses a batch with one call', encodeBatch([upkeep, call]), { reason: { code: 'version-differs' } }],
+    ['refuses any other batch', encodeBatch([upkeep, upkeep]), { reason: { code: 'no-batches' } }],
+  ])('%s', async (_, command, end) => {
+    const service = new CommandService({
+      log: { propose: async () => 'taken' },
+      kind: {},
+      versions: { refusalOfCall: () => new QuorateError('version-differs', 'too new') },
+      machine: {
+        contents: { chain: null },
+        programs: {},
+        time: { read: () => 0 },
+        callsFunction: (one: Uint8Array) => one[0] === call[0],
+      },
+    } as never);
+    expect(await Promise.allSettled([service.propose(command)])).toMatchObject([end]);
   });
 });

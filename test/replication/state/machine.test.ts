@@ -3,7 +3,13 @@ import type { QuorateError } from '../../../src/entries/core.js';
 import { plainCommand } from '../../../src/entries/host/sessions.js';
 import { counter, defineState, map, orderedMap } from '../../../src/entries/state.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
+import { encodeSessionCommand } from '../../../src/replication/sessions/session-command.js';
+import { encodeBatch, stampedBatch } from '../../../src/replication/state/batch.js';
+import { stamped } from '../../../src/replication/state/calls/stamp.js';
+import { encodeCall } from '../../../src/replication/state/command.js';
 import type { StateMachineOptions } from '../../../src/replication/state/machine.js';
+import { UPDATES } from '../../../src/replication/state/programs.js';
+import { VOID } from '../../../src/replication/state/updates/update-log.js';
 import { StateLog } from './state-log.js';
 
 /** From before any test has run a command. */
@@ -294,4 +300,48 @@ describe('bytes that are no call', () => {
     const bare = plainCommand(Uint8Array.of(1, 3, 97, 100, 100, 0));
     expect(log.machine.apply([{ index: ++log.index, data: bare }])).toEqual([{ type: 'refused', code: 'malformed' }]);
   });
+});
+
+describe('a command of a session that comes again', () => {
+  const command = (sequence: number): Uint8Array => {
+    const payload = encodeCall({ name: 'run', args: [sequence] });
+    return encodeSessionCommand({ type: 'command', stampMs: 0, session: 1, sequence, lowest: 1, payload });
+  };
+
+  function afterFirstCommand(): StateLog {
+    const log = stateWith(() => 'ran');
+    const open = encodeSessionCommand({ type: 'open', stampMs: 0, id: 'ann' });
+    log.apply([open, command(1)].map((data) => ({ index: ++log.index, data: stamped(data, 0) })));
+    return log;
+  }
+
+  it('is not shown to a gate, nor is one that cannot be read', () => {
+    const batch = encodeBatch([command(1), Uint8Array.of(0), plainCommand(Uint8Array.of(1)), command(2)]);
+    expect(afterFirstCommand().machine.newCallsIn(batch)).toEqual([{ name: 'run', args: [2] }]);
+  });
+
+  it('gets its old answer after the changeover to updates, while a new one does not run', () => {
+    const log = afterFirstCommand();
+    log.call(UPDATES);
+    const data = stampedBatch(encodeBatch([command(1), command(2)]), 0);
+    expect(log.machine.apply([{ index: ++log.index, data }])).toEqual([
+      [{ type: 'result', result: { value: 'ran' } }, VOID],
+    ]);
+  });
+});
+
+it('a state with a collection that cannot apply updates refuses the changeover', () => {
+  const custom = { kind: 'custom', create: () => ({ records: () => [] }) };
+  const log = new StateLog(defineState({ custom: custom as never }, {}));
+  expect(() => log.machine.checkCommand(log.callOf(UPDATES).data)).toThrow(
+    expect.objectContaining({ code: 'unknown-function' }),
+  );
+  expect(() => log.call(UPDATES)).toThrow(expect.objectContaining({ code: 'not-supported' }));
+});
+
+it('a clock before 1970 does not move the time of the state', () => {
+  const log = stateWith(() => null);
+  log.wallMs = -5;
+  log.call('run');
+  expect(log.machine.contents.time).toBe(0);
 });

@@ -158,3 +158,26 @@ describe('SortedPages', () => {
     expect(Array.from(entriesOf(pages.snapshot()), ([one]) => one)).toEqual([9, 10, '1', 'a', 'b']);
   });
 });
+
+describe('two full pages and one more entry', () => {
+  function filled() {
+    const pages = new SortedPages<number, number>();
+    for (let key = 0; key <= 512; key++) pages.set(key, key);
+    return pages;
+  }
+
+  it('stay in order when a key comes at the end of the first page', () => {
+    const pages = filled();
+    pages.delete(255);
+    pages.set(-1, -1);
+    pages.set(255, 255);
+    expect([...pages.entries()].map(([key]) => pages.get(key))).toEqual(Array.from({ length: 514 }, (_, at) => at - 1));
+  });
+
+  it('grow again after the last page was emptied', () => {
+    const pages = filled();
+    for (const key of [512, 511]) pages.delete(key);
+    pages.set(600, 600);
+    expect(pages.snapshot().map(({ keys }) => keys.at(-1))).toEqual([255, 600]);
+  });
+});

@@ -10,6 +10,7 @@ import {
 } from '../../../src/entries/state.js';
 import { openTestCluster, openTestState, type TestCluster } from '../../../src/entries/state/testing.js';
 import { Outbox } from '../../../src/replication/state/updates/outbox.js';
+import { Versions } from '../../../src/replication/state/versions.js';
 import { budget, seedsFor } from '../../budget.js';
 import { ids, logs, StateCluster } from './cluster.js';
 import { first } from './versions-setup.js';
@@ -274,4 +275,26 @@ it.each<[string, object]>([
   ['a key of options', { version: 2, migration() {} }],
 ])('defineState names %s for %j', (option, options) => {
   expect(() => defineState({}, {}, {}, options)).toThrow(expect.objectContaining({ code: 'invalid-option', option }));
+});
+
+describe('a member of version 1 beside one that can revert the data from version 2', () => {
+  const versionsWith = (failure: string | null, outvoted: string | null) => {
+    const other = { version: 2, wanted: 1, reverts: true, failure, origin: null };
+    return new Versions({
+      id: 'a',
+      definition: { version: 1 },
+      machine: { contents: { chain: { version: 2 } }, programs: { factsOf: () => other } },
+      kind: { isOutvoted: (id: string) => id === outvoted },
+      peers: { voters: ['a', 'b'], all: ['a', 'b'] },
+    } as never);
+  };
+
+  it.each([
+    ['waits for it', null, null, ['b'], false],
+    ['is stuck if that has failed', 'it threw', null, [], true],
+    ['is stuck if that one has other data', null, 'b', [], true],
+  ])('%s', (_, failure, outvoted, migrating, isStuck) => {
+    const versions = versionsWith(failure, outvoted);
+    expect([versions.migrating, versions.isStuck]).toEqual([migrating, isStuck]);
+  });
 });

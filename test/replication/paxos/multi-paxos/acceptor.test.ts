@@ -128,3 +128,31 @@ it('a member of Multi-Paxos gives up to lead when it promises another one to fol
     .hears('b', prepare(ballot(2, 'b')));
   expect(candidate.state.role).toBe('follower');
 });
+
+describe('the votes that a candidate is told', () => {
+  const prepare = { type: 'prepare', ballot: ballot(2, 'b'), from: 1 } as const;
+
+  it('go on behind a gap', () => {
+    const member = new Member().hears('b', accept(1), accept(3, 4)).stores().hears('b', prepare);
+    const votes = [1, 3, 4].map((index) => ({ entry: { index } }));
+    expect(member.messages).toMatchObject([{ message: { votes, next: null } }]);
+  });
+
+  it('come one by one if each is above maxAcceptBytes', () => {
+    const member = new Member(founding(), { maxAcceptBytes: 1 }).hears('b', accept(1, 2)).stores().hears('b', prepare);
+    expect(member.messages).toMatchObject([{ message: { votes: [{ entry: { index: 1 } }], next: 2 } }]);
+  });
+
+  it('are not those that were read for an earlier question', () => {
+    const member = new Member(founding(), { logMemoryBytes: 0 }).hears('b', accept(1, 2), heartbeat(2)).stores();
+    const { reader } = told(member.hears('b', prepare), 'readLog')[0]!;
+    member.hears('b', { ...prepare, from: 2 });
+    expect(member.does({ type: 'logRead', reader, entries: [entry(1)] }).messages).toEqual([]);
+  });
+
+  it('give way to the checkpoint if that covers one which is too large', () => {
+    const member = new Member().hears('b', accept(1), heartbeat(1)).stores();
+    member.does({ type: 'compacted', index: 1, firstIndex: 1 }).does({ type: 'limit', peer: 'b', maxBytes: 100 });
+    expect(member.hears('b', prepare).messages).toMatchObject([{ message: { type: 'truncated', snapshotIndex: 1 } }]);
+  });
+});

@@ -55,3 +55,29 @@ describe('after a restart a member of Multi-Paxos', () => {
     expect(member.messages).toMatchObject([{ message: { type: 'refused', promised: ballot } }]);
   });
 });
+
+it('a founder that has always led alone stops when it hears of another leader', () => {
+  const membership = { voters: [{ id: 'a', address: null }], learners: [] };
+  const member = new Member([{ type: 'founding', membership, identity: 'mine', admitted: true }]).campaign().stores();
+  member.hears('b', { type: 'accept', ballot: first, entries: [], chosenIndex: 0, round: 1 });
+  expect(told(member, 'denied')).toEqual([{ type: 'denied', by: 'b' }]);
+  expect(member.state).toMatchObject({ role: 'follower', admitted: false });
+});
+
+it('a leader that is alone after a change of members follows a later leader', () => {
+  const data = { voters: [{ id: 'a', address: null }], learners: [] };
+  const entries = [{ type: 'membership', index: 1, ballot: first, data }] as const;
+  const accept = { type: 'accept', ballot: first, entries, chosenIndex: 1, round: 1 } as const;
+  const member = new Member().hears('b', accept).stores().campaign().stores();
+  expect(member.state.role).toBe('leader');
+  member.hears('b', { ...accept, ballot: { round: 9, proposer: 'b' } });
+  expect(member.state).toMatchObject({ leader: 'b', admitted: true });
+});
+
+it('a checkpoint does not end an introduction that is under way', () => {
+  const entries = [{ type: 'noop', index: 1, ballot: first, data: null }] as const;
+  const member = new Member(founding().slice(0, 1));
+  member.hears('b', { type: 'accept', ballot: first, entries, chosenIndex: 1, round: 1 }).stores();
+  const [checkpoint] = told(member.does({ type: 'snapshot', index: 1 }), 'checkpoint');
+  expect(checkpoint!.carry.map(({ type }) => type)).toEqual(['ballots', 'founding']);
+});

@@ -104,3 +104,58 @@ describe('a new leader of Multi-Paxos', () => {
     expect(entries.map((entry) => entry?.type)).toEqual(['membership', 'command']);
   });
 });
+
+it.each([
+  [1, 3, 3],
+  [3, 1, 3],
+])(
+  'of its own vote of round %i and another of round %i, a new leader proposes that of round %i',
+  (own, other, kept) => {
+    const voteIn = (round: number): Vote => {
+      const ballot = { round, proposer: 'c' };
+      return { ballot, entry: { type: 'command', index: 1, ballot, data: Uint8Array.of(round) } };
+    };
+    const member = new Member([
+      ...founding(),
+      { type: 'vote', number: 1, chosenIndex: 0, ...voteIn(own) },
+      { type: 'ballots', promised: voteIn(3).ballot, begun: null, chosenIndex: 0 },
+    ])
+      .campaign()
+      .stores();
+    member.hears('b', { type: 'promised', ballot: member.state.ballot!, from: 1, votes: [voteIn(other)], next: null });
+    expect(member.state).toMatchObject({ role: 'leader', log: { entries: [{ data: Uint8Array.of(kept) }] } });
+  },
+);
+
+it('a candidate ignores the promise of a stranger', () => {
+  const member = new Member()
+    .campaign()
+    .stores()
+    .hears('x', promised(1, null, vote(1)));
+  expect(member.state).toMatchObject({ role: 'candidate', reported: [] });
+});
+
+it.each([
+  [false, 'b', 'leader'],
+  [true, null, 'leader'],
+  [true, 'a', 'leader'],
+  [true, 'b', 'follower'],
+])('the only voter, with leaseReads %s and a last promise to %s, starts as %s', (leaseReads, proposer, role) => {
+  const membership = { voters: [{ id: 'a', address: null }], learners: [] };
+  const records: MultiPaxosRecord[] = [
+    { type: 'founding', membership, identity: 'mine', admitted: true },
+    { type: 'ballots', promised: proposer === null ? null : { round: 1, proposer }, begun: null, chosenIndex: 0 },
+  ];
+  expect(new Member(records, { leaseReads }).does({ type: 'leadIfAlone' }).state.role).toBe(role);
+});
+
+it.each([
+  [2, []],
+  [9, ['promised']],
+])('a member that joined at 5 under a former id answers a candidate that asks from %i with %j', (from, answers) => {
+  const ballot = { round: 1, proposer: 'b' };
+  const voters = ['a', 'b', 'c'].map((id) => ({ id, address: null }));
+  const entries: LogEntry[] = [{ type: 'membership', index: 1, ballot, data: { voters, learners: [] } }];
+  const member = new Member([]).hears('b', { type: 'accept', ballot, entries, chosenIndex: 5, round: 0 }).stores();
+  expect(types(member.hears('b', { type: 'prepare', ballot: { round: 2, proposer: 'b' }, from }))).toEqual(answers);
+});

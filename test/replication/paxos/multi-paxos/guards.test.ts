@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { openRequests } from '../../../../src/entries/host.js';
+import { VirtualClock } from '../../../../src/entries/testing.js';
 import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
 import { CheckpointTransfers } from '../../../../src/replication/paxos/multi-paxos/checkpoints.js';
 import { resolveNodeOptions } from '../../../../src/replication/paxos/multi-paxos/node-options.js';
@@ -83,4 +84,18 @@ describe('the checkpoint of another member', () => {
     expect(await parts.journal.readCheckpoint('multi-paxos', 0, 1)).toBeNull();
     transfers.close();
   });
+});
+
+it('a checkpoint counts as being sent for an election timeout after a piece was asked for', async () => {
+  const network = new MemoryNetwork();
+  const clock = new VirtualClock();
+  const options = resolveNodeOptions({ ...partsOf('a', ['a'], network), clock, stateMachine: forgetful });
+  const transfers = new CheckpointTransfers(options);
+  await using other = openRequests(network.transport('b').channel('multi-paxos/checkpoints'));
+  await other.request('a', 0);
+  await clock.run(options.paxos.electionTimeoutMs - 1);
+  expect(transfers.isSending()).toBe(true);
+  await clock.run(1);
+  expect(transfers.isSending()).toBe(false);
+  transfers.close();
 });

@@ -159,3 +159,42 @@ it('a member that is far behind gets a few messages at a time, so that it catche
   member.hears('c', accepted(3));
   expect(toC()).toEqual([9, 10, 11]);
 });
+
+it('a leader promises nothing to a candidate', () => {
+  const member = leaderOf().hears('c', { type: 'prepare', ballot: { round: 9, proposer: 'c' }, from: 1 });
+  expect(member.state).toMatchObject({ role: 'leader', promised: first });
+});
+
+it('a leader steps down once no quorum has answered for an election timeout', () => {
+  const member = leaderOf();
+  member.at(member.state.timers.quorum - 1).hears('b', accepted(0, 1));
+  expect(member.at(member.state.timers.quorum).state.role).toBe('leader');
+  expect(member.at(member.state.timers.quorum).state.role).toBe('follower');
+});
+
+it('a deposed leader refuses each of its own calls, and does not take the read of a follower for one', () => {
+  const member = beat(leaderOf(), 0).does(remove(1, 'c')).does({ type: 'read', id: 2 });
+  member.hears('b', { type: 'readIndex', ask: 7, incarnation: 1 });
+  member.does({ type: 'read', id: 3 }).does(propose(4)).does(propose(5));
+  expect(told(depose(member), 'refused').map(({ id }) => id)).toEqual([2, 3, 4, 5]);
+});
+
+it('a new member that answers gets its vote only when it has what was chosen', () => {
+  const change = { type: 'add', member: { id: 'd', address: null }, as: 'voter' } as const;
+  const ballot = { round: 2, proposer: 'a' };
+  const member = beat(leaderOf(), 0).does({ type: 'changeMembers', id: 1, change }).stores().hears('b', accepted(1));
+  member.stores().hears('b', { type: 'promised', ballot, from: 2, votes: [], next: null });
+  beat(member, 1, ballot);
+  expect(member.hears('d', accepted(0, 1, ballot)).state.acceptedIndex).toBe(1);
+  expect(member.hears('d', accepted(1, 1, ballot)).state.acceptedIndex).toBe(2);
+});
+
+it('entries from the journal are not sent to a member that has got them meanwhile', () => {
+  const member = beat(leaderOf({ logMemoryBytes: 0 }), 0)
+    .does(propose(1))
+    .stores()
+    .hears('b', accepted(1));
+  expect(told(member.hears('c', accepted(0, 1)), 'readLog')).toHaveLength(1);
+  const entries = [{ type: 'command', index: 1, ballot: first, data: new Uint8Array(36) }] as const;
+  expect(member.hears('c', accepted(1)).does({ type: 'logRead', reader: 'c', entries }).messages).toEqual([]);
+});

@@ -99,3 +99,32 @@ describe('the log of Multi-Paxos', () => {
     expect(member.stores().messages).toEqual([]);
   });
 });
+
+describe('a snapshot from before the last change of members', () => {
+  const entries: LogEntry[] = [{ type: 'membership', index: 4, ballot, data: membership }];
+  const change: MultiPaxosMessage = { type: 'accept', ballot, entries, chosenIndex: 4, round: 1 };
+  const former = { voters: ['a', 'b', 'c'].map((id) => ({ id, address: null })), learners: [] };
+
+  it('names the members of its time, also after a compaction', () => {
+    const member = follower().hears('b', accept(3, 3), change).stores();
+    member.does({ type: 'compacted', index: 1, firstIndex: 2 }).does({ type: 'snapshot', index: 3 });
+    expect(told(member, 'checkpoint')).toMatchObject([{ header: { index: 3, membership: former } }]);
+  });
+
+  it('does not undo what was chosen while it was fetched', () => {
+    const member = follower().hears('b', truncated(3)).hears('b', accept(3, 3), change, accept(4, 5)).stores();
+    member.does({ type: 'installed', index: 3, membership: former });
+    expect(told(member, 'membership')).toEqual([{ type: 'membership', membership }]);
+    expect(member.state).toMatchObject({ chosenIndex: 4, acceptedIndex: 5, lastApplied: 4 });
+  });
+});
+
+it('a late compaction does not replace a newer checkpoint', () => {
+  const member = follower().hears('b', truncated(9)).does({ type: 'installed', index: 9, membership });
+  expect(member.does({ type: 'compacted', index: 2, firstIndex: 3 }).state.log.snapshotIndex).toBe(9);
+});
+
+it('a checkpoint that is offered in another ballot is not fetched', () => {
+  const member = follower().hears('c', { type: 'truncated', ballot: { round: 1, proposer: 'c' }, snapshotIndex: 9 });
+  expect(told(member, 'fetchCheckpoint')).toEqual([]);
+});

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Ballot, LogEntry, MultiPaxosMessage, Vote } from '../../../../src/entries/paxos/core.js';
+import { machineStatus } from '../../../../src/replication/paxos/multi-paxos/node-status.js';
 import { founding, Member } from './script.js';
 
 const first: Ballot = { round: 1, proposer: 'a' };
@@ -119,4 +120,24 @@ it('a member of Multi-Paxos tells a candidate that was removed of its checkpoint
   expect(member.messages.map(({ message }) => message)).toEqual([
     { type: 'truncated', ballot: asking, snapshotIndex: 1 },
   ]);
+});
+
+it('a leader asks once for the snapshot that a member waits for, and shows the entry in its status', () => {
+  const member = leader(1000).does(limit('b', 500)).hears('c', accepted(1));
+  expect(outputsOf(member.at(member.state.timers.heartbeat), 'snapshotNeeded')).toEqual([]);
+  expect(member.messages.map(({ message }) => message.type)).toEqual(['accept', 'accept']);
+  expect(machineStatus('a', member.state, 0).peers).toMatchObject([
+    { tooLargeIndex: 1, lag: 1 },
+    { tooLargeIndex: null, lag: 0 },
+  ]);
+});
+
+it('a leader does not give way to members of which one is silent', () => {
+  const member = leader(1000).does(limit('b', 500));
+  const { quorum } = member.state.timers;
+  member
+    .at(quorum - 1)
+    .hears('c', accepted(0, 2))
+    .at(quorum + 200);
+  expect(member.does(limit('c', 500)).state.role).toBe('leader');
 });

@@ -9,6 +9,7 @@ import {
   firstNumberFrom,
   lastIndex,
   releaseMemory,
+  storedBallotAt,
   vote,
   votesFrom,
 } from '../../../../src/replication/paxos/multi-paxos/vote-log.js';
@@ -67,4 +68,13 @@ describe('the votes of an acceptor', () => {
     compact(log, 100, 101);
     expect([log.entries.length, log.bytes, firstNumberFrom(log, 101)]).toEqual([0, 0, 101]);
   });
+});
+
+it('a replayed vote that the snapshot covers is counted, and not kept', () => {
+  const log = emptyVotes(1000);
+  const cast = { round: 1, proposer: 'a' };
+  compact(log, 5, 6);
+  vote(log, cast, { type: 'noop', index: 5, ballot: cast, data: null }, 9);
+  expect(log).toMatchObject({ voteCount: 9, bytes: 0, runs: [], entries: [] });
+  expect(storedBallotAt(log, 5)).toBeNull();
 });

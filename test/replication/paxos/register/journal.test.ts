@@ -5,6 +5,7 @@ import { initialRegisterState, replayRegister, type RegisterRecord } from '../..
 import { MemoryJournal } from '../../../../src/entries/storage/memory.js';
 import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
 import { checkpointOf, recoverRegisters } from '../../../../src/replication/paxos/register/journal.js';
+import { recordsOf } from '../../../../src/replication/paxos/register/state.js';
 import { openForTest, temporaryDirectory } from '../../../io/storage/temporary-place.js';
 import { changes, newCluster } from './node-cluster.js';
 import { ballot } from './script.js';
@@ -129,4 +130,19 @@ describe('the journal of a node', () => {
     await journal.append([{ group: 'registers', index: 0, data: Uint8Array.of(0x81, 0xa1, 0x78, 1) }]);
     await expect(cluster.start('a', journal)).rejects.toMatchObject({ code: 'malformed' });
   });
+});
+
+it('a register that is forgotten during a checkpoint costs no other its place', () => {
+  const options = { id: 'a', members: ['a'], changes };
+  const state = initialRegisterState(options);
+  const restored = initialRegisterState(options);
+  const collected = { type: 'collected', key: 'l', accepted: null, floor: ballot(1, 'a') } as const;
+  for (const key of 'klm') replayRegister(state, { type: 'promised', key, ballot: ballot(1, 'a') });
+  for (const record of recordsOf(state)) {
+    replayRegister(restored, record);
+    replayRegister(state, collected);
+  }
+  replayRegister(restored, collected);
+  expect(Object.keys(restored.registers)).toEqual(['k', 'm']);
+  expect(restored).toMatchObject({ registerCount: 2, floor: collected.floor });
 });

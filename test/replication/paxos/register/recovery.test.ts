@@ -229,3 +229,25 @@ function watched(size: number): { node: ScriptedNode; count: { listed: number } 
   });
   return { node, count };
 }
+
+it('a page that comes twice does not reopen the recovery from its member', () => {
+  const node = blank();
+  const asked = question(node, 'b');
+  answer(node, 'b', asked, { next: 'k' });
+  answer(node, 'b', { ...asked, after: 'k' });
+  answer(node, 'b', asked, { next: 'k' });
+  answer(node, 'c', asked);
+  expect(node.told()).toEqual([{ type: 'admitted' }]);
+});
+
+it.each([
+  [100, 'k'],
+  [1200, 'l'],
+])('the first page for a member that takes %i bytes ends with %s', (maxBytes, next) => {
+  const node = new ScriptedNode();
+  for (const key of 'klm')
+    node.receive('c', 'accept', { key, ballot: ballot(1, 'c'), value: 1, applied: {}, next: null });
+  node.command({ type: 'limit', peer: 'b', maxBytes });
+  node.input({ type: 'message', from: 'b', message: { type: 'recover', ballot: ballot(9, 'b'), after: '' } });
+  expect(node.sent().at(-1)).toMatchObject({ message: { type: 'registers', next } });
+});

@@ -366,3 +366,17 @@ it('a second stop lets open proposals end, as the first does', async () => {
   const [chosen] = await Promise.all([a.propose(Uint8Array.of(1)), a.stop(), a.stop()]);
   expect(chosen).toEqual(Uint8Array.of(1));
 });
+
+it('learn answers at once when the value is known', async () => {
+  const members = new Members();
+  await using node = await members.open('a', { members: { a: null } });
+  await Promise.all([node.propose(value(1)), members.clock.run(100)]);
+  expect(await node.learn()).toEqual(value(1));
+});
+
+it('close rejects each call of learn', async () => {
+  const node = await new Members().open('a');
+  const calls = Promise.allSettled([node.learn(), node.learn(), node.learn()]);
+  await node.close();
+  expect(await calls).toMatchObject(Array(3).fill({ reason: { code: 'closed' } }));
+});

@@ -1,0 +1,16 @@
+import { expect, it } from 'vitest';
+import { parseFastPaxosMessage } from '../../../../src/replication/paxos/fast-paxos/machine.js';
+import { parsePaxosMessage } from '../../../../src/replication/paxos/single-decree/parse.js';
+
+const ballot = { round: 2, proposer: 'a' };
+const promise = (acceptedIn: unknown) => ({
+  type: 'promise',
+  ballot,
+  accepted: { ballot: acceptedIn, value: Uint8Array.of(7) },
+});
+
+it('a promise keeps the accepted value, and only in Fast Paxos one of the fast round', () => {
+  const given = [promise(ballot), promise(null), promise('first')];
+  expect(given.map(parseFastPaxosMessage)).toEqual([promise(ballot), promise(null), undefined]);
+  expect(given.map(parsePaxosMessage)).toEqual([promise(ballot), undefined, undefined]);
+});

@@ -1,0 +1,49 @@
+import { expect, it } from 'vitest';
+import { callError } from '../../../../src/replication/paxos/register/errors.js';
+import { resolveRegisterOptions } from '../../../../src/replication/paxos/register/options.js';
+import { ballot, changes, ScriptedNode } from './script.js';
+
+it('a value must fit into a message to the member with the lowest limit', () => {
+  const node = new ScriptedNode();
+  node.command({ type: 'limit', peer: 'b', maxBytes: 5000 });
+  node.command({ type: 'limit', peer: 'c', maxBytes: 1000 });
+  node.change('k', 'set', 'x'.repeat(991));
+  node.promised();
+  node.changed('k', 'set', 'x'.repeat(990));
+  expect(node.told()).toMatchObject([{ type: 'failed', reason: 'too-large' }, { type: 'done' }]);
+});
+
+it('each member gets messages within its own limit', () => {
+  const node = new ScriptedNode();
+  node.command({ type: 'limit', peer: 'b', maxBytes: 1024 });
+  node.input(...[1, 2, 3].map((id) => ({ type: 'command', command: { type: 'read', id, key: `k${id}` } }) as const));
+  expect(node.sent()).toMatchObject([
+    { to: 'b', message: { items: [{}, {}] } },
+    { to: 'c', message: { items: [{}, {}, {}] } },
+    { to: 'b', message: { items: [{ key: 'k3' }] } },
+  ]);
+});
+
+it('each call of a batch fails when no ballot is left', () => {
+  const node = new ScriptedNode();
+  node.receive('b', 'prepare', { key: 'k', ballot: ballot(Number.MAX_SAFE_INTEGER, 'b') });
+  node.input(...[1, 2, 3].map((id) => ({ type: 'command', command: { type: 'delete', id, key: 'k' } }) as const));
+  expect(node.told()).toMatchObject([1, 2, 3].map((id) => ({ type: 'failed', id, reason: 'exhausted' })));
+});
+
+it.each([
+  ['exhausted', 'ballots-exhausted'],
+  ['superseded', 'superseded'],
+  ['full', 'too-many-registers'],
+] as const)('a change that may have been made and ends as %s has an unknown outcome', (reason, code) => {
+  const options = resolveRegisterOptions({ id: 'a', members: ['a'], changes });
+  expect(callError('change', { type: 'unknown', id: 1, reason }, options)).toMatchObject({ code, outcome: 'unknown' });
+});
+
+it('a sweep spreads 1000 deletions at most', () => {
+  const deletion = { type: 'accepted', accepted: ballot(1, 'b'), value: null, applied: {}, next: null } as const;
+  const deletions = Array.from({ length: 1001 }, (_, n) => ({ ...deletion, key: `k${n}` }));
+  const node = new ScriptedNode({ records: [{ type: 'admitted' }, ...deletions] });
+  node.wake();
+  expect(node.items('prepare')).toHaveLength(1000);
+});

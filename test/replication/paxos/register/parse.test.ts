@@ -1,0 +1,32 @@
+import { expect, it } from 'vitest';
+import { parseRegisterMessage } from '../../../../src/replication/paxos/register/parse.js';
+import { ballot } from './script.js';
+
+const appliedBy = (length: number) => Object.fromEntries(Array.from({ length }, (_, at) => [`m${at}`, at]));
+const page = (fields: object) => ({
+  type: 'registers',
+  ballot: ballot(2, 'a'),
+  after: 'j',
+  refusedBy: null,
+  admitted: true,
+  next: 'k',
+  registers: [{ key: 'k', accepted: ballot(1, 'b'), value: 1, applied: {}, ...fields }],
+});
+
+it('a later page of registers is read whole, at its limits', () => {
+  const message = page({ key: 'k'.repeat(256), applied: appliedBy(2048) });
+  expect(parseRegisterMessage(message)).toEqual(message);
+});
+
+it.each<[string, object]>([
+  ['a number as key', { key: 1 }],
+  ['the key __proto__', { key: '__proto__' }],
+  ['a value that is not plain', { value: NaN }],
+  ['null for the applied changes', { applied: null }],
+  ['a number for the applied changes', { applied: 1 }],
+  ['an invalid proposer', { applied: { a: 1, '': 1 } }],
+  ['a fractional round', { applied: { a: 1, b: 1.5 } }],
+  ['too many proposers', { applied: appliedBy(2049) }],
+])('a register with %s is refused', (_, fields) => {
+  expect(parseRegisterMessage(page(fields))).toBeUndefined();
+});

@@ -1,0 +1,30 @@
+import { expect, it } from 'vitest';
+import { copyOf, sizeOf } from '../../../../src/replication/paxos/register/value.js';
+
+const nested = (depth: number): unknown => (depth === 0 ? true : [nested(depth - 1)]);
+
+it.each(['\x7f\x80', '\u07ff\u0800', '\ud7ff\ue000', '\u{10000}é\u{10ffff}'])(
+  'text %# counts for its bytes in UTF-8',
+  (text) => {
+    expect(sizeOf(text)).toBe(5 + Buffer.byteLength(text));
+  },
+);
+
+it.each<[string, unknown, number]>([
+  ['bytes under a key', { é: new Uint8Array(100) }, 117],
+  ['50 levels', nested(50), 251],
+  ['51 levels', { deep: nested(50) }, Infinity],
+  ['two low surrogates', '\udc00\udc00', Infinity],
+  ['two high surrogates', '\ud800\udbff', Infinity],
+  ['a high surrogate before a character', '\ud800\ue000', Infinity],
+  ['the key __proto__', JSON.parse('{"__proto__":1}'), Infinity],
+])('measures a value with %s', (_, value, size) => {
+  expect(sizeOf(value)).toBe(size);
+});
+
+it('a copy has bytes of its own, also of a nested Buffer', () => {
+  const bytes = Buffer.of(1, 2);
+  const copy = copyOf({ rows: [bytes] });
+  bytes.fill(9);
+  expect(copy).toEqual({ rows: [Uint8Array.of(1, 2)] });
+});

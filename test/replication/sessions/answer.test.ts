@@ -1,0 +1,18 @@
+import { expect, it } from 'vitest';
+import { parseAnswer } from '../../../src/replication/sessions/answer.js';
+import { DEFAULT_LIMITS } from '../../../src/replication/sessions/limits.js';
+
+const opened = { type: 'opened', session: 3, used: false, limits: DEFAULT_LIMITS };
+
+it.each([
+  { session: 1.5 },
+  { used: 0 },
+  { limits: null },
+  { limits: { maxSessions: 1 } },
+  { type: 'refused', code: 'toString' },
+])('an answer with %j is malformed, and its outcome unknown', (fields) => {
+  expect(parseAnswer(opened)).toEqual(opened);
+  expect(() => parseAnswer({ ...opened, ...fields })).toThrow(
+    expect.objectContaining({ code: 'malformed', outcome: 'unknown' }),
+  );
+});

@@ -1,0 +1,38 @@
+import { expect, it } from 'vitest';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { RouteAddresses } from '../../../src/replication/sessions/route-addresses.js';
+
+/** A transport that takes only WebSocket addresses, and does not reach `a`. */
+function start(given: string | null) {
+  const clock = new VirtualClock();
+  const peer = { id: 'a', address: given, connected: false };
+  const setAddress = (_: string, address: string): void => {
+    if (!address.startsWith('ws:')) throw new Error('not a WebSocket address');
+    peer.address = address;
+  };
+  return {
+    clock,
+    peer,
+    addresses: new RouteAddresses({ setAddress, status: () => ({ peers: [peer] }) } as never, clock),
+  };
+}
+
+it('an address of another kind of transport is an error only if the user gave none', async () => {
+  const { clock, peer, addresses } = start('ws://given');
+  addresses.learn('a', 'told:4000');
+  await clock.run(5000);
+  addresses.missed('a');
+  expect(peer.address).toBe('ws://given');
+  expect(() => start(null).addresses.learn('a', 'told:4000')).toThrow('not a WebSocket address');
+});
+
+it.each([null, 'ws://given'])(
+  'a transport that began with %s and has dropped its address gets the learned one',
+  (given) => {
+    const { peer, addresses } = start(given);
+    addresses.learn('a', 'ws://told');
+    peer.address = null;
+    addresses.learn('a', 'ws://told');
+    expect(peer.address).toBe('ws://told');
+  },
+);

@@ -1,0 +1,27 @@
+import { expect, it, vi } from 'vitest';
+import { sessionLimits } from '../../../src/replication/sessions/session-command.js';
+import { Housekeeping } from '../../../src/replication/state/housekeeping.js';
+import { VirtualTime } from '../../virtual-time.js';
+
+it('a leader proposes the session limits until the log has both, and reports a failure on the way', async () => {
+  const time = new VirtualTime();
+  const limits = { maxSessions: 4096, sessionTimeoutMs: 1000 };
+  const error = new Error('broken');
+  const propose = vi.fn(async () => (limits.sessionTimeoutMs = 600_000)).mockRejectedValueOnce(error);
+  const report = vi.fn();
+  const done = vi.fn(async () => {});
+  const housekeeping = new Housekeeping({
+    log: { status: () => ({ id: 'a', leader: 'a', addresses: { a: null }, failed: null }) },
+    machine: { sessions: () => ({ limits }), contents: { chain: {}, programs: { members: ['a'] } } },
+    versions: { isAnnounced: true },
+    kind: {},
+    clock: time.clock,
+    propose,
+    report,
+    done,
+  } as never);
+  await time.settled(housekeeping.run());
+  expect(propose.mock.calls).toEqual([[sessionLimits(limits)], [sessionLimits(limits)]]);
+  expect(report.mock.calls).toEqual([[error]]);
+  expect(done).toHaveBeenCalledOnce();
+});
