@@ -123,10 +123,15 @@ function bytesOf(local: Local, key: string): number {
   return row === null ? 0 : key.length + row[0].length + ROW_BYTES;
 }
 
-/** Of the branch that adds more, since commands before it may decide which one runs. @param seen - keys whose bytes are counted off */
-function growthOfTransaction(local: Local, { success, failure }: Transaction, seen: ReadonlySet<string>): number {
+/**
+ * Of the branch that adds more, since commands before it may decide which one runs.
+ *
+ * @param seen - keys whose bytes are counted off. Gets those of both branches, so that later steps do not count them again
+ */
+function growthOfTransaction(local: Local, { success, failure }: Transaction, seen: Set<string>): number {
+  const seenBefore = [...seen];
   const ofBranch = (operations: readonly Operation[]): number => {
-    const keys = new Set(seen);
+    const keys = new Set(seenBefore);
     const freed = (key: string): number => (keys.has(key) ? 0 : (keys.add(key), bytesOf(local, key)));
     let growth = 0;
     for (const step of operations) {
@@ -135,6 +140,7 @@ function growthOfTransaction(local: Local, { success, failure }: Transaction, se
       else if (step.type === 'put' && step.value !== null)
         growth += step.key.length + step.value.length + ROW_BYTES - freed(step.key);
     }
+    for (const key of keys) seen.add(key);
     return growth;
   };
   return Math.max(ofBranch(success), ofBranch(failure));

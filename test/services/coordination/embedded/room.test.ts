@@ -1,10 +1,12 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { Mutex } from '../../../../src/entries/coordination.js';
 import { storeStatus, transact } from '../../../../src/entries/coordination/embedded.js';
 import { accessOf } from '../../../../src/services/coordination/embedded/access.js';
 import { defaultMaxBytes } from '../../../../src/services/coordination/node/heap.js';
 import { ids, StoreCluster } from './store-cluster.js';
 import { FULL } from './room-fixtures.js';
+import { Room } from '../../../../src/services/coordination/embedded/room.js';
+import { SizeLimit } from '../../../../src/services/coordination/embedded/size-limit.js';
 
 const MIB = 1024 ** 2;
 
@@ -88,4 +90,72 @@ test.each([
   [16_432, '--max-old-space-size=16384', undefined, 2048],
 ])('a heap of %d MiB with "%s" and a worker limit of %s holds %d MiB', (limit, flags, workerMb, expected) => {
   expect(defaultMaxBytes({ limitBytes: limit * MIB, flags, workerMb })).toBe(expected * MIB);
+});
+
+/** The room of a store whose only key, `a`, takes 600 bytes. */
+function openRoom({ maxBytes = 1000, leases = 0, leads = true } = {}) {
+  const local = { size: () => ({ bytes: 600, leases }), get: (key: string) => (key === 'a' ? [taking(600)] : null) };
+  const callsIn = vi.fn().mockReturnValue([]);
+  const room = new Room({ local: local as never, limit: new SizeLimit(maxBytes, {}), leads: () => leads, callsIn });
+  const verdictOn = (...calls: [name: string, ...args: unknown[]][]) => {
+    callsIn.mockReturnValue(calls.map(([name, ...args]) => ({ name, args })));
+    return room
+      .admit(new Uint8Array(500), async () => ({ type: 'done' }))
+      .then(
+        () => 'admitted',
+        ({ code }: { code: string }) => code,
+      );
+  };
+  return { room, verdictOn };
+}
+
+const put = (key: string, bytes: number) => ({ type: 'put', key, value: taking(bytes) });
+const deletion = (to = 'a\0') => ({ type: 'delete', range: { from: 'a', to } });
+const nested = (...success: object[]) => ({ type: 'transaction', transaction: { success, failure: [] } });
+
+test.each<[string, object[], number]>([
+  ['a deletion', [deletion()], 1000],
+  ['the same deletion twice', [deletion(), deletion()], 1000],
+  ['the deletion of an empty range', [deletion('a')], 400],
+  ['a read', [{ type: 'range' }], 400],
+  ['a put that keeps the value', [{ type: 'put', key: 'a', value: null }], 400],
+  ['a nested put', [nested(put('b', 150))], 250],
+  ['a nested deletion, which may not run', [nested(deletion())], 400],
+  ['a deletion that a nested transaction has used', [nested(deletion(), put('b', 600)), deletion()], 400],
+])('either branch of a transaction has an exact limit after %s', async (_, steps, bytes) => {
+  const { verdictOn } = openRoom();
+  for (const branch of ['success', 'failure']) {
+    const adding = (more: number) =>
+      verdictOn(['transact', { success: [], failure: [], [branch]: [...steps, put('z', more)] }]);
+    expect([await adding(bytes), await adding(bytes + 1)]).toEqual(['admitted', 'store-full']);
+  }
+});
+
+test('a put that shrinks a value makes no room for its batch, since it may fail', async () => {
+  expect(await openRoom().verdictOn(['put', 'a', ''], ['put', 'b', taking(401)])).toBe('store-full');
+});
+
+test('a follower does not apply its own limit', async () => {
+  expect(await openRoom({ leads: false }).verdictOn(['put', 'b', taking(401)])).toBe('admitted');
+});
+
+test.each([
+  [2620, 'grant', 'admitted'],
+  [2621, 'grant', 'store-full'],
+  [2621, 'revoke', 'admitted'],
+])('with %i leases in a small store, a %s is %s', async (leases, name, verdict) => {
+  expect(await openRoom({ maxBytes: MIB, leases }).verdictOn([name])).toBe(verdict);
+});
+
+test('pending writes of a quarter of the limit hold back replacements, but not deletions', async () => {
+  const { room, verdictOn } = openRoom({ maxBytes: 4 * MIB });
+  void room.admit(new Uint8Array(MIB), () => new Promise(() => {}));
+  expect([await verdictOn(['put', 'a', '']), await verdictOn(['remove', 'a'])]).toEqual(['overloaded', 'admitted']);
+});
+
+test('both branches of a transaction may replace the same value in a full store', async () => {
+  const steps = [put('a', 600)];
+  expect(await openRoom({ maxBytes: 600 }).verdictOn(['transact', { success: steps, failure: steps }])).toBe(
+    'admitted',
+  );
 });
