@@ -70,13 +70,27 @@ describe('the member that serves backups', () => {
     onTestFinished(() => server.close());
     const ask = (step: object) => server.serve(step, member.node, undefined);
     const begin = () => ask({ type: 'begin' }) as Promise<{ id: string; files: { name: string }[] }>;
-    return { clock, ask, begin };
+    return { clock, server, ask, begin };
   }
 
   it('refuses one beyond its limit', async () => {
     const { begin } = opened();
     for (let i = 0; i < MOST_BACKUPS; i++) await begin();
     await expect(begin()).rejects.toMatchObject({ code: 'overloaded' });
+  });
+
+  it('refuses one that begins while it closes', async () => {
+    const { server, begin } = opened();
+    await expect(Promise.all([begin(), server.close()])).rejects.toMatchObject({ code: 'not-served' });
+  });
+
+  it('keeps one for as long as its client reads', async () => {
+    const { clock, ask, begin } = opened();
+    const { id, files } = await begin();
+    for (let offset = 0; offset < 3; offset++) {
+      clock.advance(BACKUP_IDLE_MS - 1);
+      expect(await ask({ type: 'read', id, name: files[0]!.name, offset })).toBeInstanceOf(Uint8Array);
+    }
   });
 
   it('forgets one whose client is gone', async () => {
@@ -88,10 +102,13 @@ describe('the member that serves backups', () => {
     });
   });
 
-  it.each([{ name: 'journal.json' }, { offset: -1 }, { offset: 2 ** 40 }])('refuses the piece %j', async (wrong) => {
-    const { ask, begin } = opened();
-    const { id, files } = await begin();
-    const step = { type: 'read', id, name: files[0]!.name, offset: 0, ...wrong };
-    await expect(ask(step)).rejects.toMatchObject({ code: 'malformed' });
-  });
+  it.each([{ name: 'journal.json' }, { offset: -1 }, { offset: 0.5 }, { type: 'other' }, { offset: 2 ** 40 }])(
+    'refuses the piece %j',
+    async (wrong) => {
+      const { ask, begin } = opened();
+      const { id, files } = await begin();
+      const step = { type: 'read', id, name: files[0]!.name, offset: 0, ...wrong };
+      await expect(ask(step)).rejects.toMatchObject({ code: 'malformed' });
+    },
+  );
 });

@@ -201,3 +201,17 @@ describe('a member with encryption', () => {
     });
   });
 });
+
+describe('the options for joining', () => {
+  it.each([
+    [{ rejoin: true }, 'members'],
+    [{ statefulSet: {} }, 'id'],
+  ])('refuse %j on a member that lists only itself', async (given, option) => {
+    await expect(openMember({ ...options(), ...given })).rejects.toMatchObject({ code: 'invalid-option', option });
+  });
+
+  it('join keeps a member from founding a cluster of its own', async () => {
+    await using member = await openMember({ ...options(), directory: join(folder, 'joining'), join: true });
+    expect(member.node.status()).toMatchObject({ membership: 'none', lastIndex: 0 });
+  });
+});

@@ -19,3 +19,22 @@ it('uses the given address of each member until a log with a leader has it, or i
   await clock.run(250);
   expect(set).toEqual(['c new', 'c new']);
 });
+
+it.each([
+  ['old', true, ['voter']],
+  ['old', false, ['learner']],
+  ['new', true, []],
+])('a member listed at its %s address with voter: %s is stored as %j', async (address, voter, roles) => {
+  const clock = new VirtualClock();
+  const changes: object[] = [];
+  const member = {
+    transport: { id: 'a' },
+    node: { status: () => ({}) },
+    clusterStatus: async () => ({ members: [{ id: 'b' }, { id: 'a', address, voter }] }),
+    changeMembers: (change: object) => changes.push(change),
+  };
+  const moving = moveTo({ a: 'new' }, member as never, { clock, report() {} });
+  await clock.run(1);
+  await moving.close();
+  expect(changes).toEqual(roles.map((role) => ({ type: 'add', member: { id: 'a', address: 'new' }, role })));
+});

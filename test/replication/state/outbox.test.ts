@@ -53,3 +53,16 @@ it.each([
   await Promise.resolve();
   expect([sizes, failed.mock.calls]).toMatchObject([learned, [[{ code }, 3]]]);
 });
+
+it('has no room while its window is full, though no part waits', () => {
+  const { outbox, sizes } = sending(3000);
+  sizes.windowBytes = 3009;
+  expect(outbox.hasRoom).toBe(false);
+});
+
+it('keeps its part size, and passes the error on, when even a tiny part is too large', async () => {
+  const { sent, sizes, failed } = sending(252);
+  sent[0]!.reject(new QuorateError('too-large', 'refused'));
+  await Promise.resolve();
+  expect([sizes.partBytes, failed.mock.calls]).toMatchObject([1000, [[{ code: 'too-large' }, 1]]]);
+});

@@ -1,3 +1,4 @@
+import { Readable } from 'node:stream';
 import { describe, expect, it } from 'vitest';
 import { QuorateError } from '../../../src/entries/core.js';
 import { plainCommand } from '../../../src/entries/host/sessions.js';
@@ -9,6 +10,8 @@ import { encodeCall } from '../../../src/replication/state/command.js';
 import { UPDATES } from '../../../src/replication/state/programs.js';
 import { Primary, type PrimaryOptions } from '../../../src/replication/state/updates/primary.js';
 import { StateLog } from './state-log.js';
+import { Epoch } from '../../../src/replication/state/updates/epoch.js';
+import { encodePart } from '../../../src/replication/state/updates/update.js';
 
 const state = defineState(
   { values: map<string, string>(), line: queue<string>(), sum: counter(), timers: schedule() },
@@ -241,4 +244,74 @@ it('a primary queues 64 MiB of commands, and as much again when those have run',
     await pair.commit();
     expect(await Promise.all(requests.slice(-2))).toMatchObject([[answer(sum)], { code: 'overloaded' }]);
   }
+});
+
+it('all requests of a refused update are rejected', async () => {
+  const pair = await Pair.start();
+  const requests = [1, 2, 3].map(() => pair.submit(call('add')));
+  await pair.commit(0);
+  const refusal = new QuorateError('overloaded', 'full');
+  pair.proposed.shift()!.reject(refusal);
+  expect(await Promise.all(requests)).toEqual([refusal, refusal, refusal]);
+});
+
+it('a command waits while the window is full, and runs when it drains', async () => {
+  const pair = await Pair.start();
+  void pair.submit(call('put', 'large', 4 * 2 ** 20));
+  await pair.commit(0);
+  const waiting = pair.submit(call('stamp'));
+  await pair.commit(0);
+  pair.clock.advance(7);
+  await pair.commit();
+  expect(await waiting).toEqual([answer([expect.any(Number), pair.clock.wall()])]);
+});
+
+it.each([
+  [[100, 100, 100], 200],
+  [[520], 512],
+])('of %j scheduled commands %i run in the first update, and all before a request', async (counts, first) => {
+  const pair = await Pair.start();
+  const texts = counts.map((count) => Array<string>(count).fill('due'));
+  await pair.run(...texts.map((some) => call('later', some)));
+  pair.clock.advance(100);
+  void pair.submit(call('push', 'last'));
+  await pair.commit(1);
+  pair.expectBoth('line', texts.flat().slice(0, first));
+  await pair.commit();
+  pair.expectBoth('line', [...texts.flat(), 'last']);
+});
+
+it.each<Answer>([
+  { type: 'refused', code: 'overloaded' },
+  { type: 'result', result: { value: 99 } },
+])('a primary runs nothing unless the current epoch is its own: %j', async (beginning) => {
+  const pair = await Pair.start();
+  pair.failOver();
+  const request = pair.submit(call('add'));
+  await pair.commit(0);
+  pair.proposed.shift()!.resolve(beginning);
+  await pair.commit();
+  expect(await request).toMatchObject({ code: 'replaced', outcome: 'failed' });
+});
+
+it('a primary whose state a snapshot has replaced runs commands on the new state', async () => {
+  const pair = await Pair.start();
+  await pair.members[0]!.machine.restore(Readable.from(pair.members[1]!.machine.snapshot()));
+  expect(await pair.run(call('add'))).toMatchObject({ code: 'replaced', outcome: 'failed' });
+  await pair.run(call('add'));
+  pair.expectBoth('sum', 1);
+});
+
+it('the time of updates does not go back with the clock', async () => {
+  const pair = await Pair.start();
+  const epoch = new Epoch(pair.members[0]!.machine);
+  epoch.begin(pair.clock.wall() - 5);
+  expect(epoch.take().update.time).toBe(pair.clock.wall());
+});
+
+it('a member does not skip an update of a later format', async () => {
+  const { machine, index } = (await Pair.start()).members[1]!;
+  const { epoch, sequence } = machine.contents.chain!;
+  const data = encodePart({ epoch, sequence: sequence + 1, isLast: true, bytes: Uint8Array.of(2) });
+  expect(() => machine.apply([{ index: index + 1, data }])).toThrow('has format 2');
 });

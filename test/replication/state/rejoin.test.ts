@@ -47,3 +47,11 @@ it('needs the cluster at the start only if it has no journal', async () => {
   await checkName(member, directory);
   await expect(checkName(member, join(directory, 'new'))).rejects.toThrow('down');
 });
+
+it('changes no members if the cluster has removed it already', async () => {
+  const { member, cluster, journal, directory } = await returning(gone);
+  cluster.clusterStatus.mockResolvedValue({ members: [{ id: 'a' }, { id: 'c' }], problems: [] });
+  await forgetFormerRun(member, journal);
+  expect(cluster.changeMembers).not.toHaveBeenCalled();
+  expect(await readdir(directory)).toEqual(['notes.txt']);
+});

@@ -11,12 +11,13 @@ const state = defineState(
   { put: ({ values }, keys: string, value: number) => [...keys].forEach((key) => values.set(key, value)) },
   {
     sum: ({ values }, keys: string) => [...keys].reduce((sum, key) => sum + (values.get(key) ?? 0), 0),
-    counts: ({ values }, ...prefixes: string[]) => prefixes.map((prefix) => [...values.keys({ prefix })].length),
+    isDue: ({ values, context }) => values.has('a') && context.time >= values.get('a')!,
+    counts: ({ values }, prefixes: string) => [...prefixes].map((prefix) => [...values.keys({ prefix })].length),
   },
 );
 
 function openHub() {
-  const clock = new VirtualClock();
+  const clock = new VirtualClock(0, 1_700_000_000_000);
   const log = new StateLog(state, { clock });
   const hub = new WatchHub({ id: 'a', machine: log.machine, clock, maxWatches: 10, serves: () => true });
   log.machine.observer = hub;
@@ -58,7 +59,7 @@ it.each([[['a', 'a', 'a']], [['ax', 'ay', 'az']]])(
 
 it.each([...'abc'])('a query of three ranges is woken by a key in range %s', async (key) => {
   const { watch, put } = openHub();
-  const watcher = await watch('counts', ...'abc');
+  const watcher = await watch('counts', 'abc');
   await put(key, 1);
   expect(watcher.next).toEqual([...'abc'].map((prefix) => Number(prefix === key)));
 });
@@ -77,4 +78,41 @@ it('watches that have timed out take no room, and hear changes when they ask aga
   const watcher = await watch('sum', 'a');
   await put('a', 7);
   expect(watcher.next).toBe(7);
+});
+
+it('closing tells all watches to ask again', async () => {
+  const { hub, clock, watch } = openHub();
+  const watchers = await Promise.all([...'aab'].map((key) => watch('sum', key)));
+  hub.close();
+  await clock.run(0);
+  expect(watchers.map(({ next }) => next)).toEqual([undefined, undefined, undefined]);
+});
+
+it('a query of more ranges than are tracked is woken by the last one', async () => {
+  const { watch, put } = openHub();
+  const watcher = await watch('counts', `${'a'.repeat(256)}b`);
+  await put('b', 1);
+  expect(watcher.next).toContain(1);
+});
+
+it('a query that reads a key twice is woken by it', async () => {
+  const { watch, put } = openHub();
+  const watcher = await watch('sum', 'aa');
+  await put('a', 1);
+  expect(watcher.next).toBe(2);
+});
+
+it('a watch asks again when its query begins to read the time, though the answer is the same', async () => {
+  const { watch, put } = openHub();
+  const watcher = await watch('isDue');
+  await put('a', Number.MAX_SAFE_INTEGER);
+  expect(watcher.next).toBe(false);
+});
+
+it('a query that reads the time runs for each request, though an equal one waits', async () => {
+  const { hub, clock, watch, put } = openHub();
+  await put('a', 1_700_000_000_100);
+  const watcher = await watch('isDue');
+  await clock.run(200);
+  expect(hub.answer(watcher)).toMatchObject({ result: { value: true } });
 });

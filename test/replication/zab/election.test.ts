@@ -301,3 +301,15 @@ describe('finalizeWaitMs', () => {
     expect(() => initialState({ id: 'a', finalizeWaitMs })).toThrow(/finalizeWaitMs/);
   });
 });
+
+describe('a follower without a leader', () => {
+  it.each([
+    ['looking', 'looking'],
+    ['leading', 'joining'],
+  ] as const)('that hears a %s server of an earlier round is %s, and keeps its round', (state, role) => {
+    const a = new Server('a', { log: [1, 1] });
+    a.state.election.round = 5;
+    a.vote('b', 'b', { state, round: 2 });
+    expect(a.state).toMatchObject({ role, election: { round: 5 } });
+  });
+});

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { checkUrl } from '../../../src/services/coordination/checks.js';
+import { checkName, checkUrl, checkUser } from '../../../src/services/coordination/checks.js';
 import { checkHttpOptions } from '../../../src/services/coordination/requests/settings.js';
 
 describe('the url of an engine', () => {
@@ -21,4 +21,14 @@ describe('the url of an engine', () => {
   it('is refused as an endpoint without showing its password', () => {
     expect(() => checkHttpOptions({ endpoints: 'http://me:secret@host' }, '')).toThrow('"...@host"');
   });
+});
+
+it.each<[string, () => unknown]>([
+  ['a url of another scheme', () => checkUrl('http://host', ['redis'])],
+  ['a url without a scheme', () => checkUrl('host:1', ['redis'])],
+  ['a missing name', () => checkName(undefined as never)],
+  ['a name with a lone surrogate', () => checkName('\ud800')],
+  ['an empty user name', () => checkUser({ username: '', password: 'p' })],
+])('%s is an invalid option', (_, check) => {
+  expect(check).toThrow(expect.objectContaining({ code: 'invalid-option' }));
 });

@@ -75,6 +75,30 @@ describe('a lookout', () => {
     expect(told).toEqual(['a failed', 'a changed']);
   });
 
+  it('ignores messages that are not hints', async () => {
+    const { clock, lookout, told, wait } = start(async () => 1n);
+    wait('');
+    for (const message of ['', '2', 'x2 a']) lookout.hint(message);
+    await clock.run(0);
+    expect(told).toEqual([]);
+  });
+
+  it('keeps a hint that arrives while it checks older ones', async () => {
+    const { clock, lookout, told, wait } = start(async () => 1n);
+    lookout.hint('7 a');
+    wait('a');
+    lookout.hint('2 a');
+    await clock.run(0);
+    expect(told).toEqual(['a changed']);
+  });
+
+  it('reports a failed look to all who wait', async () => {
+    const { clock, told, wait } = start(() => Promise.reject(new Error('no answer')));
+    for (const prefix of 'abc') wait(prefix);
+    await clock.run(100);
+    expect(told).toEqual(['a failed', 'b failed', 'c failed']);
+  });
+
   it('lets go of those whose signal aborts', async () => {
     const { clock, told, wait } = start(async () => 1n);
     const controller = new AbortController();

@@ -4,6 +4,8 @@ import { unavailableError } from '../../../src/entries/coordination.js';
 import { busyClock } from '../../busy-clock.js';
 import { EngineCalls } from '../../../src/services/coordination/engine-calls.js';
 import { Owners } from './owners.js';
+import { QuorateError } from '../../../src/entries/core.js';
+import { renewedAt } from '../../../src/services/coordination/session.js';
 
 describe('a session', () => {
   it('is valid for its time from when a renewal was sent, however late the answer came', async () => {
@@ -71,13 +73,15 @@ describe('a session', () => {
 });
 
 describe('a session on an engine that has as many calls as it takes', () => {
-  it('is renewed', async () => {
+  it('is renewed, while other calls are refused', async () => {
     const owners = new Owners();
     const calls = new EngineCalls({ engine: 'memory', clock: owners.clock, timeoutMs: Infinity });
     const renew = (signal: AbortSignal) => calls.run(signal, async () => true);
     const store = owners.open({ openSession: async (ttlMs) => ({ id: '1', ttlMs, renew, end: async () => {} }) });
     const session = await store.openSession({ ttlMs: 1000 });
     for (let n = 0; n < 10_000; n++) void calls.run(undefined, () => new Promise(() => {}));
+    for (const signal of [undefined, session.signal])
+      await expect(calls.run(signal, async () => {})).rejects.toMatchObject({ code: 'overloaded' });
     await owners.run(2000, 100);
     expect(session.signal.aborted).toBe(false);
   });
@@ -126,4 +130,28 @@ describe('a session of 3 s', () => {
     await Promise.all([store.openSession(), store.close()]);
     expect(end).toHaveBeenCalledTimes(3);
   });
+});
+
+it.each([
+  ['finds it ended', async () => false, null],
+  ['fails', () => Promise.reject(new Error('away')), null],
+  ['succeeds', async () => true, 40],
+])(
+  'a late session counts from the time that its engine names, or not at all: the renewal %s',
+  async (_, renew, time) => {
+    const session = { id: 'a', ttlMs: 3000, renew, countedAt: () => 40, end: async () => {} };
+    expect(await renewedAt(session, new Owners().clock)).toBe(time);
+  },
+);
+
+it.each([
+  ['unauthorized', 1],
+  ['unavailable', 0],
+  ['session-lost', 0],
+])('a session whose end fails as %s makes %i reports', async (code, reports) => {
+  const onError = vi.fn();
+  const end = () => Promise.reject(new QuorateError(code, 'refused'));
+  const store = new Owners().open({ openSession: async (ttlMs) => ({ id: 'a', ttlMs, renew: async () => true, end }) });
+  await (await store.openSession({ onError })).close();
+  expect(onError).toHaveBeenCalledTimes(reports);
 });

@@ -20,6 +20,10 @@ describe('the option tls of a store', () => {
     expect(() => checkEngineTls({ cert: block('CERTIFICATE') })).toThrow(/tls\.key/);
   });
 
+  it('refuses a key without its certificate', () => {
+    expect(() => checkEngineTls({ key: block('PRIVATE KEY') })).toThrow(/tls\.cert/);
+  });
+
   it('does not show a key that stands in the wrong place', () => {
     expect(() => checkEngineTls({ ca: block('PRIVATE KEY') })).toThrow(/^(?!.*QUJD)/s);
   });

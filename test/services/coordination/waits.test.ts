@@ -1,7 +1,8 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { Barrier, lockAll, Mutex, Semaphore, type CoordinationStore } from '../../../src/entries/coordination.js';
 import { QuorateError } from '../../../src/entries/core.js';
 import { Owners } from './owners.js';
+import { retryWatch, withLockOptions } from '../../../src/services/coordination/waits.js';
 
 /** The store of a process that can be cut off. */
 function openCable(owners: Owners): { readonly store: CoordinationStore; readonly cut: () => void } {
@@ -37,4 +38,21 @@ describe('a wait with a time limit', () => {
     await owners.settled(waiting);
     expect(owners.clock.now()).toBeLessThan(150);
   });
+});
+
+it.each([
+  ['unavailable', 'timeout'],
+  ['session-lost', 'timeout'],
+  ['unauthorized', 'unauthorized'],
+])('a lock with a timeout of 0 reports %s as %s', async (cause, code) => {
+  const fail = () => Promise.reject(new QuorateError(cause, 'refused'));
+  const locking = withLockOptions(new Owners(), { call: 'lock', what: 'a lock' }, { timeoutMs: 0 }, fail, fail);
+  await expect(locking).rejects.toMatchObject({ code });
+});
+
+it('a watch does not retry a permanent error', async () => {
+  const owners = new Owners();
+  const refusal = new QuorateError('unauthorized', 'refused');
+  const attempt = vi.fn(async () => {}).mockRejectedValueOnce(refusal);
+  await expect(owners.settled(retryWatch(owners.open(), undefined, () => {}, attempt))).rejects.toBe(refusal);
 });

@@ -93,6 +93,20 @@ describe('a pod', () => {
 
   const node = { membership: 'voter', leader: null, members: ['app-0', 'app-1', 'app-2'], peers: [] } as const;
 
+  it.each([
+    [['app-1 other-cluster'], viewOf(pod(0, FOUNDING), pod(1, ['other']))],
+    [['app-2 journal-lost'], viewOf(pod(0, FOUNDING), wiped(2), wiped(3))],
+    [['app-0 no-leader'], viewOf(pod(0, null), pod(1, null), pod(2, null))],
+    [['app-1 never-up', 'app-2 never-up'], viewOf(pod(0, null), pod(1, null, { isUp: false }))],
+    [['app-0 not-a-member'], viewOf(wiped(0), pod(1, FOUNDING, { leader: 'app-1' }))],
+    [
+      ['app-0 no-majority', 'app-1 never-up'],
+      viewOf(wiped(0), pod(1, FOUNDING, { leader: 'app-1', isUp: false }), wiped(2)),
+    ],
+  ])('finds the problems %j', (problems, view) => {
+    expect(podProblems(view, node, []).map(({ member, reason }) => `${member} ${reason}`)).toEqual(problems);
+  });
+
   it('does not blame a name that is missing from DNS', () => {
     const found = { member: 'app-1', reason: 'unknown-host', message: '', remedy: 'correct the host name' } as const;
     const [problem] = podProblems(viewOf(pod(0, FOUNDING)), node, [found]);

@@ -2,7 +2,11 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
-import { findPod, type StatefulSetOptions } from '../../../../src/replication/state/node/stateful-set.js';
+import {
+  checkBesideStatefulSet,
+  findPod,
+  type StatefulSetOptions,
+} from '../../../../src/replication/state/node/stateful-set.js';
 import { volumeFile } from '../../../../src/replication/state/node/volume-file.js';
 import { podOf } from '../../../../src/tools/cli/store/stateful-set.js';
 import { catchWarnings } from '../../../warnings.js';
@@ -41,6 +45,8 @@ describe('a pod finds its place', () => {
   it.each([
     [{ pod: 'app' }, 'statefulSet.pod'],
     [{ pod: 'app-64' }, 'statefulSet.pod'],
+    [{ pod: 'My_App-0' }, 'statefulSet.pod'],
+    [{ domain: `${'a.'.repeat(94)}bc` }, 'statefulSet.domain'],
     [{ pod: 3 }, 'statefulSet.pod'],
     [{ service: 'app:4100' }, 'statefulSet.service'],
     [{ domain: 'app..svc' }, 'statefulSet.domain'],
@@ -96,5 +102,25 @@ describe('--stateful-set', () => {
     [{ 'stateful-set': 'app:http' }, 'the port of --stateful-set'],
   ])('refuses %j', (values, message) => {
     expect(() => podOf(values, {})).toThrow(message);
+  });
+});
+
+describe('beside statefulSet', () => {
+  it.each(
+    Object.entries({
+      id: 'a',
+      members: {},
+      join: true,
+      rejoin: true,
+      moved: true,
+      newCluster: true,
+      checkQuorum: false,
+    }),
+  )('%s must not be %j', (option, value) => {
+    expect(() => checkBesideStatefulSet({ [option]: value })).toThrow(expect.objectContaining({ option }));
+  });
+
+  it('options may have their default values', () => {
+    expect(() => checkBesideStatefulSet({ id: undefined, join: false, checkQuorum: true })).not.toThrow();
   });
 });

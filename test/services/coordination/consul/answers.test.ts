@@ -10,6 +10,9 @@ async function errorOf(status: number, body: string, options: ConsulOptions = {}
 describe('an error of Consul', () => {
   it.each([
     ['no token', 403, 'Permission denied', 'unauthorized', 'failed'],
+    ['a proxy that wants a login', 401, 'Unauthorized', 'unauthorized', 'failed'],
+    ['a redirect', 302, 'Found', 'wrong-server', 'failed'],
+    ['a refused method', 405, 'Not Allowed', 'wrong-server', 'failed'],
     ['no leader', 500, 'No cluster leader', 'unavailable', 'unknown'],
     ['a large value', 413, 'Value exceeds 524288 byte limit', 'too-large', 'failed'],
     ['a rate limit', 429, 'RPC rate limit exceeded', 'unavailable', 'failed'],

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { deferred } from '../../../../src/base/waiting/index.js';
 import { connectConsul, type Fetch } from '../../../../src/entries/coordination/consul.js';
 import { QuorateError, TimeoutError } from '../../../../src/entries/core.js';
@@ -89,4 +89,14 @@ describe('a store on Consul', () => {
     expect(await store.delete('a')).toBe(true);
     await store.close();
   });
+});
+
+it('a request that leaves the queue of a lane frees no place', async () => {
+  const lane = new Lane(1);
+  const stop = new AbortController();
+  const request = vi.fn(never);
+  const [, second] = [undefined, stop.signal, undefined].map((signal) => lane.run(signal, request));
+  stop.abort();
+  await expect(second).rejects.toBe(stop.signal.reason);
+  expect(request).toHaveBeenCalledOnce();
 });

@@ -64,3 +64,41 @@ it('waits that poll end each by its own keys, and get the error of a read', asyn
   await clock.run(600);
   expect((await all).map(({ status }) => status === 'fulfilled')).toEqual([true, false, true, false, true]);
 });
+
+it('a long listing is read in transactions of 64 operations, and sorted', async () => {
+  const names = Array.from({ length: 140 }, (_, at) => String(100 + at));
+  const transact = vi.fn(async (operations: { KV: { Key: string } }[]) => ({
+    pairs: operations.map(({ KV }) => ({ ...KV, Value: null, ModifyIndex: 1 })).reverse(),
+  }));
+  const client = { transact, ask: async () => ({ names, revision: 1n }) };
+  const { entries } = await new Reader(client as never, new Keys('', true)).first('', 130);
+  expect(entries.map(({ key }) => key)).toEqual(names.slice(0, 130));
+  expect(transact.mock.calls.map(([operations]) => operations.length)).toEqual([64, 64, 2]);
+});
+
+it('a wait for a deletion goes on from each new index until the key is gone', async () => {
+  const key = vi.fn(async (_key: string, _signal: AbortSignal, after: bigint = 0n) => ({
+    entries: after < 2n ? [{}] : [],
+    revision: after + 1n,
+  }));
+  await new Waits({ key } as never, new VirtualClock()).untilGone('a', signal);
+  expect(key.mock.calls.map(([, , after]) => after)).toEqual([undefined, 1n, 2n]);
+});
+
+it.each([
+  ['a', 63_999, 0],
+  ['a', 64_000, 1],
+  ['', 0, 1],
+])('a wait for %j, %i ms after all blocking queries were given up, sends %i', async (prefix, ms, queries) => {
+  const clock = new VirtualClock();
+  const tree = vi.fn(async () => {});
+  const waits = new Waits({ tree } as never, clock);
+  const known = { entries: [], revision: 1n };
+  const stop = new AbortController();
+  const abandoned = Array.from({ length: MOST_BLOCKING }, () => waits.changed('b', known, stop.signal));
+  stop.abort();
+  await Promise.all(abandoned);
+  clock.advance(ms);
+  void waits.changed(prefix, known, signal);
+  expect(tree).toHaveBeenCalledTimes(MOST_BLOCKING + queries);
+});

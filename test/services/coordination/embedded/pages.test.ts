@@ -4,6 +4,7 @@ import { QuorateError } from '../../../../src/entries/core.js';
 import { accessOf } from '../../../../src/services/coordination/embedded/access.js';
 import {
   changesInPages,
+  PAGE_BYTES,
   pageOfChanges,
   rowsInPages,
   type Page,
@@ -91,4 +92,11 @@ test('a client gets a revision whole that is larger than a page', async () => {
   await cluster.settled(transact(store, { then: [...'abc'].map((put) => ({ put, value: HALF })) }));
   const { changes, revision } = await cluster.settled(accessOf(store).watch({ from: '', after: 1 }));
   expect([changes!.map(([key]) => key), revision]).toEqual([['a', 'b', 'c'], 2]);
+});
+
+test('a change that is larger than a page comes alone', () => {
+  const row = ['x'.repeat(PAGE_BYTES), 2, 2, 1, ''] as const;
+  const changes = [...'abc'].map((key) => [key, 2, row] as const);
+  const pages = [0, 1, 2].map((skip) => pageOfChanges({ changes, revision: 2 }, skip));
+  expect(pages.map((page) => page.changes?.map(([key]) => key))).toEqual([['a'], ['b'], ['c']]);
 });

@@ -2,6 +2,9 @@ import { describe, expect, it } from 'vitest';
 import { storeState } from '../../../../src/services/coordination/embedded/state.js';
 import type { Comparison } from '../../../../src/services/coordination/embedded/transaction.js';
 import { StateLog } from '../../../replication/state/state-log.js';
+import { defineState } from '../../../../src/entries/state.js';
+import { skipToRevision } from '../../../../src/services/coordination/embedded/restored.js';
+import { collections } from '../../../../src/services/coordination/embedded/rows.js';
 
 const codeOf = (log: StateLog, name: string, ...args: unknown[]): unknown =>
   (log.all([name, ...args])[0] as { readonly code?: string }).code;
@@ -72,5 +75,79 @@ describe('the state of an embedded store', () => {
     expect(all(restored)).toEqual(all(log));
     for (const of of [log, restored]) of.all(['revoke', '12'], ['grant', 5, '99'], ['compact', 6]);
     expect(all(restored)).toEqual(all(log));
+  });
+});
+
+describe('a store with the revisions 2 to 4', () => {
+  /** `inflate` raises a counter of bytes without taking the memory. */
+  const state = defineState(
+    collections,
+    {
+      ...storeState.commands,
+      inflate: (store, counter: 'bytes' | 'historyBytes', to: number) => store[counter].add(to - store[counter].value),
+      skipTo: (store, revision: number) => skipToRevision(store, revision),
+    },
+    storeState.queries,
+  );
+
+  function open(): StateLog {
+    const log = new StateLog(state);
+    log.all(['put', 'b', '1'], ['put', 'c', '0'], ['put', 'a', '1']);
+    return log;
+  }
+
+  it('reads at the compacted revision, and not before it', () => {
+    const log = open();
+    log.call('compact', 3);
+    expect(log.query('range', { from: '', revision: 3 })).toMatchObject({ count: 2 });
+    expect(() => log.query('range', { from: '', revision: 2 })).toThrow('is forgotten');
+    expect([2, 3].map((after) => log.query('rowsBefore', after, 4))).toEqual([null, [null]]);
+  });
+
+  it.each([
+    [{ descending: true }, 'cb'],
+    [{ sortBy: 'value' }, 'ca'],
+    [{ sortBy: 'value', descending: true }, 'ab'],
+  ])('sorts by %j before it applies the limit', (order, keys) => {
+    const { rows } = open().query('range', { from: '', limit: 2, ...order }) as { rows: [string][] };
+    expect(rows.map(([key]) => key).join('')).toBe(keys);
+  });
+
+  it.each([
+    [303, null],
+    [302, 3],
+    [1, 3],
+  ])('with room for %i bytes of history, compacts up to %s', (bytes, revision) => {
+    expect(open().query('excess', bytes)).toBe(revision);
+  });
+
+  it.each([
+    [-101, 1],
+    [-100, 2],
+    [1000, 4],
+  ])('with a history of 64 MiB and %i bytes, forgets up to revision %i at a write', (bytes, compacted) => {
+    const log = open();
+    log.all(['inflate', 'historyBytes', 64 * 1024 ** 2 + bytes], ['put', 'd', '']);
+    expect(log.query('head')).toMatchObject({ revision: 5, compacted });
+  });
+
+  it.each([
+    [-1, '12', undefined],
+    [0, '12', 'store-full'],
+    [9, '2', undefined],
+  ])('with 2 GiB and %i bytes, answers the new value %s with the code %s', (bytes, value, code) => {
+    const log = open();
+    log.call('inflate', 'bytes', 2 * 1024 ** 3 + bytes);
+    expect(codeOf(log, 'put', 'a', value)).toBe(code);
+  });
+
+  it.each([
+    [2, 5],
+    [4, 5],
+    [9, 9],
+  ])('that is restored for revision %i goes on from %i', (wanted, revision) => {
+    const log = open();
+    log.call('skipTo', wanted);
+    expect(log.query('head')).toMatchObject({ revision, compacted: revision });
   });
 });

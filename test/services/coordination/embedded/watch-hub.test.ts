@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { VirtualClock } from '../../../../src/entries/testing.js';
-import { WatchHub } from '../../../../src/services/coordination/embedded/watch-hub.js';
+import { WATCH_MS, WatchHub } from '../../../../src/services/coordination/embedded/watch-hub.js';
 
 it('a watch misses no change on a member that is stopping, when another watch asks after that change', async () => {
   const changes: [key: string, revision: number, row: null][] = [];
@@ -25,4 +25,17 @@ it('all waiting watches are told to list again when a snapshot has replaced thei
   hub.applied();
   hub.close();
   expect(await Promise.all(waiting)).toEqual(Array(3).fill({ changes: null, revision: 9 }));
+});
+
+it.each([
+  [500, WATCH_MS],
+  [501, 0],
+])('a watch without changes that is %i revisions behind gets the revision after %i ms', async (revision, ms) => {
+  const clock = new VirtualClock();
+  const hub = new WatchHub({ head: () => ({ revision }), changesAfter: () => [] } as never, clock);
+  const answer = hub.changes({ from: 'a', after: 0 });
+  expect(hub.waiting).toBe(ms > 0 ? 1 : 0);
+  await clock.run(ms + 1);
+  expect(hub.waiting).toBe(0);
+  expect(await answer).toEqual({ changes: [], revision });
 });

@@ -1,0 +1,43 @@
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { TimeoutError } from '../../../src/entries/core.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { Dispatcher } from '../../../src/replication/state/updates/dispatcher.js';
+
+/** The dispatcher of the leader `a`, just after a command took 700 ms. */
+async function afterSlowCommand() {
+  const clock = new VirtualClock();
+  const ask = vi.fn(async (member: string) => [member]);
+  const peers = { id: 'a', leader: 'a', ask, reachable: (ids: string[]) => ids.filter((id) => id !== 'a') };
+  const dispatcher = new Dispatcher({
+    clock,
+    peers,
+    machine: { contents: { chain: {}, store: { agenda: {} }, speculation: { drop() {} } } },
+    versions: { migrating: [], serving: [...'abcd'], migrationOf: () => null },
+    kind: { goesBack: () => false },
+  } as never);
+  onTestFinished(() => dispatcher.close());
+  dispatcher.answer({ $slow: 700 });
+  await clock.run(0);
+  return { clock, peers, ask, submit: () => dispatcher.submit([Uint8Array.of(1)]) };
+}
+
+it('keeps a busy deputy that has lost its connection, and gives it more time', async () => {
+  const { clock, peers, ask, submit } = await afterSlowCommand();
+  peers.reachable = (ids) => ids.filter((id) => id > 'b');
+  await clock.run(500);
+  await submit();
+  expect(ask).toHaveBeenLastCalledWith('b', { $run: [Uint8Array.of(1)] }, { timeoutMs: 6400 });
+});
+
+it.each([
+  [0, 'd'],
+  [1501, 'b'],
+])('after b, and %i ms later c, gave no answer, the deputy is %s', async (ms, deputy) => {
+  const { clock, ask, submit } = await afterSlowCommand();
+  for (const pauseMs of [ms, 0]) {
+    ask.mockRejectedValueOnce(new TimeoutError('the deputy', 1));
+    await expect(submit()).rejects.toMatchObject({ code: 'timeout' });
+    await clock.run(pauseMs);
+  }
+  expect(await submit()).toEqual([deputy]);
+});

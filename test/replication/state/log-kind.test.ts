@@ -1,0 +1,21 @@
+import { expect, it } from 'vitest';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { finishChangeover } from '../../../src/replication/state/updates/changeover.js';
+import { LogKind } from '../../../src/replication/state/updates/log-kind.js';
+
+it.each([
+  [1, [], true],
+  [2, [], false],
+  [1, [{ name: 'old' }], false],
+])('data of version %i with the undeclared collections %j may go back to calls: %s', (version, foreign, goesBack) => {
+  const machine = { contents: { store: { agenda: {}, foreign } } };
+  expect(new LogKind(machine as never, { others: [] } as never, true).goesBack(version)).toBe(goesBack);
+});
+
+it('a changeover takes snapshots until one includes it', async () => {
+  const clock = new VirtualClock();
+  const indexes = [3, 4, 5, 6];
+  const log = { status: () => ({ appliedIndex: 5 }), snapshot: async () => indexes.shift() };
+  await Promise.all([finishChangeover({ needsSnapshot: true, work: [] }, log as never, clock), clock.run(1)]);
+  expect(indexes).toEqual([6]);
+});

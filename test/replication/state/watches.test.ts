@@ -1,0 +1,61 @@
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { QuorateError } from '../../../src/entries/core.js';
+import { counter, defineState } from '../../../src/entries/state.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { Watches } from '../../../src/replication/state/watches/watches.js';
+
+/** The watches of a client, on a mock of a member whose answer changes each time. */
+function open() {
+  const clock = new VirtualClock();
+  let value = 0;
+  const ask = vi.fn(async () => ({ digest: String(++value), result: { value } }));
+  const watches = new Watches({
+    definition: defineState({ sum: counter() }, {}, { sum: ({ sum }) => sum.value }),
+    clock,
+    random: () => 0.5,
+    callTimeoutMs: 1000,
+    maxWatches: 3,
+    reporting: {},
+    ask,
+    asked: () => 'a',
+    news: () => new AbortController().signal,
+    repeated: (_, attempt) => attempt(),
+  });
+  onTestFinished(() => watches.close());
+  return { clock, ask, watches };
+}
+
+it('no watch begins after closing', () => {
+  const { watches } = open();
+  watches.close();
+  expect(() => watches.open('sum')).toThrow(expect.objectContaining({ code: 'closed' }));
+});
+
+it.each([new Error('bug'), new QuorateError('too-large', 'refused')])('a running watch ends with %s', async (error) => {
+  const { clock, ask, watches } = open();
+  const watch = watches.open('sum');
+  await watch.next();
+  ask.mockRejectedValueOnce(error);
+  await Promise.all([expect(watch.next()).rejects.toBe(error), clock.run(100)]);
+});
+
+it('an answer that arrives after the end of its watch is dropped', async () => {
+  const { ask, watches } = open();
+  const watch = watches.open('sum');
+  ask.mockImplementationOnce(() => watch.return().then(() => ({ digest: 'late', result: { value: 1 } })));
+  expect(await watch.next()).toEqual({ done: true });
+});
+
+it('the member is probed until the last watch ends', async () => {
+  const { clock, ask, watches } = open();
+  const all = [1, 2, 3].map(() => watches.open('sum'));
+  await all[0]!.next();
+  const probes = [];
+  for (const watch of all) {
+    ask.mockClear();
+    await watch.return();
+    await clock.run(1500);
+    probes.push(ask.mock.calls.length);
+  }
+  expect(probes).toEqual([1, 1, 0]);
+});

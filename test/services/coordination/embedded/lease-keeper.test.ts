@@ -1,0 +1,66 @@
+import { EventEmitter } from 'node:events';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { deferred } from '../../../../src/base/waiting/index.js';
+import { VirtualClock } from '../../../../src/entries/testing.js';
+import { LeaseKeeper } from '../../../../src/services/coordination/embedded/lease-keeper.js';
+
+/** The keeper of a leader, on a mock of a store with one lease of a second. */
+async function open() {
+  const clock = new VirtualClock();
+  const head = { keeper: 0, lastLease: 1 };
+  const status = { id: 'a', leader: 'a' };
+  const node = Object.assign(new EventEmitter(), { status: () => status, read: vi.fn(async () => {}) });
+  const local = { head: () => head, leasesAfter: () => [[1, 'x', 1000]], ttls: () => [1000] };
+  const expire = vi.fn(async () => 1);
+  const upkeep = { keep: async () => ++head.keeper, expire };
+  const keeper = new LeaseKeeper({ replica: { node, local } as never, upkeep, clock, random: () => 0.5, report() {} });
+  onTestFinished(() => keeper.close());
+  await clock.run(0);
+  const depose = (): void => {
+    status.leader = 'b';
+    node.emit('leader');
+  };
+  return { clock, head, node, expire, keeper, depose };
+}
+
+it('takes over again after a late takeover by a former leader', async () => {
+  const { clock, head, expire, keeper } = await open();
+  head.keeper = 7;
+  keeper.applied();
+  await clock.run(1100);
+  expect(expire.mock.calls).toEqual([[8, ['x']]]);
+});
+
+it('refuses a renewal when the state names another keeper', async () => {
+  const { head, keeper } = await open();
+  head.keeper = 7;
+  await expect(keeper.renew(['x'])).rejects.toMatchObject({ code: 'not-leader', leader: null });
+});
+
+it('refuses a renewal during which the leader changes', async () => {
+  const { keeper, depose } = await open();
+  const renewal = keeper.renew(['x']);
+  depose();
+  await expect(renewal).rejects.toMatchObject({ code: 'not-leader', leader: 'b' });
+});
+
+it('does not shorten a lease by a renewal that a later one has overtaken', async () => {
+  const { clock, node, keeper } = await open();
+  const read = deferred();
+  node.read.mockReturnValueOnce(read.promise);
+  const slow = keeper.renew(['x']);
+  await clock.run(300);
+  await keeper.renew(['x']);
+  read.resolve();
+  await slow;
+  expect(await keeper.left(['x'])).toEqual([1000]);
+});
+
+it('stops retrying an expiry when another member leads', async () => {
+  const { clock, expire, depose } = await open();
+  expire.mockRejectedValue(new Error('away'));
+  await clock.run(1010);
+  depose();
+  await clock.run(3000);
+  expect(expire).toHaveBeenCalledOnce();
+});

@@ -1,0 +1,12 @@
+import { expect, it } from 'vitest';
+import { rangeOf } from '../../../src/services/coordination/key-range.js';
+
+it.each([
+  ['a/', 'a0'],
+  ['a\ud7ff', 'a\ue000'],
+  ['a\uffff', 'a\u{10000}'],
+  ['a\u{1f3ff}', 'a\u{1f400}'],
+  ['a\u{10ffff}\u{10ffff}', 'b'],
+])('the keys that begin with %j end before %j', (prefix, end) => {
+  expect(rangeOf(prefix)).toEqual([prefix, end]);
+});
