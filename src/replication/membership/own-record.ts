@@ -47,7 +47,8 @@ export class OwnRecord {
       if (standing === 'member') this.introduce(from);
     } else if (!isLiving(said) || (said.address !== null && said.address === self.address)) {
       this.#succeed(said, now); // two processes cannot have one address, so the other one is gone
-    } else if (standing !== 'displaced') {
+    } else if (standing === 'member') {
+      // A member that leaves has given up its name, and must go on until it has departed.
       this.#group.standing = 'displaced';
       this.#host.pause(now);
       this.#group.output({ type: 'conflict', member: said });

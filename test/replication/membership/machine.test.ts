@@ -1,0 +1,153 @@
+import { describe, expect, it } from 'vitest';
+import { create } from '../../../src/entries/membership.js';
+import { resolveOptions } from '../../../src/replication/membership/options.js';
+import { memberOf, runOf, Solo } from './solo.js';
+
+const noNews = { updates: [], events: [] };
+const namesake = memberOf('self', { run: runOf(200), address: 'other:1' });
+const pingRequest = { type: 'pingRequest', sequence: 1, target: 'c', run: runOf(100), ...noNews } as const;
+const inGroup = () => new Solo().meet(...[...'bcdefg'].map((name) => memberOf(name))).clear();
+const eventOf = (start: number, time: number) => ({
+  name: 'e',
+  body: new Uint8Array(),
+  origin: 'b',
+  run: runOf(start),
+  time,
+  relays: null,
+});
+
+describe('a member that is leaving', () => {
+  const leaving = () => inGroup().command({ type: 'leave' }).clear();
+
+  it('departs though a newer process takes its name meanwhile', () => {
+    expect(leaving().gossip('b', namesake).pass(5000).outputs).toEqual([{ type: 'departed' }]);
+  });
+
+  it('stays out when a newer process with its name comes and goes afterwards', () => {
+    const solo = leaving()
+      .pass(5000)
+      .gossip('b', namesake)
+      .gossip('b', { ...namesake, state: 'failed' });
+    expect(solo.machine.standing).toBe('left');
+  });
+
+  it('passes on no news of others', () => {
+    const solo = leaving()
+      .gossip('b', memberOf('new'))
+      .gossip('b', memberOf('c', { incarnation: 1 }));
+    solo.hear('b', { type: 'gossip', updates: [], events: [eventOf(1, 1)] });
+    expect(solo.machine.waiting).toEqual({ updates: 1, events: 0 });
+  });
+
+  it('is alive again when it joins before it has departed', () => {
+    const { machine } = leaving().command({ type: 'join', seeds: [] }).pass(1000);
+    expect([machine.standing, machine.self.state]).toEqual(['member', 'alive']);
+  });
+
+  it('does not begin to ping again after its process stood still', () => {
+    const solo = leaving();
+    solo.now += 5000;
+    expect(solo.pass(5000).sent.filter(({ message }) => message.type === 'ping')).toEqual([]);
+  });
+
+  it('departs at once and in silence if another process has its name', () => {
+    const solo = inGroup().gossip('b', namesake).clear().command({ type: 'leave' });
+    expect([solo.outputs, solo.sent]).toEqual([[{ type: 'departed' }], []]);
+  });
+});
+
+describe('a probe through helpers', () => {
+  function probing() {
+    const solo = inGroup();
+    while (!solo.sent.some(({ message }) => message.type === 'pingRequest')) solo.pass(100);
+    return { solo, ...solo.machine.state().probing.probe! };
+  }
+
+  it('succeeds by the answer of one, which measures no round trip', () => {
+    const { solo, sequence, helpers } = probing();
+    solo.hear(helpers[2]!, { type: 'ack', sequence, coordinate: null, ...noNews });
+    expect(solo.pass(600).outputs).toEqual([]);
+  });
+
+  it('counts nacks only of helpers, and no more than there are helpers', () => {
+    const { solo, sequence, helpers } = probing();
+    const nacksAfter = (from: string) =>
+      solo.hear(from, { type: 'nack', sequence }).machine.state().probing.probe?.nacks;
+    expect(['stranger', ...helpers, ...helpers].map(nacksAfter)).toEqual([0, 1, 2, 3, 3, 3, 3]);
+  });
+
+  it('is ignored by a helper that has 1024 pings open', () => {
+    const solo = new Solo();
+    for (let sequence = 0; sequence <= 1024; sequence++) solo.hear('b', { ...pingRequest, sequence });
+    expect(solo.sent).toHaveLength(1024);
+  });
+});
+
+describe('suspected members', () => {
+  function suspecting() {
+    const solo = inGroup();
+    for (const name of 'cbd') solo.gossip('g', memberOf(name, { state: 'suspect' }), 'g');
+    return solo;
+  }
+
+  it('all get more time when this process stood still', () => {
+    const solo = suspecting();
+    solo.now += 60_000;
+    expect(solo.pass(100).told('failed')).toEqual([]);
+  });
+
+  it('all fail, however often another one is suspected meanwhile', () => {
+    const solo = suspecting();
+    for (let incarnation = 0; incarnation < 100; incarnation++)
+      solo.gossip('g', memberOf('e', { state: 'suspect', incarnation }), 'g');
+    solo.pass(24_000);
+    expect([...'bcde'].map((name) => solo.machine.member(name)?.state)).toEqual(Array(4).fill('failed'));
+  });
+});
+
+describe('another member', () => {
+  it('is told at its old address that a newer process has its name', () => {
+    const member = memberOf('b', { run: runOf(200), address: 'new:1' });
+    expect(inGroup().gossip('c', member).sent).toMatchObject([{ to: 'b', message: { updates: [{ member }] } }]);
+  });
+
+  it('is reported as left only once', () => {
+    const solo = inGroup();
+    for (const incarnation of [1, 2]) solo.gossip('c', memberOf('b', { state: 'left', incarnation }));
+    expect(solo.told('left')).toHaveLength(1);
+  });
+
+  it('does not become its own accuser by its list', () => {
+    const members = [memberOf('b', { state: 'suspect' })];
+    expect(inGroup().hear('b', { type: 'sync', ask: false, time: 0, members }).told('suspected')).toEqual([]);
+  });
+});
+
+describe('a machine that has forgotten events of many runs', () => {
+  const events = Array.from({ length: 2051 }, (_, at) => eventOf(at + 1, [1, 5, 3][at] ?? 9));
+  const forgetful = () => new Solo().hear('b', { type: 'gossip', updates: [], events }).clear();
+
+  it('delivers none of them again', () => {
+    expect(forgetful().hear('b', { type: 'gossip', updates: [], events }).outputs).toEqual([]);
+  });
+
+  it('can be copied by its state, with its open pings', () => {
+    const { options, machine } = forgetful().hear('b', pingRequest);
+    expect(JSON.stringify(create(options, machine.state()).state())).toBe(JSON.stringify(machine.state()));
+  });
+});
+
+it.each([
+  [{ suspicionMultiplier: 1 }, { suspicionConfirmations: 0 }],
+  [{ maxMessageBytes: 950 }, { maxPacketBytes: 950 }],
+  [
+    { preset: 'wan', gossipFanout: 2 },
+    { probeIntervalMs: 5000, gossipFanout: 2 },
+  ],
+] as const)('the options %j result in %j', (given, resolved) => {
+  expect(resolveOptions(new Solo(given).options)).toMatchObject(resolved);
+});
+
+it.each(['WAN', 'toString'])('the unknown preset %s is refused', (preset) => {
+  expect(() => new Solo({ preset: preset as never })).toThrow('preset');
+});
