@@ -12,7 +12,7 @@ const entries = (count: number, bytes = 1): Command[] =>
   Array.from({ length: count }, (_, i) => ({ type: 'command', index: i + 1, data: new Uint8Array(bytes) }));
 
 /** A log whose state machine takes 6 ms for whatever it gets. */
-function openLog(): {
+function openLog(limits: object = {}): {
   readonly log: AppliedLog<never, Command, unknown>;
   /** How many commands the state machine got each time. */
   readonly batches: readonly number[];
@@ -42,6 +42,7 @@ function openLog(): {
   const log = new AppliedLog<never, Command, unknown>({
     ...{ stateMachine, clock, appliedIndex: 0, callTimeoutMs: 1000, maxPendingReads: 1, maxCommandBytes: 9 },
     ...{ maxProposedBytes: 9, bytesOf: () => 1, termOf: () => 1, submit, applied() {}, failed() {} },
+    ...limits,
   });
   return { log, batches, turns, asked };
 }
@@ -105,4 +106,22 @@ it('answers a read that waits for an entry when a snapshot brings it', async () 
   log.installed(7);
   expect([log.reads.size, log.snapshotIndex]).toEqual([0, 7]);
   await read;
+});
+
+it.each(['maxCommandBytes', 'maxProposedBytes', 'takenByAll'])('limits a command by %s if that is least', (least) => {
+  const limits = { maxCommandBytes: 3000, maxProposedBytes: 3000, takenByAll: 3000, [least]: 2000 };
+  const { log } = openLog({ ...limits, takenByAll: () => limits.takenByAll });
+  log.checkCommand(new Uint8Array(2000));
+  expect(() => log.checkCommand(new Uint8Array(2001))).toThrow('at most 2000');
+});
+
+it('rejects every proposal, read and change of members when it closes', async () => {
+  const { log, asked } = openLog();
+  const propose = () => entries(3).map(({ data }) => log.propose(data));
+  const calls = propose();
+  await asked;
+  calls.push(...propose(), log.reads.read(), log.requests.change({ type: 'remove', member: 'c' }));
+  expect([log.proposals.open, log.proposals.failed]).toEqual([6, 0]);
+  log.close(new Error('over'));
+  for (const end of await Promise.allSettled(calls)) expect(end).toMatchObject({ reason: { message: 'over' } });
 });

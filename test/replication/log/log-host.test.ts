@@ -75,6 +75,42 @@ describe.each<[string, (options: Options) => Promise<Node>]>([
     expect(onError).not.toHaveBeenCalled();
   });
 
+  it('reports a failed automatic snapshot, also after one that a caller took', async () => {
+    const { cluster, node, notebook, onError } = await start({ snapshotEveryEntries: 5 });
+    await write(cluster, cluster.get('a'), 'x');
+    await cluster.settled(node.snapshot());
+    notebook.snapshot = () => {
+      throw new Error('broken');
+    };
+    await write(cluster, cluster.get('a'), ...'12345');
+    expect(onError.mock.calls).toMatchObject([[{ message: 'broken' }]]);
+  });
+
+  it('may wait for readiness without a time limit', async () => {
+    const { node } = await start();
+    await expect(node.ready({ timeoutMs: Infinity })).resolves.toBeUndefined();
+  });
+
+  it.each([
+    [true, []],
+    [false, ['first']],
+  ])('holds the first command back only for an older peer that is connected (%s)', async (connected, lines) => {
+    const openBesideOlder = (options: Options) => {
+      const status = options.transport.status.bind(options.transport);
+      const peers = [
+        { id: 'b', connected, features: [] },
+        { id: 'stranger', connected: true, features: [] },
+      ] as never;
+      options.transport.status = () => ({ ...status(), peers });
+      options.stateMachine.firstCommand = () => line('first');
+      return open(options);
+    };
+    const cluster = await startLogCluster<Node, Options>(openBesideOlder, { ids: ['a', 'b'] });
+    const leader = await cluster.leader();
+    await write(cluster, leader, 'x');
+    expect(leader.notebook.lines).toEqual([...lines, 'x']);
+  });
+
   it('gives up adding a voter that never answers, and takes the next change', async () => {
     const { cluster, node } = await start({ callTimeoutMs: 50 });
     await node.ready();

@@ -90,6 +90,20 @@ describe('a change of members while a voter is down', () => {
     await cancel();
   });
 
+  it('is not forced by a value that is not a boolean', async () => {
+    await expect(leader().changes.change(remove('b'), { force: 'false' as never })).rejects.toMatchObject({
+      code: 'invalid-option',
+    });
+  });
+
+  it('names the new leader while an earlier change is still open', async () => {
+    const { changes, view } = leader();
+    const earlier = changes.change(remove('c'));
+    view.leader = 'b';
+    await expect(changes.change(add('e'))).rejects.toMatchObject({ code: 'not-leader', leader: 'b' });
+    await earlier;
+  });
+
   it('is abandoned only when a new voter falls silent', async () => {
     const { changes, submit, view, clock } = leader();
     const failed = vi.fn();

@@ -31,6 +31,7 @@ it.each<[string, { state?: object; c?: object; b?: object; rest?: object }, stri
     { state: { ...founding, acquaintances: { c: 'x' } }, c: down('c') },
     ['c unreachable'],
   ],
+  ['a founder whose host is down', { state: founding, c: down('c', 'unreachable') }, ['c never-up']],
   ['a founder of another cluster', { state: founding, c: down('c', 'other-cluster') }, ['c other-cluster']],
   ['a founder that is only connected', { state: founding }, ['c not-answering']],
   [

@@ -102,3 +102,10 @@ it('proposals that were applied are timed, and those that ended in any other way
   expect(proposals.failed).toBe(4);
   expect(proposals.seconds.status()).toMatchObject({ count: 1, sum: 0.02 });
 });
+
+it('the first proposal of a turn is taken though its entry exceeds the limit', async () => {
+  const node = new Proposing();
+  node.propose(1001);
+  await node.clock.run(0);
+  expect([node.ends, node.proposals.open]).toEqual([[], 1]);
+});

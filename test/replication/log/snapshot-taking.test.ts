@@ -160,6 +160,35 @@ describe('taking snapshots', () => {
     expect(host.asked).toEqual([15]);
   });
 
+  it('waits for one that is being sent only until twice the bytes are applied', async () => {
+    const host = new Host(new MemoryJournal(), {
+      isSending: () => true,
+      maxTrailingEntries: 99,
+      snapshotEveryBytes: 30,
+    });
+    await host.apply(13);
+    expect(host.asked).toEqual([6, 12]);
+  });
+
+  it.each([
+    [0, 2],
+    [45, 6],
+    [500, 2],
+  ])('with snapshotEveryBytes %i keeps the log from entry %i', async (snapshotEveryBytes, first) => {
+    const host = new Host(new MemoryJournal(), { snapshotEveryBytes });
+    await host.apply(10);
+    expect(host.taking.firstToKeep(10, 2)).toBe(first);
+  });
+
+  it('stores none that the snapshot of another member has overtaken', async () => {
+    const host = new Host(new MemoryJournal(), { submit() {} });
+    await host.apply(10);
+    host.taking.installed(20);
+    host.taking.store({ index: 10, header: new Uint8Array(0), keepFrom: 10, carry: [] }, () => {});
+    await host.apply(1);
+    expect(host.taking.last?.index).toBe(20);
+  });
+
   it('lets the state machine know that its pieces are not needed any more', async () => {
     const host = new Host();
     let ended = 0;

@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { initialState } from '../../../src/entries/raft.js';
 import { Witness } from '../../../src/replication/log/witness.js';
 import { evidenceOf } from '../../../src/replication/consensus/leader-log/node-evidence.js';
@@ -68,4 +68,39 @@ it.each([
   const message = { type: 'appendEntries', prevLogIndex, prevLogTerm: terms[0], entries };
   const contradicted = (term: number) => evidenceOf(state).contradicts({ ...message, term } as never);
   expect([contradicted(3), contradicted(1)]).toEqual([index, 0]); // a former leader proves nothing
+});
+
+function leaderWitness() {
+  const reverted = vi.fn();
+  const diverged = vi.fn();
+  const witness = new Witness<{ confirms?: number; lacks?: boolean; contradicts?: number }>({
+    evidence: {
+      reign: () => 1,
+      committed: () => 0,
+      confirms: ({ confirms = 0 }) => confirms,
+      lacks: ({ lacks = false }) => lacks,
+      contradicts: ({ contradicts = 0 }) => contradicts,
+    },
+    state: { leader: 'a', round: 0 },
+    isMember: (id) => id !== 'x',
+    reverted,
+    diverged,
+  });
+  return { witness, reverted, diverged };
+}
+
+it('ends a node that gets a message which contradicts a committed entry', () => {
+  const { witness, diverged } = leaderWitness();
+  witness.received('b', { contradicts: 1 });
+  expect(diverged.mock.calls).toEqual([['b', 1]]);
+});
+
+it('reports each member that has less once, and forgets one that is removed', () => {
+  const { witness, reverted } = leaderWitness();
+  for (const message of [{ confirms: 3 }, { lacks: true }, { lacks: true }])
+    for (const id of 'bcx') witness.received(id, message);
+  witness.keep(['c']);
+  witness.received('b', { lacks: true });
+  expect(reverted.mock.calls).toMatchObject([[{ member: 'b' }], [{ member: 'c' }]]);
+  expect(witness.problems).toMatchObject([{ member: 'c' }]);
 });

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { hasStart, startOf } from '../../../src/replication/membership/member.js';
-import { memberOf, Solo } from './solo.js';
+import { hasStart, isNewerRun, startOf } from '../../../src/replication/membership/member.js';
+import { memberOf, runOf, Solo } from './solo.js';
 
 /** The numbers around each limit of a field, and texts that are not decimal numbers. */
 function around(...limits: number[]): string[] {
@@ -33,4 +33,12 @@ describe('the name of a member', () => {
     const { machine } = new Solo().meet(...names.map((name) => memberOf(name)));
     expect(names.map((name) => machine.member(name)?.name)).toEqual(names);
   });
+});
+
+it.each([
+  ['began later', runOf(100), runOf(99)],
+  ['began at the same time and has the greater text', runOf(100, 2), runOf(100, 1)],
+  ['alone is a gpid', runOf(100), 'x'],
+])('of two runs the newer is the one that %s', (_, newer, older) => {
+  expect([isNewerRun(newer, older), isNewerRun(older, newer)]).toEqual([true, false]);
 });

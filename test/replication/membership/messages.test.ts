@@ -74,3 +74,47 @@ function damage(value: unknown, [first, ...rest]: readonly number[], other: unkn
   if (first === undefined || !Array.isArray(value) || value.length === 0) return other;
   return value.with(first % value.length, damage(value[first % value.length], rest, other));
 }
+
+const withEvent = (fields: object): MembershipMessage => ({
+  type: 'gossip',
+  updates: [],
+  events: [{ ...event, ...fields }],
+});
+const withMember = (fields: object): MembershipMessage => ({
+  type: 'sync',
+  ask: true,
+  time: 0,
+  members: [memberOf('b', fields)],
+});
+
+it.each<[string, number, (size: number) => MembershipMessage]>([
+  ['the time of a list', 2 ** 48, (time) => ({ type: 'sync', ask: true, time, members: [] })],
+  ['the time of an event', 2 ** 48, (time) => withEvent({ time })],
+  ['relays', 8, (relays) => withEvent({ relays })],
+  ['events', 4096, (length) => ({ type: 'gossip', updates: [], events: Array.from({ length }, () => event) })],
+  ['an answer', 512, (size) => ({ type: 'answer', to: 'a', by: 'b', time: 1, body: new Uint8Array(size) })],
+  ['a coordinate', 16, (size) => ({ type: 'ack', sequence: 1, coordinate: Array<number>(size).fill(1), ...news })],
+  ['an address', 300, (size) => withMember({ address: 'x'.repeat(size) })],
+  ['a run', 96, (size) => withMember({ run: 'x'.repeat(size) })],
+  ['an incarnation', 2 ** 40, (incarnation) => withMember({ incarnation })],
+  [
+    'entries of metadata',
+    32,
+    (size) => withMember({ metadata: Object.fromEntries(Array<string>(size).fill('').entries()) }),
+  ],
+])('the limit for %s in a message is %d', (_, limit, messageOf) => {
+  expect([limit, limit + 1].map((size) => parseMessage(packMessage(messageOf(size))) !== undefined)).toEqual([
+    true,
+    false,
+  ]);
+});
+
+it.each([
+  ['an event without an origin', withEvent({ origin: '' })],
+  ['an empty run', withEvent({ run: '' })],
+  ['null for metadata', withMember({ metadata: null })],
+  ['a list for metadata', withMember({ metadata: ['x'] })],
+  ['metadata named __proto__', withMember({ metadata: { ['__proto__']: 'x' } })],
+])('a message with %s is refused', (_, message) => {
+  expect(parseMessage(packMessage(message))).toBeUndefined();
+});

@@ -52,3 +52,19 @@ it('a peer gets a removal that is too old to be remembered', () => {
   }
   expect(removals.unknownTo({ vector: { a: 1, b: 1 }, beyond: {} }).vector['a']).toBe(1);
 });
+
+it('a piece of a store with few values has only those of the events asked for', () => {
+  const { delta } = storeWith([99, 100, 400, 401]).pieceOf({ vector: {}, beyond: { b: [100, 400] } }, Infinity);
+  expect(delta.entries.map(({ count }) => count)).toEqual([100, 400]);
+});
+
+it('a peer gets a removal that was dropped before changes with older events', () => {
+  const store = new MergeStore();
+  const removals = new Removals(store);
+  store.merge({ context: { vector: { a: 3 }, beyond: {} }, entries: [] });
+  for (let change = 0; change <= MAX_REMOVALS; change++) {
+    removals.add('a', 1);
+    removals.end({ vector: { a: change === 0 ? 3 : 1 }, beyond: {} });
+  }
+  expect(removals.unknownTo({ vector: { a: 2 }, beyond: {} }).vector).toEqual({ a: 2 });
+});

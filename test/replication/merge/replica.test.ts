@@ -197,3 +197,12 @@ describe('replicas of merged values', () => {
 });
 
 const pick = ({ positions, onChange }: Replica): Pick<Replica, 'positions' | 'onChange'> => ({ positions, onChange });
+
+it('a replica calls each listener for changes that was not removed', async () => {
+  await using replica = await new Group().open('a', ['a']);
+  const called: number[] = [];
+  const removers = [0, 1, 2].map((number) => replica.onChange(() => called.push(number)));
+  removers[1]!();
+  replica.data.tags.add('x');
+  expect(called).toEqual([0, 2]);
+});

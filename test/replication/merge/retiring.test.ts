@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { Forgetting } from '../../../src/replication/merge/replica/forgetting.js';
 import { ForgottenRuns } from '../../../src/replication/merge/replica/forgotten-runs.js';
-import { neededRetirements, RETIREMENTS } from '../../../src/replication/merge/retired.js';
-import { MergeStore } from '../../../src/replication/merge/store.js';
+import { neededRetirements, retiredRuns, RETIREMENTS } from '../../../src/replication/merge/retired.js';
+import { MAX_FORGOTTEN, MergeStore } from '../../../src/replication/merge/store.js';
 
 const peers = ['b', 'c', 'd'];
 const own = 'a~00000002';
@@ -67,4 +67,64 @@ it('a late copy of a value of a retired run is not taken in', () => {
 
 it('a replica must know the beginning of each retirement that has ended', () => {
   expect([0, 1, 2, 3, 4, 5, 6].map(neededRetirements)).toEqual([0, 0, 1, 1, 3, 3, 5]);
+});
+
+it('two retirements that began at once become one, which all must confirm again', () => {
+  const { store, report } = first();
+  report();
+  const other = new MergeStore();
+  other.retire('b~00000002', { gone: 2 });
+  store.merge(other.takeDelta()!);
+  expect([report(), store.retirements.length, store.forgotten.size]).toEqual([3, 1, 0]);
+  expect([report(), [...store.forgotten].sort()]).toEqual([4, [empty, 'gone']]);
+});
+
+it('a retirement that was not counted is counted before it ends', () => {
+  const { store, report } = first();
+  store.retire(own, { [empty]: 3 });
+  expect([report(), store.forgotten.size, report()]).toEqual([1, 0, 2]);
+});
+
+it('a retirement drops the values that are left of its runs, and sessions may forget those', () => {
+  const { store } = first();
+  const other = new MergeStore();
+  other.retire('b~00000002', { [filled]: 1 });
+  store.merge(other.takeDelta()!);
+  expect([store.size, store.isForgotten(filled), store.isForgotten(own)]).toEqual([1, true, false]);
+});
+
+it('a malformed retirement retires nothing', () => {
+  expect(retiredRuns([{ value: Uint8Array.of(255) }])).toEqual({});
+});
+
+it('a store remembers only the latest forgotten runs', () => {
+  const store = new MergeStore();
+  for (let run = 0; run <= MAX_FORGOTTEN; run++) store.forget(String(run));
+  expect([store.forgotten.size, store.isForgotten('0')]).toEqual([MAX_FORGOTTEN, false]);
+});
+
+describe('an unknown run that a session names', () => {
+  it('is forgotten after four reports of an older program', () => {
+    const runs = new ForgottenRuns(new MergeStore(), () => {});
+    runs.has(empty);
+    expect([1, 2, 3, 4].map(() => runs.reported('b', null, ['b']))).toEqual([false, false, false, true]);
+  });
+
+  it('is not forgotten if its events arrive before the answer', () => {
+    const store = new MergeStore();
+    const runs = new ForgottenRuns(store, () => {});
+    runs.has(filled);
+    store.write(filled, ['x'], Uint8Array.of(1), []);
+    expect([runs.reported('b', 1, ['b']), runs.has(filled)]).toEqual([false, false]);
+  });
+
+  it('is not asked for while 1000 questions are open', () => {
+    let asked = 0;
+    const runs = new ForgottenRuns(new MergeStore(), () => asked++);
+    for (let run = 0; run <= 1000; run++) runs.has(String(run));
+    expect(asked).toBe(1000);
+    runs.reported('b', 1, ['b']);
+    runs.has('1000');
+    expect(asked).toBe(1001);
+  });
 });

@@ -1,7 +1,15 @@
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { emptyContext } from '../../../src/base/clock/context.js';
-import { encodeDelta } from '../../../src/replication/merge/delta-codec.js';
-import { IncomingTransfers, PART_BYTES, PAUSE_MS } from '../../../src/replication/merge/replica/transfers.js';
+import { decodeDelta, encodeDelta } from '../../../src/replication/merge/delta-codec.js';
+import type { PartName } from '../../../src/replication/merge/replica/messages.js';
+import { Removals } from '../../../src/replication/merge/replica/removals.js';
+import {
+  IncomingTransfers,
+  OutgoingTransfers,
+  PART_BYTES,
+  PAUSE_MS,
+} from '../../../src/replication/merge/replica/transfers.js';
+import { MergeStore } from '../../../src/replication/merge/store.js';
 
 const delta = encodeDelta({ context: emptyContext(), entries: [] });
 const part = (number: number, transfer = 't', isLast = false) => ({ transfer, number, isLast, delta, after: delta });
@@ -34,4 +42,39 @@ it('names senders that are silent, and forgets them 20 s after their last part',
   );
   expect(silent).toEqual(['', ...Array<string>(19).fill('bd'), '']);
   expect([transfers.nextOf('b'), transfers.nextOf('c')]).toEqual([undefined, { transfer: 't', number: 22 }]);
+});
+
+describe('an outgoing transfer', () => {
+  /** Sends five values, one in each part. */
+  function sending() {
+    const store = new MergeStore();
+    const write = (key: number) => store.write('a', [key], Uint8Array.of(1), []);
+    [1, 2, 3, 4, 5].forEach(write);
+    const transfers = new OutgoingTransfers(store, new Removals(store), 'a', 1);
+    const ask = (peer: string, asked?: PartName) => transfers.partFor(peer, emptyContext(), asked);
+    return { transfers, write, ask };
+  }
+
+  it('repeats its latest part, and begins again for a part that it does not have', () => {
+    const { ask } = sending();
+    const { transfer } = ask('b');
+    expect([1, 2, 3, 3, 2, 9].map((number) => ask('b', { transfer, number }).number)).toEqual([1, 2, 3, 3, 0, 0]);
+  });
+
+  it('is replaced once the peer has all of it', () => {
+    const { ask, write, transfers } = sending();
+    ask('b');
+    write(6);
+    const next = transfers.partFor('b', { vector: { a: 5 }, beyond: {} }, undefined);
+    expect(decodeDelta(next.delta).entries).toMatchObject([{ path: [6] }]);
+  });
+
+  it('is given up for each peer that is silent for more than ten rounds', () => {
+    const { ask, transfers } = sending();
+    const begun = [...'bcd'].map((peer) => ({ peer, ...ask(peer) }));
+    for (let round = 0; round < 10; round++) transfers.tick(2000);
+    ask('c');
+    transfers.tick(2000);
+    expect(begun.map(({ peer, transfer }) => ask(peer, { transfer, number: 1 }).number)).toEqual([0, 1, 0]);
+  });
 });

@@ -307,3 +307,30 @@ describe('a merged state', () => {
     expect(() => new MergeState({}, { id: 'a'.repeat(120) })).toThrow('at most 119 characters');
   });
 });
+
+it('clearing a set and deleting a document remove what the replica has seen', () => {
+  const [a, b] = replicas({ tags: set(), text: document((updates) => updates[0]!) });
+  a!.data.tags.add('x').add('y');
+  a!.data.text.update(Uint8Array.of(1));
+  exchange([a!, b!]);
+  b!.data.tags.clear();
+  b!.data.text.delete();
+  a!.data.tags.add('z');
+  exchange([a!, b!]);
+  expect([[...a!.data.tags], a!.data.text.get()]).toEqual([['z'], undefined]);
+});
+
+it('a map does not list an inner map whose counters were all removed', () => {
+  const [a, b] = replicas({ counts: map(map(counter())) });
+  a!.data.counts.get('outer').get('inner').add();
+  exchange([a!, b!]);
+  b!.data.counts.get('outer').delete('inner');
+  expect(b!.data.counts.keys()).toEqual([]);
+});
+
+it('a register keeps the last write of a replica when its first one arrives later', () => {
+  const [a, b] = replicas({ title: register<number>() });
+  const deltas = [1, 2, 3].map((value) => (a!.data.title.set(value), a!.takeDelta()!));
+  for (const at of [2, 0]) b!.merge(deltas[at]!);
+  expect(b!.data.title.get()).toBe(3);
+});

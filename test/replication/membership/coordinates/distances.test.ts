@@ -27,3 +27,22 @@ it('measures by the newest coordinate of each member, and publishes its own', ()
   expect([distances.to('b'), distances.between('b', 'c')]).toEqual([distance(own.coordinate, b), distance(b, c)]);
   expect([distances.to('d'), distances.between('b', 'd')]).toEqual([undefined, undefined]);
 });
+
+const at = (x: unknown, adjustment = 0, error = 1) => [x as number, 0, 0, 0, 0, 0, 0, 0, 1, adjustment, error];
+
+it('leaves out adjustments that would make a distance zero or negative', () => {
+  expect([-9, -10, -11].map((adjustment) => distance(at(0), at(8, adjustment)))).toEqual([1, 10, 10]);
+});
+
+it.each([
+  ['too large an error', at(1, 0, 1.6)],
+  ['a text', at('1')],
+  ['too few numbers', [1]],
+])('has no estimate for a member whose coordinate has %s', (_, coordinate) => {
+  let answered: (ping: object) => void = () => {};
+  const on = (_: string, listener: typeof answered) => (answered = listener);
+  const distances = new Distances({ on, locate() {} } as never, () => 0.9);
+  answered({ peer: 'b', roundTripMs: 5, coordinate });
+  answered({ peer: 'c', roundTripMs: 5, coordinate: at(1) });
+  expect([distances.to('b'), distances.between('b', 'c')]).toEqual([undefined, undefined]);
+});

@@ -34,3 +34,24 @@ it('waits for a seed only until the timeout or the signal', async () => {
   await expect(b.ready({ timeoutMs: 1 })).rejects.toMatchObject({ code: 'no-seed' });
   await expect(b.ready({ signal: AbortSignal.abort(new Error('enough')) })).rejects.toThrow('enough');
 });
+
+it('has no key to rotate without a secret', async () => {
+  const member = await open('a');
+  await expect(member.rotateKey('sixteen or more other bytes')).rejects.toMatchObject({ code: 'no-secret' });
+});
+
+it('frees its port when an option of the protocol is refused', async () => {
+  const first = await open('a');
+  const listen = { host: '127.0.0.1', port: Number(first.transport.address.split(':')[1]) };
+  await first.close();
+  await expect(open('a', { listen, gossipFanout: 0 })).rejects.toThrow('gossipFanout');
+  await expect(open('a', { listen })).resolves.toBeDefined();
+});
+
+it('listens for signals on request, until it closes', async () => {
+  const before = process.listenerCount('SIGTERM');
+  const member = await open('a', { stopOnSignals: true });
+  expect(process.listenerCount('SIGTERM')).toBeGreaterThanOrEqual(1);
+  await member.close();
+  expect(process.listenerCount('SIGTERM')).toBe(before);
+});

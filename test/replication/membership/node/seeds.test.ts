@@ -1,6 +1,7 @@
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { pauseInBackground } from '../../../../src/base/waiting/index.js';
-import { Seeds } from '../../../../src/replication/membership/node/seeds.js';
+import { QuorateError } from '../../../../src/entries/core.js';
+import { checkSeeds, Seeds } from '../../../../src/replication/membership/node/seeds.js';
 import { catchWarnings } from '../../../warnings.js';
 import { Scene } from './seeds-setup.js';
 
@@ -63,4 +64,63 @@ it('a member looks soon for a seed that goes again, however long that was away b
   expect(scene.looks).toBeGreaterThan(looks);
   await scene.settled(left);
   await second.crash();
+});
+
+describe('a member with several seeds', () => {
+  /** Each address is the name of the member there. Nobody answers at `silent`, and a namesake at `twin`. */
+  function start(addresses: readonly string[]) {
+    const scene = new Scene();
+    const warnings = catchWarnings();
+    const { membership, crash } = scene.start('web');
+    onTestFinished(crash);
+    const join = vi.spyOn(membership, 'join').mockResolvedValue();
+    const identify = vi.fn(async (address: string): Promise<string> => {
+      if (address === 'twin') throw new QuorateError('same-id', 'the name is taken');
+      return address === 'silent' ? new Promise(() => {}) : address;
+    });
+    const seeds = new Seeds(membership, { id: 'web', identify }, addresses, { clock: scene.clock, random: () => 0.5 });
+    return { scene, warnings, membership, join, seeds };
+  }
+
+  it.each([
+    [[], { value: true }],
+    [['web'], { value: true }],
+    [['web', 'silent'], { value: false }],
+    [['silent', 'web', 'seed'], { value: true }],
+    [['silent', 'twin'], { reason: { code: 'same-id' } }],
+  ])('at %j ends each wait for readiness with %j', async (addresses, end) => {
+    const { scene, seeds, warnings } = start(addresses);
+    expect(await scene.settled(Promise.allSettled([seeds.ready(20), seeds.ready(20)]))).toMatchObject([end, end]);
+    expect(warnings).toEqual([]);
+  });
+
+  it.each([
+    [['web'], []],
+    [['silent', 'seed'], []],
+    [['web', 'silent'], ['no-seed']],
+    [['twin'], ['same-id']],
+  ])('at %j reports %j if ready is never called', async (addresses, codes) => {
+    const { scene, warnings } = start(addresses);
+    await scene.clock.run(10_100);
+    expect(warnings.map(({ code }) => code)).toEqual(codes);
+  });
+
+  it('joins each one but itself', async () => {
+    const { scene, join } = start(['a', 'web', 'b']);
+    await scene.clock.run(1);
+    expect(join.mock.calls.map(([seeds]) => seeds)).toEqual([{ a: 'a' }, { b: 'b' }]);
+  });
+
+  it.each(['has left', 'was joined by another'])('reports no silent seed when it %s', async (reason) => {
+    const { scene, membership, warnings } = start(['silent']);
+    const other = scene.start('other');
+    onTestFinished(other.crash);
+    await scene.settled(reason === 'has left' ? membership.leave() : other.membership.join(['web']));
+    await scene.clock.run(10_100);
+    expect(warnings).toEqual([]);
+  });
+
+  it('checks every address', () => {
+    expect(() => checkSeeds(['a:1', 'b:1', 'c'])).toThrow('seeds');
+  });
 });

@@ -174,3 +174,18 @@ describe('a message of a comparison', () => {
     expect(() => answerComparison(set, beginComparison(set), { maxKeys: 0 })).toThrow(InvalidOptionError);
   });
 });
+
+it('finds all differences when the ranges do not fit into one message', () => {
+  // Neighbours share a long prefix, so the bounds of ranges are long.
+  const names = Array.from({ length: 600 }, (_, at) => `${at % 60}${'\u4e2d'.repeat(200)}${at}`);
+  const a = new Map(names.map((name) => [name, '1']));
+  const b = new Map(names.map((name, at) => [name, at % 7 === 0 ? '2' : '1']));
+  const found = compare(setOf(a), setOf(b), { maxBytes: 8192 });
+  for (const side of found.keys) expect([...new Set(side)].sort()).toEqual(missing(a, b));
+});
+
+it('refuses a key that is too long for a message', () => {
+  const set = new RangeSet();
+  set.set('x'.repeat(512), '1');
+  expect(() => set.set('x'.repeat(513), '1')).toThrow(InvalidOptionError);
+});

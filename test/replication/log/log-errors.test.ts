@@ -1,0 +1,13 @@
+import { expect, it } from 'vitest';
+import { refusedError } from '../../../src/replication/log/log-errors.js';
+
+it.each([
+  ['notLeader', 'not-leader', 'failed'],
+  ['transferring', 'transferring', 'failed'],
+  ['changing', 'change-in-progress', 'failed'],
+  ['invalidChange', 'invalid-change', 'failed'],
+  ['noSuccessor', 'no-successor', 'failed'],
+  ['timeout', 'transfer-timeout', 'unknown'],
+] as const)('the refusal %s has the code %s and the outcome %s', (reason, code, outcome) => {
+  expect(refusedError(reason, 'b')).toMatchObject({ code, outcome });
+});
