@@ -119,3 +119,44 @@ it.each([
   run.mockRejectedValue(new Error(words));
   await expect(engine.read(infoOf(), 1, 2)).rejects.toMatchObject({ code });
 });
+
+it('lists the streams, without one that was deleted meanwhile', async () => {
+  const { run, engine } = open();
+  run
+    .mockResolvedValue(['s1', '3', 'murmur2', '0', '', ''])
+    .mockResolvedValueOnce(['a', 'b', 'c'])
+    .mockResolvedValueOnce(null);
+  expect(await engine.list()).toEqual(['b', 'c'].map((name) => ({ ...infoOf(), name })));
+});
+
+it('searches a time in one partition, and deletes all partitions', async () => {
+  const { run, engine, options } = open();
+  await engine.offsetAt(infoOf(), 2, 70, options);
+  await engine.delete(infoOf(), options);
+  expect(run.mock.calls.map(([args, signal, keys]) => [args, signal, keys?.slice(3)])).toEqual([
+    [['offset_at', 's1', 70], options.signal, ['p:stream:orders:2']],
+    [['delete', 'orders', 's1'], options.signal, range(3).map((n) => `p:stream:orders:${n}`)],
+  ]);
+});
+
+it('tells an erased key from a wrong version', async () => {
+  const { run, engine } = open();
+  run.mockResolvedValue([
+    ['erased', 'j'],
+    ['conflict', 'k', 7],
+  ]);
+  const appends = [1, 4].map((expected) => ({ partition: 0, expected, records: [recordOf('a')] }));
+  expect(await engine.append(infoOf(), appends)).toMatchObject([
+    { refused: { code: 'erased' } },
+    { refused: { code: 'conflict', message: expect.stringContaining('version 7, and 4') } },
+  ]);
+});
+
+it.each([
+  ['ERR The ID specified in XADD is smaller', { code: 'wrong-server', outcome: 'unknown' }],
+  ['away', { message: 'away' }],
+])('does not take "%s" for a refusal', async (words, error) => {
+  const { run, engine } = open();
+  run.mockRejectedValue(new Error(words));
+  await expect(engine.append(infoOf(), [])).rejects.toMatchObject(error);
+});

@@ -153,6 +153,33 @@ describe('AT in PostgreSQL', () => {
     const { begin, end } = postgres.suspend(table, { name: 'g', text: '', isBefore: true, isEnabled: true })!;
     expect([begin.at(-1), ...end]).toEqual(['DISABLE', 'ENABLE'].map((how) => `ALTER TABLE "x" ${how} TRIGGER "g"`));
   });
+
+  it('reads the columns of the table, its images and its locks', async () => {
+    const { query, values } = script('postgres');
+    for (const of of ['table', 'undo', 'lock'] as const) await postgres.columns(query, table, of);
+    expect(values).toEqual([table.sql, table.undo, table.lock].map((name) => [name, table.undo]));
+  });
+
+  it('finds the tables that a delete or an update cascades to', async () => {
+    const query = on({
+      "confdeltype IN ('c', 'n', 'd') OR confupdtype IN ('c', 'n', 'd')": [{ name: 'y' }, { name: 'far."Z"' }],
+    });
+    expect((await postgres.dependents(query, table)).map(({ sql }) => sql)).toEqual(['"y"', '"far"."Z"']);
+  });
+
+  it.each([true, false])('knows whether row security is active: %s', async (hides) => {
+    expect(await postgres.hidesRows(on({ row_security_active: [{ hides }] }), table)).toBe(hides);
+  });
+
+  it('can delete new and upgraded locks in a published database', () => {
+    for (const texts of [postgres.createLock(table), postgres.upgradeLock(table, [])])
+      expect(texts).toContain('ALTER TABLE quorate_lock_x REPLICA IDENTITY FULL');
+  });
+
+  it('sends no UPDATE for a table of only an identity', () => {
+    const bare = { ...table, columns: key.slice(0, 1) };
+    expect(postgres.restore({ table: bare, kind: 'update', at: 'new', seqs: ['7'] }).join()).not.toContain('UPDATE');
+  });
 });
 
 describe('AT in MySQL', () => {
@@ -300,6 +327,53 @@ describe('AT in MySQL', () => {
   it('widens images, except those of a key', () => {
     expect([true, false].map((isKey) => mysql.imageType(column('v', { type: 'varchar(9) COLLATE c', isKey })))).toEqual(
       ['varchar(9) COLLATE c', 'text COLLATE c'],
+    );
+  });
+
+  it('tries ten times to lock a busy table', async () => {
+    const { database, clock, discarded } = script('mysql', { GET_LOCK: [{ is_taken: 1 }], ' WRITE': refusal(1205) });
+    const ended = Promise.allSettled([mysql.migrate(database, table, (_, lock) => lock())]);
+    for (let turn = 0; turn < 100; turn++) await clock.run(750);
+    expect([await ended, discarded.length]).toMatchObject([[{ status: 'rejected' }], 10]);
+  });
+
+  it('looks for ambiguous timestamps in all changes of a large branch', async () => {
+    const seqs = Array.from({ length: 1001 }, (_, seq) => `${seq}`);
+    expect((await mysql.guard(on({ '(1000)': [{}] }), table, seqs)).begin).toHaveLength(1);
+  });
+
+  it('does not take a table for its own predecessor', async () => {
+    expect(
+      await mysql.predecessors(on({ SELECT: [{ name: 'X' }, { name: 'old' }] }), parseName('mysql', 'far.x')),
+    ).toMatchObject([{ text: 'far.old' }]);
+  });
+
+  it('keeps locks unique by the whole key', () => {
+    const before = [column('z')];
+    for (const texts of [mysql.createLock(table), mysql.rekeyLock(table, before), mysql.upgradeLock(table, before)])
+      expect(texts.join()).toContain('PRIMARY KEY (new_a, new_b)');
+  });
+
+  it('records a table of another database in the log of this one', async () => {
+    const [insert] = await mysql.createTriggers(
+      on({ SELECT: [{ name: 'shop' }] }),
+      { ...table, ...parseName('mysql', 'far.x') },
+      '',
+    );
+    expect(insert).toContain('INTO `shop`.quorate_undo (');
+  });
+
+  it('doubts a cascade to another database, and an engine without transactions', async () => {
+    const query = on({
+      'constraint_schema <>': [{ name: 'k', child: 'y' }],
+      "transactions <> 'YES'": [{ name: 'MyISAM' }],
+    });
+    expect((await mysql.doubts(query, table)).join()).toMatch(/k of y.*MyISAM/);
+  });
+
+  it('deletes exactly the given changes', () => {
+    expect(mysql.deleteChanges('log', ['7', '5'])).toMatch(
+      /SELECT 7 AS seq UNION ALL SELECT 5 AS seq.*log d .*ON d.seq = s.seq$/s,
     );
   });
 });

@@ -11,8 +11,13 @@ import { script } from '../script.js';
 /** Reads "*a b:text" as the key a of type int, and the column b of type text. */
 const columnsIn = (text: string, prefix = '') =>
   text.split(' ').map((word) => {
-    const [label, type = 'int'] = word.replace('*', '').split(':');
-    return columnOf({ label: prefix + label!, type, is_key: word.startsWith('*') });
+    const [label, type = 'int', mark] = word.replace('*', '').split(':');
+    return columnOf({
+      label: prefix + label!,
+      type,
+      is_key: word.startsWith('*'),
+      follows_drop: mark === 'follows-drop',
+    });
   });
 
 /** Migrates the images of a table that has an open branch. */
@@ -88,4 +93,17 @@ it.each([
   await at.install('x');
   await branch.cancel(context);
   expect([read('SELECT * FROM x'), read(triggers)]).toEqual([[row], before]);
+});
+
+it('a column of another name and type before a known one is a renamed one', async () => {
+  expect((await migrate('*a b c', '*a d:text c')).lost).toEqual([]);
+});
+
+it('a column behind a dropped one does not get its images', async () => {
+  expect((await migrate('*a b', '*a c:int:follows-drop')).lost).toEqual(['b']);
+});
+
+it('the name of a column must leave room for those of its images', async () => {
+  await migrate('*a', `*a ${'b'.repeat(59)}`);
+  await expect(migrate('*a', `*a ${'b'.repeat(60)}`)).rejects.toThrow('at most 59');
 });

@@ -79,3 +79,19 @@ it.each([
   await expect(watch.withCurrentTables(work)).rejects.toThrow(message);
   expect([work.mock.calls.length, outdated.size]).toEqual([runs, left]);
 });
+
+it('work that misses a column does not run again if its table cannot be installed', async () => {
+  const { outdated, installer, watch } = start();
+  outdated.add('x');
+  installer.update.mockRejectedValue(refusal(1142));
+  const work = vi.fn(() => Promise.reject(refusal(1054)));
+  await expect(watch.withCurrentTables(work)).rejects.toThrow('1054');
+  expect([work.mock.calls.length, installer.update.mock.calls.length]).toEqual([1, 1]);
+});
+
+it('a branch gives up on a table that stays outdated', async () => {
+  const { outdated, installer, run } = start();
+  outdated.add('x');
+  installer.update.mockResolvedValue(true);
+  await expect(run()).rejects.toThrow('x has changed');
+});

@@ -115,4 +115,11 @@ describe('a table of decisions', () => {
     expect(await alone(restored).record(aborted)).toEqual(committed);
     expect((await alone(restored).record({ ...committed, transaction: 'u' })).decision).toBe('aborted');
   });
+
+  it('keeps a decision that two coordinators have finished', async () => {
+    const decisions = alone(new DecisionTable());
+    await decisions.record(committed);
+    await Promise.all([decisions.forget('t'), decisions.forget('t')]);
+    expect(await decisions.record(aborted)).toEqual(committed);
+  });
 });

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import {
   threePhaseCommit,
   twoPhaseCommit,
@@ -37,6 +37,7 @@ function machineOf(protocol: AnyCommitProtocol, id: string) {
     command: (type: string, more = {}) =>
       step({ type: 'command', command: { type, ...usual, ...more } as CommitCommand }),
     wake: () => ((now = machine.wakeAt), step({ type: 'wake' })),
+    checkpoint: () => [...protocol.recordsOf(machine.state())],
     /** Starts again from a checkpoint of its journal. */
     restart(): string[] {
       const replayed = (records: Iterable<unknown>) => {
@@ -95,6 +96,26 @@ describe.each([twoPhaseCommit(), threePhaseCommit()])('in $name', (protocol) => 
     expect(participant.restart()).toEqual(['end committed']);
     expect(participant.command('found')).toEqual([]);
     for (const late of [committed, aborted]) expect(participant.receive('c', 'decision', late)).toEqual([]);
+  });
+
+  it('a checkpoint has nothing of a transaction before its votes', () => {
+    const node = machineOf(protocol, 'a');
+    expect(node.command('commit')).toContain('prepare');
+    expect(node.checkpoint()).toEqual([]);
+  });
+
+  it('a participant that is preparing refuses another attempt, and obeys an abort', () => {
+    const participant = machineOf(protocol, 'a');
+    participant.receive('c', 'prepare');
+    expect(participant.receive('c', 'prepare', { attempt: 3 })).toEqual(['c: vote no']);
+    expect(participant.receive('c', 'decision', aborted).join()).toMatch(/^end aborted/);
+    expect(participant.command('voted', yes)).toEqual([]);
+  });
+
+  it('a message cannot name a transaction like a property of all objects', () => {
+    const parse = (transaction: string): unknown =>
+      protocol.parseMessage({ type: 'vote', transaction, attempt: 1, ...yes });
+    expect(['t', 'constructor', '__proto__'].filter(parse)).toEqual(['t']);
   });
 });
 
@@ -168,6 +189,42 @@ describe('in two-phase commit', () => {
       }
     },
   );
+
+  it.each(['committed', 'aborted'])('a coordinator answers a repeated call only when the log says %s', (decision) => {
+    const decisions = { record: vi.fn(), forget: vi.fn(), unfinished: vi.fn() };
+    const coordinator = voting(twoPhaseCommit({ decisions, maxTransactions: 1 }));
+    expect(coordinator.receive('d', 'vote', yes)).toEqual(['record committed']);
+    expect(coordinator.command('commit', { attempt: 3 })).toEqual([]);
+    expect(coordinator.command('recorded', { decision })).toEqual([
+      ...toAll(`decision ${decision}`),
+      `decided ${decision}`,
+    ]);
+    for (const id of participants) coordinator.receive(id, 'ack', { decision });
+    expect(coordinator.command('commit', { transaction: 'next' })).toEqual(toAll('prepare'));
+  });
+
+  it.each([{ coordinators: ['c', 'e'] }, { maxTransactions: 1 }])(
+    'a participant with %j does not refuse a second transaction for others',
+    (options) => {
+      expect(prepared(twoPhaseCommit(options)).receive('b', 'ask', { transaction: 'u' })).toEqual([]);
+    },
+  );
+
+  it('a participant aborts refused work that it finds after a restart, and still votes no', () => {
+    const participant = machineOf(twoPhaseCommit(), 'a');
+    participant.receive('b', 'ask');
+    participant.restart();
+    expect(participant.command('found')).toEqual(['end aborted']);
+    participant.command('ended');
+    expect(participant.receive('c', 'prepare')).toEqual(['c: vote no']);
+  });
+
+  it('a coordinator keeps its acknowledgements when the log repeats a commit', () => {
+    const coordinator = machineOf(twoPhaseCommit(), 'c');
+    coordinator.command('recorded', committed);
+    coordinator.receive('a', 'ack', committed);
+    expect(coordinator.command('recorded', committed)).toEqual([]);
+  });
 });
 
 describe('in three-phase commit', () => {
@@ -203,5 +260,26 @@ describe('in three-phase commit', () => {
     participant.command('ended');
     participant.receive('b', 'standing', { standing: 'aborted' });
     expect(participant.receive('c', 'prepare')).toEqual(['c: standing aborted']);
+  });
+
+  it('a coordinator does not count votes as pre-commits', () => {
+    expect(voting(threePhaseCommit()).receive('d', 'standing', { standing: 'pre-committed' })).toEqual([]);
+  });
+
+  it('a participant takes no decision from the standing of an outsider', () => {
+    expect(prepared(threePhaseCommit()).receive('z', 'standing', { standing: 'aborted' })).toEqual([]);
+  });
+
+  it('no quorum may exceed the participants', () => {
+    expect(() => threePhaseCommit({ quorums: (n) => ({ commit: n + 1, abort: 1 }) })).toThrow('quorums');
+    expect(() => threePhaseCommit({ quorums: (n) => ({ commit: 1, abort: n + 1 }) })).toThrow('quorums');
+  });
+
+  it('a slow participant helps to no decision before its vote', () => {
+    const participant = machineOf(threePhaseCommit({ prepareTimeoutMs: 1 }), 'a');
+    participant.receive('c', 'prepare');
+    expect(
+      [participant.receive('b', 'pre', committed), participant.wake(), participant.wake(), participant.wake()].flat(),
+    ).toEqual([]);
   });
 });

@@ -122,3 +122,10 @@ describe('the list of what was ended by hand', () => {
     expect(() => fill(null).check('next', 'aborted')).toThrow(/limit of 1000/);
   });
 });
+
+it('a settlement that awaits its decision outlasts newer ones that have theirs', () => {
+  const settlements = new Settlements();
+  for (let at = 0; at <= 1000; at++)
+    settlements.set({ transaction: `t${at}`, settled: 'aborted', reason, at, decided: at < 2 ? null : 'aborted' });
+  expect(settlements.all.slice(0, 3).map(({ at }) => at)).toEqual([0, 1, 3]);
+});

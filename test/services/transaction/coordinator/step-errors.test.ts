@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { FinalError, saga, type Step } from '../../../../src/entries/transaction.js';
+import { restoredError, storedError } from '../../../../src/services/transaction/coordinator/errors.js';
 import { ErrorClasses } from '../../../../src/services/transaction/coordinator/thrown.js';
 import { dyingStore, Scene } from './scene.js';
 
@@ -92,4 +93,36 @@ it.each([
   await scene.clock.run(3000);
   const result = scene.open([orderWith(() => null)]).result('t1');
   expect(await scene.settle(result).catch((error: FinalError) => error.code)).toBe(end);
+});
+
+it.each([
+  'sold out',
+  { seats: [1, 2] },
+  Object.assign(new Error('all'), { errors: [new TypeError('a'), new RangeError('b')] }),
+])('%s is restored as it was thrown', (thrown) => {
+  const stored = classes.store(thrown);
+  expect([classes.restore(stored), classes.doubtOf(stored)]).toEqual([thrown, undefined]);
+});
+
+const cycle: Record<string, unknown> = {};
+cycle['next'] = cycle;
+
+it.each([
+  ['a cycle', { details: cycle }],
+  ['too much text', { details: 'x'.repeat(100_000) }],
+  ['a response', { response: new Response(null, { status: 402 }) }],
+])('an error with %s is stored in part', (_, fields) => {
+  const stored = classes.store(declined({ ...fields, bank: 'b' }));
+  expect(stored).toMatchObject({ isPartial: true, data: { bank: 'b' } });
+  expect(JSON.stringify(stored).length).toBeLessThan(100_000);
+});
+
+it('another process doubts a cause whose class it does not know', () => {
+  const stored = classes.store(declined({ cause: new (class Frozen extends Error {})() }));
+  expect(ErrorClasses.of(saga('other', () => null)).doubtOf(stored)).toContain('Frozen');
+});
+
+it('callers get the details of an error, if JSON can hold them', () => {
+  expect(restoredError(storedError(declined({ details: [7] })))).toHaveProperty('details', [7]);
+  expect(storedError(declined({ details: cycle }))).not.toHaveProperty('details');
 });

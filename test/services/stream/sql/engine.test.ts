@@ -1,0 +1,217 @@
+import Sqlite from 'libsql';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { memoryStore } from '../../../../src/entries/coordination.js';
+import { sqliteDatabase, type Database } from '../../../../src/entries/sql.js';
+import { borrowed } from '../../../../src/io/sql/access.js';
+import { SqlSession } from '../../../../src/io/sql/session.js';
+import type { Append, StreamInfo } from '../../../../src/services/stream/engine.js';
+import { appendInOneStatement, appendPending } from '../../../../src/services/stream/sql/append.js';
+import { requireStream, seesLaterCommits } from '../../../../src/services/stream/sql/catalog.js';
+import { SqlStreamEngine } from '../../../../src/services/stream/sql/sql-engine.js';
+import type { Session } from '../../../../src/services/stream/sql/tables.js';
+import { Held, lockVersions } from '../../../../src/services/stream/sql/versions.js';
+import { refusal, script, type Answers } from '../../transaction/script.js';
+import { infoOf, recordOf } from '../samples.js';
+
+/** One record for each letter of `ids`. */
+function appendOf(ids: string, key: string | null = null, partition = 0): Append {
+  return { partition, expected: null, records: [...ids].map((id) => ({ ...recordOf(id), key })) };
+}
+
+function engineOn(database: Database): SqlStreamEngine {
+  const store = memoryStore();
+  const engine = new SqlStreamEngine(borrowed(database), 'p', store, false);
+  onTestFinished(() => engine.close().then(() => store.close()));
+  return engine;
+}
+
+describe('in SQLite', () => {
+  async function open(more: Partial<StreamInfo> = {}) {
+    const sqlite = new Sqlite(':memory:');
+    onTestFinished(() => void sqlite.close());
+    const database = sqliteDatabase(sqlite);
+    const engine = engineOn(database);
+    const stream = await engine.open({ ...infoOf(), ...more });
+    const append = (...appends: Append[]) => engine.append(stream, appends);
+    const commit = (...appends: Append[]) => database.transaction((query) => engine.append(stream, appends, { query }));
+    const ids = async () => (await engine.read(stream, 0, 0)).records.map(({ id }) => id).join('');
+    return { sqlite, engine, stream, append, commit, ids };
+  }
+  const numbers = (count: number) =>
+    `WITH RECURSIVE numbers (n) AS (SELECT 0 UNION ALL SELECT n + 1 FROM numbers LIMIT ${count})`;
+
+  it('a read has what overlapping transactions committed, with each id once', async () => {
+    const { sqlite, append, commit, ids } = await open();
+    await append(appendOf('a'));
+    await commit(appendOf('AbBc'));
+    sqlite.exec('UPDATE p_pending SET id = lower(id)');
+    expect(await ids()).toBe('abc');
+  });
+
+  it('times do not go back with the clock', async () => {
+    const { sqlite, engine, stream, append } = await open();
+    sqlite.exec(`UPDATE p_partitions SET last_at = ${9e12}`);
+    for (const id of 'ab') await append(appendOf(id));
+    expect((await engine.read(stream, 0, 0)).records.map(({ time }) => time)).toEqual([9e12, 9e12]);
+  });
+
+  it('a search for a time skips no record before erased ones', async () => {
+    const { sqlite, engine, stream, append } = await open({ versioned: true });
+    await append(appendOf('ab', 'kept'), appendOf('cdefg', 'gone'));
+    await engine.erase(stream, 0, 'gone');
+    sqlite.exec('UPDATE p_records SET appended_at = 10 * place');
+    expect(await Promise.all([0, 10, 11].map((time) => engine.offsetAt(stream, 0, time)))).toEqual([0, 1, 2]);
+  });
+
+  it('a key is not read with a gap in its versions', async () => {
+    const { sqlite, engine, stream, append } = await open({ versioned: true });
+    await append(appendOf('abc', 'k'));
+    sqlite.exec('DELETE FROM p_records WHERE version = 2');
+    await expect(engine.readKey(stream, { partition: 0, key: 'k', afterVersion: 0 })).rejects.toMatchObject({
+      code: 'conflict',
+    });
+  });
+
+  it('a transaction counts the bytes of each partition', async () => {
+    const { commit } = await open({ versioned: true, maxBytes: 240 });
+    await commit(appendOf('ab', 'i', 0), appendOf('c', 'j', 1), appendOf('de', 'k', 2));
+    const full = { refused: { code: 'stream-full' } };
+    expect(await commit(appendOf('f', 'i', 0), appendOf('g', 'j', 1), appendOf('h', 'k', 2))).toMatchObject([
+      full,
+      { added: 1 },
+      full,
+    ]);
+  });
+
+  it('a key that a transaction holds blocks neither other keys nor its own repeats', async () => {
+    const { sqlite, append, ids } = await open({ versioned: true });
+    await append(appendOf('a', 'held'));
+    const { insertion } = SqlSession.prototype;
+    const locks = vi.spyOn(SqlSession.prototype, 'insertion').mockImplementation(function (this: Session, table, rows) {
+      if (rows.some((row) => row['path'] === 's1/0/kheld')) throw refusal('55P03');
+      return insertion.call(this, table, rows);
+    });
+    onTestFinished(() => locks.mockRestore());
+    expect(
+      await append(appendOf('b', 'k'), appendOf('c', 'held'), appendOf('d', 'k'), appendOf('a', 'held')),
+    ).toMatchObject([
+      { added: 1, version: 1 },
+      { refused: { code: 'conflict' } },
+      { added: 1, version: 2 },
+      { added: 0, version: 1 },
+    ]);
+    expect([await ids(), sqlite.prepare("SELECT 1 FROM p_versions WHERE path = 's1/0/kheld'").all().length]).toEqual([
+      'abd',
+      1,
+    ]);
+  });
+
+  it.each([
+    ['records to drop', 0, 9e12],
+    ['ids to forget', 2003, 0],
+  ])('a sweep has more to do while any partition has %s', async (_, start, time) => {
+    const { sqlite, engine, stream, append } = await open({ maxBytes: 3 });
+    await append(appendOf('ab', null, 2));
+    sqlite.exec(`${numbers(2003)} INSERT INTO p_records SELECT n, ${time}, NULL, 1, 's1/0', n, NULL, NULL, '{}', '' FROM numbers;
+      UPDATE p_partitions SET start_at = ${start}, end_at = 2003, bytes = ${2003 - start} WHERE part = 's1/0'`);
+    expect(await engine.sweep(stream)).toBe(true);
+    expect(await engine.bounds(stream)).toMatchObject([{}, {}, { start: 1 }]);
+    expect(await engine.sweep(stream)).toBe(false);
+  });
+
+  it('an earlier stream of the same name is not swept', async () => {
+    const { engine, stream } = await open();
+    await expect(engine.sweep({ ...stream, id: 's0' })).rejects.toMatchObject({ code: 'stream-deleted' });
+  });
+
+  it('there is room for 1000 streams beside deleted ones', async () => {
+    const { sqlite, engine } = await open();
+    sqlite.exec(
+      `${numbers(999)} INSERT INTO p_streams SELECT iif(n = 0, '~0', n), n, 1, '', 0, NULL, NULL FROM numbers`,
+    );
+    await engine.open({ ...infoOf(), name: 'last', id: 's2' });
+    await expect(engine.open({ ...infoOf(), name: 'more', id: 's3' })).rejects.toMatchObject({ code: 'stream-full' });
+  });
+});
+
+describe('on servers', () => {
+  const row = { name: 'orders', id: 's1', parts: 3, hash: 'murmur2', versioned: 0, max_bytes: null, max_age_ms: null };
+  function on(dialect: 'postgres' | 'mysql', answers: Answers = {}) {
+    const server = script(dialect, answers);
+    const session: Session = new SqlSession(dialect, 'p', server.query);
+    return { ...server, session };
+  }
+
+  it.each([
+    ['postgres', 'never', [['10'], ['a', 'b']], /lock_timeout', \$1, true.*DO UPDATE/],
+    ['postgres', 'briefly', [['800'], ['a', 'b']], /lock_timeout/],
+    ['postgres', 'as-set', [['a', 'b']], /^INSERT/],
+    ['mysql', 'never', Array(3).fill(['a', 'b']), /NOWAIT,INSERT.*FOR UPDATE$/],
+    ['mysql', 'as-set', Array(2).fill(['a', 'b']), /^INSERT.*path = path.*FOR UPDATE$/],
+  ] as const)('%s locks keys once and in order, and waits: %s', async (dialect, patience, expected, pattern) => {
+    const { session, sent, values } = on(dialect);
+    await lockVersions(session, ['b', 'a', 'b'], patience);
+    expect([values, sent.join()]).toEqual([expected, expect.stringMatching(pattern)]);
+  });
+
+  it.each([
+    [1205, 'briefly', true],
+    [3572, 'never', true],
+    [1213, 'never', false],
+    [1205, 'as-set', false],
+  ] as const)('error %i with the patience %s means that a key is held: %s', async (errno, patience, isHeld) => {
+    const locking = lockVersions(on('mysql', { '': refusal(errno) }).session, ['a'], patience);
+    expect(await locking.catch((error: unknown) => error instanceof Held)).toBe(isHeld);
+  });
+
+  it('a stream that a snapshot hides is not taken for deleted', async () => {
+    expect(await requireStream(on('mysql', { 'SHARE MODE': [row] }).session, infoOf())).toEqual(infoOf());
+    await expect(requireStream(on('postgres', { INSERT: refusal('40001') }).session, infoOf())).rejects.toThrow(
+      '40001',
+    );
+  });
+
+  it('PostgreSQL removes only its probe for a stream that was replaced', async () => {
+    const { session, sent, values } = on('postgres', { SELECT: [{ ...row, id: 's2' }] });
+    await expect(requireStream(session, infoOf())).rejects.toMatchObject({ code: 'stream-deleted' });
+    expect([sent.at(-1), values.at(-1)]).toEqual([expect.stringMatching(/^DELETE.*AND id = /), ['orders', '~']]);
+  });
+
+  it('only a snapshot of PostgreSQL cannot see later streams', async () => {
+    const servers = [on('mysql'), on('postgres', { "= 'read committed'": [{}] }), on('postgres')];
+    expect(await Promise.all(servers.map(({ session }) => seesLaterCommits(session)))).toEqual([true, true, false]);
+  });
+
+  it('a transaction of PostgreSQL wakes the readers of its stream', async () => {
+    const { session, sent, values } = on('postgres', { p_streams: [row] });
+    await appendPending(session, infoOf(), [appendOf('a')]);
+    expect([sent.at(-1), values.at(-1)]).toEqual([expect.stringContaining('pg_notify'), ['p', 's1']]);
+  });
+
+  it('one statement counts each new id once, and gives up unless it locks all partitions', async () => {
+    const { session } = on('postgres', {
+      'ORDER BY part FOR UPDATE': [
+        { part: 's1/0', end_at: '7', ids: '["a","b","c"]' },
+        { part: 's1/2', end_at: '4', ids: '[]' },
+      ],
+    });
+    const appends = [appendOf('a', null, 2), appendOf('ab'), appendOf('bcd')];
+    expect(await appendInOneStatement(session, infoOf(), appends)).toMatchObject([
+      { added: 0, next: 4 },
+      { added: 2, next: 7 },
+      { added: 1, next: 7 },
+    ]);
+    expect(await appendInOneStatement(session, infoOf(), [...appends, appendOf('e', null, 1)])).toBeUndefined();
+  });
+
+  it.each([
+    [false, 1],
+    [true, 0],
+  ])('with versioned: %s, PostgreSQL tries %i single statements before a transaction', async (versioned, calls) => {
+    const engine = engineOn(on('postgres').database);
+    const alone = vi.spyOn(engine.access, 'alone').mockResolvedValue(undefined);
+    vi.spyOn(engine.access, 'transaction').mockResolvedValue([{ added: 1 }]);
+    expect(await engine.append({ ...infoOf(), versioned }, [appendOf('a', 'k')])).toEqual([{ added: 1 }]);
+    expect(alone).toHaveBeenCalledTimes(calls);
+  });
+});

@@ -1,0 +1,275 @@
+import Sqlite from 'libsql';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { AtBranches, sqliteDatabase } from '../../../../src/entries/transaction.js';
+import { readChanges } from '../../../../src/services/transaction/at/changes.js';
+import type { Dialect } from '../../../../src/services/transaction/at/dialect.js';
+import { sqlite as dialect } from '../../../../src/services/transaction/at/dialects/sqlite.js';
+import { Installer } from '../../../../src/services/transaction/at/installer.js';
+import { parseName } from '../../../../src/services/transaction/at/names.js';
+import { describeTable } from '../../../../src/services/transaction/at/tracked-table.js';
+import { Undo } from '../../../../src/services/transaction/at/undo.js';
+import { refusal } from '../script.js';
+
+const context = { transaction: 't', branch: 'b', signal: new AbortController().signal };
+const x = parseName('sqlite', 'x');
+const ROWS = ['1,10', '2,20', '3,30'];
+
+/** The table x with three rows. */
+function open(migration = '') {
+  const sqlite = new Sqlite(':memory:');
+  onTestFinished(() => void sqlite.close());
+  sqlite.exec(
+    `PRAGMA foreign_keys = ON; CREATE TABLE x (id int PRIMARY KEY, v int); INSERT INTO x VALUES (1, 10), (2, 20), (3, 30); ${migration}`,
+  );
+  const database = sqliteDatabase(sqlite);
+  const log = vi.fn();
+  const at = new AtBranches(database, { log });
+  const rows = (table = 'x') => sqlite.prepare(`SELECT * FROM ${table} ORDER BY 1`).raw().all().map(String);
+  return { sqlite, database, log, at, rows };
+}
+
+/** The same with an open branch. */
+async function changed(work: string, migration = '') {
+  const opened = open(migration);
+  await opened.at.install('x');
+  const branch = opened.at.branch(async (query) => {
+    for (const text of work.split(';')) await query(text);
+  });
+  await branch.run(context);
+  const undoWith = (more: Partial<Dialect>, approach: 'backward' | 'forward' = 'backward') =>
+    opened.database.transaction(async (query) => {
+      await query("INSERT INTO quorate_branch (transaction_id, branch) VALUES ('t', 'b')");
+      await new Undo({ ...dialect, ...more }, query, context, approach).run();
+    });
+  return { ...opened, undoWith, cancel: () => branch.cancel(context) };
+}
+
+describe('an undo', () => {
+  it.each([
+    [
+      'a replace by an index on an expression',
+      'REPLACE INTO x VALUES (1, -20)',
+      'CREATE UNIQUE INDEX u ON x (abs(v) DESC) WHERE v <> 0',
+    ],
+    [
+      'swapped unique values',
+      'UPDATE x SET v = 0 WHERE id = 1; UPDATE x SET v = 10 WHERE id = 2; UPDATE x SET v = 20 WHERE id = 1',
+      'CREATE UNIQUE INDEX u ON x (v)',
+    ],
+    [
+      'a trigger that changes its own row',
+      'UPDATE x SET v = 0',
+      'CREATE TRIGGER g AFTER UPDATE ON x BEGIN UPDATE x SET v = v + 1 WHERE id = NEW.id; END',
+    ],
+    [
+      'a trigger that changes other rows',
+      'UPDATE x SET id = 4 WHERE id = 3',
+      'CREATE TRIGGER g AFTER UPDATE ON x WHEN NEW.id = 3 BEGIN UPDATE x SET v = v + 1 WHERE id < 3; END',
+    ],
+  ])('restores all rows after %s', async (_, work, migration) => {
+    const { cancel, rows } = await changed(work, migration);
+    await cancel();
+    expect(rows()).toEqual(ROWS);
+  });
+
+  it('restores rows that took the keys of each other, also from the first change on', async () => {
+    const { undoWith, rows } = await changed(
+      'DELETE FROM x WHERE id = 1; UPDATE x SET id = id - 1; UPDATE x SET id = 7 WHERE id = 2',
+    );
+    await undoWith({}, 'forward');
+    expect(rows()).toEqual(ROWS);
+  });
+
+  it('restores cascades through several tables, and through a table itself', async () => {
+    const parents = Object.entries({ a: 'x', b: 'x', c: 'b' });
+    const tables = parents.map(
+      ([name, parent]) => `CREATE TABLE ${name} (id int PRIMARY KEY REFERENCES ${parent} ON DELETE CASCADE,
+      up int REFERENCES ${name} ON DELETE CASCADE); INSERT INTO ${name} VALUES (1, 1)`,
+    );
+    const { cancel, rows } = await changed('DELETE FROM x WHERE id = 1', tables.join(';'));
+    expect(rows('c')).toEqual([]);
+    await cancel();
+    expect(parents.flatMap(([name]) => rows(name))).toEqual(['1,1', '1,1', '1,1']);
+  });
+
+  it.each([
+    ['RENAME v TO w', ROWS],
+    ['ADD w int DEFAULT 7', ROWS.map((row) => `${row},7`)],
+  ])('needs no install after %s', async (change, expected) => {
+    const { sqlite, cancel, rows } = await changed('UPDATE x SET v = 0');
+    sqlite.exec(`ALTER TABLE x ${change}`);
+    await cancel();
+    expect(rows()).toEqual(expected);
+  });
+
+  it('keeps old values when their column gets another type', async () => {
+    const { sqlite, at, cancel, rows } = await changed('UPDATE x SET v = 0');
+    sqlite.exec(
+      'DROP TABLE x; CREATE TABLE x (id bigint PRIMARY KEY, v text); INSERT INTO x VALUES (1, 0), (2, 0), (3, 0)',
+    );
+    await at.install('x');
+    await cancel();
+    expect(rows()).toEqual(ROWS);
+  });
+
+  it('restores a column that was added under an earlier branch', async () => {
+    const { sqlite, at, rows } = await changed('DELETE FROM x WHERE id > 1');
+    sqlite.exec('ALTER TABLE x ADD w int DEFAULT 7');
+    const later = at.branch(async (query) => void (await query('UPDATE x SET w = 8')));
+    await later.run({ ...context, transaction: 'u' });
+    await later.cancel({ ...context, transaction: 'u' });
+    expect(rows()).toEqual(['1,10,7']);
+  });
+
+  it.each([
+    ['primary key is null', 'INSERT INTO x VALUES (NULL, 0)', 'SELECT 1'],
+    ['install failed', 'DELETE FROM x', 'DROP TABLE x'],
+    ['FOREIGN KEY', 'INSERT INTO x VALUES (4, 0)', 'CREATE TABLE y (id int REFERENCES x); INSERT INTO y VALUES (4)'],
+    [
+      'delete rows 2, 4 of',
+      'UPDATE x SET v = v + 1; DELETE FROM x WHERE id = 2',
+      'CREATE UNIQUE INDEX u ON x (v); INSERT INTO x VALUES (4, 20)',
+    ],
+  ])('is refused with "%s", and keeps its images', async (words, work, meanwhile) => {
+    const { sqlite, cancel, rows } = await changed(work);
+    const images = rows('quorate_undo_x');
+    sqlite.exec(meanwhile);
+    await expect(cancel()).rejects.toMatchObject({ code: 'undo-refused', message: expect.stringContaining(words) });
+    expect(rows('quorate_undo_x')).toEqual(images);
+  });
+
+  it.each<[string, Partial<Dialect>]>([
+    ['a deferred trigger changes them', { checkDeferred: ['UPDATE x SET v = 0'] }],
+    [
+      'they can only come back together',
+      {
+        checksStatements: true,
+        restore: (restore) => (restore.seqs.length === 3 ? dialect.restore(restore) : ['refused']),
+      },
+    ],
+  ])('restores rows though %s', async (_, more) => {
+    const { undoWith, rows } = await changed('DELETE FROM x');
+    await undoWith(more);
+    expect(rows()).toEqual(ROWS);
+  });
+
+  it('gives up when its statements have no effect', async () => {
+    const { undoWith } = await changed('DELETE FROM x WHERE id = 1');
+    await expect(undoWith({ restore: () => [] })).rejects.toMatchObject({ code: 'undo-refused' });
+  });
+
+  it('does not take a lost connection for a refusal', async () => {
+    const { cancel } = await changed('DELETE FROM x');
+    const restore = vi.spyOn(dialect, 'restore').mockImplementation(() => {
+      throw refusal('ECONNRESET');
+    });
+    onTestFinished(() => restore.mockRestore());
+    await expect(cancel()).rejects.not.toMatchObject({ code: 'undo-refused' });
+  });
+
+  it('does not take a row that may be hidden for deleted', async () => {
+    const { sqlite, undoWith } = await changed('INSERT INTO x VALUES (4, 40)');
+    sqlite.exec('DROP TRIGGER quorate_d_x; DELETE FROM x WHERE id = 4');
+    await expect(undoWith({ hidesRows: async () => true })).rejects.toMatchObject({ code: 'row-changed' });
+  });
+
+  it('reads more changes than one statement names', async () => {
+    const { database } = await changed('DELETE FROM x');
+    const seqs = Array.from({ length: 502 }, (_, at) => `${502 - at}`);
+    const changes = await database.connection(async (query) =>
+      readChanges(dialect, query, (await describeTable(dialect, query, x)).table, seqs),
+    );
+    expect(changes).toHaveLength(3);
+  });
+});
+
+describe('the installation for an undo', () => {
+  it('locks by a new primary key', async () => {
+    const { sqlite, at, rows } = open();
+    await at.install('x');
+    sqlite.exec('DROP TABLE x; CREATE TABLE x (id int, v int, PRIMARY KEY (id, v))');
+    await at.branch(async (query) => void (await query('INSERT INTO x VALUES (1, 1), (1, 2)'))).run(context);
+    expect(rows('quorate_lock_x')).toEqual(['1,1,t,b', '1,2,t,b']);
+  });
+
+  it('keeps the locks and images of another log', async () => {
+    const { sqlite, database, rows } = await changed('DELETE FROM x');
+    sqlite.exec('DELETE FROM quorate_undo');
+    const installer = new Installer(database, { ...dialect, logOf: async () => 'other' }, { strict: false });
+    await expect(installer.update(x)).rejects.toMatchObject({ code: 'table-in-use' });
+    sqlite.exec('DELETE FROM quorate_lock_x; DROP TRIGGER quorate_i_x');
+    for (const call of ['update', 'uninstall'] as const)
+      await expect(installer[call](x)).rejects.toMatchObject({ code: 'table-in-use' });
+    expect(rows('quorate_undo_x')).toHaveLength(3);
+  });
+
+  it('refuses a table with an obstacle', async () => {
+    const installer = new Installer(
+      open().database,
+      { ...dialect, obstacle: async () => 'without cascades' },
+      { strict: false },
+    );
+    await expect(installer.install(x)).rejects.toThrow('without cascades');
+  });
+
+  it.each([
+    [1205, 'table-in-use'],
+    [1419, 'no-permission'],
+    [1142, 'no-permission'],
+    [1118, 'invalid-option'],
+    ['XX000', 'XX000'],
+  ])('reports error %s as %s', async (cause, code) => {
+    const migrate = () => Promise.reject(refusal(cause));
+    await expect(
+      new Installer(open().database, { ...dialect, migrate }, { strict: false }).install(x),
+    ).rejects.toMatchObject({ code });
+  });
+
+  it.each([
+    [true, 'rejected', 0],
+    [false, 'fulfilled', 1],
+  ])('with strict: %s, is %s for a cascade to a forbidden table', async (strict, status, warnings) => {
+    const { database, log } = open('CREATE TABLE y (id int PRIMARY KEY REFERENCES x ON DELETE CASCADE)');
+    const migrate = vi.fn().mockResolvedValue(undefined).mockRejectedValueOnce(refusal(1142));
+    const installer = new Installer(database, { ...dialect, migrate }, { strict, log });
+    expect(await Promise.allSettled([installer.install(x)])).toMatchObject([{ status }]);
+    expect(log).toHaveBeenCalledTimes(warnings);
+  });
+
+  it.each([
+    [false, 'SELECT 1', []],
+    [true, 'SELECT 1', [x]],
+    [false, 'ALTER TABLE x ADD w int', [x]],
+  ])('is reviewed on a server, with lost triggers: %s, after %s', async (isLost, migration, outdated) => {
+    const { sqlite, database, at } = open();
+    await at.install('x');
+    sqlite.exec(migration);
+    const installer = new Installer(
+      database,
+      { ...dialect, name: 'postgres', isUnrecorded: async () => isLost },
+      { strict: true },
+    );
+    expect(await database.connection((query) => installer.review(query, x))).toEqual({ outdated, doubts: [] });
+  });
+
+  it('warns of a dropped column whose values an open branch needs', async () => {
+    const { sqlite, at, log } = await changed('DELETE FROM x');
+    sqlite.exec('DROP TABLE x; CREATE TABLE x (id int PRIMARY KEY)');
+    await at.install('x');
+    expect(log.mock.calls.join()).toContain('column v is gone');
+  });
+
+  it("keeps a user's trigger that is named like its own", async () => {
+    const { at, rows } = open('CREATE TRIGGER quorate_mine AFTER INSERT ON x BEGIN SELECT 1; END');
+    await at.install('x');
+    expect(rows('sqlite_master').join()).toContain('quorate_mine');
+  });
+
+  it('does not take a table of an attached database for that of the main one', async () => {
+    await expect(open().at.install('far.x')).rejects.toMatchObject({ code: 'invalid-option' });
+  });
+
+  it('has all shared tables in its schema', () => {
+    expect(open().at.schema.join()).toMatch(/quorate_fence.*quorate_undo.*quorate_branch/s);
+  });
+});

@@ -1,0 +1,375 @@
+import { beforeEach, describe, expect, it, vi } from 'vitest';
+import { pauseInBackground } from '../../../../src/base/waiting/index.js';
+import { ClosedError, QuorateError } from '../../../../src/entries/core.js';
+import { BranchFence, FinalError, inDatabase, saga, type Step } from '../../../../src/entries/transaction.js';
+import { firstCalls, jointWorks } from '../../../../src/services/transaction/branch.js';
+import { Beginning } from '../../../../src/services/transaction/coordinator/beginning.js';
+import { History } from '../../../../src/services/transaction/coordinator/history.js';
+import { ClaimLost, Ledger, NotCommitted } from '../../../../src/services/transaction/coordinator/ledger.js';
+import { checkCoordinatorOptions } from '../../../../src/services/transaction/coordinator/options.js';
+import { Run } from '../../../../src/services/transaction/coordinator/run.js';
+import { decisionOf } from '../../../../src/services/transaction/decision.js';
+import type { TransactionHistory } from '../../../../src/services/transaction/store/store.js';
+import { script, type Answers } from '../script.js';
+import { dyingStore, Scene } from './scene.js';
+
+const NEW: TransactionHistory = {
+  id: 't',
+  name: 'order',
+  state: 'open',
+  token: 1,
+  owner: 'me',
+  input: '{}',
+  output: null,
+  attempts: 0,
+  problem: null,
+  ageMs: 0,
+  dueInMs: 0,
+  steps: [],
+};
+const LIMIT_MS = 1000;
+const overdue = { ageMs: LIMIT_MS };
+const committed = { state: 'committed' };
+const aborted = { state: 'aborted' };
+const stuck = (words: string) => ({ type: 'waits', problem: expect.stringContaining(words) });
+const commitUnknown = new QuorateError('commit-unknown', 'cut', { outcome: 'unknown' });
+const refuse = () => Promise.reject(new FinalError('no'));
+const after = (ms: number) => () => pauseInBackground(scene.clock, ms);
+
+let scene: Scene;
+beforeEach(() => {
+  scene = new Scene();
+});
+
+/** A transaction at its second claim, with these records. */
+function resumed(records: Record<string, object>, more: Partial<TransactionHistory> = {}): TransactionHistory {
+  const steps = Object.entries(records).map(([name, value]) => ({ name, value: JSON.stringify(value) }));
+  return { ...NEW, token: 2, steps, ...more };
+}
+
+/** A store that accepts each write, in a database with fixed answers. */
+function open(answers: Answers = {}) {
+  const { database, query } = script('postgres', answers);
+  const store = {
+    ...dyingStore(scene.store, Infinity),
+    database,
+    create: vi.fn().mockResolvedValue(null),
+    createIn: vi.fn().mockResolvedValue(null),
+    update: vi.fn().mockResolvedValue(true),
+    updateIn: vi.fn().mockResolvedValue(true),
+    updateUnforced: vi.fn().mockResolvedValue(true),
+  };
+  const onProblem = ({ message }: { readonly message: string }) => void scene.problems.push(message);
+  const settings = checkCoordinatorOptions({
+    store,
+    transactions: [],
+    clock: scene.clock,
+    random: () => 0.5,
+    onProblem,
+  });
+  const run = async (history: TransactionHistory, steps: (step: Step) => unknown) => {
+    const end = new Run(saga('order', steps, { timeoutMs: LIMIT_MS }), history, settings, null).run();
+    return scene.settle(end);
+  };
+  return { store, query, settings, run };
+}
+
+describe('a first run', () => {
+  it('does not repeat a step after an error that its option calls final', async () => {
+    const pay = vi.fn().mockRejectedValueOnce('busy').mockRejectedValue('declined');
+    expect(
+      await open().run(NEW, (step) => step('pay', pay, { isFinal: (error) => error === 'declined' })),
+    ).toMatchObject(aborted);
+    expect(pay).toHaveBeenCalledTimes(2);
+  });
+
+  it.each([
+    [commitUnknown, stuck('may have happened')],
+    [new ClosedError('the client', { outcome: 'unknown' }), stuck('may have happened')],
+    [new Error('broken'), aborted],
+  ])('needs attention only if a step without an undo has no answer: %s', async (error, end) => {
+    const transfer = async (step: Step) => {
+      await step('debit', () => 1, { undo() {} });
+      await step('credit', () => Promise.reject(error), { maxAttempts: 1 });
+    };
+    expect(await open().run(NEW, transfer)).toMatchObject(end);
+  });
+
+  it.each([
+    [null, committed],
+    [[1], stuck('has no undo')],
+  ])('asks a failed pivot for its effect before it commits: %j', async (found, end) => {
+    const pay = { run: () => Promise.reject(commitUnknown), recall: async () => found };
+    expect(
+      await open().run(NEW, (step) => step('pay', pay, { pivot: true, maxAttempts: 1 }).catch(() => 0)),
+    ).toMatchObject(end);
+  });
+
+  it('waits for a pivot beyond the time limit, and goes on', async () => {
+    const order = (step: Step) =>
+      step('pay', after(9000), { pivot: true }).then(() => step('ship', scene.note('ship')));
+    expect([await open().run(NEW, order), scene.log]).toMatchObject([committed, ['ship']]);
+  });
+
+  it('begins no step after its end', async () => {
+    await open().run(NEW, (step) => void after(10)().then(() => step('late', scene.note('late'))));
+    await scene.clock.run(100);
+    expect(scene.log).toEqual([]);
+  });
+
+  it('undoes a step whose COMMIT had no answer, though its repeat surely failed', async () => {
+    const { store, run } = open();
+    const debit = { run: () => Promise.reject(new QuorateError('unavailable', 'away')), cancel: scene.note('undo') };
+    jointWorks.set(debit, { fence: new BranchFence(store.database), run: () => Promise.reject(commitUnknown) });
+    expect([await run(NEW, (step) => step('debit', debit, { maxAttempts: 1 })), scene.log]).toMatchObject([
+      aborted,
+      ['undo'],
+    ]);
+  });
+
+  it('gives parallel steps their results only after COMMIT', async () => {
+    const { store, query, run } = open();
+    const debit = { run: refuse };
+    jointWorks.set(debit, {
+      fence: new BranchFence(store.database),
+      async run(_, end) {
+        await after(200)();
+        await end(query, 1);
+        scene.log.push('commit');
+      },
+    });
+    await run(NEW, (step) => Promise.all([step('debit', debit).then(scene.note('result')), step('slow', after(600))]));
+    expect(scene.log).toEqual(['commit', 'result']);
+  });
+
+  it('aborts if the option isFinal throws', async () => {
+    const isFinal = () => {
+      throw new TypeError('broken');
+    };
+    expect(
+      await open().run(NEW, (step) => step('pay', () => Promise.reject(new Error('away')), { isFinal })),
+    ).toMatchObject(aborted);
+  });
+});
+
+describe('a resumed run', () => {
+  const begun = { '~begin pay': { claim: 1, duties: [] } };
+
+  it.each([
+    [3, 2, committed],
+    [4, 2, aborted],
+    [10, 99, committed],
+    [11, 99, stuck('10 claims')],
+  ])('counts crashes, at claim %i with maxAttempts %i', async (token, maxAttempts, end) => {
+    expect(await open().run(resumed(begun, { token }), (step) => step('pay', () => 1, { maxAttempts }))).toMatchObject(
+      end,
+    );
+  });
+
+  it('counts no claims as lost once pauses are no longer stored', () => {
+    expect([100, 101].map((token) => new History(resumed(begun, { token })).lostClaims)).toEqual([99, 0]);
+  });
+
+  it('commits after the time limit if all steps are done', async () => {
+    const history = resumed({ pay: { value: 7 } }, overdue);
+    expect(await open().run(history, (step) => step('pay', refuse))).toMatchObject({
+      ...committed,
+      output: '{"value":7}',
+    });
+  });
+
+  it.each([
+    ['may have begun without a record', {}, committed],
+    [
+      'was refused',
+      {
+        '~begin pay': { claim: 1, duties: ['pivot'] },
+        '~pause 1': { attempts: 1, steps: [['pay', { attempts: 1, effect: 'refused' }]] },
+      },
+      aborted,
+    ],
+  ])('after the time limit, repeats only a pivot in doubt: one that %s', async (_, records, end) => {
+    expect(await open().run(resumed(records, overdue), (step) => step('pay', () => 1, { pivot: true }))).toMatchObject(
+      end,
+    );
+  });
+
+  it('keeps the result that was stored with the decision', async () => {
+    const output = '{"value":7}';
+    expect(await open().run(resumed({}, { state: 'committing', output }), () => 8)).toMatchObject({ output });
+  });
+
+  it.each([
+    [true, ['undo']],
+    [false, []],
+  ])('reads a failure of an older coordinator with hadEffect: %s', async (hadEffect, log) => {
+    const history = resumed({ pay: { error: { code: 'final', message: 'declined' }, hadEffect } });
+    const end = await open().run(history, (step) => step('pay', () => 1, { undo: scene.note('undo') }));
+    expect([end, scene.log]).toMatchObject([{ ...aborted, output: expect.stringContaining('declined') }, log]);
+  });
+
+  it('does not abort for an error that was stored in part, if the function went on before', async () => {
+    const history = resumed({ card: { error: { thrown: { classes: [], isPartial: true } } }, ...begun });
+    expect(await open().run(history, (step) => step('card', refuse))).toMatchObject(stuck('different path'));
+  });
+
+  it('reports the removed steps whose effect stays', async () => {
+    const history = resumed({ a: { duties: ['cancel'] }, b: { duties: [] }, c: {}, d: { error: {} } });
+    expect(await open().run(history, () => 1)).toMatchObject(committed);
+    expect(scene.problems).toEqual([expect.stringContaining('with a, c, which')]);
+  });
+
+  it.each<[string, Record<string, object>, Answers]>([
+    ['an older coordinator stored', { pay: {} }, {}],
+    ['only the fence has', {}, { quorate_fence: [{ branch: 'pay', operation: 'run' }] }],
+  ])('does not abort past a removed step that %s', async (_, records, answers) => {
+    expect(await open(answers).run(resumed(records), refuse)).toMatchObject(stuck('pay was done'));
+  });
+
+  it.each([
+    [new Error('away'), 'waits'],
+    [new FinalError('forbidden'), 'ended'],
+  ])('with a fence that throws %s: %s', async (error, type) => {
+    expect(await open({ quorate_fence: error }).run(resumed({}), refuse)).toMatchObject({ type });
+  });
+
+  it('rewinds before it ends an abort, if a branch may hide later steps', async () => {
+    const pay = { run: after(2 * LIMIT_MS + 9000), recall: async () => [1], cancel() {} };
+    expect(await open().run(resumed({}), (step) => step('pay', pay))).toMatchObject({ type: 'waits', problem: null });
+  });
+
+  it('does not believe a branch about an earlier step with other duties', async () => {
+    const history = resumed({ '~begin pay': { claim: 1, duties: ['cancel'] } }, overdue);
+    const pay = { run: refuse, recall: async () => null };
+    expect(await open().run(history, (step) => step('pay', pay))).toMatchObject(stuck('cannot undo'));
+  });
+
+  it.each([
+    ['committing', 'open'],
+    ['committed', 'commit'],
+  ] as const)('in the state %s, has for a branch without an outcome the decision %s', async (state, decision) => {
+    expect(await decisionOf({ get: async () => resumed(begun, { state }) }, 't', 'pay')).toBe(decision);
+  });
+
+  it('needs attention if an operator aborted after the last step, which has no undo', async () => {
+    const history = resumed(
+      { debit: {}, credit: {} },
+      { state: 'aborting', output: '{"error":{"code":"aborted-by-operator"}}' },
+    );
+    const transfer = (step: Step) => step('debit', refuse, { undo() {} }).then(() => step('credit', refuse));
+    expect(await open().run(history, transfer)).toMatchObject(stuck('the step has happened'));
+  });
+
+  it('does not commit after the time limit while a step that nothing awaits has no outcome', async () => {
+    expect(await open().run(resumed(begun, overdue), (step) => void step('pay', refuse))).toMatchObject(aborted);
+  });
+
+  it('repeats a step beyond maxAttempts after crashes, once the decision is to commit', async () => {
+    const history = resumed(begun, { token: 5, state: 'committing' });
+    expect(await open().run(history, (step) => step('pay', () => 1, { maxAttempts: 1 }))).toMatchObject(committed);
+  });
+
+  it.each([
+    [{}, aborted],
+    [{ debit: {} }, stuck('may have happened')],
+  ])('doubts a refused pivot only if a claim without records could reach it: %j', async (records, end) => {
+    const order = (step: Step) => step('debit', () => 1).then(() => step('pay', refuse, { pivot: true }));
+    expect(await open().run(resumed(records), order)).toMatchObject(end);
+  });
+
+  it('does not expect an empty fence after a claim without records', async () => {
+    const order = (step: Step) => step('a', () => 1).then(() => step('b', (context) => firstCalls.has(context)));
+    expect(await open().run(resumed({}), order)).toMatchObject({ output: '{"value":false}' });
+  });
+});
+
+describe('a coordinator with its store in a database', () => {
+  it('starts no more runs than maxRunning', async () => {
+    const order = saga('order', (step: Step) => step('pay', after(500)));
+    const coordinator = scene.open([order], { store: open().store, maxRunning: 2 });
+    await scene.clock.run(10);
+    const calls = Promise.allSettled([...'abc'].map((id) => coordinator.run(order, id)));
+    await scene.clock.run(10);
+    expect(coordinator.status().running).toBe(2);
+    await scene.settle(coordinator.close());
+    await calls;
+  });
+});
+
+describe('the writes of a run', () => {
+  const transaction = { ...NEW, dueInMs: 0 };
+
+  it('end with the first one that is refused', async () => {
+    const { store, settings } = open();
+    const ledger = new Ledger(NEW, settings, null);
+    store.update.mockResolvedValueOnce(false);
+    await expect(ledger.write({})).rejects.toThrow(ClaimLost);
+    await expect(ledger.flush()).rejects.toThrow(ClaimLost);
+    await expect(ledger.write({ dueInMs: 0 })).rejects.toThrow(ClaimLost);
+  });
+
+  it('only give the transaction back after a step did not commit', async () => {
+    const { store, query, settings } = open();
+    const ledger = new Ledger(NEW, settings, null);
+    void ledger.keepOpen(query, Promise.reject(commitUnknown));
+    ledger.add('pay', {});
+    await ledger.release();
+    await expect(ledger.write({ state: 'committed' })).rejects.toThrow(NotCommitted);
+    await ledger.write({ dueInMs: 5 });
+    expect(store.update.mock.calls).toEqual([['t', 1, { dueInMs: 5 }]]);
+  });
+
+  it.each([
+    ['createIn', NEW],
+    ['updateIn', false],
+  ] as const)('roll a step back if %s finds another run', async (call, answer) => {
+    const { store, query, settings } = open();
+    store[call].mockResolvedValue(answer);
+    await expect(new Ledger(NEW, settings, new Beginning(transaction, store)).writeIn(query, {})).rejects.toThrow(
+      ClaimLost,
+    );
+  });
+
+  it('join only steps in the database of the store', () => {
+    const { store, settings } = open();
+    const branches = [store, open().store].map(({ database }) => inDatabase(new BranchFence(database), { run() {} }));
+    expect(branches.map((branch) => new Ledger(NEW, settings, null).jointWorkOf(branch) !== null)).toEqual([
+      true,
+      false,
+    ]);
+  });
+
+  it('are forced by default', async () => {
+    const { store, settings } = open();
+    const ledger = new Ledger(NEW, settings, null);
+    await ledger.write({ attempts: 1 });
+    await ledger.write({ attempts: 2 }, false);
+    expect(store.updateUnforced.mock.calls).toEqual([['t', 1, { attempts: 2 }]]);
+  });
+
+  it('keep an abort when a pivot succeeds late', () => {
+    const ledger = new Ledger({ ...NEW, state: 'aborting' }, open().settings, null);
+    ledger.passPivot();
+    expect(ledger.state).toBe('aborting');
+  });
+
+  it.each([
+    [{}, true],
+    [{ owner: 'other' }, false],
+    [{ token: 2 }, false],
+  ])('after a lost answer, take a transaction with %j for their own: %s', async (more, isOurs) => {
+    const { store } = open();
+    store.create.mockRejectedValueOnce(commitUnknown).mockResolvedValue({ ...NEW, ...more });
+    const beginning = new Beginning(transaction, store);
+    await beginning.show();
+    expect([await beginning.create(), beginning.isOurs]).toEqual([isOurs, isOurs]);
+  });
+
+  it('keep an unknown outcome when the store then fails', async () => {
+    const { store } = open();
+    store.create.mockImplementation(refuse);
+    const beginning = new Beginning(transaction, store);
+    expect(await beginning.create(commitUnknown)).toBe(false);
+    await expect(beginning.stored).rejects.toBe(commitUnknown);
+  });
+});
