@@ -237,3 +237,24 @@ describe('a journal that was used without encryption', () => {
     expect(await replayed(encrypted(below).journal)).toEqual(['g=new', 'g2:g2']);
   });
 });
+
+describe('an encrypted checkpoint', () => {
+  it('is read whole from a journal that gives it in short pieces', async () => {
+    const { below, journal } = encrypted();
+    const state = 'state of things '.repeat(10);
+    await journal.checkpoint('g', source(state), { keepFrom: 1, carry: [] });
+    const read = below.readCheckpoint.bind(below);
+    below.readCheckpoint = (group, offset, maxBytes) => read(group, offset, Math.min(maxBytes, 50));
+    expect(text((await journal.readCheckpoint('g', 0, 1000))?.data)).toBe(state);
+  });
+
+  it('has each chunk as it was, if the source fills one buffer again and again', async () => {
+    async function* chunks(): AsyncIterable<Uint8Array> {
+      const buffer = Buffer.alloc(2);
+      for (const letter of 'abc') yield buffer.fill(letter);
+    }
+    const { journal } = encrypted();
+    await journal.checkpoint('g', chunks(), { keepFrom: 1, carry: [] });
+    expect(await replayed(journal)).toEqual(['g=aabbcc']);
+  });
+});

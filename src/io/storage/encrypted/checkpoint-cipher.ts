@@ -1,5 +1,5 @@
 import { createCipheriv, createDecipheriv } from 'node:crypto';
-import { checkBytes, joinBytes } from '../../../base/core/bytes.js';
+import { checkBytes, copyBytes, joinBytes } from '../../../base/core/bytes.js';
 import { QuorateError } from '../../../base/core/errors.js';
 import type { CheckpointPiece } from '../../../base/core/journal.js';
 import { SEALED } from '../../../base/core/sealed.js';
@@ -128,8 +128,8 @@ async function* framesOf(chunks: AsyncIterable<Uint8Array>, length: number): Asy
   let held: Uint8Array[] = [];
   let have = 0;
   for await (const chunk of chunks) {
-    held.push(checkBytes('a chunk', chunk));
-    have += chunk.length;
+    have += checkBytes('a chunk', chunk).length;
+    held.push(have <= length ? copyBytes(chunk) : chunk); // the source may reuse its buffer for the next chunk
     if (have <= length) continue;
     const bytes = joinBytes(held);
     let start = 0;
