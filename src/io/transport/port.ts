@@ -85,7 +85,7 @@ export class Port implements Channel {
   }
 
   #introduce(listener: ChannelListener): void {
-    if (this.#listener !== listener) return;
+    if (this.#listener !== listener || this.#introduced) return;
     this.#introduced = true;
     for (const id of this.#host.connectedPeers()) {
       if (this.#listener === listener) tell(() => listener.peer?.(id, true));

@@ -1,0 +1,33 @@
+import { expect, it, vi } from 'vitest';
+import { Port } from '../../../src/io/transport/port.js';
+
+/** A channel with three connected peers. */
+function open(): Port {
+  return new Port(
+    'c',
+    { ordered: true, maxBytes: 100 },
+    {
+      channels: { attach() {}, detach() {} },
+      connectedPeers: () => ['a', 'b', 'c'],
+      trySend: () => null,
+      maxBytesTo: () => 100,
+    },
+  );
+}
+
+it('a listener that stops at the first peer hears of no other', async () => {
+  const peer = vi.fn();
+  peer.mockImplementation(open().listen({ message() {}, peer }));
+  await Promise.resolve();
+  expect(peer.mock.calls).toEqual([['a', true]]);
+});
+
+it('a listener that stops and listens again at once hears of each peer once', async () => {
+  const port = open();
+  const heard: string[] = [];
+  const listener = { message() {}, peer: (id: string) => void heard.push(id) };
+  port.listen(listener)();
+  port.listen(listener);
+  await Promise.resolve();
+  expect(heard).toEqual(['a', 'b', 'c']);
+});
