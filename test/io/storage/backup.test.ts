@@ -11,11 +11,12 @@ import {
   type FileLayer,
   type JournalError,
 } from '../../../src/entries/storage/file.js';
-import { backUp, copyJournal, sourceOf } from '../../../src/io/storage/file/backup.js';
+import { backUp, copyAttached, copyJournal, sourceOf } from '../../../src/io/storage/file/backup.js';
 import { freeze, type DirectoryAccess } from '../../../src/io/storage/file/frozen-files.js';
 import { load, withFrozenJournal } from '../../../src/io/storage/file/inspect.js';
 import { nodeFileLayer } from '../../../src/io/storage/file/node-file-layer.js';
 import { replay } from '../../../src/io/storage/file/replay.js';
+import { systemError } from './faulty-layer.js';
 import { budget, seedsFor } from '../../budget.js';
 import { ForgetfulFileLayer } from './forgetful-file-layer.js';
 import { entry, loose, replayed, source } from './records.js';
@@ -320,4 +321,28 @@ describe('reading a journal as of one moment', () => {
     const access = disturbed(Infinity, () => journal.checkpoint('g', source('state'), { keepFrom: 1, carry: [] }));
     await expect(freeze(directory, access)).rejects.toMatchObject({ code: 'journal-locked' });
   });
+});
+
+it('a backup that fails leaves its directory empty, if that was there before', async () => {
+  const directory = await temporaryDirectory();
+  const target = await temporaryDirectory();
+  await openForTest(directory);
+  const layer = { ...nodeFileLayer, syncDirectory: () => Promise.reject(systemError('ENOSPC')) };
+  await expect(backUp(directory, target, layer)).rejects.toMatchObject({ code: 'journal-full' });
+  expect(await readdir(target)).toEqual([]);
+});
+
+it('every attached file is copied for a restore', async () => {
+  const directory = await temporaryDirectory();
+  const target = await temporaryDirectory();
+  await openForTest(directory);
+  for (const name of ['1', '2', '3']) await writeFile(join(directory, `${name}.records`), name);
+  await copyAttached(directory, target, nodeFileLayer);
+  expect(await snapshot(target)).toEqual({ '1.records': btoa('1'), '2.records': btoa('2'), '3.records': btoa('3') });
+});
+
+it('a file that may not be read is not taken for a journal that keeps changing', async () => {
+  const error = systemError('EACCES');
+  const access = { list: async () => ['journal.json'], open: () => Promise.reject(error), inode: async () => 1 };
+  await expect(freeze('/journal', access)).rejects.toBe(error);
 });

@@ -62,3 +62,11 @@ describe('an entry table', () => {
     expect([5, 6, 7, 8].map((index) => table.positionOf(index))).toEqual([50, 60, 100, -1]);
   });
 });
+
+it('an entry table reserves room for many entries, and takes none behind a gap', () => {
+  const table = new EntryTable();
+  table.reserve(5, 44);
+  for (let index = 5; index < 44; index++) table.fill(index, index * 10, 1);
+  expect([table.positionOf(43), table.firstMissing()]).toEqual([430, 44]);
+  expect([44, 45, 46].map((index) => table.takes(index))).toEqual([true, true, false]);
+});

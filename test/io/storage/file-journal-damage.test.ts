@@ -225,3 +225,45 @@ async function manySegments(): Promise<{ layer: ForgetfulFileLayer; segments: st
   const names = await layer.list('/journal');
   return { layer, segments: names.filter((name) => name.startsWith('segment')).sort() };
 }
+
+describe('a file journal with intact files in wrong places', () => {
+  it('refuses an older checkpoint in the place of the newest', async () => {
+    const { layer } = await prepare(3, true);
+    await withJournal(journalOptions('/journal', { fileLayer: layer }), async (journal) => {
+      await journal.checkpoint('g', source('old'), { keepFrom: 1, carry: [] });
+      await layer.rename('/journal/checkpoint-0000000001-g', '/journal/aside');
+      await (await layer.open('/journal/checkpoint-0000000001-g', 'create')).close();
+      await journal.checkpoint('g', source('new'), { keepFrom: 1, carry: [] });
+    });
+    const path = '/journal/checkpoint-0000000002-g';
+    await layer.remove(path);
+    await layer.rename('/journal/aside', '/journal/checkpoint-0000000001-g');
+    expect(await outcome(layer)).toMatchObject({ code: 'journal-missing-file', path });
+  });
+
+  it('removes no segment that the one before it overlaps', async () => {
+    const { layer, segments } = await manySegments();
+    const path = `/journal/${segments.at(-2)}`;
+    layer.damage(path, Buffer.concat([layer.content(path), Buffer.alloc(10)]));
+    expect(await outcome(layer)).toMatchObject({ code: 'journal-corrupt', path });
+    expect(await layer.list('/journal')).toContain(segments.at(-1));
+  });
+
+  it('refuses a segment with the header of another one', async () => {
+    const { layer, segments } = await manySegments();
+    const path = `/journal/${segments[1]}`;
+    const header = layer.content(SEGMENT).subarray(0, HEADER_BYTES);
+    layer.damage(path, Buffer.concat([header, layer.content(path).subarray(HEADER_BYTES)]));
+    expect(await outcome(layer)).toMatchObject({ code: 'journal-corrupt', path, offset: 0 });
+  });
+});
+
+it('a blank first sector is a torn write only if no later write follows it', async () => {
+  const outcomes = [];
+  for (const together of [true, false]) {
+    const { layer, intact } = await prepare(20, together);
+    layer.damage(SEGMENT, intact.fill(0, 0, 512));
+    outcomes.push(await outcome(layer));
+  }
+  expect(outcomes).toMatchObject([[], { code: 'journal-corrupt', offset: 0 }]);
+});

@@ -3,7 +3,7 @@ import { seededRandom } from '../../../src/entries/core.js';
 import { openFileJournal } from '../../../src/entries/storage/file.js';
 import { ForgetfulFileLayer } from './forgetful-file-layer.js';
 import { entry, loose, replayed, source } from './records.js';
-import { journalOptions } from './temporary-place.js';
+import { journalOptions, withJournal } from './temporary-place.js';
 
 it.each([
   ['a vote', 0, 'first'],
@@ -25,4 +25,17 @@ it.each([
   }
   await using journal = await openFileJournal(options);
   expect(await replayed(journal)).toEqual(kept);
+});
+
+it('replaced entries whose predecessors were freed do not come back after a restart', async () => {
+  const fileLayer = new ForgetfulFileLayer(seededRandom(1));
+  const options = journalOptions('/journal', { fileLayer, segmentBytes: 4096 });
+  const filler = loose('busy', 'x'.repeat(4096));
+  await withJournal(options, async (journal) => {
+    await journal.append([entry('g', 1), filler]);
+    await journal.append([entry('g', 2), filler]);
+    await journal.append([entry('g', 3), entry('g', 2, 'new')]);
+    await journal.checkpoint('busy', source('state'), { keepFrom: 1, carry: [] });
+  });
+  expect(await withJournal(options, replayed)).toEqual(['busy=state', 'g1:g1', 'g2:new']);
 });

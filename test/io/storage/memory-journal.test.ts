@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import { entry, replayed } from './records.js';
+import { entry, replayed, source } from './records.js';
 
 describe('a memory journal without a store', () => {
   it('starts empty each time', async () => {
@@ -15,4 +15,11 @@ describe('a memory journal without a store', () => {
     await journal.append([record, record]);
     expect(await replayed(journal)).toEqual(['g1:g1']);
   });
+});
+
+it('a memory journal reads nothing of a range that ends before its first entry', async () => {
+  await using journal = new MemoryJournal();
+  await journal.append([1, 2, 3, 4, 5, 6].map((index) => entry('g', index)));
+  await journal.checkpoint('g', source('state'), { keepFrom: 4, carry: [] });
+  expect(await journal.read('g', 1, 2)).toEqual([]);
 });

@@ -1,4 +1,4 @@
-import { mkdir, readdir } from 'node:fs/promises';
+import { mkdir, readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { processHolds } from '../../../src/base/waiting/process-hold.js';
@@ -153,5 +153,35 @@ describe('regular backups', () => {
       signal: new AbortController().signal,
     });
     await expect(running).rejects.toMatchObject({ code: 'journal-directory' });
+  });
+});
+
+/** A journal, and complete backups of the first three hours. */
+async function withThreeBackups(): Promise<string> {
+  const root = await temporaryDirectory();
+  await openForTest(join(root, 'journal'));
+  for (const hour of [0, 1, 2]) {
+    const backup = join(root, 'backups', `2026-01-01T0${hour}-00-00.000Z`);
+    await mkdir(backup, { recursive: true });
+    await writeFile(join(backup, 'backup.json'), '');
+  }
+  return root;
+}
+
+describe('regular backups that find earlier ones', () => {
+  it('wait for the rest of the interval', async () => {
+    const backups = await hourly({}, START + 2.25 * HOUR, await withThreeBackups());
+    const waitMs = await new Promise((resolve) => {
+      backups.clock.after = (ms) => (resolve(ms), () => {});
+    });
+    await backups.end();
+    expect(waitMs).toBe(0.75 * HOUR);
+  });
+
+  it('remove all that are too many', async () => {
+    const backups = await hourly({ keep: 1 }, START + 5 * HOUR, await withThreeBackups());
+    await backups.next();
+    await backups.end();
+    expect(await backups.names()).toEqual(['2026-01-01T05-00-00.000Z']);
   });
 });

@@ -37,3 +37,7 @@ it('fails when a write writes nothing and does not say why, and does not try for
     message: 'EIO: a write of 4 bytes at 8 wrote none',
   });
 });
+
+it('succeeds without bytes, although nothing is written', async () => {
+  await expect(writeAll(slowFile(0).write, new Uint8Array(), 0)).resolves.toBeUndefined();
+});

@@ -74,3 +74,32 @@ it('serves each path of a shared server until its own transport leaves, and rest
     shouldUpgradeCallback,
   ]);
 });
+
+it.each(['end', 'destroy'] as const)('%s destroys the socket until a carrier has arrived', (method) => {
+  const calls = [false, true].map((hasArrived) => {
+    const { socket, stream, carrier } = arriving();
+    const { destroy } = Object.assign(socket, { destroy: vi.fn() });
+    if (hasArrived) stream.arrived(carrier);
+    stream[method]();
+    return { socket: destroy.mock.calls.length, carrier: carrier[method].mock.calls.length };
+  });
+  expect(calls).toEqual([
+    { socket: 1, carrier: 0 },
+    { socket: 0, carrier: 1 },
+  ]);
+});
+
+it.each([
+  { upgrade: 'websocket', isAllowed: true, hasOthers: false, upgrades: true },
+  { upgrade: 'websocket', isAllowed: false, hasOthers: false, upgrades: false },
+  { upgrade: 'h2c', isAllowed: true, hasOthers: false, upgrades: false },
+  { upgrade: 'h2c', isAllowed: true, hasOthers: true, upgrades: true },
+])(
+  'a shared server upgrades what its owner allows and a listener takes: %j',
+  ({ upgrade, isAllowed, hasOthers, upgrades }) => {
+    const server = Object.assign(new EventEmitter(), { shouldUpgradeCallback: (_request: object) => isAllowed });
+    if (hasOthers) server.on('upgrade', () => {});
+    takeUpgrades(server as never, '/', () => {});
+    expect(server.shouldUpgradeCallback({ headers: { upgrade } })).toBe(upgrades);
+  },
+);

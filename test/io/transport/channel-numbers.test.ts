@@ -8,3 +8,10 @@ it('a channel with a listener keeps its number while many without one come and g
   const kept = numbers.of(port(true));
   expect(Array.from({ length: 600 }, () => numbers.of(port(false)))).not.toContain(kept);
 });
+
+it('numbers are taken over in turn when all of them have listeners', () => {
+  const numbers = new ChannelNumbers();
+  const ports = Array.from({ length: 257 }, () => port(true));
+  expect(ports.map((one) => numbers.of(one)).slice(-3)).toEqual([255, 1, 2]);
+  expect(numbers.of(ports[0]!)).toBe(3);
+});

@@ -88,3 +88,14 @@ it('writes the rest once when it closes during a write', async () => {
   write.mock.calls[0]![1]();
   expect(write.mock.calls.map(([bytes]) => bytes.at(-1))).toEqual([1, 3]);
 });
+
+it('queues no message before it is open, and nothing after its end', () => {
+  const early = connect(new StuckStream());
+  onTestFinished(() => early.destroy());
+  const { connection: late } = opened();
+  late.destroy();
+  late.ping();
+  for (const connection of [early, late]) {
+    expect([connection.send(1, 'c', Uint8Array.of(1)), connection.queuedBytes]).toEqual(['unreachable', 0]);
+  }
+});

@@ -119,3 +119,7 @@ it('has room again after each packet that could not be sent', async () => {
   await new Promise((resolve) => setImmediate(resolve));
   expect(node.status().peers).toMatchObject([{ sent: 3, queuedBytes: 0 }]);
 });
+
+it.each(['a', 'not an id'])('a custom transport of the node a does not send to %j', (to) => {
+  expect(createTransport({ id: 'a', send() {} }).channel('c').trySend!(to, 1)).toBe('unreachable');
+});

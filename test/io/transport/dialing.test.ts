@@ -3,6 +3,7 @@ import type { StreamEdge } from '../../../src/io/transport/stream/byte-stream.js
 import { StreamNode } from '../../../src/io/transport/stream/node.js';
 import { checkStreamOptions } from '../../../src/io/transport/stream/options.js';
 import { dialPlatform } from '../../../src/io/transport/websocket/platform-stream.js';
+import { VirtualWire } from './virtual-wire.js';
 
 beforeEach(() => {
   vi.useFakeTimers();
@@ -51,4 +52,16 @@ it('dials that fail leave nothing at the signal that would end them', async () =
   expect(added.mock.calls.length).toBeGreaterThan(0);
   expect(added.mock.calls.length - removed.mock.calls.length).toBeLessThanOrEqual(2);
   await scene.node.close();
+});
+
+it('a closed node takes no address, no message and no connection', async () => {
+  const wire = new VirtualWire();
+  const listen = vi.spyOn(wire, 'listen');
+  const node = wire.node('a');
+  await node.close();
+  node.setAddress('b', 'b');
+  const late = { remote: 'c', host: 'c', begin() {}, destroy: vi.fn() };
+  listen.mock.lastCall![1](late as never);
+  expect([node.status().peers, node.channel('c').trySend!('b', 1)]).toEqual([[], 'closed']);
+  expect(late.destroy).toHaveBeenCalledOnce();
 });

@@ -12,3 +12,16 @@ it('gives each question its own answer, and asks no more once all have ended', a
   expect(await ends).toMatchObject([{ reason: { code: 'closed' } }, { value: 'b' }, { reason: { code: 'closed' } }]);
   expect(vi.getTimerCount()).toBe(0);
 });
+
+it('asks a host name only once it is resolved', async () => {
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const asked: unknown[] = [];
+  const questions = new Questions('a', (to) => asked.push(to));
+  const endpoint = vi.fn().mockReturnValueOnce(null).mockReturnValue({ port: 1 });
+  const answer = questions.who({ endpoint } as never, undefined);
+  vi.advanceTimersToNextTimer();
+  questions.close();
+  await expect(answer).rejects.toMatchObject({ code: 'closed' });
+  expect(asked).toEqual([{ port: 1 }]);
+});

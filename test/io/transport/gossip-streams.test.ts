@@ -1,7 +1,8 @@
 import { EventEmitter } from 'node:events';
-import { expect, it, vi } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { Counters } from '../../../src/io/transport/counters.js';
 import { Streams } from '../../../src/io/transport/gossip/streams.js';
+import { PacketSocket } from '../../../src/io/transport/gossip/packet-socket.js';
 
 class MockSocket extends EventEmitter {
   destroyed = false;
@@ -85,4 +86,33 @@ it('ends an idle connection later than its dialer would, and destroys it if it s
   expect([socket.timeout, socket.end.mock.calls.length, socket.destroyed]).toEqual([60, 1, false]);
   socket.emit('timeout');
   expect(socket.destroyed).toBe(true);
+});
+
+it('does not answer on a connection whose greeting came after its end', () => {
+  const { accept, send } = setUp();
+  const socket = accept();
+  socket.emit('timeout');
+  socket.emit('data', Buffer.concat([Buffer.of(0, 0, 0, 10), Buffer.from('greeting a')]));
+  expect(send()).toBe('unreachable');
+});
+
+const user = { frame() {}, badLength() {}, ended() {} };
+
+it('destroys a socket that times out while it connects', () => {
+  const socket = Object.assign(new MockSocket(), { connecting: true });
+  new PacketSocket(socket as never, 100, user);
+  socket.emit('timeout');
+  expect(socket.destroyed).toBe(true);
+});
+
+it('destroys a closing socket after the grace period', async () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const socket = new MockSocket();
+  const closing = new PacketSocket(socket as never, 100, user).close(200);
+  vi.advanceTimersByTime(190);
+  expect(socket.destroyed).toBe(false);
+  vi.advanceTimersByTime(20);
+  expect(socket.destroyed).toBe(true);
+  await closing;
 });

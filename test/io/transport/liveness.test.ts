@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { Liveness } from '../../../src/io/transport/stream/liveness.js';
 import { BEAT_MS, type Pulse } from '../../../src/io/transport/stream/pulse.js';
 
@@ -19,4 +19,10 @@ it('each silence counts from the first unanswered message, and its timeout is ro
     return events.splice(0).join(', ');
   });
   expect(silences).toEqual(['ping 2', 'ping 2, silent 4', 'back, ping 2, silent 4', 'back, ping 2, silent 4, lost 7']);
+});
+
+it('a peer that knows no pings is sent none', () => {
+  const user = { sayAlive: vi.fn(), changed() {}, lost() {} };
+  new Liveness({ add: () => {} } as unknown as Pulse, false, 1000, user).ask();
+  expect(user.sayAlive).not.toHaveBeenCalled();
 });

@@ -5,6 +5,12 @@ import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import { openTcpTransport } from '../../../src/entries/transport/tcp.js';
 import { openUdpTransport } from '../../../src/entries/transport/udp.js';
 import { openWebSocketTransport } from '../../../src/entries/transport/websocket/node.js';
+import { bareSecret } from '../../../src/io/transport/secrets.js';
+import { checkStreamOptions } from '../../../src/io/transport/stream/options.js';
+import { checkUdpOptions } from '../../../src/io/transport/udp/options.js';
+import { checkUrl } from '../../../src/io/transport/websocket/address.js';
+import { checkWebSocketOptions } from '../../../src/io/transport/websocket/node/options.js';
+import { checkPortOptions } from '../../../src/io/transport/worker/options.js';
 import { catchWarnings } from '../../warnings.js';
 
 const listen = { host: '127.0.0.1', port: 0 };
@@ -52,3 +58,35 @@ it.each(['', 'ä', 'a\nb', 'x'.repeat(256)])(
     expect(() => createTransport(custom).setAddress('b', address)).toThrow(/^address is/);
   },
 );
+
+it('defaults grow with the options that they must exceed', () => {
+  const names = { id: 'a', cluster: 'test' };
+  const stream = checkStreamOptions({ ...names, maxFrameBytes: 20e6, reconnectMinMs: 3000 }, checkUrl);
+  expect(stream).toMatchObject({ maxQueuedBytes: 40e6, reconnectMaxMs: 3000 });
+  expect(checkPortOptions({ ...names, maxMessageBytes: 20e6 }).maxQueuedBytes).toBe(40e6);
+});
+
+it('UDP takes the times that it is given', () => {
+  const times = { resolveEveryMs: 7, heardWithinMs: 9 };
+  expect(checkUdpOptions({ ...options, ...times })).toMatchObject(times);
+});
+
+it('UDP refuses a cluster name that UTF-8 would change', () => {
+  expect(() => checkUdpOptions({ ...options, cluster: 'a\ud800' })).toThrow(/^cluster is/);
+});
+
+it.each<[string, object]>([
+  ['cluster', { cluster: 'x'.repeat(257) }],
+  ['cluster', { cluster: ['test'] }],
+  ['codecs.b', { codecs: { a: { encode() {}, decode() {} }, b: { encode() {} } } }],
+  ['listen.host', { listen: { port: 0 } }],
+  ['addresses.b', { addresses: { b: 'nowhere' } }],
+  ['addresses.b', { addresses: { b: 'ws://b/#part' } }],
+  ['origins', { origins: ['https://a.example', 'https://b.example/'] }],
+])('a WebSocket transport refuses a wrong %s (%#)', (option, wrong) => {
+  expect(() => checkWebSocketOptions({ ...options, ...wrong })).toThrow(expect.objectContaining({ option }));
+});
+
+it('a secret loses its line break only if 16 bytes are left', () => {
+  expect([15, 16].map((length) => bareSecret(Buffer.from(`${'x'.repeat(length)}\r\n`)).length)).toEqual([17, 16]);
+});

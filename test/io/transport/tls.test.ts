@@ -2,6 +2,7 @@ import { connect } from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
 import type { QuorateError } from '../../../src/entries/core.js';
 import { openTcpTransport, type TcpTransportOptions, type TlsOptions } from '../../../src/entries/transport/tcp.js';
+import { refusalByTls } from '../../../src/io/transport/tcp/certificate.js';
 import { Authority, type Wanted } from './certificates.js';
 import { Relay } from './relay.js';
 import {
@@ -293,5 +294,17 @@ describe('the option tls', () => {
     const options = { cert: bytes(good.cert + authority.pem), key: bytes(good.key), ca: [authority.pem + foreign.pem] };
     const a = await openTcpTransport({ id: 'a', cluster: 'test', listen: LOOPBACK, tls: options });
     await a.close();
+  });
+});
+
+it.each([
+  ['ERR_TLS_CERT_ALTNAME_INVALID', 'certificate', 'is for another host'],
+  ['ERR_SSL_TLSV1_ALERT_UNKNOWN_CA', 'certificate', 'the certificate of this node'],
+  ['CERT_REVOKED', 'certificate', 'is not valid'],
+  ['EPROTO', 'tls', 'TLS failed'],
+])('the error %s is a refusal with the reason %s', (code, reason, detail) => {
+  expect(refusalByTls(Object.assign(new Error(), { code }))).toEqual({
+    reason,
+    detail: expect.stringContaining(detail),
   });
 });

@@ -152,3 +152,10 @@ describe('an address', () => {
     expect(names.asked).toHaveLength(3);
   });
 });
+
+it('a peer that moves to another host and keeps its port is answered there', () => {
+  const table = new PeerTable(10, () => {});
+  const moved = { ...ELSEWHERE, port: AT.port };
+  table.heard('x', AT, 0);
+  expect(table.heard('x', moved, 1).endpoint()).toEqual(moved);
+});

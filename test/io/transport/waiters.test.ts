@@ -11,3 +11,17 @@ it('whoever waited for a peer leaves no listener at the signal', async () => {
   await waiting;
   expect(getEventListeners(signal, 'abort')).toEqual([]);
 });
+
+it.each([
+  ['fulfilled', (waiters: Waiters) => waiters.release('a')],
+  ['rejected', (waiters: Waiters) => waiters.rejectAll(new Error('closed'))],
+])('all waits for a peer are %s, also after one was given up', async (status, end) => {
+  const waiters = new Waiters();
+  const controller = new AbortController();
+  const others = Promise.allSettled([1, 2, 3].map(() => waiters.wait('a', undefined)));
+  const givenUp = waiters.wait('a', controller.signal);
+  controller.abort('enough');
+  await expect(givenUp).rejects.toBe('enough');
+  end(waiters);
+  expect(await others).toMatchObject([{ status }, { status }, { status }]);
+});

@@ -52,3 +52,12 @@ describe('a packet', () => {
     );
   });
 });
+
+it('a writer grows at once to a large message, and is empty after it', () => {
+  const writer = new PacketWriter();
+  for (const length of [1_100_000, 3]) {
+    writer.append('c', new Uint8Array(length).fill(7));
+    const { body } = new PacketReader(writer.take(0), length).next();
+    expect([body.length, body.at(-1)]).toEqual([length, 7]);
+  }
+});

@@ -52,3 +52,18 @@ it('a dialed socket gets keep-alive, and has no valid certificate without TLS', 
   ws.emit('upgrade', { socket: { setKeepAlive } });
   expect([setKeepAlive.mock.calls, stream.certificate?.problem]).toEqual([[[true, 2000]], 'it came without TLS']);
 });
+
+it('refuses a peer that breaks the rules of WebSocket', () => {
+  const { ws, closed } = dial();
+  const error = Object.assign(new Error('opcode 3'), { code: 'WS_ERR_INVALID_OPCODE' });
+  ws.emit('error', error);
+  ws.emit('close');
+  expect(closed.mock.calls).toEqual([[error, { reason: 'malformed', detail: 'opcode 3' }]]);
+});
+
+it('writes nothing to a WebSocket that is not open', () => {
+  const { ws, stream, written } = dial();
+  ws.readyState = 0;
+  stream.write(Uint8Array.of(1), written);
+  expect(ws.send).not.toHaveBeenCalled();
+});

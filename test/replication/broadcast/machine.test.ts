@@ -142,3 +142,14 @@ describe('a causal broadcast', () => {
     expect(group.values('b')).toEqual(['a1', 'a2']);
   });
 });
+
+it('a causal broadcast remembers 1000 former members, and forgets the oldest', () => {
+  const group = new Group(['a', 'b', 'c']);
+  const { seen } = group.machines['a']!.state();
+  for (let i = 0; i < 999; i++) seen[`former${i}`] = 1;
+  const remembered = [['a', 'c'], ['a']].map((members) => {
+    group.step('a', { type: 'command', command: { type: 'members', members } });
+    return ['a', 'b', 'c'].filter((id) => id in seen).join('');
+  });
+  expect(remembered).toEqual(['abc', 'ac']);
+});

@@ -217,3 +217,32 @@ describe('the others', () => {
     ]);
   });
 });
+
+it('a founder that has always led alone is denied when another leader knows it', () => {
+  const server = founder('a', ['a'], { admitted: true, introduced: true });
+  server.pass(0);
+  server.lead();
+  expect(server.append('b', { term: 5 }).said('denied')).toEqual([{ type: 'denied', by: 'b' }]);
+  expect(server.state).toMatchObject({ admitted: false, role: 'follower' });
+});
+
+it('no more than 1024 journals are noted', () => {
+  const server = founder('a');
+  for (let i = 0; i < 1023; i++) server.state.acquaintances[`former${i}`] = 'old';
+  const writes = ['b', 'c'].flatMap((id) => server.receive(id, { type: 'introduction', identity: `new ${id}` }).writes);
+  expect(writes).toEqual([{ type: 'introduced', member: 'b', identity: 'new b' }]);
+});
+
+describe('a running server that is told to found a cluster', () => {
+  const found = { type: 'found', voters: configurationOf(['a', 'b']).voters } as const;
+
+  it('keeps the log that it has', () => {
+    expect(new Server('a', { log: [1, 1] }).command(found).writes).toEqual([]);
+  });
+
+  it('keeps the term and the vote that it has', () => {
+    const server = new Server('a', { members: [], term: 3, votedFor: 'b' });
+    server.command(found);
+    expect(server.state).toMatchObject({ currentTerm: 3, votedFor: 'b', log: { lastIndex: 1 } });
+  });
+});

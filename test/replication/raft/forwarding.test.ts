@@ -1,9 +1,13 @@
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { OverloadedError } from '../../../src/base/core/errors.js';
+import { deferred } from '../../../src/base/waiting/index.js';
 import type { Channel, ChannelListener } from '../../../src/entries/core.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import { Forwarding } from '../../../src/replication/consensus/leader-log/forwarding.js';
 import { HeldCallers } from '../../../src/replication/consensus/leader-log/node-held-callers.js';
 import type { ResolvedNodeOptions } from '../../../src/replication/consensus/leader-log/node-options.js';
+import { NotLeaderError } from '../../../src/replication/log/log-errors.js';
 
 it('a proposal that comes again is known among the last 16384, and forgotten in the end', () => {
   let listener: ChannelListener;
@@ -34,4 +38,52 @@ it('a proposal that comes again is known among the last 16384, and forgotten in 
   for (let id = 16_386; id <= 3 * 16_384; id++) receive(id, 0);
   receive(1, 7);
   expect(proposed.includes(7)).toBe(true);
+});
+
+/** A follower whose leader `a` refuses every proposal. */
+function refusedWith(error: Error) {
+  const clock = new VirtualClock();
+  const network = new MemoryNetwork();
+  const room = deferred();
+  const host = { propose: vi.fn(() => Promise.reject(error)), drained: vi.fn(() => room.promise) };
+  const drained = vi.fn();
+  const held: HeldCallers = new HeldCallers({ clock, isFull: () => follower.isFull('a'), drained });
+  const open = (id: string): Forwarding => {
+    const options = { transport: network.transport(id), group: 'raft', clock, callTimeoutMs: 1000 };
+    const forwarding = new Forwarding(options as never, held, host);
+    onTestFinished(() => forwarding.close());
+    return forwarding;
+  };
+  open('a');
+  const follower = open('b');
+  const propose = () => follower.propose('a', Uint8Array.of(1)).catch((refusal: unknown) => refusal);
+  return { clock, network, room, host, drained, follower, propose };
+}
+
+it.each(['c', null])('the refusal of a former leader names its successor %s', async (leader) => {
+  const refusal = await refusedWith(new NotLeaderError(leader)).propose();
+  expect(refusal).toBeInstanceOf(NotLeaderError);
+  expect(refusal).toMatchObject({ leader, outcome: 'failed' });
+});
+
+it.each(['answers', 'times out'])('an overloaded leader is asked once, and counts as full until it %s', async (end) => {
+  const { clock, room, host, drained, follower, propose } = refusedWith(new OverloadedError('the log', 1));
+  for (let i = 0; i < 3; i++) expect(await propose()).toMatchObject({ code: 'overloaded' });
+  await clock.run(900);
+  expect(['a', 'c', null].map((id) => follower.isFull(id))).toEqual([true, false, false]);
+  expect(host.drained).toHaveBeenCalledOnce();
+  if (end === 'answers') room.resolve();
+  await clock.run(end === 'answers' ? 1 : 200);
+  expect(follower.isFull('a')).toBe(false);
+  expect(drained).toHaveBeenCalledOnce();
+});
+
+it('a proposal that comes again right after its answer is not carried out again', async () => {
+  const { clock, network, host } = refusedWith(new NotLeaderError(null));
+  const channel = network.transport('c').channel('raft/forward');
+  for (const run of [1, 1, 2]) {
+    channel.send('a', { type: 'request', run, id: 1, body: Uint8Array.of(run) });
+    await clock.run(1);
+  }
+  expect(host.propose).toHaveBeenCalledTimes(2);
 });

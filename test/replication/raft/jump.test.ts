@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import type { ReplayItem } from '../../../src/base/core/journal.js';
 import type { NodeId } from '../../../src/entries/core.js';
 import type { StateMachine } from '../../../src/entries/host.js';
 import { withSessions } from '../../../src/entries/host/sessions.js';
@@ -164,6 +165,36 @@ describe('a restored log', () => {
     const { journals, open } = await restored(['x', 'y']);
     await journals.get('x')!.append([encodeRecord('raft', { type: 'hardState', term: 5, votedFor: 'x' })]);
     expect((await open('x', jumping)).status().appliedIndex).toBe(0);
+  });
+
+  it.each([
+    { type: 'hardState', term: 5, votedFor: null },
+    { type: 'noop', index: 3, term: 4, data: null },
+  ] as const)('does not jump after a version that cannot has written a $type', async (record) => {
+    const { journals, open } = await restored(['x', 'y']);
+    await journals.get('x')!.append([encodeRecord('raft', record)]);
+    await using node = await open('x', jumping);
+    expect(node.status().appliedIndex).toBe(0);
+  });
+
+  it('still knows the journals of the others after the jump', async () => {
+    const { journals, open } = await restored(['x', 'y']);
+    const journal = journals.get('x')!;
+    const record = encodeRecord('raft', { type: 'introduced', member: 'y', identity: 'first of y' });
+    await journal.append([record]);
+    await (await open('x', jumping)).end();
+    const items: ReplayItem[] = [];
+    for await (const item of journal.replay()) items.push(item);
+    expect(items[0]?.type).toBe('checkpoint');
+    expect(items).toContainEqual({ type: 'record', record });
+  });
+
+  it('does not jump over a command that cannot be applied', async () => {
+    const { open } = await restored(['x']);
+    const apply = (): never => {
+      throw new Error('unknown command');
+    };
+    await expect(open('x', { ...jumping, apply })).rejects.toThrow('unknown command');
   });
 
   it('jumps with sessions if the state machine inside them asks for it', () => {

@@ -1,5 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { configurationOf, seedNewCluster, type Configuration, type RaftRecord } from '../../../src/entries/raft.js';
+import {
+  checkSeed,
+  configurationOf,
+  seedNewCluster,
+  type Configuration,
+  type RaftRecord,
+} from '../../../src/entries/raft.js';
 import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import { withHeader } from '../../../src/replication/consensus/leader-log/checkpoints.js';
 import {
@@ -173,4 +179,36 @@ describe('a new cluster is not founded', () => {
     const source = await journalOf(RECORDS);
     await expect(seeded(source, ['y'])).rejects.toMatchObject({ code: 'invalid-option', option: 'members' });
   });
+});
+
+it('the check of a backup finds each log with its own term and protocol', async () => {
+  const source = await journalOf(RECORDS);
+  await source.append([encodeRecord('second', command(1, 2), 'Zab')]);
+  const header = { index: 50, term: 4, configuration: voters('a') };
+  await source.checkpoint('third', withHeader(header, []), { keepFrom: Infinity, carry: [] });
+  expect(await checkSeed(source)).toEqual([
+    { group: 'third', lastIndex: 50, term: 5 },
+    { group: 'raft', lastIndex: 4, term: 8 },
+    { group: 'second', lastIndex: 1, term: 3, protocol: 'Zab' },
+  ]);
+});
+
+it('the check of a backup reads a snapshot to its end', async () => {
+  function* damaged() {
+    yield* [1, 2, 3].map((byte) => Uint8Array.of(byte));
+    throw new Error('damaged');
+  }
+  async function* replay() {
+    const chunks = withHeader({ index: 1, term: 1, configuration: voters('a') }, damaged());
+    yield { type: 'checkpoint', group: 'raft', chunks } as const;
+  }
+  await expect(checkSeed({ replay })).rejects.toThrow('damaged');
+});
+
+it('the backups of a restored primary begin as learners', async () => {
+  const source = new MemoryJournal();
+  await source.append([encodeRecord('g', command(1, 2), 'primary-backup')]);
+  const { records } = await seeded(source, ['w', 'x', 'y']);
+  const data = { voters: [{ id: 'w' }], outgoing: [], learners: [{ id: 'x' }, { id: 'y' }] };
+  expect(records.at(-1)).toMatchObject({ term: 2, data });
 });

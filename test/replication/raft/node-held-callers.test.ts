@@ -106,3 +106,11 @@ it('arms no timer for what is refused once it is closed', () => {
   held.refused();
   expect(counting.armed).toBe(0);
 });
+
+it('rejects every caller when it is closed', async () => {
+  const { held } = stage();
+  held.refused();
+  const ends = Promise.allSettled([1, 2, 3].map(() => held.hold()));
+  held.close('over');
+  expect(await ends).toMatchObject([{ reason: 'over' }, { reason: 'over' }, { reason: 'over' }]);
+});

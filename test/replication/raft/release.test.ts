@@ -52,6 +52,29 @@ describe('the former journal of a founder that is a learner', () => {
     expect(leader.receive('c', introduction).sent('introductionReply')).toEqual([]);
   });
 
+  it('is not released once it has acknowledged entries to this leader', () => {
+    const leader = leading();
+    leader.accept('c');
+    expect(leader.receive('c', introduction).sent('introductionReply')).toEqual([reply('old c')]);
+  });
+
+  it('is not released before the leader has committed an entry of its term', () => {
+    const leader = member('a');
+    leader.elect();
+    leader.stored();
+    leader.receive('c', introduction);
+    leader.pass(10);
+    leader.accept('b', 2, leader.state.round);
+    expect(leader.receive('c', introduction).sent('introductionReply')).toEqual([]);
+  });
+
+  it('is named by a follower only under a leader that is not a founder', () => {
+    const follower = member('b', ['a', 'b', 'd']);
+    expect(follower.receive('c', introduction).sent('introductionReply')).toEqual([]);
+    follower.append('d');
+    expect(follower.receive('c', introduction).sent('introductionReply')).toEqual([reply('old c')]);
+  });
+
   it('is not released by a follower, whose log may be behind', () => {
     const follower = member('b');
     follower.append('a');

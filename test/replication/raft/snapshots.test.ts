@@ -637,3 +637,18 @@ describe('installing a snapshot', () => {
     expect(server.state).toEqual(before);
   });
 });
+
+it('a late receipt for an abandoned snapshot does not move the next one on', () => {
+  const server = new Server('b');
+  const first = {
+    term: 2,
+    lastIncludedTerm: 2,
+    configuration: members,
+    offset: 0,
+    data: Uint8Array.of(1),
+    done: false,
+  };
+  for (const lastIncludedIndex of [4, 9]) server.receive('a', { type: 'installSnapshot', lastIncludedIndex, ...first });
+  expect(server.command({ type: 'snapshotReceived', index: 4, offset: 1 }).messages).toEqual([]);
+  expect(server.state.install).toMatchObject({ index: 9, offset: 0, busy: true });
+});

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { NodeId } from '../../../src/entries/core.js';
+import { machineStatus } from '../../../src/replication/consensus/leader-log/node-status.js';
 import { Group, Server, type ServerOptions, type Taken } from './script.js';
 
 /** What the host says after a message of the leader did not fit. */
@@ -240,4 +241,25 @@ describe('a leader with an entry that is too large for a majority', () => {
     lacks(server, 'b');
     expect(server.state).toMatchObject({ role: 'leader', commitIndex: 2 });
   });
+});
+
+it('a leader gives way to a voter, also if a learner has a longer log', () => {
+  const server = new Server('a', { learners: ['d'] }).lead();
+  propose(server, 600);
+  server.accept('d', 2);
+  propose(server, 1000);
+  for (const id of ['b', 'c', 'd']) limit(server, id, 500);
+  refuse(server, 'd', 3, 3);
+  refuse(server, 'b', 3, 2);
+  expect(refuse(server, 'c', 3, 2).sent('timeoutNow', 'b')).toHaveLength(1);
+});
+
+it('the status names the entry that is too large for a follower', () => {
+  const server = heldUp();
+  lacks(server, 'b');
+  expect(machineStatus('a', server.state, server.now).peers.map((peer) => peer.tooLargeIndex)).toEqual([2, null]);
+});
+
+it('a server that does not lead ignores the limit of a peer', () => {
+  expect(limit(new Server('a'), 'b', 500).messages).toEqual([]);
 });

@@ -1,0 +1,41 @@
+import { EventEmitter } from 'node:events';
+import { expect, it, vi } from 'vitest';
+import { encodeDatagram } from '../../../src/io/transport/udp/datagram.js';
+import { checkUdpOptions } from '../../../src/io/transport/udp/options.js';
+import { UdpNode } from '../../../src/io/transport/udp/transport.js';
+
+/** The node a on a mock socket, and a datagram from b. */
+function setUp() {
+  const socket = Object.assign(new EventEmitter(), { close: (done: () => void) => done() });
+  const onError = vi.fn();
+  const options = checkUdpOptions({ id: 'a', cluster: 'test', listen: { host: '127.0.0.1', port: 0 }, onError });
+  const node = new UdpNode(options, { socket } as never);
+  const channel = node.channel('c');
+  const message = vi.fn();
+  channel.listen({ message });
+  const bytes = encodeDatagram({ cluster: 'test', from: 'b', to: 'a', channel: 'c', tagged: false }, Uint8Array.of(7));
+  const receiveFrom = (port: number) => socket.emit('message', bytes, { address: '127.0.0.1', port });
+  return { socket, node, channel, message, onError, receiveFrom };
+}
+
+it('refuses a datagram from port 0, which cannot be answered', () => {
+  const { node, receiveFrom } = setUp();
+  receiveFrom(0);
+  expect(node.status()).toMatchObject({ peers: [], refused: { source: 1 } });
+});
+
+it('counts and reports an error of the socket', () => {
+  const { socket, node, onError } = setUp();
+  socket.emit('error', new Error('no buffer'));
+  expect(node.status().refused).toEqual({ 'receive-failed': 1 });
+  expect(onError).toHaveBeenCalledOnce();
+});
+
+it('neither delivers nor sends once it is closed', async () => {
+  const { node, channel, message, receiveFrom } = setUp();
+  receiveFrom(1);
+  await node.close();
+  receiveFrom(1);
+  expect(message.mock.calls).toEqual([['b', 7]]);
+  expect([channel.maxBytesTo!('b'), channel.trySend!('unknown', 1)]).toEqual([undefined, 'closed']);
+});

@@ -1,0 +1,39 @@
+import { describe, expect, it } from 'vitest';
+import { messagePackCodec } from '../../../src/entries/codec.js';
+import { parseHandshakeFrame } from '../../../src/io/transport/stream/hello.js';
+import { parseHello } from '../../../src/io/transport/worker/hello.js';
+
+const codec = messagePackCodec();
+const malformed = expect.objectContaining({ code: 'malformed' });
+
+describe.each([
+  ['a stream', parseHandshakeFrame, 'maxFrameBytes', { type: 'hello', incarnation: 'i' }],
+  ['a message port', parseHello, 'maxMessageBytes', { answer: false }],
+])('a hello on %s', (_, parse, limit, own) => {
+  const hello = { version: 1, cluster: 'test', id: 'b', to: 'a', [limit]: 100, ...own };
+
+  it('may name unknown features', () => {
+    expect(() => parse(codec.encode({ ...hello, features: ['x'.repeat(256)] }))).not.toThrow();
+  });
+
+  it.each([
+    ['version', '1'],
+    ['cluster', 7],
+    ['cluster', ''],
+    ['cluster', 'x'.repeat(257)],
+    ['to', 'not an id'],
+    [limit, 0],
+    [limit, 1.5],
+    ['features', 'ping'],
+    ['features', ['ping', 7]],
+  ])('is malformed with a wrong %s (%#)', (field, value) => {
+    expect(() => parse(codec.encode({ ...hello, [field]: value }))).toThrow(malformed);
+  });
+
+  it.each([null, 7, { type: 'other' }, { type: 'proof', proof: new Uint8Array(31) }])(
+    'is not any other value (%#)',
+    (value) => {
+      expect(() => parse(codec.encode(value))).toThrow(malformed);
+    },
+  );
+});

@@ -1,0 +1,42 @@
+import { createServer } from 'node:http';
+import { describe, expect, it } from 'vitest';
+import { openTcpTransport } from '../../../src/entries/transport/tcp.js';
+import { openWebSocketTransport } from '../../../src/entries/transport/websocket/node.js';
+import { Authority } from './certificates.js';
+import { fingerprintOf, shownBy } from './renewal-suite.js';
+import { LOOPBACK } from './stream-bench.js';
+import { authority } from './tls-setup.js';
+
+const next = await Authority.create('the next authority');
+const client = { id: 'b', cluster: 'test', listen: null };
+
+describe.each([
+  ['TCP', openTcpTransport],
+  ['WebSockets', openWebSocketTransport],
+])('renewed certificates over %s', (_, open) => {
+  it('are used by the side that listens and by the side that dials', async () => {
+    await using a = await open({ id: 'a', cluster: 'test', listen: LOOPBACK, tls: await authority.identity('a') });
+    await using b = await open({ ...client, tls: await authority.identity('b') });
+    const renewed = await next.identity('a');
+    a.renewTls(renewed);
+    b.renewTls(await next.identity('b'));
+    b.setAddress('a', a.address);
+    await b.connected('a');
+    expect(await shownBy(a)).toBe(fingerprintOf(renewed));
+  });
+
+  it('cannot turn client certificates off', async () => {
+    await using b = await open({ ...client, tls: await authority.identity('b') });
+    expect(() => b.renewTls({ ca: next.pem, clientCertificates: false })).toThrow('tls.cert is undefined');
+  });
+
+  it('cannot turn TLS on', async () => {
+    await using b = await open(client);
+    expect(() => b.renewTls({ ca: next.pem })).toThrow('opened without TLS');
+  });
+});
+
+it("a transport does not renew the certificates of the user's server", async () => {
+  await using b = await openWebSocketTransport({ ...client, listen: { server: createServer() } });
+  expect(() => b.renewTls({ ca: next.pem })).toThrow(expect.objectContaining({ code: 'server-not-owned' }));
+});

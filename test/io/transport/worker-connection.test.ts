@@ -1,0 +1,71 @@
+import { EventEmitter } from 'node:events';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { openPortTransport } from '../../../src/entries/transport/worker.js';
+import { encodeHello } from '../../../src/io/transport/worker/hello.js';
+import {
+  acknowledgement,
+  packedBytes,
+  PacketKind,
+  packetOf,
+  PacketWriter,
+} from '../../../src/io/transport/worker/packet.js';
+
+const mockPort = () => Object.assign(new EventEmitter(), { postMessage: vi.fn() });
+
+/** The node a with three peers, of which the test plays b. */
+function setUp() {
+  const port = mockPort();
+  const ports = { b: port, c: mockPort(), d: mockPort() };
+  const node = openPortTransport({ id: 'a', cluster: 'test', ports, onConnectionProblem() {} });
+  onTestFinished(() => node.close());
+  const hello = { version: 1, cluster: 'test', id: 'b', to: 'a', maxMessageBytes: 100, answer: true, features: [] };
+  const greet = () => port.emit('message', packetOf(PacketKind.hello, encodeHello(hello)));
+  return { node, port, greet, channel: node.channel('c') };
+}
+
+it('drops messages until the hello has come', () => {
+  const { node, channel } = setUp();
+  expect([channel.trySend!('b', 1), channel.maxBytesTo!('b')]).toEqual(['unreachable', undefined]);
+  expect(node.status().peers).toMatchObject([{ id: 'b', connected: false, dropped: 1 }, { id: 'c' }, { id: 'd' }]);
+});
+
+it('takes the limit from a hello that is an answer, and does not answer it', () => {
+  const { port, channel, greet } = setUp();
+  greet();
+  expect(channel.maxBytesTo!('b')).toBe(100);
+  expect(port.postMessage).toHaveBeenCalledOnce();
+});
+
+it('frees the room of all packets that are acknowledged together', async () => {
+  const { node, port, channel, greet } = setUp();
+  greet();
+  for (const message of ['first', 'second', 3]) {
+    channel.send('b', message);
+    await Promise.resolve();
+  }
+  port.emit('message', acknowledgement(2));
+  expect(node.status().peers[0]!.queuedBytes).toBe(packedBytes('c', Uint8Array.of(3)));
+});
+
+it('reads on behind a message for an unknown channel', () => {
+  const { port, channel, greet } = setUp();
+  const message = vi.fn();
+  channel.listen({ message });
+  greet();
+  const writer = new PacketWriter();
+  for (const name of ['unknown', 'c']) writer.append(name, Uint8Array.of(7));
+  port.emit('message', writer.take(0));
+  expect(message.mock.calls).toEqual([['b', 7]]);
+});
+
+it('gives a port up when a message cannot be deserialized', () => {
+  const { node, port } = setUp();
+  port.emit('messageerror');
+  expect(node.status()).toMatchObject({ peers: [{ id: 'c' }, { id: 'd' }], refused: { malformed: 1 } });
+});
+
+it('tells a sender that it is closed', async () => {
+  const { node, channel } = setUp();
+  await node.close();
+  expect(channel.trySend!('b', 1)).toBe('closed');
+});

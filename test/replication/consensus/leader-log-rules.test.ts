@@ -1,0 +1,48 @@
+import { expect, it } from 'vitest';
+import { canReach } from '../../../src/replication/consensus/leader-log/membership.js';
+import { configurationEntry, configurationOf, entries, Server } from '../raft/script.js';
+
+it.each([
+  [false, 'leader'],
+  [true, 'follower'],
+])('with leaseReads %s, the voter that an uncommitted removal leaves alone starts as %s', (leaseReads, role) => {
+  const server = new Server('a', { members: ['a', 'b'], leaseReads });
+  server.append('b', { entries: [configurationEntry(1, 1, configurationOf(['a']))] });
+  server.stored();
+  server.command({ type: 'leadIfAlone' });
+  server.stored();
+  expect(server.state.role).toBe(role);
+});
+
+it('a voter that was always alone leads at once with leaseReads, and campaigns only once', () => {
+  const server = new Server('a', { members: ['a'], leaseReads: true });
+  for (let i = 0; i < 2; i++) {
+    server.command({ type: 'leadIfAlone' });
+    server.stored();
+  }
+  expect(server.state).toMatchObject({ role: 'leader', currentTerm: 1 });
+});
+
+it('a pending write still counts when only later entries are replaced', () => {
+  const server = new Server('a');
+  server.append('b', { entries: entries(0, 1) });
+  const { written } = server;
+  server.append('b', { entries: entries(1, 1, 1) });
+  server.append('c', { term: 2, prevLogIndex: 1, entries: entries(1, 2) });
+  server.stored(written);
+  expect(server.state.storedIndex).toBe(1);
+});
+
+it('a change needs a live quorum at each of its steps, not only the first', () => {
+  const current = configurationOf(['a', 'b', 'c']);
+  const target = configurationOf(['a', 'd', 'e']);
+  expect(canReach(current, target, ['a', 'b', 'c'])).toBe(false);
+  expect(canReach(current, target, ['a', 'b', 'd'])).toBe(true);
+});
+
+it('entries that were applied while they were read are left out', () => {
+  const server = new Server('a', { log: [1, 1, 1, 1], committed: 1 });
+  Object.assign(server.state, { commitIndex: 3, readingForApply: true });
+  const taken = server.command({ type: 'logRead', reader: 'a', entries: entries(0, 1, 1, 1, 1) });
+  expect(taken.said('apply')).toEqual([{ type: 'apply', entries: entries(1, 1, 1) }]);
+});

@@ -1,0 +1,50 @@
+import { expect, it } from 'vitest';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { Leaderships } from '../../../src/replication/consensus/leader-log/node-leadership.js';
+
+function setUp(settle = () => Promise.resolve()) {
+  const state = { role: 'leader', currentTerm: 3 };
+  const leaderships = new Leaderships({
+    state: state as never,
+    clock: new VirtualClock(),
+    requireTaking() {},
+    propose: () => Promise.resolve(),
+    settle,
+    pause: () => Promise.reject(new Error('tried again')),
+  });
+  return { state, leaderships };
+}
+
+it('a turn ends when the node leads again in a later term', async () => {
+  const { state, leaderships } = setUp();
+  const { signal } = await leaderships.lead();
+  state.currentTerm = 5;
+  leaderships.roleChanged();
+  expect(signal.reason).toMatchObject({ code: 'leadership-ended' });
+});
+
+it('an update is bound to its turn, although another command comes first', async () => {
+  const { leaderships } = setUp();
+  await (await leaderships.lead()).send(Uint8Array.of(1));
+  expect(leaderships.prepare({ type: 'read', id: 1 })).toBeUndefined();
+  expect(leaderships.prepare({ type: 'propose', id: 2, payloads: [] })).toMatchObject({ order: { term: 3, after: 0 } });
+});
+
+it('lead does not try again after an unexpected error', async () => {
+  const { leaderships } = setUp(() => Promise.reject(new Error('broken')));
+  await expect(leaderships.lead()).rejects.toThrow('broken');
+});
+
+it('one waiting caller gets the next turn, and closing rejects all others', async () => {
+  const { leaderships } = setUp();
+  const turn = await leaderships.lead();
+  const calls = [1, 2, 3].map(() => leaderships.lead());
+  turn.close();
+  await calls[0];
+  leaderships.close('over');
+  expect(await Promise.allSettled(calls)).toMatchObject([
+    { value: { epoch: 3 } },
+    { reason: 'over' },
+    { reason: 'over' },
+  ]);
+});
