@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import { Jobs, type JobEngine, type NewJob } from '../../../src/entries/jobs.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
-import { changeJobs, countQueues, retryDead } from '../../../src/services/jobs/operate.js';
+import { changeJobs, countQueues, knownQueue, retryDead } from '../../../src/services/jobs/operate.js';
 import { ModelEngine } from './model-engine.js';
 import { away, never, range, World } from './world.js';
 import { rulesOf } from '../../../src/services/jobs/rules.js';
@@ -276,4 +276,53 @@ it.each([
   };
   expected[state][limit] = 7;
   expect(rulesOf('q', { keep: { [state]: { [limit]: 7 } } }).keep).toEqual(expected);
+});
+
+describe('a parent', () => {
+  it.each([{ delayMs: 1 }, { runAt: 1 }])('cannot have %j', (delay) => {
+    const queue = new World().open().queue('q');
+    expect(() => queue.child(0, { ...delay, children: [queue.child(1)] })).toThrow(/delay the children/);
+  });
+
+  it('has at most 999 children', () => {
+    const queue = new World().open().queue('q');
+    const child = queue.child(1);
+    queue.child(0, { children: range(999).map(() => child) });
+    expect(() => queue.child(0, { children: range(1000).map(() => child) })).toThrow(/exceed/);
+  });
+
+  it.each([
+    ['is removed while it reads', [], { error: { code: 'lease-lost' } }],
+    [
+      'gets over 128 MiB of results',
+      new Array<string>(129).fill('1'.padEnd(2 ** 20)),
+      { error: { code: 'too-large' } },
+    ],
+    [
+      'has a child whose result was not kept',
+      ['{"error":{"message":"no room"}}'],
+      { result: [{ status: 'rejected' }] },
+    ],
+  ])('learns that it %s', async (_, outcomes, end) => {
+    const world = new World();
+    const childOutcomes = vi
+      .fn<JobEngine['childOutcomes']>()
+      .mockResolvedValueOnce(outcomes.map((outcome) => ({ state: 'done', outcome })));
+    const queue = world.open({ childOutcomes }).queue('q', { maxAttempts: 1 });
+    await queue.add(0, { id: 'p', children: [queue.child(1)] });
+    queue.work(async (job) => (await job.children()).map(({ status }) => ({ status })));
+    await world.run();
+    expect(await queue.get('p')).toMatchObject(end);
+  });
+});
+
+it('finds a queue by its jobs when the list of queues is cut', async () => {
+  const jobs = new World().open({ queues: async () => range(1000).map(String) });
+  await jobs.queue('late').add(1);
+  expect((await knownQueue(jobs, 'late')).name).toBe('late');
+  await expect(knownQueue(jobs, 'misspelt')).rejects.toMatchObject({ code: 'not-found' });
+});
+
+it('does not cut a long backoffMs by the default of maxBackoffMs', () => {
+  expect(rulesOf('q', { backoffMs: 900_000 }).maxBackoffMs).toBe(900_000);
 });

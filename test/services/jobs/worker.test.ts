@@ -528,3 +528,25 @@ describe('a job that crashes its process', () => {
     expect(await crashing(2, ['poison', 'a', 'b'])).toHaveLength(3);
   });
 });
+
+it('hands a job back uncounted whose handler throws because its worker is disposed of', async () => {
+  const world = new World();
+  const queue = world.open().queue('q', { maxAttempts: 1 });
+  await queue.add(1, { id: 'a' });
+  const worker = queue.work(({ signal }) => world.sleep(Infinity, signal).then(() => signal.throwIfAborted()), {
+    drainMs: 10,
+  });
+  await world.run();
+  await world.end(worker[Symbol.asyncDispose]());
+  expect(await queue.get('a')).toMatchObject({ state: 'waiting', attempts: 0 });
+});
+
+it('measures in seconds how long jobs waited since they were due, and how long they ran', async () => {
+  const world = new World();
+  const queue = world.open().queue('q');
+  await queue.add(1, { delayMs: 1000 });
+  world.clock.advance(3000);
+  const worker = queue.work(() => world.sleep(500));
+  await world.run(500, 500);
+  expect(worker.durations()).toMatchObject({ waitSeconds: { count: 1, sum: 2 }, runSeconds: { count: 1, sum: 0.5 } });
+});

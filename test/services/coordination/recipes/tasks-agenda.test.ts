@@ -82,3 +82,23 @@ it('the room of tasks that are still being added is not given out again', async 
   owners.clock.advance(5000);
   await room.take(signal, Promise.resolve());
 });
+
+it('an agenda reads only a part of a crowded millisecond', async () => {
+  const agenda = agendaOf(...new Array<number>(500).fill(1));
+  await agenda.read(1, signal);
+  expect(agenda.take(500)).toHaveLength(66);
+});
+
+it('an agenda reads at most 256 reminders ahead', async () => {
+  const agenda = agendaOf(...Array.from({ length: 500 }, (_, at) => at / 5));
+  await agenda.read(200, signal);
+  agenda.take(200);
+  await agenda.read(1, signal);
+  expect(agenda.take(500)).toHaveLength(257);
+});
+
+it('the turns of at most 16,384 times are remembered', () => {
+  const turns = new Turns();
+  for (let ms = 0; ms <= 16_384; ms++) turns.take(ms);
+  expect([turns.take(1).rank, turns.take(0).rank]).toEqual([1, 0]);
+});

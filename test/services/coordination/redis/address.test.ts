@@ -18,4 +18,17 @@ describe('the address of Redis', () => {
     expect(['{q}:', 'shop:'].map((prefix) => withHashTag(prefix))).toEqual(['{q}:', 'shop:{shop:}']);
     expect(() => withHashTag('{}')).toThrow(/keyPrefix/);
   });
+
+  it('has a hash tag also for an empty prefix', () => {
+    expect(withHashTag('')).toBe('{quorate}');
+  });
+
+  it('gives each node the parameters of the url', () => {
+    expect(readAddress('redis+cluster://one?family=6', {}).urlOf('two:1')).toBe('redis://two:1?family=6');
+  });
+
+  it('refuses a user in both url and options, and a password that is not a string', () => {
+    expect(() => readAddress('redis://me:a@one', { password: 'b' })).toThrow(/without a user/);
+    expect(() => readAddress('redis://one', { password: null as never })).toThrow(/password/);
+  });
 });

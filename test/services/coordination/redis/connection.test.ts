@@ -164,3 +164,30 @@ it('an error keeps no arguments of its command', () => {
   );
   expect(error.message + JSON.stringify(error.cause)).not.toContain('secret');
 });
+
+it('a right that the script misses is a lasting error', async () => {
+  const { client, script } = open();
+  script.mockRejectedValue(new Error('NORIGHT ZADD; script: 0f'));
+  await expect(client.run([])).rejects.toMatchObject({
+    code: 'unauthorized',
+    message: expect.stringContaining('ZADD'),
+  });
+});
+
+it('a server with safe settings has no risks', async () => {
+  const { client, clients } = open();
+  await client.run([]);
+  vi.spyOn(clients[0]!, 'info').mockResolvedValue('maxmemory:9\nmaxmemory_policy:noeviction\naof_enabled:1' as never);
+  expect(await client.risks('jobs')).toEqual([]);
+});
+
+it('a connection that has ended before it is handed over takes no calls', async () => {
+  const connection = new Connection(async () => ({ status: 'end', once() {} }) as never);
+  await expect(connection.run(undefined, async () => {})).rejects.toMatchObject({ outcome: 'failed' });
+  expect(connection.takesCalls).toBe(false);
+});
+
+it('a connection for one question ends when its caller gives up', async () => {
+  const caller = new AbortController();
+  expect(await briefly(caller.signal, async (signal) => (caller.abort(), signal.aborted))).toBe(true);
+});

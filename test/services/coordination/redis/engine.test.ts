@@ -1,8 +1,10 @@
 import { EventEmitter } from 'node:events';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { readAddress } from '../../../../src/services/coordination/redis/address.js';
 import type { RedisClient } from '../../../../src/services/coordination/redis/connection.js';
 import { RedisEngine } from '../../../../src/services/coordination/redis/engine.js';
+import { storeError } from '../../../../src/services/coordination/redis/errors.js';
+import { Sentinels } from '../../../../src/services/coordination/redis/sentinels.js';
 import { VirtualTime } from '../../../virtual-time.js';
 
 const CLUSTER = 'redis+cluster://a:1';
@@ -37,7 +39,7 @@ function open(url = 'redis://a:1', ...replies: Reply[]) {
     }
 
     connect = () => this.call('connect');
-    disconnect = () => this.emit('end');
+    disconnect = vi.fn(() => this.emit('end'));
     subscribe = () => this.call('SUBSCRIBE');
     get = () => this.call('GET');
     info = () => this.call('INFO');
@@ -67,7 +69,7 @@ function open(url = 'redis://a:1', ...replies: Reply[]) {
     pollMs: 1000,
   });
   const put = (): Promise<bigint> => time.settled(engine.put('k', '', {}));
-  return { engine, put, clients, hosts, sent, answers };
+  return { time, engine, put, clients, hosts, sent, answers };
 }
 
 describe('the script', () => {
@@ -211,4 +213,118 @@ it.each([
 
 it('Redis promises nothing that a failover breaks', () => {
   expect(open().engine.caps).toMatchObject({ fencing: 'none', linearizable: false, keepsTtl: false });
+});
+
+it('reads an entry, a count and a predecessor', async () => {
+  const { engine, sent } = open(undefined, ['3 s v'], [], ['12'], ['q/a', '6 s ann'], []);
+  expect([await engine.get('a'), await engine.get('b')]).toMatchObject([{ key: 'a', revision: 3n, text: 'v' }, null]);
+  expect(await engine.count('q/')).toBe(12);
+  expect([await engine.previous('q/', 8n), await engine.previous('q/', 6n)]).toMatchObject([{ key: 'q/a' }, null]);
+  expect(sent.map(String)).toEqual(['get,a', 'get,b', 'count,q/', 'previous,q/,8', 'previous,q/,6']);
+});
+
+it('sends just the bytes of a view, as a buffer', async () => {
+  const { engine, sent } = open();
+  await engine.put('k', Uint8Array.of(1, 255, 0, 4).subarray(1, 3), {});
+  expect(sent[0]![2]).toStrictEqual(Buffer.of(255, 0));
+});
+
+it('wakes a watch by a hint about a later change of its keys', async () => {
+  const { time, engine, clients } = open();
+  const woken = vi.fn();
+  void engine.changed('a/', { entries: [], revision: 7n }, new AbortController().signal).then(woken);
+  await time.clock.run(0);
+  const counts = [];
+  for (const hint of ['7 a/x', '8 b/x', '9 a/x']) {
+    for (const client of clients) client.emit('message', '', hint);
+    await time.clock.run(0);
+    counts.push(woken.mock.calls.length);
+  }
+  expect(counts).toEqual([0, 0, 1]);
+});
+
+it.each(['NOPERM info', 'ERR unknown command'])('knows no eviction policy after "%s"', async (message) => {
+  const { engine, answers } = open();
+  answers['a INFO'] = new Error(message);
+  expect(await engine.evictionPolicy()).toBeNull();
+});
+
+describe('the search for the primary', () => {
+  const denied = new Error('NOPERM no');
+  const lost = new Error('Connection is closed.');
+
+  it.each([
+    ['the user may not list slots', CLUSTER, { 'a CLUSTER': denied }],
+    ['the slot is still being moved', CLUSTER, { 'a GET': new Error('ASK 1 b:1') }],
+    ['only one sentinel knows it', SENTINELS, { 's1 SENTINEL': null, 's2 SENTINEL': lost }],
+    ['it names its role in a map', SENTINELS, { 'a HELLO': { id: 1, role: 'master' } }],
+  ])('succeeds when %s', async (_, url, given) => {
+    const { put, hosts, answers } = open(url);
+    Object.assign(answers, given);
+    await put();
+    expect(hosts).toEqual(['a']);
+  });
+
+  it.each([
+    ['unavailable', CLUSTER, { 'a CLUSTER': lost }],
+    ['unauthorized', CLUSTER, { 'a GET': denied }],
+    ['unavailable', SENTINELS, { 'a HELLO': lost }],
+    ['wrong-server', SENTINELS, { 's1 SENTINEL': null, 's2 SENTINEL': null, 's3 SENTINEL': null }],
+    ['unavailable', SENTINELS, { 's1 SENTINEL': null, 's2 SENTINEL': lost, 's3 SENTINEL': denied }],
+  ])('fails a write as %s and not sent, at %s with %j', async (code, url, given) => {
+    const { put, answers } = open(url);
+    Object.assign(answers, given);
+    await expect(put()).rejects.toMatchObject({ code, outcome: 'failed' });
+  });
+
+  it.each([
+    ['NOAUTH log in', ['redis://s:1', 'redis://me:pw@s:1']],
+    ['Connection is closed.', ['redis://s:1']],
+  ])('tries a sentinel that says "%s" at %j', async (message, urls) => {
+    const dial = vi.fn((_url: string) => Promise.reject(storeError(new Error(message), 'failed')));
+    const address = readAddress('redis+sentinel://me:pw@s:1/main', {});
+    const sentinels = new Sentinels({ address, dial, clock: new VirtualTime().clock, report() {}, onFailover() {} });
+    await expect(sentinels.locate(new AbortController().signal)).rejects.toThrow(message);
+    expect(dial.mock.calls.map(([url]) => url)).toEqual(urls);
+  });
+});
+
+it.each([
+  [CLUSTER, []],
+  [SENTINELS, []],
+  [CLUSTER, [new Error('ASK 1 b:1')]],
+])('a write to %s whose answer is lost is not repeated, after the redirects %s', async (url, redirects) => {
+  await expect(open(url, ...redirects, new Error('Connection is closed.')).put()).rejects.toMatchObject({
+    outcome: 'unknown',
+  });
+});
+
+it('keeps the connection to an importing node, until it ends or another node imports', async () => {
+  const { put, clients } = open(
+    CLUSTER,
+    ...['b', 'b', 'b', 'c'].flatMap((host) => [new Error(`ASK 1 ${host}:1`), ['', '7']]),
+  );
+  await put();
+  await put();
+  clients.at(-1)!.disconnect();
+  await put();
+  await put();
+  expect(clients.map(({ host }) => host).filter((host) => host !== 'a')).toEqual(['b', 'b', 'c']);
+  expect(clients.at(-2)!.disconnect).toHaveBeenCalled();
+});
+
+it.each(['main b 1 a 1', 'nonsense'])('keeps its connection after a sentinel says "%s"', async (message) => {
+  const { put, clients } = open(SENTINELS);
+  await put();
+  clients[0]!.emit('message', '', message);
+  expect(clients.find(({ host }) => host === 'a')!.disconnect).not.toHaveBeenCalled();
+});
+
+it('leaves no connection after its close, even if a failover is announced then', async () => {
+  const { time, engine, put, clients } = open(SENTINELS);
+  await put();
+  await engine.close();
+  clients[0]!.emit('message', '', 'main a 1 b 1');
+  await time.clock.run(0);
+  for (const { disconnect } of clients) expect(disconnect).toHaveBeenCalled();
 });

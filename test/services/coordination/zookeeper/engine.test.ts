@@ -1,6 +1,8 @@
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { Mutex, type CoordinationStore } from '../../../../src/entries/coordination.js';
 import { VirtualClock } from '../../../../src/entries/testing.js';
+import { ZooKeeperEngine } from '../../../../src/services/coordination/zookeeper/engine.js';
+import { Paths } from '../../../../src/services/coordination/zookeeper/paths.js';
 import { FakeZooKeeper } from '../../../engines/fake-zookeeper.js';
 import { VirtualTime } from '../../../virtual-time.js';
 import { onFakeZooKeeper } from '../on-mocks.js';
@@ -149,5 +151,57 @@ describe('an empty folder', () => {
       isThere.push(server.tree.nodes.has('/apps/shop/+a'));
     }
     expect(isThere).toEqual([true, true, false]);
+  });
+});
+
+describe('the engine itself', () => {
+  function openEngine() {
+    const clock = new VirtualClock();
+    const settings = { callTimeoutMs: 1000, tls: null, user: null, servers: 'mock', report() {} };
+    const engine = new ZooKeeperEngine({
+      ...settings,
+      clock,
+      library: new FakeZooKeeper(clock),
+      paths: new Paths('/r'),
+    });
+    onTestFinished(() => engine.close());
+    return { clock, engine, signal: new AbortController().signal };
+  }
+
+  it('writes no lasting key for a session that has ended', async () => {
+    const { engine } = openEngine();
+    const { id, end } = await engine.openSession(5000);
+    await end();
+    await expect(engine.put('a', '', { session: id })).rejects.toMatchObject({ code: 'session-lost' });
+  });
+
+  it('notices a write between a listing and its watch', async () => {
+    const { clock, engine, signal } = openEngine();
+    for (const key of ['a', 'b', 'c']) await engine.put(key, '', {});
+    const known = await engine.list('');
+    await engine.put('b', 'new', {});
+    const woken = vi.fn();
+    void engine.changed('', known, signal).then(woken);
+    await clock.run(0);
+    expect(woken).toHaveBeenCalled();
+  });
+
+  it('wakes all watches of a folder, and no other', async () => {
+    const { clock, engine, signal } = openEngine();
+    const woken: string[] = [];
+    for (const prefix of ['a/', 'b/', 'a/'])
+      void engine.changed(prefix, await engine.list(prefix), signal).then(() => woken.push(prefix));
+    await clock.run(0);
+    await engine.put('a/x', '', {});
+    await clock.run(0);
+    expect(woken).toEqual(['a/', 'a/']);
+  });
+
+  it('finds a new predecessor of a revision that was still to come', async () => {
+    const { engine } = openEngine();
+    for (const key of ['q/a', 'q/b', 'q/c']) {
+      await engine.put(key, '', {});
+      expect(await engine.previous('q/', 2n ** 60n)).toMatchObject({ key });
+    }
   });
 });

@@ -109,3 +109,40 @@ it.each([
   run.mockRejectedValue(new Error(words));
   await expect(engine.add([])).rejects.toMatchObject({ code });
 });
+
+const ROW = ['a', 'k', 2, 'dead', 3, 4, 5, 6, 7, 8, 0, 'in', 'meta'];
+const READ = expect.objectContaining(JOB);
+
+it.each<[string, (engine: RedisJobEngine, options: { signal: AbortSignal }) => Promise<unknown>, unknown, unknown]>([
+  ['get,q,a', (engine, options) => engine.get('q', 'a', options), ROW, READ],
+  ['get,q,b', (engine, options) => engine.get('q', 'b', options), null, null],
+  [
+    'list,q,dead,x,7',
+    (engine, options) => engine.list('q', { state: 'dead', after: 'x', limit: 7 }, options),
+    [[ROW], 'y'],
+    { jobs: [READ], next: 'y' },
+  ],
+  [
+    'child_outcomes,q,a,3',
+    (engine, options) => engine.childOutcomes('q', 'a', 3, options),
+    [['dead', 'o']],
+    [{ state: 'dead', outcome: 'o' }],
+  ],
+  ['queues', (engine, options) => engine.queues(options), ['q'], ['q']],
+  ['set_paused,q,1', (engine, options) => engine.setPaused('q', true, options), null, undefined],
+  ['set_paused,q,0', (engine, options) => engine.setPaused('q', false, options), null, undefined],
+  ['retry,q,b,a', (engine, options) => engine.retry('q', ['b', 'a'], options), [null, 1], [false, true]],
+  ['remove,q,b,a', (engine, options) => engine.remove('q', ['b', 'a'], options), [1, null], [true, false]],
+  [
+    'schedules,q,n',
+    (engine, options) => engine.schedules('q', 'n', options),
+    [9, [['n', 't']]],
+    { now: 9, schedules: [{ name: 'n', text: 't' }] },
+  ],
+])('sends %s with its signal, and reads the reply', async (text, call, reply, result) => {
+  const { run, engine, sent, options } = open();
+  run.mockResolvedValue(reply);
+  expect(await call(engine, options)).toEqual(result);
+  expect(sent()).toBe(text);
+  expect(run.mock.lastCall![1]).toBe(options.signal);
+});

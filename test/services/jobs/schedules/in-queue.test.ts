@@ -488,3 +488,12 @@ describe('the stored text', () => {
     expect(await replica().unschedule('s')).toBe(true);
   });
 });
+
+it('removes a schedule that another replica changes at the same time', async () => {
+  const { replica, changes } = world();
+  const queue = replica();
+  await queue.schedule('s', { everyMs: HOUR });
+  changes.mockResolvedValueOnce(false);
+  expect(await queue.unschedule('s')).toBe(true);
+  expect(await queue.schedules()).toEqual([]);
+});

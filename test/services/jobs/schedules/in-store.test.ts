@@ -194,3 +194,47 @@ it('refuses bad input before it stores anything', async () => {
   await expect(openSchedule(unfenced, 's', daily, handler)).rejects.toMatchObject({ code: 'no-fencing' });
   expect((await store.list('')).entries).toEqual([]);
 });
+
+describe('just before a write of the schedule', () => {
+  /** A schedule whose writes are: 1 its definition, 2 the first slot, 3 the start of the run, 4 its end. */
+  async function open(write: number, interfere: (other: CoordinationStore) => Promise<unknown>) {
+    const owners = new Owners();
+    const handler = vi.fn();
+    const onError = vi.fn();
+    let writes = 0;
+    const store = owners.open({
+      async put(key, value, conditions) {
+        if (key === 'schedules/s' && ++writes === write) await interfere(owners.open());
+        return owners.client().put(key, value, conditions);
+      },
+    });
+    const schedule = await openSchedule(store, 's', { everyMs: 1000 }, handler, { onError, log: () => {} });
+    const finish = async () => {
+      await owners.run(1800, 200);
+      await owners.settled(schedule.close());
+      return JSON.parse((await store.get('schedules/s'))?.text ?? 'null') as unknown;
+    };
+    return { schedule, handler, onError, finish };
+  }
+
+  it.each([1, 2, 3, 4])('another write makes it repeat write %i, and the slot runs once', async (write) => {
+    const { handler, onError, finish } = await open(write, async (other) =>
+      other.put('schedules/s', (await other.get('schedules/s'))?.text ?? ''),
+    );
+    expect(await finish()).toMatchObject({ last: 1000, open: [] });
+    expect(handler.mock.calls).toMatchObject([[{ slot: 1000, attempt: 1 }]]);
+    expect(onError).not.toHaveBeenCalled();
+  });
+
+  it.each([2, 3])('a removal is not undone by write %i, and nothing runs', async (write) => {
+    const { handler, finish } = await open(write, (other) => other.delete('schedules/s'));
+    expect(await finish()).toBeNull();
+    expect(handler).not.toHaveBeenCalled();
+  });
+
+  it('a close keeps the run from starting, and costs it no attempt', async () => {
+    const { schedule, handler, finish } = await open(3, async (): Promise<void> => void schedule.close());
+    expect(await finish()).toMatchObject({ open: [[1000, 1, 0]] });
+    expect(handler).not.toHaveBeenCalled();
+  });
+});

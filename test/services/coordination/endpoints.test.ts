@@ -1,0 +1,31 @@
+import { expect, it, vi } from 'vitest';
+import { deferred } from '../../../src/base/waiting/index.js';
+import { QuorateError } from '../../../src/entries/core.js';
+import { Endpoints } from '../../../src/services/coordination/requests/endpoints.js';
+
+const { signal } = new AbortController();
+const away = new QuorateError('unavailable', 'no route', { outcome: 'unknown' });
+
+it('a late failure does not lead away from the server that answers', async () => {
+  const endpoints = new Endpoints(['a', 'b', 'c']);
+  const late = deferred();
+  const asking = endpoints.ask(false, signal, () => late.promise);
+  await endpoints.ask(true, signal, async (url) => url === 'c' || Promise.reject(away));
+  late.reject(away);
+  await expect(asking).rejects.toBe(away);
+  expect(await endpoints.ask(true, signal, async (url) => url)).toBe('c');
+});
+
+it.each([
+  ['timeout', ['a', 'b', 'c'], [true, false, false]],
+  ['closed', ['a', 'b', 'c'], [false, false, false]],
+  ['timeout', ['a'], [false]],
+])('a request that is given up with %s is not repeated, and ends the watches at %j: %j', async (code, urls, ended) => {
+  const endpoints = new Endpoints(urls);
+  const watches = urls.map((url) => endpoints.untilSilent(url));
+  const attempt = vi.fn(() => Promise.reject(away));
+  await expect(endpoints.ask(true, AbortSignal.abort(new QuorateError(code, '')), attempt)).rejects.toBe(away);
+  expect(attempt).toHaveBeenCalledOnce();
+  expect(watches.map(({ aborted }) => aborted)).toEqual(ended);
+  expect(endpoints.untilSilent('a').aborted).toBe(false);
+});

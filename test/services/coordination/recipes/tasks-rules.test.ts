@@ -1,0 +1,138 @@
+import { describe, expect, it, vi } from 'vitest';
+import { Tasks } from '../../../../src/entries/coordination.js';
+import { QuorateError } from '../../../../src/entries/core.js';
+import type { TaskRecord } from '../../../../src/services/coordination/recipes/tasks/record.js';
+import { TaskRules } from '../../../../src/services/coordination/recipes/tasks/rules.js';
+import { TaskTable } from '../../../../src/services/coordination/recipes/tasks/table.js';
+import { Owners } from '../owners.js';
+import { forever, work } from './tasks-fixtures.js';
+
+const { signal } = new AbortController();
+
+/** The rules of a queue at the time 0. `write` stores a task as another process would. */
+function open() {
+  const owners = new Owners();
+  const store = owners.open();
+  const table = new TaskTable(store, 'jobs', () => {});
+  const times = { maxAttempts: 3, retryMs: 10, keepMs: 500, keepFailedMs: 900, lookMs: 100 };
+  const rules = new TaskRules(table, { ...times, random: () => 0, report() {} });
+  const write = async (id: string, fields: Partial<TaskRecord> = {}) => {
+    const record: TaskRecord = { id, input: null, state: 'waiting', attempts: 0, due: 0, ...fields };
+    return (await table.schedule(record, (await table.read(id))?.revision ?? 0n, signal))!;
+  };
+  return { owners, store, table, rules, write };
+}
+
+it.each([{ state: 'paused' }, { attempts: -1 }, { parts: 0.5 }, { parent: { part: 0 } }, { worker: 7 }])(
+  'a task with %j is malformed',
+  async (damage) => {
+    const { table, write } = open();
+    await write('a', damage as never);
+    await expect(table.read('a')).rejects.toMatchObject({ code: 'malformed' });
+  },
+);
+
+describe.each([
+  ['this run', '2', true],
+  ['an earlier version', undefined, true],
+  ['an earlier task with that id', '1', false],
+])('a part of %s', (_, run, belongs) => {
+  async function split() {
+    const queue = open();
+    await queue.write('a', { state: 'split', run: '2', parts: 9, due: 7000 });
+    return { ...queue, part: await queue.write('a/8', { state: 'done', parent: { id: 'a', part: 8, run } }) };
+  }
+
+  it(`is kept for its task: ${belongs}`, async () => {
+    const { table, rules, part } = await split();
+    await rules.look(table.reminderOf(part.record), signal);
+    expect(await table.has('a/8', signal)).toBe(belongs);
+    expect((await table.reminders(9)).map(({ due }) => due)).toEqual(belongs ? [500, 7000] : [7000]);
+  });
+
+  it(`is removed with its task, though the parts before it are gone: ${belongs}`, async () => {
+    const { table, rules } = await split();
+    await rules.remove('a', signal);
+    expect(await table.has('a/8', signal)).toBe(!belongs);
+  });
+});
+
+it('a task that changes during its removal is removed all the same', async () => {
+  const { table, rules, write } = open();
+  const earlier = await write('a');
+  await write('a', { attempts: 1 });
+  vi.spyOn(table, 'read').mockResolvedValueOnce(earlier);
+  expect(await rules.remove('a', signal)).toBe(true);
+  expect(await table.read('a')).toBeNull();
+});
+
+it.each(['running', 'done'] as const)('a late part does not restart a task that is %s', async (state) => {
+  const { table, rules, write } = open();
+  const task = await write('a', { state, parts: 3, partsOver: 3 });
+  await rules.gather('a', signal);
+  expect(await table.read('a')).toEqual(task);
+});
+
+it('a running task keeps its note for another worker that gives it up, but is not listed as failed', async () => {
+  const { store, table, write } = open();
+  const { record } = await write('a', { state: 'running' });
+  await table.givingUp(record, signal, async () => false);
+  await table.reviving(record, signal, async () => false);
+  expect(await table.markedFailed({})).toEqual(['a']);
+  expect(await new Tasks(store, 'jobs').failed()).toEqual([]);
+});
+
+describe('a worker', () => {
+  it.each([{ worker: 'other' }, { attempts: 2 }, null])(
+    'adds no parts once its task has changed to %j',
+    async (change) => {
+      const { owners, store, table, rules, write } = open();
+      const refused = vi.fn();
+      await write('a');
+      const stop = work(store, async (task) => {
+        await (change === null
+          ? rules.remove('a', signal)
+          : write('a', { ...(await table.read('a'))!.record, ...change, due: 7000 }));
+        await task.split([1]).catch(refused);
+      });
+      await owners.run(10);
+      await stop();
+      expect(refused.mock.calls).toMatchObject([[{ code: 'not-held' }]]);
+      expect(await table.read('a/0')).toBeNull();
+    },
+  );
+
+  it('keeps to its concurrency when mere looks find waiting tasks', async () => {
+    const { owners, store, table, write } = open();
+    for (const id of ['a', 'b', 'c']) await store.put(table.reminderOf((await write(id)).record).key, 'look');
+    const handler = vi.fn(forever);
+    work(store, handler, { concurrency: 2 });
+    await owners.run(10);
+    expect(handler).toHaveBeenCalledTimes(2);
+    await store.close();
+  });
+
+  it.each([
+    ['claim', 'running'],
+    ['failure', 'failed'],
+  ])('goes on with all tasks when the store refuses the %s of one', async (_, written) => {
+    const { owners, table, write } = open();
+    const refusals = [new QuorateError('unauthorized', 'no right')];
+    const store = owners.open({
+      async put(key, value, conditions) {
+        if (String(value).includes(`"${written}"`) && refusals.length > 0) throw refusals.pop()!;
+        return owners.client().put(key, value, conditions);
+      },
+    });
+    for (const id of ['a', 'b', 'c']) await write(id);
+    const stop = work(store, async ({ id }) => id !== 'a' || Promise.reject(new Error('no')), {
+      concurrency: 3,
+      maxAttempts: 1,
+    });
+    await owners.run(12_000, 400);
+    await stop();
+    const tasks = await Promise.all(['a', 'b', 'c'].map((id) => table.read(id)));
+    expect(refusals).toEqual([]);
+    expect(tasks.map((task) => task?.record.state)).toEqual(['failed', 'done', 'done']);
+  });
+});

@@ -1,0 +1,13 @@
+import { expect, it } from 'vitest';
+import { StoreTables } from '../../../../src/services/coordination/sql/tables.js';
+
+it.each(['postgres', 'mysql'] as const)('a write in %s ends no session whose renewal is under way', async (dialect) => {
+  const deleted: unknown[] = [];
+  const tables = new StoreTables(dialect, 't', async (text: string, [id]: readonly unknown[] = []) => {
+    if (text.includes('LEFT JOIN')) return ['a', 'renewing', 'c'].map((id) => ({ id, revision: 7 }));
+    if (text.startsWith('DELETE FROM t_entries')) deleted.push(id);
+    return id === 'renewing' && text.includes('SKIP LOCKED') ? [] : [{ id }];
+  });
+  expect(await tables.begin()).toBe(7n);
+  expect(deleted).toEqual(['a', 'c']);
+});

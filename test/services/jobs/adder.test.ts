@@ -1,0 +1,87 @@
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { QuorateError } from '../../../src/entries/core.js';
+import type { JobEngine, NewJob } from '../../../src/entries/jobs.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { Adder } from '../../../src/services/jobs/adder.js';
+import { Link } from '../../../src/services/jobs/link.js';
+import { newJob, newJobs } from './embedded/drafts.js';
+import { never } from './world.js';
+
+/** An adder on a mock of an engine, which knows no id. */
+function open(add: JobEngine['add']) {
+  const clock = new VirtualClock();
+  const states = vi.fn<JobEngine['states']>(async (_, ids) => ids.map(() => null));
+  const link = new Link('jobs', { name: 'mock', caps: {}, add, states, close: async () => {} } as never, {
+    clock,
+    timeoutMs: 1000,
+  });
+  onTestFinished(() => link.close(async () => {}));
+  const adder = new Adder(link);
+  /** What each call has ended with, by the id of its job. */
+  const ends: Record<string, unknown> = {};
+  const send = (...jobs: NewJob[]): Promise<void> => {
+    for (const job of jobs)
+      adder.add([job], Promise.resolve()).then(
+        ([isNew]) => (ends[job.id] = isNew),
+        ({ code }: QuorateError) => (ends[job.id] = code),
+      );
+    return new Promise((resolve) => setImmediate(resolve));
+  };
+  return { clock, adder, states, ends, send };
+}
+
+/** Refuses each request that has the job `j0`. */
+const refusing =
+  (code: string): JobEngine['add'] =>
+  async (jobs) => {
+    if (jobs.some(({ id }) => id === 'j0')) throw new QuorateError(code, 'refused');
+    return jobs.map(() => true);
+  };
+
+it.each(['unauthorized', 'conflict'])('gives each caller of a request a lasting %s error', async (code) => {
+  const { send, ends } = open(refusing(code));
+  await send(...newJobs(3));
+  expect(ends).toEqual({ j0: code, j1: code, j2: code });
+});
+
+it.each<[string, Partial<NewJob>]>([
+  ['is smaller', { input: '' }],
+  ['has another maxJobs', { maxJobs: 2e6 }],
+  ['has children', { children: { group: 'g', jobs: [newJob('child')] } }],
+])('after a full queue, still sends a job that %s', async (_, difference) => {
+  const { send, ends } = open(refusing('queue-full'));
+  await send(...newJobs(3, (at) => ({ input: 'x'.repeat(9000), ...(at === 2 && difference) })));
+  expect(ends).toEqual({ j0: 'queue-full', j1: 'queue-full', j2: true });
+});
+
+it('after a full queue, sends the other jobs if their ids cannot be looked up', async () => {
+  const { send, ends, states } = open(refusing('queue-full'));
+  states.mockRejectedValue(new Error('away'));
+  await send(...newJobs(3));
+  expect(ends).toEqual({ j0: 'queue-full', j1: true, j2: true });
+});
+
+it('holds back the keys of the children of a job that waits for a transaction, but no job without a key', async () => {
+  const { send, ends } = open((jobs, options) => (options?.givesWay ? refusing('conflict')(jobs) : never()));
+  await send(newJob('j0', { children: { group: 'g', jobs: [newJob('child', { key: 'k' })] } }));
+  await send(newJob('same', { key: 'k' }), newJob('none'), newJob('elsewhere', { queue: 'r', key: 'k' }));
+  expect(ends).toEqual({ none: true, elsewhere: true });
+});
+
+it('says unknown when the time of a caller ends after its job was sent', async () => {
+  const { clock, adder } = open(never);
+  const checked = new Promise<void>((resolve) => clock.after(500, resolve));
+  const ended = adder.add(newJobs(1), checked).catch((error: unknown) => error);
+  for (const ms of [500, 601]) await clock.run(ms);
+  expect(await ended).toMatchObject({ code: 'timeout', outcome: 'unknown' });
+});
+
+it('has no room while 100,000 jobs wait, and has it again once they have left', async () => {
+  const { clock, adder } = open(never);
+  const leaving = adder.add(new Array<NewJob>(99_999).fill(newJob('a')), Promise.reject(new Error('invalid')));
+  adder.checkRoom();
+  const last = adder.add(newJobs(1), Promise.reject(new Error('invalid')));
+  expect(() => adder.checkRoom()).toThrow(/unsent jobs/);
+  await Promise.allSettled([leaving, last, clock.run(0)]);
+  adder.checkRoom();
+});

@@ -1,0 +1,62 @@
+import { expect, it, vi } from 'vitest';
+import { QuorateError } from '../../../../src/entries/core.js';
+import { VirtualClock } from '../../../../src/entries/testing.js';
+import { EmbeddedEngine } from '../../../../src/services/jobs/embedded/engine.js';
+import { MemoryAccess } from '../../../../src/services/jobs/embedded/memory.js';
+import { jobsState } from '../../../../src/services/jobs/embedded/state.js';
+import { away } from '../world.js';
+import { claimOf, newJobs } from './drafts.js';
+
+/** An engine with three jobs that are too large for the result of a command. */
+async function open() {
+  const clock = new VirtualClock(0, 1.8e12);
+  const access = new MemoryAccess(jobsState(), clock);
+  const engine = new EmbeddedEngine(access, clock);
+  await engine.add(newJobs(3, () => ({ input: 'x'.repeat(6000) })));
+  return { clock, access, engine, calls: access.with({}) };
+}
+
+it('reads large jobs after their claim, without those that were removed or taken over meanwhile', async () => {
+  const { clock, engine, calls } = await open();
+  const { claimed } = calls;
+  vi.spyOn(calls, 'claimed').mockImplementationOnce(async (...args) => {
+    clock.advance(60_000);
+    await engine.claim('q', claimOf('theirs'));
+    await engine.remove('q', ['j2']);
+    return claimed(...args);
+  });
+  expect((await engine.claim('q', claimOf('ours', { maxJobs: 3 }))).jobs).toMatchObject([{ id: 'j1' }]);
+});
+
+it('says unknown when the jobs of a claim cannot be read', async () => {
+  const { engine, calls } = await open();
+  vi.spyOn(calls, 'claimed').mockRejectedValue(away('failed'));
+  await expect(engine.claim('q', claimOf('c', { maxJobs: 3 }))).rejects.toMatchObject({ outcome: 'unknown' });
+});
+
+it('lists on after an empty page that is not the last', async () => {
+  const { engine, calls } = await open();
+  vi.spyOn(calls, 'page').mockResolvedValueOnce({ jobs: [], next: 'j1' });
+  expect((await engine.list('q', { state: 'waiting', after: null, limit: 9 })).jobs).toMatchObject([{ id: 'j2' }]);
+});
+
+it('rejects with the very reason of a signal', async () => {
+  const { engine } = await open();
+  const reason = new QuorateError('session-expired', 'of the caller');
+  await expect(engine.queues({ signal: AbortSignal.abort(reason) })).rejects.toBe(reason);
+});
+
+it('ends all watches when it is closed, and begins no other', async () => {
+  const { engine, access } = await open();
+  const watch = vi.spyOn(access, 'watch');
+  for (const queue of ['a', 'b', 'c']) engine.watch(queue, 'ready', () => {});
+  await engine.close();
+  engine.watch('d', 'ready', () => {});
+  expect(watch.mock.calls.map(([, , { signal }]) => signal?.aborted)).toEqual([true, true, true]);
+});
+
+it('keeps its time when the clock goes back', async () => {
+  const { engine, clock } = await open();
+  vi.spyOn(clock, 'wall').mockReturnValue(1.7e12);
+  expect((await engine.schedules('q', null)).now).toBe(1.8e12);
+});

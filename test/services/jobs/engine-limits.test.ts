@@ -1,0 +1,94 @@
+import { beforeEach, describe, expect, it } from 'vitest';
+import type { JobEngine } from '../../../src/entries/jobs.js';
+import { memoryJobs } from '../../../src/entries/jobs/embedded.js';
+import { sqlJobs } from '../../../src/entries/jobs/sql.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { idsOf, JobBench, numbers } from '../../../src/tools/testing/conformance/job-bench.js';
+import { sqliteAt } from './sql/bench.js';
+
+/** The third of these passes the size of an answer. */
+const LARGE = 'x'.repeat(700_000);
+
+describe.each<[string, (clock: VirtualClock) => JobEngine]>([
+  ['the embedded engine', (clock) => memoryJobs({ clock }).engine],
+  ['SQLite', (clock) => sqlJobs({ database: sqliteAt(clock) }).engine],
+])('%s', (_, open) => {
+  let clock: VirtualClock;
+  let bench: JobBench;
+  beforeEach(() => {
+    clock = new VirtualClock(0, 1.8e12);
+    const engine = open(clock);
+    bench = new JobBench(engine, engine, 'q', { clock, patienceMs: 0 });
+    return () => engine.close();
+  });
+  const start = async (claim: Parameters<JobBench['claim']>[0] = {}) => idsOf((await bench.claim(claim)).jobs).join('');
+
+  it('ends a page and a claim with the job that passes the size of an answer', async () => {
+    await bench.add(...numbers(3).map((id) => ({ id, input: LARGE })), '3', '4');
+    expect((await bench.pages('waiting', 9)).map((page) => idsOf(page).join(''))).toEqual(['012', '34']);
+    expect([await start(), await start()]).toEqual(['012', '34']);
+  });
+
+  it('gives large outcomes of children in pages, and none for a missing parent', async () => {
+    await bench.add({ id: 'p', children: { group: 'g', jobs: bench.jobs(...numbers(4)) } });
+    for (const job of await bench.take(4))
+      await bench.settle(job, { type: 'done', outcome: job.id === '3' ? 'last' : LARGE });
+    expect((await bench.engine.childOutcomes('q', 'p', 0)).length).toBe(3);
+    expect(await bench.engine.childOutcomes('q', 'p', 3)).toEqual([{ state: 'done', outcome: 'last' }]);
+    expect(await bench.engine.childOutcomes('q', 'missing', 0)).toEqual([]);
+  });
+
+  it('fills only the places that concurrency leaves, also with later jobs of a key', async () => {
+    const limits = { concurrency: 3, keyConcurrency: 9 };
+    await bench.add(...numbers(7).map((id) => ({ id, key: `${Number(id) % 2}` })));
+    await start({ limits, maxJobs: 1 });
+    expect(await start({ limits })).toHaveLength(2);
+  });
+
+  it('starts the next job of a key by its priority, and not before it is due', async () => {
+    await bench.add({ id: 'a', key: 'k' }, 'b', { id: 'c', key: 'k', priority: 5 }, { id: 'd', key: 'k', delayMs: 9 });
+    expect(await start({ limits: { keyConcurrency: 9 } })).toBe('acb');
+  });
+
+  it('frees a held job when the limit of its key rises', async () => {
+    await bench.add(...numbers(4).map((id) => ({ id, key: 'k' })));
+    expect([await start(), await start(), await start({ limits: { keyConcurrency: 3 } })]).toEqual(['0', '', '12']);
+  });
+
+  it('takes no more lost jobs than a claim asks for', async () => {
+    await bench.add('a', 'b', 'c');
+    await start({ ttlMs: 5 });
+    clock.advance(5);
+    expect([await start({ maxJobs: 2 }), await start()]).toEqual(['ab', 'c']);
+  });
+
+  it('waits for the first of several lost jobs whose keys have used up their rates', async () => {
+    const claim = { ttlMs: 5, limits: { keyRate: { limit: 1, windowMs: 100 } } };
+    for (const id of ['a', 'b', 'c']) {
+      await bench.add({ id, key: id });
+      await start(claim);
+      clock.advance(10);
+    }
+    expect(await bench.claim(claim)).toEqual({ jobs: [], nextInMs: 70 });
+  });
+
+  it('starts nothing for a repeated claim in a paused queue', async () => {
+    await bench.add('a');
+    await bench.engine.setPaused('q', true);
+    expect(await start({ isRepeat: true })).toBe('');
+  });
+
+  it('wakes the queue of each parent whose child ends', async () => {
+    const woken = new Set<string>();
+    for (const id of ['a', 'b', 'c']) {
+      await bench.add({ id, queue: id, children: { group: id, jobs: bench.jobs(id) } });
+      bench.engine.watch(id, 'ready', () => void woken.add(id));
+    }
+    const children = await bench.take(3);
+    await clock.run(0);
+    woken.clear();
+    await bench.finish(children);
+    await clock.run(0);
+    expect(woken).toEqual(new Set(['a', 'b', 'c']));
+  });
+});

@@ -1,0 +1,35 @@
+import { expect, it } from 'vitest';
+import { checkDefinition } from '../../../../src/services/jobs/schedules/definition.js';
+import { advance, redefine } from '../../../../src/services/jobs/schedules/plan.js';
+import { timingOf } from '../../../../src/services/jobs/schedules/timing.js';
+
+const stored = redefine('s', null, checkDefinition({ everyMs: 100 }), 0).record!;
+
+/** Gives a stored schedule other times, at the time 950. */
+const retime = (changes: object) =>
+  redefine('s', JSON.stringify({ ...stored, ...changes }), checkDefinition({ everyMs: 400 }), 950);
+
+it.each([
+  ['was never due again', { next: null }, { next: 1200, missed: 0 }],
+  ['still has a slot from before its last change', { since: 750 }, { next: 900, missed: 2 }],
+  ['has an unknown zone', { definition: { cron: '* * * * *', zone: 'Mars/Base' } }, { next: 100, missed: 0 }],
+])('changes the times of a schedule that %s', (_, changes, record) => {
+  expect(retime(changes).record).toMatchObject(record);
+});
+
+it.each([
+  { format: 0 },
+  { format: '2' },
+  { next: 9e15 },
+  { open: {} },
+  { open: [[-1, 1]] },
+  { open: [[1]] },
+  { replaced: [1] },
+])('replaces a schedule with %j as damaged', (damage) => {
+  expect(retime(damage)).toMatchObject({ record: { next: 1200 }, warning: { code: 'malformed' } });
+});
+
+it('plans no slot before the last change, when the clock has gone back', () => {
+  const step = advance({ ...stored, since: 750 }, timingOf({ everyMs: 100 }), { now: 350, startedAt: 0, maxRuns: 9 });
+  expect(step).toMatchObject({ slots: [100], record: { next: 800 } });
+});

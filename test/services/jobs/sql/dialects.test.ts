@@ -1,0 +1,231 @@
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { VirtualClock } from '../../../../src/entries/testing.js';
+import { add } from '../../../../src/services/jobs/sql/add.js';
+import { tidy } from '../../../../src/services/jobs/sql/changes.js';
+import { reclaim, start } from '../../../../src/services/jobs/sql/claim.js';
+import { Session } from '../../../../src/services/jobs/sql/session.js';
+import { SqlEngine } from '../../../../src/services/jobs/sql/sql-engine.js';
+import { DELAYED, DONE, READY, RUNNING, schemaOf } from '../../../../src/services/jobs/sql/tables.js';
+import { claimOf, newJob, newJobs } from '../embedded/drafts.js';
+
+type Answer = readonly [statement: RegExp, rows: object[] | ((values: readonly unknown[]) => object[])];
+
+const HEAD = {
+  now: 100,
+  size: 0,
+  parts: 1,
+  ready: null,
+  due: null,
+  throttled: null,
+  over_throttled: null,
+  lease: null,
+  running: 0,
+};
+const ADDING = { isForeign: false, lastSizes: new Map<string, number>(), onUntidy: () => {} };
+const FAMILY = newJob('p', { children: { group: 'g', jobs: [newJob('c')] } });
+
+const rowOf = (id: string, seq: number, more: object = {}) => ({
+  path: `q/${id}`,
+  seq,
+  parent: null,
+  family: null,
+  ...more,
+});
+const failWith = (marks: object): never => {
+  throw Object.assign(new Error('refused'), marks);
+};
+
+/** An engine on a mock of a server. Each statement gets the first answer that matches it. */
+function open(dialect: 'postgres' | 'mysql', ...answers: Answer[]) {
+  const statements: { text: string; values: readonly unknown[] }[] = [];
+  answers.push([/ AS now/, [HEAD]]);
+  const session = new Session(dialect, 't', async (text: string, values: readonly unknown[] = []) => {
+    statements.push({ text, values });
+    const rows = answers.find(([pattern]) => pattern.test(text))?.[1] ?? [];
+    return typeof rows === 'function' ? rows(values) : rows;
+  });
+  const database = { dialect, clock: new VirtualClock(), connection: async () => [] };
+  const engine = new SqlEngine({ database: database as never, listen: undefined }, 't');
+  onTestFinished(() => engine.close());
+  const mock = (way: 'read' | 'alone' | 'transaction') =>
+    vi
+      .spyOn(engine.access, way)
+      .mockImplementation((_: unknown, work: (session: Session) => Promise<unknown>) => work(session));
+  const sent = (pattern: RegExp) => statements.filter(({ text }) => pattern.test(text));
+  return { engine, session, sent, read: mock('read'), alone: mock('alone'), transaction: mock('transaction') };
+}
+
+describe('adding in PostgreSQL', () => {
+  it('calls only the inserted jobs new, and needs a transaction only for children', async () => {
+    const { engine, transaction } = open('postgres', [/^WITH added/, [rowOf('j1', 1)]]);
+    expect(await engine.add(newJobs(3))).toEqual([false, true, false]);
+    expect(transaction).not.toHaveBeenCalled();
+    await engine.add([newJob('a'), FAMILY]);
+    expect(transaction).toHaveBeenCalledOnce();
+  });
+
+  it('takes back the children of a parent that was there already', async () => {
+    const { engine, sent } = open('postgres', [/^WITH added|WHERE path IN/, [rowOf('c', 7)]]);
+    expect(await engine.add([FAMILY])).toEqual([false]);
+    expect(sent(/^DELETE +FROM t_jobs WHERE seq IN \(7\)/)).toHaveLength(1);
+    expect(sent(/^INSERT INTO t_sizes.*\(-1\)/)).toMatchObject([{ values: ['q'] }]);
+    expect(sent(/^INSERT INTO t_children/)).toEqual([]);
+  });
+
+  it('does not refuse a known id in a full queue', async () => {
+    const { engine } = open('postgres', [/AS size/, [{ ...HEAD, size: 3 }]], [/WHERE path IN/, [rowOf('a', 1)]]);
+    expect(await engine.add([newJob('a', { maxJobs: 3 })])).toEqual([false]);
+  });
+
+  it.each([true, false])("treats settings by whether the transaction is the user's: %s", async (isForeign) => {
+    const { session, sent } = open('postgres');
+    await add(session, newJobs(1), { ...ADDING, isForeign });
+    expect(sent(/lock_timeout/)).toHaveLength(isForeign ? 0 : 1);
+    expect(sent(/serializable/)).toHaveLength(isForeign ? 1 : 0);
+  });
+
+  it('goes by the last known size in a serializable transaction, and has it refreshed', async () => {
+    const { session } = open('postgres', [/AS size/, [{ ...HEAD, parts: null }]]);
+    const adding = { isForeign: true, lastSizes: new Map([['q', 3]]), onUntidy: vi.fn() };
+    await expect(add(session, [newJob('a', { maxJobs: 3 })], adding)).rejects.toMatchObject({ code: 'queue-full' });
+    expect(adding.onUntidy).toHaveBeenCalledWith('q');
+  });
+
+  it.each([
+    [true, '55P03', 'conflict'],
+    [false, '55P03', '55P03'],
+    [true, '40P01', '40P01'],
+  ])('with givesWay %s reports the error %s as %s', async (givesWay, code, reported) => {
+    const { engine } = open('postgres', [/^WITH added/, () => failWith({ code })]);
+    await expect(engine.add(newJobs(1), { givesWay })).rejects.toMatchObject({ code: reported });
+  });
+});
+
+describe('a claim in PostgreSQL', () => {
+  it.each([
+    { concurrency: 2 },
+    { keyConcurrency: 2 },
+    { rate: { limit: 1, windowMs: 9 } },
+    { keyRate: { limit: 1, windowMs: 9 } },
+  ])('with the limits %j waits for the lock of its queue', async (limits) => {
+    const { engine, alone, sent } = open('postgres', [/AS paused/, [{ ...HEAD, ready: 1 }]]);
+    await engine.claim('q', claimOf('c', { limits }));
+    expect(alone).not.toHaveBeenCalled();
+    expect(sent(/FROM t_queues .* FOR UPDATE$/)).toHaveLength(1);
+  });
+
+  it.each([
+    [true, 0],
+    [false, 1],
+  ])('whose statement says isPlain %s needs %i transactions', async (isPlain, count) => {
+    const answer = JSON.stringify({ isOpen: true, isPlain, order: [], waitMs: null });
+    const { engine, transaction } = open('postgres', [/^WITH seen/, [{ answer }]]);
+    expect(await engine.claim('q', claimOf('c'))).toEqual({ jobs: [], nextInMs: null });
+    expect(transaction).toHaveBeenCalledTimes(count);
+  });
+
+  it('starts nothing in a queue that was paused after the first look', async () => {
+    const { session, sent } = open('postgres', [/AS paused/, [{ ...HEAD, ready: 1, paused: 1 }]]);
+    expect(await start(session, 'q', claimOf('c'))).toEqual({ entries: [], nextInMs: null });
+    expect(sent(/UPDATE/)).toEqual([]);
+  });
+
+  it('that is repeated renews only the jobs that it still has once they are locked', async () => {
+    const rows = ['a', 'b', 'c', 'd'].map((id, seq) => rowOf(id, seq, { claim: 'ours', stage: RUNNING }));
+    const locked = [{ ...rows[0], claim: 'theirs' }, { ...rows[1], stage: READY }, { ...rows[2] }];
+    const { session } = open('postgres', [/FOR UPDATE$/, locked], [/AND claim =/, rows]);
+    expect(await reclaim(session, 'q', claimOf('ours'))).toMatchObject([{ path: 'q/c' }]);
+  });
+
+  it('leaves out a job that another claim took after the commit', async () => {
+    const rows = ['a', 'b', 'c'].map((id, seq) => rowOf(id, seq, { claim: 'ours', stage: RUNNING }));
+    const later = rows.with(1, rowOf('b', 1, { claim: 'theirs' }));
+    const { engine, read } = open('postgres', [/outcome, claim/, later], [/^SELECT seq/, rows]);
+    expect((await engine.claim('q', claimOf('ours', { isRepeat: true }))).jobs).toMatchObject([
+      { id: 'a' },
+      { id: 'c' },
+    ]);
+    expect(read.mock.lastCall![2]).toBe('unknown');
+  });
+});
+
+describe('settling in PostgreSQL', () => {
+  const settlements = [
+    { id: 'a', claim: 'x', type: 'renew', ttlMs: 30, progress: 'p' },
+    { id: 'b/"', claim: 'y', type: 'retry', delayMs: 7, isUncounted: true, checkpoint: 'c' },
+    { id: 'c', claim: 'z', type: 'done', outcome: 'o' },
+  ] as const;
+
+  it('sends each change under the path of its job', async () => {
+    const { engine, sent, transaction } = open('postgres', [
+      /^WITH given/,
+      settlements.map(({ id }, seq) => rowOf(id, seq)),
+    ]);
+    expect(await engine.settle('q', settlements)).toEqual([true, true, true]);
+    expect(JSON.parse(sent(/^WITH given/)[0]!.values[0] as string)).toEqual({
+      'q/a': { claim: 'x', progress: 'p', place: 0, uncounted: 0, stage: RUNNING, ms: 30 },
+      'q/b/"': { claim: 'y', checkpoint: 'c', place: 1, uncounted: 1, stage: DELAYED, ms: 7 },
+      'q/c': { claim: 'z', outcome: 'o', place: 2, uncounted: 0, stage: DONE, ms: 0 },
+    });
+    expect(transaction).not.toHaveBeenCalled();
+  });
+
+  it('leaves the rest to a transaction, whose loss has an unknown outcome', async () => {
+    const rest = [rowOf('c', 3, { claim: 'z', stage: RUNNING })];
+    const { engine, transaction } = open('postgres', [/^WITH given/, [rowOf('a', 1)]], [/FOR UPDATE$/, rest]);
+    expect(await engine.settle('q', settlements)).toEqual([true, false, true]);
+    expect(transaction.mock.lastCall![2]).toBe('unknown');
+  });
+});
+
+it('the notes and sizes of a queue are left to the transaction that has its lock', async () => {
+  const { session, sent } = open(
+    'postgres',
+    [/SKIP LOCKED/, []],
+    [/AS found/, [{ found: 1 }]],
+    [/AS paused/, [{ ...HEAD, notes: 1 }]],
+  );
+  expect(await tidy(session, 'q')).toBeUndefined();
+  await start(session, 'q', claimOf('c'));
+  expect(sent(/^SELECT \* FROM \(SELECT seq, line|t_sizes|INSERT/)).toEqual([]);
+});
+
+describe('in MySQL', () => {
+  it('only the jobs whose ids no other transaction took are added', async () => {
+    const reserve = (paths: readonly unknown[]) =>
+      paths.includes('q/j1') || paths.includes('q/j4') ? failWith({ errno: 1062 }) : [];
+    const { engine, sent } = open('mysql', [/^INSERT INTO t_ids/, reserve]);
+    expect(await engine.add(newJobs(5))).toEqual([true, false, true, true, false]);
+    expect(sent(/^INSERT INTO t_jobs/)[0]!.values.filter((value) => String(value).startsWith('q/'))).toEqual([
+      'q/j0',
+      'q/j2',
+      'q/j3',
+    ]);
+    expect(sent(/^INSERT INTO t_sizes.*,3\)/)).toHaveLength(1);
+  });
+
+  it('a deadlock is not taken for a repeated id', async () => {
+    const { engine } = open('mysql', [/^INSERT INTO t_ids/, () => failWith({ errno: 1213 })]);
+    await expect(engine.add(newJobs(1))).rejects.toMatchObject({ errno: 1213 });
+  });
+
+  it('a job is locked by its number, and read as it is then', async () => {
+    const { session, sent } = open(
+      'mysql',
+      [/by_path/, [rowOf('a', 1), rowOf('b', 2)]],
+      [/FOR UPDATE/, [rowOf('b', 2, { claim: 'new' })]],
+    );
+    expect([...(await session.find(['q/a', 'q/b'], 'wait')).values()]).toMatchObject([{ seq: 2, claim: 'new' }]);
+    expect(sent(/by_path.*FOR UPDATE/)).toEqual([]);
+  });
+
+  it('the id of a removed job is free again', async () => {
+    const { engine, sent } = open('mysql', [/^SELECT seq/, [rowOf('a', 1, { stage: DONE })]]);
+    await engine.remove('q', ['a']);
+    expect(sent(/^DELETE t_ids/)).toMatchObject([{ values: ['q/a'] }]);
+  });
+
+  it('ids are unique by a table of their own', () => {
+    expect(schemaOf('mysql', 't').join()).toMatch(/^(?!.*UNIQUE).*t_ids.*INDEX by_path/s);
+  });
+});
