@@ -132,6 +132,8 @@ function listening(original: Response, answers: AnswerWatch): object {
   const prototype = {
     get body(): ReadableStream | null {
       const response = this as unknown as Answered;
+      // A reader such as `text` has locked the stream, and ends the turn itself.
+      if (response[SUBSTITUTE] === undefined && response.bodyUsed) return Reflect.get(original, 'body', response);
       response[SUBSTITUTE] ??= substituteFor(response, original, answers);
       return response[SUBSTITUTE].body;
     },

@@ -193,3 +193,23 @@ describe('a POST that is answered with a redirect', () => {
     await expect(api.fetch('/', { method: 'POST' })).rejects.toMatchObject({ outcome });
   });
 });
+
+describe('the body of an answer', () => {
+  const open = () => balancedFetch({ servers: ['a'], fetch: fakeFetch(() => 200).fetch, clock: new VirtualClock() });
+
+  it('can be looked at after it was read', async () => {
+    await using api = open();
+    const response = await api.fetch('/');
+    expect(response.bodyUsed).toBe(false);
+    await response.text();
+    expect([response.body?.locked, response.bodyUsed]).toEqual([true, true]);
+    expect(inspect(response)).toContain('bodyUsed: true');
+  });
+
+  it('can be cloned after it was looked at', async () => {
+    await using api = open();
+    const response = await api.fetch('/');
+    expect(response.body?.locked).toBe(false);
+    expect(await Promise.all([response.clone().text(), response.text()])).toEqual(['by a', 'by a']);
+  });
+});
