@@ -318,3 +318,13 @@ it('a new weight moves keys as in a balancer that was made with it', () => {
   const made = new ConsistentHashing(['a', ['b', 2.5], 'c'], options);
   expect(KEYS.map((key) => changed.pick(key).node)).toEqual(KEYS.map((key) => made.pick(key).node));
 });
+
+it.each(['removed', 'down'])('a request that ends on a server that is %s makes no room on the others', (state) => {
+  const balancer = hashing(['a', 'b', 'c'], { maxInFlight: 1 });
+  const leases = balancer.nodes.map((node) => balancer.pickNode(node)!);
+  if (state === 'removed') balancer.remove('a');
+  else balancer.setAvailable('a', false);
+  expect(() => balancer.pick('key')).toThrow(OverloadedError);
+  leases[0]!.done();
+  expect(() => balancer.pick('key')).toThrow(OverloadedError);
+});

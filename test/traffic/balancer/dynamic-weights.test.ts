@@ -369,3 +369,42 @@ describe('ReportedWeights', () => {
     expect(balancer.weights.get('b')! / balancer.weights.get('a')!).toBeCloseTo(2, 12);
   });
 });
+
+describe('what an agent has said', () => {
+  it('gives no weight to a server that was configured with 0', () => {
+    const balancer = new Recorded();
+    const agents = new AgentWeights(balancer);
+    agents.add('a', 0);
+    agents.report('a', 'weight:50');
+    expect(balancer.weights.get('a')).toBe(0);
+    agents.add('a', 3);
+    expect(balancer.weights.get('a')).toBe(50);
+  });
+
+  it('is remembered for the last 10,000 servers that were removed', () => {
+    const balancer = new Recorded();
+    const agents = new AgentWeights(balancer);
+    for (let i = 0; i <= 10_000; i++) {
+      agents.add(`n${i}`);
+      if (i < 2) agents.report(`n${i}`, '50%');
+      agents.remove(`n${i}`);
+    }
+    agents.add('n0');
+    agents.add('n1');
+    expect([balancer.weights.get('n0'), balancer.weights.get('n1')]).toEqual([1, 0.5]);
+  });
+});
+
+it.each([
+  [99, 1.5],
+  [100, 1],
+])('a gap of expirationMs restarts the blackout: after %i ms the weight is %d', (now, weight) => {
+  const balancer = new Recorded(['a', 'b']);
+  const weights = new ReportedWeights(balancer, { blackoutMs: 10, expirationMs: 100 });
+  for (const at of [0, now]) {
+    weights.report('a', { requestsPerSecond: 30, utilization: 1 }, at);
+    weights.report('b', { requestsPerSecond: 10, utilization: 1 }, at);
+  }
+  weights.update(now);
+  expect(balancer.weights.get('a')).toBe(weight);
+});

@@ -134,3 +134,9 @@ describe('a herd of 100 clients before 20 servers', () => {
     expect(herd(together, 100, 5, 50)).toBe(4); // five servers have all 500
   });
 });
+
+it.each([...'bcdefg'])('finds %s when it is the only idle server of seven', (idle) => {
+  const balancer = new LeastOutstanding([...'abcdefg'], { random: () => 0 });
+  for (const node of balancer.nodes) if (node !== idle) balancer.pickNode(node);
+  expect(balancer.pick().node).toBe(idle);
+});

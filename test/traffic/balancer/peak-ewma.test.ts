@@ -55,3 +55,10 @@ describe('PeakEwma', () => {
     expect(pick.node).toBe(b.node);
   });
 });
+
+it('a new server whose first request is aborted at once is tried again', () => {
+  const balancer = new PeakEwma(['a', 'b'], { random: seededRandom(1), now: () => 0 });
+  balancer.pickNode('a')!.done();
+  balancer.pickNode('b')!.done({ aborted: true });
+  expect(balancer.pick().node).toBe('b');
+});

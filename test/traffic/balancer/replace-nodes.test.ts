@@ -14,6 +14,7 @@ import { ConnectionLimits, HealthGate, TwoLevels } from 'quorate/balancer/layers
 import { JumpHash, NginxRing } from 'quorate/hashing';
 import { HealthChecks } from 'quorate/health';
 import { VirtualClock } from 'quorate/testing';
+import { replaceValidNodes } from '../../../src/traffic/balancer/replace-nodes.js';
 import { key, limited, make } from './replace-nodes-fixtures.js';
 
 describe('replaceNodes', () => {
@@ -139,4 +140,11 @@ describe('Requests in flight', () => {
     replaceNodes(balancer, ['a', 'b']);
     expect(() => balancer.pick()).toThrow(OverloadedError);
   });
+});
+
+it('a list that is too long is refused as a whole, also where invalid entries are skipped', async () => {
+  await using checks = new HealthChecks({ check: () => {}, maxNodes: 2, clock: new VirtualClock() });
+  checks.add('a');
+  expect(() => replaceValidNodes(checks, ['a', 'b', 'c'], [])).toThrow(OverloadedError);
+  expect(checks.nodes).toEqual(['a']);
 });

@@ -460,3 +460,37 @@ it('a load from before a delete neither stores its value nor voids the load afte
   await after;
   expect(cache.get('a')).toBe('new');
 });
+
+it('drops the old value when the new one cannot be kept', async () => {
+  const { cache, clock, fill } = setUp({ ttlMs: (value) => (value === 'old' ? 10 : NaN), onError() {} });
+  await fill('a', 'old');
+  clock.advance(10);
+  await fill('a', 'new');
+  expect(cache.status().entries).toBe(0);
+});
+
+it('serves a stale value without a report when there is no loader', async () => {
+  const errors: unknown[] = [];
+  const cache = new Cache({
+    clock: new VirtualClock(),
+    ttlMs: 10,
+    staleWhileRevalidateMs: 50,
+    onError: (error) => errors.push(error),
+  });
+  cache.set('a', 'old', { ttlMs: -1 });
+  expect([await cache.fetch('a'), errors]).toEqual(['old', []]);
+});
+
+it('aborts a load whose caller gives up while the loader starts', async () => {
+  const caller = new AbortController();
+  const signals: AbortSignal[] = [];
+  const { cache } = setUp({
+    load: (_, context) => {
+      signals.push(context.signal, context.signal);
+      caller.abort(new Error('left'));
+      return 'late';
+    },
+  });
+  await expect(cache.fetch('a', { signal: caller.signal })).rejects.toThrow('left');
+  expect(signals.map(({ aborted }) => aborted)).toEqual([true, true]);
+});

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { openRequests } from 'quorate/host';
 import { uncaughtDuring } from '../../replication/raft/node-cluster.js';
 import { catchWarnings } from '../../warnings.js';
@@ -240,4 +240,68 @@ it('each member that was away gets all deletes that it missed, in each outage', 
     await clock.run(2500);
     expect(forgotten.splice(0).sort()).toEqual(['y', 'z'].flatMap((id) => keys.map((key) => id + key)));
   }
+});
+
+it('a member that has missed more than 1000 deletes forgets everything', async () => {
+  const { a, b, network, clock } = setUp({ members: ['a', 'b'] });
+  for (const owner of 'ab') await b.fetch(owned(owner, ['a', 'b']));
+  network.disconnect('a', 'b');
+  for (let i = 0; i < 1002; i++) await a.delete(`other:${i}`);
+  await clock.run(1000); // a retry fails too
+  network.connect('a', 'b');
+  await clock.run(2000);
+  expect(b.status()).toMatchObject({ own: { entries: 0 }, hot: { entries: 0 } });
+});
+
+it('a member that has missed a few deletes forgets exactly those keys', async () => {
+  const { a, b, network, clock, source } = setUp({ members: ['b'] });
+  const fetchAll = () => Promise.all([...'wxyz'].map((key) => b.fetch(key)));
+  await fetchAll();
+  network.disconnect('a', 'b');
+  source.value = 'new';
+  for (const key of 'xyz') await a.delete(key);
+  network.connect('a', 'b');
+  await clock.run(2000);
+  expect(await fetchAll()).toEqual(['old', 'new', 'new', 'new']);
+});
+
+it('keeps of the answers of others an eighth of maxBytes', async () => {
+  const { a } = setUp({ members: ['b'], maxBytes: 80, sizeOf: (value) => value.length });
+  for (const key of 'vwxyz') await a.fetch(key);
+  expect(a.status().hot.bytes).toBe(9);
+});
+
+it('a caller that gives up ends the load at the owner, and nobody is blamed', async () => {
+  const { a, b, clock, errors } = setUp({ load: () => new Promise(() => {}) });
+  const caller = new AbortController();
+  const fetched = a.fetch(owned('b'), { signal: caller.signal });
+  await clock.run(0);
+  expect(b.status().own.loading).toBe(1);
+  caller.abort(new Error('left'));
+  await expect(fetched).rejects.toThrow('left');
+  await clock.run(0);
+  expect([b.status().own.loading, a.status().ownersAway, errors]).toEqual([0, 0, []]);
+});
+
+it('a closed member loads by itself, and reports nothing', async () => {
+  const { a, errors } = setUp();
+  await a.close();
+  expect([await a.fetch(owned('b')), errors]).toEqual(['old', []]);
+});
+
+it('logs an owner that is away at once', async () => {
+  const log = vi.fn();
+  await setUp({ members: ['d'], onError: undefined, log }).a.fetch('x');
+  expect(log).toHaveBeenCalledOnce();
+});
+
+it('reports a source of members that fails, and keeps its last list', async () => {
+  const { open, clock, errors } = setUp();
+  async function* lists(): AsyncGenerator<readonly string[]> {
+    yield ids;
+    throw new Error('no registry');
+  }
+  await using d = open('d', { members: lists() });
+  await clock.run(0);
+  expect([d.status().members, errors]).toMatchObject([ids, [{ message: 'no registry' }]]);
 });

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { Lru, Sieve, WTinyLfu, type EvictionPolicyClass } from 'quorate/cache';
 import { seededRandom } from 'quorate/core';
+import { FrequencySketch } from '../../../src/traffic/cache/w-tiny-lfu.js';
 import { seedsFor } from '../../budget.js';
 import { NaiveLru, NaiveSieve, NaiveWTinyLfu, type NaiveCache } from './naive-policies.js';
 import { setUp } from './policies-fixtures.js';
@@ -44,4 +45,19 @@ it('W-TinyLFU knows keys of every type again', () => {
   const { request } = setUp(WTinyLfu, 2000);
   expect(keys.map(request)).toEqual(keys.map(() => false));
   expect(keys.map(request)).toEqual(keys.map(() => true));
+});
+
+it('the smallest sketch halves its counts after 1280 uses, and then after every 640', () => {
+  const sketch = new FrequencySketch();
+  for (let i = 0; i < 15; i++) sketch.add(0);
+  const changes: number[][] = [];
+  for (let uses = 16; uses <= 2000; uses++) {
+    const before = sketch.get(0);
+    sketch.add(Math.imul(uses, 0x85eb_ca6b) | 1); // never shares the first count of key 0
+    if (sketch.get(0) !== before) changes.push([uses, sketch.get(0)]);
+  }
+  expect(changes).toEqual([
+    [1280, 7],
+    [1920, 3],
+  ]);
 });

@@ -146,3 +146,10 @@ describe('configureNfdE', () => {
     expect(() => configureNfdE({ ...example, mistakeDurationMs: 0.1 })).toThrow('mistakeDurationMs is 0.1');
   });
 });
+
+it.each([{ meanMs: 20, varianceMs2: Infinity }, { exceeds: () => -0.1 }])(
+  'refuses the impossible delay %o',
+  (delay) => {
+    expect(() => configureNfdS({ ...wanted, detectionTimeMs: 30_000, delay })).toThrow(/a number from 0|a probability/);
+  },
+);

@@ -685,3 +685,29 @@ describe('options of dnsEndpoints', () => {
     expect(() => dnsEndpoints({ name: 'a.example', port: 80, minIntervalMs: 600_000 })).not.toThrow();
   });
 });
+
+it.each([800, 5000])('retries between a retryMs of %i and maxIntervalMs, which wins', async (retryMs) => {
+  const dns = new FakeDns();
+  await using source = dns.source({ retryMs, minIntervalMs: 100, maxIntervalMs: 1000 });
+  dns.lists(source);
+  await dns.clock.run(1000);
+  expect(dns.times).toEqual([0, Math.min(retryMs, 1000)]);
+});
+
+it('takes the AAAA records when the query for A has failed first', async () => {
+  const dns = new FakeDns();
+  dns.a = dnsError('ESERVFAIL');
+  dns.aaaa = records(['2001:db8::1']);
+  await using source = dns.source({ type: 'both' });
+  expect((await source.next()).value).toEqual([{ node: '[2001:db8::1]:80' }]);
+});
+
+it('an SRV record for the root is no fault, and its weight does not count', async () => {
+  const dns = new FakeDns();
+  dns.srv = [
+    { name: '.', port: 80, priority: 0, weight: 5 },
+    { name: 'a.test', port: 80, priority: 0, weight: 0 },
+  ];
+  await using source = dns.source({ type: 'SRV' });
+  expect([(await source.next()).value, dns.errors]).toEqual([[{ node: 'a.test:80', priority: 0, weight: 1 }], []]);
+});

@@ -430,3 +430,19 @@ it('writes what a listener throws to the log', () => {
   setUp(3, { onEjection, log: (_level, _event, fields) => lines.push(fields) }).send('n0', 5, 5);
   expect(lines).toEqual([{ error }]);
 });
+
+it('an ejection is cut to a maxEjectionMs that is not a multiple of the base', () => {
+  const { detector, send, passTo } = setUp(3, { baseEjectionMs: 100, maxEjectionMs: 250 });
+  const ends = [0, 1000, 2000].map((now) => {
+    passTo(now);
+    send('n0', 5, 5);
+    return detector.status()[0]!.ejectedUntil;
+  });
+  expect(ends).toEqual([100, 1200, 2250]);
+});
+
+it('requests to an ejected server are not counted', () => {
+  const { detector, send } = setUp(3);
+  send('n0', 8, 8);
+  expect(detector.status()[0]).toMatchObject({ requests: 0, failures: 0, consecutiveFailures: 0 });
+});

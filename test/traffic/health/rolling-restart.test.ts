@@ -375,3 +375,18 @@ it.each(NODES)('rolls all back although the signal aborts while %s fails to beco
   expect(controller.signal.aborted).toBe(true);
   expect([...fleet.versions.values()]).toEqual([1, 1, 1]);
 });
+
+describe('a deadline between two polls', () => {
+  it('stops a busy server on time', async () => {
+    const fleet = new Fleet({ inFlight: () => 1 });
+    await fleet.restart({ idleDeadlineMs: 700, pollMs: 500 });
+    expect(fleet.log[1]).toBe('700 stop a');
+  });
+
+  it('fails a server that would be healthy at the next poll', async () => {
+    expect(await new Fleet().restart({ healthyDeadlineMs: 700, pollMs: 600 })).toMatchObject({
+      node: 'a',
+      step: 'healthy',
+    });
+  });
+});

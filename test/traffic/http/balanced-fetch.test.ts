@@ -9,6 +9,7 @@ import {
 import { RetryBudget } from 'quorate/balancer/layers';
 import { seededRandom } from 'quorate/core';
 import { VirtualClock } from 'quorate/testing';
+import { ConsistentHashing, headerKey } from 'quorate/balancer';
 import { connectionError, fakeFetch, refused, reset, type Reply, type Sent } from './fake-fetch.js';
 
 const servers = ['http://a', 'http://b', 'http://c'];
@@ -617,4 +618,48 @@ it('checks only the servers of the last list', async () => {
   api.setServers(['http://b', 'http://d']);
   await clock.run(1000);
   expect(sent.map(({ server, path }) => server + path)).toEqual(['b/health', 'd/health']);
+});
+
+describe('a balancer of the program', () => {
+  it('sees the headers', async () => {
+    const { api, asked } = bench(undefined, { balancer: new ConsistentHashing([], { key: headerKey('user') }) });
+    for (let i = 0; i < 3; i++) await api.fetch('/', { headers: { user: 'ann' } });
+    expect(asked()).toMatch(/^(.)\1\1$/);
+  });
+
+  it('can say that all servers are full', async () => {
+    const { api } = bench(undefined, {
+      balancer: new ConsistentHashing([], { key: headerKey('user'), maxInFlight: 1 }),
+    });
+    for (let i = 0; i < 3; i++) await api.fetch('/');
+    await expect(api.fetch('/')).rejects.toMatchObject({ code: 'overloaded' });
+  });
+});
+
+it('ejects no server with ejection: false', async () => {
+  const { api, asked } = bench((server) => (server === 'a' ? 500 : 200), { ejection: false });
+  for (let i = 0; i < 21; i++) await get(api);
+  expect(asked()).toBe('abc'.repeat(7));
+});
+
+it('is closed from the start by a signal that has aborted', async () => {
+  await expect(bench(undefined, { signal: AbortSignal.abort() }).api.fetch('/')).rejects.toMatchObject({
+    code: 'closed',
+  });
+});
+
+describe('after a certificate error that may come from a redirect', () => {
+  const expired = Object.assign(new Error('certificate has expired'), { code: 'CERT_HAS_EXPIRED' });
+  const secure = { servers: ['https://a', 'https://b'] };
+
+  it('a GET is repeated without a probe', async () => {
+    const { api, asked } = bench((server) => (server === 'a' ? expired : 200), secure);
+    expect([await get(api), asked()]).toEqual(['by b', 'ab']);
+  });
+
+  it.each([refused, reset])('a POST stays in doubt if the probe meets %s', async (error) => {
+    const { api, asked } = bench((_, { init }) => (init.method === 'POST' ? expired : error), secure);
+    await expect(api.fetch('/', { method: 'POST' })).rejects.toMatchObject({ outcome: 'unknown' });
+    expect(asked()).toBe('aa');
+  });
 });

@@ -3,6 +3,7 @@ import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http
 import { connect, constants, createServer } from 'node:http2';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { fetchListener, reverseProxy } from '../../../src/entries/http/node.js';
+import { hasLeft } from '../../../src/traffic/http/node/outgoing.js';
 import { until } from './proxy-bench.js';
 import { listen, send, serveListener } from './serve-listener.js';
 
@@ -111,4 +112,12 @@ it('aborts the signal of a handler when a middleware answers first', async () =>
   const listener = fetchListener((request) => (({ signal } = request), new Promise(() => {})));
   await fetch(await serveListener((request, response) => (listener(request, response), response.end())));
   await expect.poll(() => signal.aborted).toBe(true);
+});
+
+it.each([
+  { req: { httpVersionMajor: 2 }, stream: { closed: true } },
+  { req: { httpVersionMajor: 2 }, stream: { destroyed: true } },
+  { req: { httpVersionMajor: 1, socket: { destroyed: true } } },
+])('a client has left before its response knows it: %j', (response) => {
+  expect(hasLeft(response as never)).toBe(true);
 });

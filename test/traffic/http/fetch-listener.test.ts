@@ -9,6 +9,7 @@ import { gzipSync } from 'node:zlib';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { deferred } from '../../../src/base/waiting/index.js';
 import { fetchListener, type FetchHandler } from '../../../src/entries/http/node.js';
+import { Upload } from '../../../src/traffic/http/node/upload.js';
 import { Authority } from '../../io/transport/certificates.js';
 import { answerTo, listen, send, serveListener } from './serve-listener.js';
 
@@ -268,4 +269,35 @@ describe('over HTTP/2', () => {
     stream.destroy(new Error('given up'));
     await expect(body).rejects.toThrow('the client left');
   });
+});
+
+it('passes OPTIONS for a path to the handler', async () => {
+  expect(await answerTo(await serve(echoUrl), 'OPTIONS /x HTTP/1.1', 'Host: a')).toContain('http://a/x');
+});
+
+it('lets a handler close the connection', async () => {
+  const url = await serve(() => new Response('', { headers: { connection: 'close' } }));
+  expect(String(await once(send(url, 'GET / HTTP/1.1\r\nHost: a\r\n\r\n'), 'data'))).toMatch(/connection: close/i);
+});
+
+it('sends only the cookie of the handler when no middleware has set one', async () => {
+  const url = await serve(() => new Response('', { headers: { 'set-cookie': 'a=1' } }));
+  expect((await answerTo(url, 'GET / HTTP/1.0')).match(/set-cookie.*/g)).toEqual(['set-cookie: a=1']);
+});
+
+it('keeps a coding that fetch has not decoded', async () => {
+  const fetched = Object.defineProperty(new Response('x', { headers: { 'content-encoding': 'compress' } }), 'url', {
+    value: 'http://a/',
+  });
+  expect(await answerTo(await serve(() => fetched), 'GET / HTTP/1.0')).toContain('content-encoding: compress');
+});
+
+it('closes a connection whose upload could not be drained', async () => {
+  const drain = vi.spyOn(Upload.prototype, 'drain').mockResolvedValue(false);
+  onTestFinished(() => drain.mockRestore());
+  const listener = fetchListener(echoUrl);
+  let incoming!: IncomingMessage;
+  const url = await serveListener((request, response) => listener((incoming = request), response));
+  await once(send(url, 'GET / HTTP/1.1\r\nHost: a\r\n\r\n'), 'data');
+  expect(incoming.socket.destroyed).toBe(true);
 });

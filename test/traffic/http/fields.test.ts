@@ -1,7 +1,8 @@
 import type { IncomingMessage } from 'node:http';
-import { describe, expect, it } from 'vitest';
-import { answerHead, withSetCookies } from '../../../src/traffic/http/node/answer.js';
-import { trailersOf } from '../../../src/traffic/http/node/fields.js';
+import { describe, expect, it, vi } from 'vitest';
+import { answerHead, awaitsContinue, withSetCookies, writeInformation } from '../../../src/traffic/http/node/answer.js';
+import { changesOption, trailersOf } from '../../../src/traffic/http/node/fields.js';
+import { requestHead } from '../../../src/traffic/http/node/request.js';
 
 const head = (rawHeaders: string[], statusCode = 200) => answerHead({ statusCode, rawHeaders } as IncomingMessage);
 
@@ -42,3 +43,56 @@ it('trailers join repeated fields, and lose those that belong in a head or canno
     sum: '1, 2',
   });
 });
+
+it('an answer loses Proxy-Authenticate', () => {
+  expect(head(['Proxy-Authenticate', 'Basic', 'a', '1']).fields).toEqual(['a', '1']);
+});
+
+it('an answer without cookies can be given one', () => {
+  expect(withSetCookies([], (cookies) => [...cookies, 'c'])).toEqual(['Set-Cookie', 'c']);
+});
+
+it('a trailer with an invalid name is dropped', () => {
+  expect(trailersOf([':status', '200', 'a', '1'])).toEqual({ a: '1' });
+});
+
+it('a program cannot set Expect', () => {
+  expect(() => changesOption('requestHeaders', { Expect: '100-continue' })).toThrow('managed by the proxy');
+});
+
+it('a request with only the cookie of the proxy loses its Cookie field', () => {
+  const request = { url: '/', headers: { cookie: 'server=a' } } as IncomingMessage;
+  const client = { address: '192.0.2.1', proto: 'http', isTrusted: false } as const;
+  const options = { client, host: 'a', preserveHost: true, forwarded: false, cookie: '', changes: undefined, own: [] };
+  expect(requestHead(request, undefined, options).fields).not.toContain('cookie');
+});
+
+it.each([
+  { writes: 1 },
+  { writes: 0, statusMessage: '\0' },
+  { writes: 0, headersSent: true },
+  { writes: 0, writable: false },
+  { writes: 0, writableNeedDrain: true },
+])('early hints are written only if they are valid and the client can take them: %j', (given) => {
+  const { writes, statusMessage, headersSent, ...state } = given;
+  const socket = { writable: true, ...state, write: vi.fn() };
+  writeInformation(
+    { headersSent, socket, req: { httpVersion: '1.1' } } as never,
+    { statusCode: 103, statusMessage, rawHeaders: [] } as never,
+  );
+  expect(socket.write).toHaveBeenCalledTimes(writes);
+});
+
+it.each([
+  ['1.1', '100-Continue', [], true],
+  ['1.0', '100-continue', [], false],
+  ['1.1', 'other', [], false],
+  ['2.0', '100-continue', [], true],
+  ['2.0', '100-continue', [{ ':status': 100 }], false],
+])(
+  'a client of HTTP/%s that expects %s and was sent %j awaits a 100: %s',
+  (httpVersion, field, sentInfoHeaders, awaits) => {
+    const req = { httpVersion, httpVersionMajor: parseInt(httpVersion), headers: { expect: field } };
+    expect(awaitsContinue({ req, stream: { sentInfoHeaders } } as never)).toBe(awaits);
+  },
+);

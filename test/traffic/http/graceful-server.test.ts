@@ -116,3 +116,14 @@ it('knows a request that goes to a listener for checkContinue', async () => {
   expect(await text(client)).toContain('Connection: close');
   await closed;
 });
+
+it('closes the connection of every open request after its answer', async () => {
+  const { web, ask } = await start();
+  const open = [await ask(), await ask(), await ask()];
+  const closed = web.close();
+  for (const { client, response } of open) {
+    response.end();
+    expect(String(await once(client, 'data'))).toContain('Connection: close');
+  }
+  await closed;
+});

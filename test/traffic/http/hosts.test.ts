@@ -26,3 +26,7 @@ it('takes requests for the names that it was given, with any port', () => {
 it.each(['ops.example.com:80', 'https://ops.example.com', '', 7])('refuses %j as a host name', (name) => {
   expect(() => new Hosts([name as string])).toThrow('a host name without a port');
 });
+
+it.each(['[:::]', '1.2.3.999', 'localhost:99999'])('refuses requests for %s, which no URL can have', (host) => {
+  expect(new Hosts().allow(host)).toBe(false);
+});

@@ -44,3 +44,11 @@ it('a body is blamed only for its own error', () => {
   expect(hasBrokenBody(request, new TypeError('fetch failed', { cause: errored }))).toBe(true);
   expect(hasBrokenBody(request, new TypeError('fetch failed'))).toBe(false);
 });
+
+it('a URL of another origin of the same length is refused', () => {
+  expect(() => read('http://bank.test/a')).toThrow(`a URL that begins with ${ORIGIN}/`);
+});
+
+it('a GET is not blamed for a body of null', () => {
+  expect(() => checkRequest(ORIGIN, read('/', { body: null }), new Error('reset'))).not.toThrow();
+});

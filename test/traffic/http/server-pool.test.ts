@@ -53,3 +53,11 @@ it.each([true, false])('a refused POST is repeated only if its body is still the
   const attempts = new Attempts(pool, { ...GET, method: 'POST', canRepeat }, 900, turn);
   expect(attempts.afterAnswer(turn, 503, 'draining; failed') !== undefined).toBe(canRepeat);
 });
+
+it('only the statuses from 502 to 504 send a GET to another server', () => {
+  const repeated = [501, 502, 503, 504, 505].filter((status) => {
+    const { pool, turn } = setUp();
+    return new Attempts(pool, GET, 900, turn).afterAnswer(turn, status) !== undefined;
+  });
+  expect(repeated).toEqual([502, 503, 504]);
+});

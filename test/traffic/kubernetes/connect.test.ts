@@ -6,6 +6,7 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { inspect } from 'node:util';
+import { text } from 'node:stream/consumers';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { connectKubernetes, type KubernetesOptions } from '../../../src/entries/kubernetes.js';
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
@@ -222,4 +223,29 @@ describe('the connection of a request', () => {
     answerBy((_, response) => void response.writeHead(429, { 'retry-after': '2' }).end());
     await expect((await connect()).tokenSent()).rejects.toMatchObject({ code: 'rate-limited', retryAfterMs: 2000 });
   });
+});
+
+it('sends a body as JSON', async () => {
+  const { connect, answerBy } = await pod();
+  answerBy((request, response) => {
+    void text(request).then((body) => response.end(JSON.stringify({ body, type: request.headers['content-type'] })));
+  });
+  const { client } = await connect();
+  expect(await client.request({ ...call, verb: 'create', body: { a: 1 } })).toEqual({
+    body: '{"a":1}',
+    type: 'application/json',
+  });
+});
+
+it('refuses an answer beyond maxAnswerBytes', async () => {
+  const { connect, folder } = await pod();
+  const { tokenSent } = await connect({ serviceAccountFolder: folder, maxAnswerBytes: 10 });
+  await expect(tokenSent()).rejects.toMatchObject({ code: 'too-large' });
+});
+
+it('sends no token to a private server when no authority is given', async () => {
+  const { connect, url, seen } = await pod();
+  const { tokenSent } = await connect({ url, token: 'by-hand' });
+  await expect(tokenSent()).rejects.toMatchObject({ code: 'unreachable' });
+  expect(seen).toEqual([]);
 });

@@ -315,3 +315,25 @@ describe('a source', () => {
     expect(await kubernetesEndpoints(client, { service: 'stock' }).next()).toEqual({ done: true, value: undefined });
   });
 });
+
+it('a backoffMs above 30 s is not cut', async () => {
+  const { api, clock } = await follow(ONE, { backoffMs: 45_000 }, refused);
+  await clock.run(100_000);
+  expect(pausesOf(api.requests)).toEqual([45_000, 45_000]);
+});
+
+it.each([
+  [1999, ['connection-lost']],
+  [2000, []],
+])('a watch of 4 s that ends after %i ms reports %j', async (ms, reported) => {
+  const { api, clock, codes } = await follow(ONE, { watchMs: 4000 });
+  await clock.run(ms);
+  api.watch.end();
+  await turn();
+  expect(codes()).toEqual(reported);
+});
+
+it('a list with an empty version begins no watch', async () => {
+  const { api, codes } = await follow([], {}, () => ({ body: { items: [], metadata: { resourceVersion: '' } } }));
+  expect([api.calls, codes()]).toEqual([['list'], ['malformed']]);
+});

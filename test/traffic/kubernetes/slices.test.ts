@@ -205,3 +205,8 @@ describe('kubernetesEndpoints', () => {
     expect(() => kubernetesEndpoints(client as never, { service: 'stock' })).toThrow('await connectKubernetes()');
   });
 });
+
+it('each slice with an unusable port is reported and left out', async () => {
+  const { nodes, errors } = await follow([0, 80.5, 1].map((http, i) => withPorts(`s${i}`, ['10.0.0.1'], { http })));
+  expect([nodes(), errors.length]).toEqual([['10.0.0.1:1'], 2]);
+});

@@ -1,8 +1,10 @@
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { EarliestDeadlineFirst, RoundRobin, StaticRoundRobin, type Balancer } from 'quorate/balancer';
 import { followEndpoints, PriorityLevels, type FollowEndpointsOptions } from 'quorate/balancer/layers';
 import { HealthChecks } from 'quorate/health';
+import { ClosedError } from 'quorate/core';
+import { sourceReporter } from '../../../../src/traffic/balancer/endpoints/follow-endpoints.js';
 import { follow, refused, settle, Source, type List } from './follow-endpoints-fixtures.js';
 
 function picks(balancer: Balancer, count: number): string {
@@ -348,4 +350,25 @@ describe('a source with skipInvalid', () => {
     await follow(balancer, [[{ node: 'a', weight: 2 }], [{ node: 'a', weight: 0.5 }, { node: 'b' }]]);
     expect([balancer.nodes, balancer.stateOf('a')?.weight]).toEqual([['a', 'b'], 2]);
   });
+});
+
+it.each([{ priority: '1' }, { zone: '' }, { zone: 'two words' }])(
+  'keeps its servers when an entry has %j',
+  async (fields) => {
+    const balancer = new RoundRobin();
+    const { source } = await follow(balancer);
+    await source.say(['a']);
+    await source.say([{ node: 'b', ...fields }] as never);
+    expect(balancer.nodes).toEqual(['a']);
+  },
+);
+
+it.each([
+  [new ClosedError('the source'), 0],
+  [new DOMException('aborted', 'AbortError'), 0],
+  [new Error('broken'), 1],
+])('a source that ends with %s is logged %i times', (error, times) => {
+  const log = vi.fn();
+  sourceReporter({ log }, {})(error);
+  expect(log).toHaveBeenCalledTimes(times);
 });

@@ -1,6 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { RoundRobin } from 'quorate/balancer';
+import { ConsistentHashing, RoundRobin } from 'quorate/balancer';
 import { Group } from '../../../../src/traffic/balancer/layers/grouped.js';
+import { PriorityLevels, TwoLevels } from 'quorate/balancer/layers';
+import { OverloadedError } from 'quorate/core';
 
 function setUp() {
   const inner = new RoundRobin();
@@ -28,5 +30,30 @@ describe('a group', () => {
     expect(available()).toEqual(['a', 'b', 'c', 'd']);
     group.panics = false;
     expect(available()).toEqual(['c']);
+  });
+});
+
+describe('groups that are full', () => {
+  const make = () => new ConsistentHashing<void>([], { key: () => undefined, maxInFlight: 1 });
+
+  it('are reported as overloaded, although the last one is down', () => {
+    const levels = new PriorityLevels({ make, priorityOf: Number, panicThreshold: 0, random: () => 0 });
+    for (const node of '012') levels.add(node);
+    levels.setAvailable('2', false);
+    expect([levels.pick().node, levels.pick().node]).toEqual(['0', '1']);
+    expect(() => levels.pick()).toThrow(OverloadedError);
+  });
+
+  it('do not spill into a group of weight 0, however many they are', () => {
+    const levels = new TwoLevels({
+      make,
+      groups: new RoundRobin(),
+      groupOf: String,
+      weightOf: (group) => (group === 'x' ? 0 : 1),
+    });
+    for (const node of 'abcdefghixy') levels.add(node);
+    for (const node of 'abcdefghi') levels.pickNode(node);
+    expect(levels.pick().node).toBe('y');
+    expect(() => levels.pick()).toThrow(OverloadedError);
   });
 });

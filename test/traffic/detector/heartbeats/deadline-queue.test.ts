@@ -113,3 +113,9 @@ describe('a queue of deadlines', () => {
     expect(() => new DeadlineQueue(0)).toThrow('tickMs is 0');
   });
 });
+
+it('deadlines that are whole rotations apart come due one by one', () => {
+  const queue = new DeadlineQueue(1);
+  [1029, 5, 2053].forEach((deadline, index) => queue.set(index, deadline));
+  expect([5, 1028, 1029, 2053].map((now) => queue.take(now))).toEqual([[1], [], [0], [2]]);
+});

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { ChenNfdE, LogisticPhi } from '../../../../src/entries/detector.js';
 import { create } from '../../../../src/entries/detector/heartbeats.js';
+import { parseMessage } from '../../../../src/traffic/detector/heartbeats/messages.js';
 import { gpidOf, runOf } from './any-message.js';
 import { MachineRun } from './machine-run.js';
 
@@ -308,4 +309,9 @@ it('gives a newcomer not the place of a peer that was suspected and is back', ()
   run.run(6000);
   for (const peer of ['a', 'd']) run.beat(peer);
   expect(run.machine.peers(run.now).map(({ id }) => id)).toEqual(['a', 'c', 'd']);
+});
+
+it('a heartbeat whose metadata is null is malformed', () => {
+  const beat = { type: 'beat', run: RUN, sequence: 1, sentAt: 0, intervalMs: 1000 };
+  expect([parseMessage(beat), parseMessage({ ...beat, metadata: null })]).toEqual([beat, undefined]);
 });

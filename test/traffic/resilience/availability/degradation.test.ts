@@ -90,3 +90,15 @@ it('a calm time from before a level was set by hand does not count afterwards', 
   degradation.report(0.1);
   expect(degradation.status().level).toBe(2);
 });
+
+it('each level lasts for the calmMs that was given', () => {
+  const clock = new VirtualClock();
+  const degradation = new Degradation({ levels: [0.7, 0.9], features: {}, calmMs: 70, clock });
+  degradation.report(1);
+  const levels = [0, 69, 1, 69, 1].map((ms) => {
+    clock.advance(ms);
+    degradation.report(0);
+    return degradation.status().level;
+  });
+  expect(levels).toEqual([2, 2, 1, 1, 0]);
+});

@@ -240,3 +240,17 @@ it('a breaker that was closed by hand opens for the shortest time again', async 
   await failTwice(breaker);
   expect(breaker.status().retryAfterMs).toBe(1000);
 });
+
+it('stays open for an openMs above a minute, by the time that enter is given', async () => {
+  const { breaker } = make({ openMs: 90_000 });
+  await failTwice(breaker);
+  expect([89_999, 90_000].map((now) => breaker.enter(now) !== 0)).toEqual([false, true]);
+});
+
+it('forgets no failure when it is asked with an earlier time', () => {
+  const { breaker } = make();
+  breaker.leave(breaker.enter(), 'failed', 3000);
+  expect(breaker.status().failures).toBe(1);
+  breaker.leave(breaker.enter(), 'failed', 3000);
+  expect(breaker.status().state).toBe('open');
+});

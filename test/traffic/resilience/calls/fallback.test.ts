@@ -47,3 +47,9 @@ describe('Fallback', () => {
     await expect(fallback.run(fail(new Error('second')))).rejects.toThrow('second');
   });
 });
+
+it('applies decides which errors get the fallback', async () => {
+  const fallback = new Fallback({ use: () => 'stored', applies: (error) => error instanceof InvalidOptionError });
+  expect(await fallback.run(fail(new InvalidOptionError('a', 1, '2')))).toBe('stored');
+  await expect(fallback.run(fail(new Error('no')))).rejects.toThrow('no');
+});

@@ -105,3 +105,25 @@ it('a task that may have happened is not repeated because the cause of its error
   const error = Object.assign(new TimeoutError('it', 1), { cause: new OverloadedError('a part of it', 1) });
   expect(await attempts([error])).toEqual([[0], error]);
 });
+
+it.each([
+  [504, false, 2],
+  [505, false, 0],
+  [504, true, 0],
+])('a returned %i (aborted: %s) is retried %i times', async (status, aborts, retries) => {
+  const caller = new AbortController();
+  const retry = new Retry({ idempotent: true, backoffMs: 0, clock: new VirtualClock() });
+  const task = (): Response => {
+    if (aborts) caller.abort();
+    return new Response(null, { status });
+  };
+  await retry.run(task, { signal: caller.signal });
+  expect(retry.status().retries).toBe(retries);
+});
+
+it('backOff waits for its fixed time when the random part is 0', async () => {
+  const clock = new VirtualClock();
+  const endedAt = backOff(0, { clock }, 70).then(() => clock.now());
+  await clock.run(100);
+  expect(await endedAt).toBe(70);
+});

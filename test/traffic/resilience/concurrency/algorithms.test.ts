@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { aimd, gradient2, vegas, type ConcurrencyAlgorithm } from 'quorate/resilience';
+import { aimd, ConcurrencyLimiter, gradient2, type ConcurrencyAlgorithm, vegas } from 'quorate/resilience';
 import { nextLimit } from '../../../../src/traffic/resilience/concurrency/algorithm.js';
 
 const busy = { inFlight: 1000, dropped: false };
@@ -94,4 +94,62 @@ it('vegas lowers its limit after drops, down to min', () => {
   const algorithm = vegas({ initial: 12, min: 10 });
   const limits = [1, 2, 3].map(() => (algorithm.update({ rttMs: 10, inFlight: 12, dropped: true }), algorithm.limit));
   expect(limits).toEqual([11, 10, 10]);
+});
+
+function limitAfter(algorithm: ConcurrencyAlgorithm, windows: number, sample: object = {}): number {
+  for (let i = 0; i < windows; i++) algorithm.update({ rttMs: 10, ...busy, inFlight: 10_000, ...sample });
+  return algorithm.limit;
+}
+
+describe.each([aimd, vegas, gradient2])('the range of %o', (make) => {
+  it('ends at max, or at a high initial limit', () => {
+    expect([limitAfter(make({ max: 23 }), 10), limitAfter(make({ initial: 1500 }), 10)]).toEqual([23, 1500]);
+  });
+
+  it('begins at min, or at a low initial limit', () => {
+    expect([make({ min: 17 }), make({ initial: 7 })].map((one) => limitAfter(one, 10, { dropped: true }))).toEqual([
+      17, 7,
+    ]);
+  });
+});
+
+it('aimd takes a tenth after a window that is slower than its timeoutMs', () => {
+  expect([70, 71].map((rttMs) => limitAfter(aimd({ initial: 55, timeoutMs: 70 }), 1, { rttMs }))).toEqual([56, 49]);
+});
+
+describe('gradient2 with slow calls', () => {
+  it('stays at min', () => {
+    const algorithm = gradient2({ initial: 100, min: 95 });
+    limitAfter(algorithm, 100, { inFlight: 0 });
+    expect(limitAfter(algorithm, 3, { rttMs: 100 })).toBe(95);
+  });
+
+  it('lowers its limit again soon after an overload', () => {
+    const algorithm = gradient2({ initial: 100 });
+    limitAfter(algorithm, 600, { rttMs: 100, inFlight: 0 });
+    limitAfter(algorithm, 50, { inFlight: 0 });
+    expect(limitAfter(algorithm, 1, { rttMs: 100 })).toBeCloseTo(90.8);
+  });
+
+  it('gets used to them, however long it has run', () => {
+    const algorithm = gradient2({ initial: 100 });
+    limitAfter(algorithm, 3000, { inFlight: 0 });
+    limitAfter(algorithm, 600, { rttMs: 30, inFlight: 0 });
+    expect(limitAfter(algorithm, 1, { rttMs: 30 })).toBeCloseTo(100.8);
+  });
+});
+
+describe('a small limit', () => {
+  it('of vegas still grows', () => {
+    expect(limitAfter(vegas({ initial: 3 }), 1)).toBe(9);
+  });
+
+  it('of vegas is not halved to 0', () => {
+    expect(limitAfter(vegas({ initial: 1, max: 1, random: () => 0 }), 15)).toBe(1);
+  });
+
+  it('of another algorithm still lets one call in', () => {
+    const limiter = new ConcurrencyLimiter({ algorithm: { limit: 0.5, update() {} } });
+    expect([limiter.enter(), limiter.enter()]).toEqual([true, false]);
+  });
 });

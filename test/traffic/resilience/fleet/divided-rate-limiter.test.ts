@@ -78,3 +78,10 @@ it('keeps the debt of a call above the share while its key is quiet and others c
   }
   expect(passedAt).toEqual([0, 12_000, 24_000]);
 });
+
+it('remembers a key until a burst above maxMembers has been earned back', () => {
+  const limiter = new DividedRateLimiter({ limit: 1, windowMs: 1000, burst: 50, maxMembers: 2 });
+  limiter.allow('a', 50, 0);
+  for (let now = 0; now < 40_000; now += 1000) limiter.allow('b', 1, now);
+  expect(limiter.look('a', 40_000).remaining).toBe(40);
+});

@@ -78,3 +78,19 @@ describe('joined requests', () => {
     expect(requests.isAway).toBe(false);
   });
 });
+
+it('the late answer to a probe does not end an outage', async () => {
+  const { clock, answers, requests, ask } = setUp(false);
+  for (const key of 'ab') await Promise.all([ask(key), clock.run(400)]);
+  answers[1]!.resolve([0]);
+  await clock.run(0);
+  expect(requests.isAway).toBe(true);
+});
+
+it('at most 10,000 charges wait behind the request that a pool has', async () => {
+  const { clock, requests, ask } = setUp(true);
+  const asked = ask(...Array.from({ length: 10_002 }, (_, i) => String(i)));
+  const oneMore = requests.ask('more', 3).catch((error: unknown) => error);
+  await Promise.all([asked, clock.run(100)]);
+  expect(await oneMore).toMatchObject({ code: 'overloaded' });
+});

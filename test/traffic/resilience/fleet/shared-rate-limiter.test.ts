@@ -231,3 +231,25 @@ describe('a limiter on a database that hangs', () => {
     expect(pool.taken).toBeLessThan(10);
   });
 });
+
+describe('a call that costs nothing', () => {
+  const options = { limit: 12, windowMs: 1000, members: 3, onError() {} };
+
+  it('passes for a key that was just refused', async () => {
+    const limiter = new RedisRateLimiter({
+      ...options,
+      clock: new VirtualClock(),
+      redis: { eval: async () => [FULL] },
+    });
+    expect([await limiter.allow('a'), await limiter.allow('a', 0)]).toEqual([false, true]);
+  });
+
+  it.each([
+    ['share', 4],
+    ['allow', 12],
+  ] as const)('sees with whenAway %s that %i calls remain', async (whenAway, remaining) => {
+    const redis = { eval: () => Promise.reject(new Error('away')) };
+    const limiter = new RedisRateLimiter({ ...options, clock: new VirtualClock(), redis, whenAway });
+    expect(await limiter.look('a')).toMatchObject({ remaining });
+  });
+});

@@ -508,3 +508,52 @@ describe('CookieSessions with what programs hand over', () => {
     expect(call).toThrow(message);
   });
 });
+
+describe('CookieSessions around a balancer with only the required methods', () => {
+  function setUp() {
+    const inner = new RoundRobin(['a', 'b', 'c']);
+    const balancer = {
+      get nodes() {
+        return inner.nodes;
+      },
+      add: inner.add.bind(inner),
+      remove: inner.remove.bind(inner),
+      setAvailable: inner.setAvailable.bind(inner),
+      pick: inner.pick.bind(inner),
+      pickNode: inner.pickNode.bind(inner),
+    };
+    return { inner, sessions: new CookieSessions(balancer, { name: 'SRV', whenUnavailable: 'refuse' }) };
+  }
+
+  it('knows a server that was added later', () => {
+    const { inner, sessions } = setUp();
+    expect(sessions.pick(undefined, 'SRV=c').node).toBe('c');
+    inner.add('d');
+    expect(sessions.pick(undefined, 'SRV=d').node).toBe('d');
+  });
+
+  it('refuses a session while its server is down, and moves it once that is removed', () => {
+    const { inner, sessions } = setUp();
+    inner.setAvailable('c', false);
+    expect(() => sessions.pick(undefined, 'SRV=c')).toThrow(QuorateError);
+    inner.remove('c');
+    expect(sessions.pick(undefined, 'SRV=c').node).toBe('a');
+  });
+
+  it('acquires without a queue', async () => {
+    expect((await setUp().sessions.acquire({ headers: {} })).node).toBe('a');
+  });
+
+  it('responds for a server that was removed during the request', () => {
+    const { inner, sessions } = setUp();
+    const picked = sessions.pick(undefined);
+    inner.remove('a');
+    expect(picked.respond()).toEqual(['SRV=a; Path=/; HttpOnly']);
+  });
+});
+
+it('a __Host- cookie is allowed only without a domain', () => {
+  const options = { name: '__Host-s', secure: true };
+  expect(sessionsOf(options).cookieOf()).toBe('__Host-s=a');
+  expect(() => sessionsOf({ ...options, domain: 'shop.test' })).toThrow('without __Host-');
+});

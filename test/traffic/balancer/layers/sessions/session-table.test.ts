@@ -374,3 +374,13 @@ it('counts the sessions of each server rightly through moves, evictions and open
     }
   }
 });
+
+it('a session stays with the first of two further attempts that is answered', () => {
+  const { table, pick } = tableOf(['a', 'b', 'c']);
+  pick('x');
+  table.setAvailable('a', false);
+  table.isFurtherAttempt = true;
+  const leases = [table.pick('x'), table.pick('x')];
+  for (const { done } of leases) done();
+  expect([leases.map(({ node }) => node), table.nodeOf('x')]).toEqual([['b', 'c'], 'b']);
+});

@@ -1,0 +1,67 @@
+import type { IncomingMessage } from 'node:http';
+import { PassThrough } from 'node:stream';
+import { buffer } from 'node:stream/consumers';
+import { describe, expect, it } from 'vitest';
+import { restoreBody } from '../../../src/traffic/http/node/parsed-body.js';
+import { MAX_DRAINED_BYTES, Upload } from '../../../src/traffic/http/node/upload.js';
+
+describe('an upload', () => {
+  function setUp() {
+    const incoming = Object.assign(new PassThrough(), { socket: new PassThrough(), headers: {} });
+    return { incoming, upload: new Upload(incoming as unknown as IncomingMessage, () => {}) };
+  }
+
+  it('is drained up to the limit, and no further', async () => {
+    const { incoming, upload } = setUp();
+    const drained = upload.drain();
+    const paused = [MAX_DRAINED_BYTES - 7, 7, 1].map((length) => {
+      incoming.emit('data', { length });
+      return incoming.isPaused();
+    });
+    incoming.socket.destroy();
+    await drained;
+    expect(paused).toEqual([false, false, true]);
+  });
+
+  it('is not awaited on a connection that has closed', async () => {
+    const { incoming, upload } = setUp();
+    await new Promise((resolve) => incoming.socket.destroy().on('close', resolve));
+    expect(await upload.drain()).toBe(true);
+  });
+
+  it('keeps its bytes when a middleware has set an encoding', async () => {
+    const { incoming, upload } = setUp();
+    incoming.setEncoding('latin1').end(Buffer.of(1, 200, 255));
+    expect(await buffer(upload.body(new Headers()) as ReadableStream)).toEqual(Buffer.of(1, 200, 255));
+  });
+});
+
+describe('a body that a parser has read', () => {
+  function restore(left: object, fields: Record<string, string>) {
+    const headers = new Headers(fields);
+    return [Buffer.from(restoreBody(left as IncomingMessage, headers)).toString(), Object.fromEntries(headers)];
+  }
+
+  it('loses its coding if the bytes were inflated', () => {
+    expect(restore({ body: Buffer.from('abc') }, { 'content-encoding': 'gzip', 'content-length': '23' })).toEqual([
+      'abc',
+      { 'content-length': '3' },
+    ]);
+  });
+
+  it('gets no type if it had none', () => {
+    expect(restore({ body: 'abc' }, {})).toEqual(['abc', { 'content-length': '3' }]);
+  });
+
+  it('may be an empty object that was sent with spaces', () => {
+    expect(restore({ body: {}, _body: true }, { 'content-type': 'application/json', 'content-length': '9' })[0]).toBe(
+      '{}',
+    );
+  });
+
+  it.each([undefined, null, { a: ['1'] }])('is not guessed from the form %j', (body) => {
+    expect(() => restore({ body }, { 'content-type': 'application/x-www-form-urlencoded' })).toThrow(
+      'cannot be rebuilt',
+    );
+  });
+});
