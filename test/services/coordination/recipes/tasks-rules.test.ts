@@ -129,10 +129,31 @@ describe('a worker', () => {
       concurrency: 3,
       maxAttempts: 1,
     });
-    await owners.run(12_000, 400);
+    await owners.run(2000, 200);
     await stop();
     const tasks = await Promise.all(['a', 'b', 'c'].map((id) => table.read(id)));
     expect(refusals).toEqual([]);
     expect(tasks.map((task) => task?.record.state)).toEqual(['failed', 'done', 'done']);
+  });
+
+  it.each([true, false])('piles up no reminders for a task that it may not claim, with guards: %s', async (guards) => {
+    const { owners, table, write } = open();
+    const client = owners.client();
+    const store = owners.open({
+      caps: { ...client.caps, guards },
+      async put(key, value, conditions) {
+        if (key === 'tasks/jobs/tasks/a') throw new QuorateError('store-full', 'no room');
+        return client.put(key, value, conditions);
+      },
+    });
+    await write('a');
+    const stop = work(store, () => {}, { ttlMs: 60_000 });
+    await owners.run(3000, 500);
+    await stop();
+    expect(await table.reminders(99)).toHaveLength(1);
+    const stopOther = work(owners.open(), () => {});
+    await owners.run(100);
+    await stopOther();
+    expect(await table.read('a')).toMatchObject({ record: { state: 'done' } });
   });
 });

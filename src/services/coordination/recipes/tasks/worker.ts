@@ -171,17 +171,26 @@ export class TaskWorker {
   /** Goes past a task that fails in a way that does not pass. It may be of a later version, whose workers know it. */
   async #putOff(reminder: Reminder, error: unknown): Promise<null> {
     const { table, stop, report } = this.#options;
-    if (stop.aborted || isTemporary(error) || isQuorateError(error, 'closed')) throw error;
+    if (!this.#isOfTask(error)) throw error;
     await table.postpone(reminder, table.now() + MAX_SLEEP_MS, null, stop);
     report(error);
     return null;
   }
 
+  /** Whether an error concerns one task, so that the worker can go on with others. */
+  #isOfTask(error: unknown): boolean {
+    return !(this.#options.stop.aborted || isTemporary(error) || isQuorateError(error, 'closed'));
+  }
+
   /** Claims tasks at the same time, and calls their handlers in their order. */
   async #begin(ready: readonly Ready[], identity: WorkerIdentity): Promise<void> {
-    const { rules, stop } = this.#options;
+    const { rules, stop, report } = this.#options;
     const claim = ({ task, reminder }: Ready): Promise<StoredTask | null> =>
-      rules.claim(task, reminder, identity.name, stop).catch((error: unknown) => this.#putOff(reminder, error));
+      rules.claim(task, reminder, identity.name, stop).catch((error: unknown) => {
+        if (!this.#isOfTask(error)) throw error;
+        report(error); // not put off: a waiting task keeps its reminder, and would get one more each time
+        return null;
+      });
     const claims = await Promise.allSettled(ready.map(claim));
     for (const [at, claimed] of claims.entries()) {
       if (claimed.status === 'rejected' || claimed.value === null) continue;
