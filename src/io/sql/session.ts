@@ -1,6 +1,7 @@
 import type { SqlDialect } from './database.js';
 import type { DriverQuery, Row } from './query.js';
 import { inParts, joined, raw, sql, type Sql, type Value } from './template.js';
+import { MICROS } from './time.js';
 
 /** Values by the names of their columns. */
 export type Columns = Readonly<Record<string, Value | undefined>>;
@@ -10,13 +11,6 @@ export type Locking = 'wait' | 'skip';
 
 /** An empty part of a statement. */
 export const NOTHING = raw('');
-
-/** Microseconds since the Unix epoch. The same in a whole statement. */
-export const MICROS: Readonly<Record<SqlDialect, string>> = {
-  postgres: "(date_part('epoch', statement_timestamp()) * 1000000)::bigint",
-  mysql: "TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMESTAMP(6))",
-  sqlite: "CAST(round((julianday('now') - 2440587.5) * 86400000) AS integer) * 1000",
-};
 
 /** Tables with one prefix by one connection, and all that the dialects write differently. */
 export class SqlSession<Table extends string> {

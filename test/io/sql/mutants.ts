@@ -35,7 +35,7 @@ export const sqlMutants: readonly Mutant[] = [
   {
     name: 'the clock of MySQL follows the zone of the session',
     suite: 'test/io/sql/statements.test.ts',
-    file: 'io/sql/session.ts',
+    file: 'io/sql/time.ts',
     find: 'UTC_TIMESTAMP(6)',
     replace: 'CURRENT_TIMESTAMP(6)',
   },

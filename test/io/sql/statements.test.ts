@@ -3,7 +3,7 @@ import { Database, type Query } from '../../../src/entries/transaction.js';
 import { controlOf, mayEnd } from '../../../src/io/sql/ending.js';
 import { cut } from '../../services/transaction/intercept.js';
 import { ignore, muteWarnings } from './statement-cases.js';
-import { MICROS } from '../../../src/io/sql/session.js';
+import { MICROS } from '../../../src/io/sql/time.js';
 import { NOW } from '../../../src/services/transaction/store/bulk-writes.js';
 
 it('warns of work that ends its transaction, and does not repeat it', async () => {

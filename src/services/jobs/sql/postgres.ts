@@ -5,7 +5,8 @@ import { firstNotes } from './notes.js';
 import { bytesOf, JOB, jobOf } from './rows.js';
 import { channelOf } from '../../../io/sql/wakes.js';
 import type { Session } from './session.js';
-import { MICROS, type Columns } from '../../../io/sql/session.js';
+import type { Columns } from '../../../io/sql/session.js';
+import { MICROS } from '../../../io/sql/time.js';
 import { raw, sql, textOf, type Sql } from '../../../io/sql/template.js';
 import { movementOf, DELAYED, READY, RUNNING, STARTED, THROTTLED, within } from './tables.js';
 

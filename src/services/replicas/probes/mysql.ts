@@ -1,5 +1,5 @@
 import { QuorateError } from '../../../base/core/errors.js';
-import { MICROS } from '../../../io/sql/session.js';
+import { MICROS } from '../../../io/sql/time.js';
 import type { Query } from '../../../io/sql/query.js';
 import type { Mark, Observation, Probe } from '../observation.js';
 import { textsOf } from './row.js';

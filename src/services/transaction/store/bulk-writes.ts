@@ -2,12 +2,13 @@ import type { SqlDialect } from '../../../io/sql/database.js';
 import { faultOf } from '../../../io/sql/errors.js';
 import type { Query, Row } from '../../../io/sql/query.js';
 import { statement } from '../../../io/sql/statement.js';
+import { MICROS } from '../../../io/sql/time.js';
 import { hasEnded, statesBefore, type NewTransaction, type TransactionChange, type TransactionState } from './store.js';
 
 /** Milliseconds since the Unix epoch, by the clock of the database. Local time would come twice when clocks are set back. */
 export const NOW: Readonly<Record<SqlDialect, string>> = {
   postgres: 'CAST(extract(epoch FROM statement_timestamp()) * 1000 AS bigint)',
-  mysql: "TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMESTAMP(3)) DIV 1000",
+  mysql: `${MICROS.mysql} DIV 1000`,
   sqlite: "CAST((julianday('now') - 2440587.5) * 86400000 AS integer)",
 };
 

@@ -8,13 +8,13 @@ import { faultOf } from '../../../io/sql/errors.js';
 import type { Query, Row } from '../../../io/sql/query.js';
 import { statement, type Statement } from '../../../io/sql/statement.js';
 import { MAX_NAME_LENGTH, SqlTable } from '../../../io/sql/table.js';
+import { MICROS } from '../../../io/sql/time.js';
 import { debtAfter, escaped, type Charge, type LimitStore } from './limit-store.js';
 
-/** Microseconds since the Unix epoch. */
+/** Microseconds since the Unix epoch. On PostgreSQL it advances while a statement waits for a lock. */
 const NOW: Readonly<Record<SqlDialect, string>> = {
+  ...MICROS,
   postgres: "(date_part('epoch', clock_timestamp()) * 1000000::float8)::bigint",
-  mysql: "TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMESTAMP(6))",
-  sqlite: "CAST(round((julianday('now') - 2440587.5) * 86400000) AS integer) * 1000",
 };
 
 /** A sweep looks at a page of rows. One is due after so many charges, each of which may add a row, or after so long. */

@@ -1,0 +1,8 @@
+import type { SqlDialect } from './database.js';
+
+/** Microseconds since the Unix epoch. The same in a whole statement. */
+export const MICROS: Readonly<Record<SqlDialect, string>> = {
+  postgres: "(date_part('epoch', statement_timestamp()) * 1000000)::bigint",
+  mysql: "TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMESTAMP(6))",
+  sqlite: "CAST(round((julianday('now') - 2440587.5) * 86400000) AS integer) * 1000",
+};
