@@ -44,10 +44,16 @@ export function debtAfter(debt: number, charge: Charge, capacity: number): numbe
   return Math.max(0, debt + charge.cost * passing(debt, charge, capacity));
 }
 
+export const VALID_NAME = '1 to 64 letters, digits and the characters _ . / -';
+
+export function isValidName(name: unknown): boolean {
+  return typeof name === 'string' && /^[\w./-]{1,64}$/.test(name);
+}
+
 /** What keeps the keys of a limiter apart from those of others. @throws InvalidOptionError */
 export function prefixOf({ limit, windowMs, burst }: RateRule, name = 'default'): string {
-  if (typeof name === 'string' && /^[\w./-]{1,64}$/.test(name)) return `${name}:${limit}/${windowMs}/${burst}:`;
-  throw new InvalidOptionError('name', name, '1 to 64 letters, digits and the characters _ . / -');
+  if (isValidName(name)) return `${name}:${limit}/${windowMs}/${burst}:`;
+  throw new InvalidOptionError('name', name, VALID_NAME);
 }
 
 /** A key in visible ASCII, which each store keeps as it is, whatever its encoding. Different keys stay different. */

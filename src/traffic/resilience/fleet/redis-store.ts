@@ -1,10 +1,10 @@
 import { crc32 } from '../../../base/core/crc32.js';
-import { InvalidOptionError } from '../../../base/core/errors.js';
+import { describeValue, InvalidOptionError } from '../../../base/core/errors.js';
 import { checkNumber } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { warn } from '../../../base/core/report.js';
 import type { RateRule } from '../limits/algorithm.js';
-import { escaped, prefixOf, type Charge, type LimitStore } from './limit-store.js';
+import { escaped, isValidName, prefixOf, VALID_NAME, type Charge, type LimitStore } from './limit-store.js';
 import type { RedisRateLimiterOptions } from './redis-rate-limiter.js';
 
 /*
@@ -88,8 +88,9 @@ export class RedisStore implements LimitStore {
   #isSplit: boolean;
 
   constructor(options: RedisRateLimiterOptions, rule: RateRule) {
+    const name = nameIn(options);
     // Programs of version 0.1 have no name. They may be behind a proxy that shards, which cannot be detected.
-    const { redis, name, keyPrefix = DEFAULT_PREFIX, batchSize = name === undefined ? 1 : 32 } = options;
+    const { redis, keyPrefix = DEFAULT_PREFIX, batchSize = name === undefined ? 1 : 32 } = options;
     if (typeof (redis as Partial<typeof redis> | undefined)?.eval !== 'function')
       throw new InvalidOptionError('redis', redis, 'a Redis client with eval, such as an ioredis client');
     if (typeof keyPrefix !== 'string') throw new InvalidOptionError('keyPrefix', keyPrefix, 'a string');
@@ -158,6 +159,15 @@ export class RedisStore implements LimitStore {
       : redis.eval(SCRIPT, keys.length, ...keys, ...values));
     return [answer].flat();
   }
+}
+
+/** An invalid name only gets a warning, since version 0.1 ignored the option. */
+function nameIn(options: RedisRateLimiterOptions): string | undefined {
+  const { name } = options;
+  if (name === undefined || isValidName(name)) return name;
+  const problem = `name is ${describeValue(name)}; it must be ${VALID_NAME}`;
+  warn(options, 'invalid-option', `${problem}. It is ignored, so this limiter shares its counts with unnamed ones`);
+  return undefined;
 }
 
 function debtOf(answer: unknown): number {

@@ -30,6 +30,13 @@ it.each([
   expect(await scriptsFor(['ann'], options)).toEqual(scripts);
 });
 
+it.each(['API limit', 'a:b', ''])('the invalid name %j is ignored with a warning', async (name) => {
+  const warnings: string[] = [];
+  const log = (_: string, message: string) => warnings.push(message);
+  expect(await scriptsFor(['ann'], { name, log })).toEqual([[SHORT, LONG]]);
+  expect(warnings).toEqual([expect.stringContaining(`name is "${name}"`)]);
+});
+
 it('without a name, each key has its own script, which a proxy can route', async () => {
   expect(await scriptsFor(['a', 'b', 'c'], { keyPrefix: 'keys:' })).toEqual([['keys:a'], ['keys:b'], ['keys:c']]);
 });

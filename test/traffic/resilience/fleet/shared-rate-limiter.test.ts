@@ -172,12 +172,11 @@ describe('a shared limiter', () => {
     expect(await limiter.look('a')).toMatchObject({ remaining: 4 });
   });
 
-  it('warns of two rules under one keyPrefix, and refuses a name that could run into the key', () => {
+  it('warns of two rules under one keyPrefix', () => {
     const warnings: string[] = [];
     const options = { keyPrefix: 'twice:', log: (_: string, message: string) => void warnings.push(message) };
     for (const more of [{}, {}, { limit: 7, name: 'own' }, { limit: 5 }]) new Fake().make({ ...options, ...more });
     expect(warnings).toEqual([expect.stringContaining('two limiters with the keyPrefix "twice:"')]);
-    expect(() => new Fake().make({ name: 'a:b' })).toThrow('name is "a:b"');
   });
 
   it('takes no answer for being away', async () => {
