@@ -1,5 +1,5 @@
 import { isTemporary } from '../../../base/core/error-meaning.js';
-import { ClosedError, MalformedError, QuorateError } from '../../../base/core/errors.js';
+import { ClosedError, InvalidOptionError, MalformedError, QuorateError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
 import { isCount } from '../../../base/core/parsing.js';
 import type { Report, ReportOptions } from '../../../base/core/report.js';
@@ -154,7 +154,8 @@ export class Settings<Value> {
    * @throws what `check` throws; QuorateError with code `conflict` when `ifVersion` is not the current version
    */
   async set(value: Value, options: SetOptions = {}): Promise<SettingsVersion<Value>> {
-    const { signal } = checkOptionKeys('set', checkOptions('options', options), SET_KEYS);
+    const { signal, note = '' } = checkOptionKeys('set', checkOptions('options', options), SET_KEYS);
+    if (typeof note !== 'string') throw new InvalidOptionError('note', note, 'a string');
     const checked = this.#check(value);
     toJson('value', checked);
     return whileHeld(this.#store.clock, this.#set(checked, options, { signal }));
@@ -171,7 +172,7 @@ export class Settings<Value> {
       }
       // Before it is replaced, so that no version is missing when this process ends now.
       if (entry !== null && this.#historyLimit > 0) await store.put(this.#historyKey(version), entry.text, call);
-      const next = { version: version + 1, value, changedAt: Math.max(store.clock.wall(), 0), note };
+      const next = { version: version + 1, value, changedAt: Math.max(Math.floor(store.clock.wall()), 0), note };
       const put = store.put(this.#key, JSON.stringify(next), { ...call, ifRevision: entry?.revision ?? 0n });
       if ((await unlessRefused('conflict', put)) === null) continue; // another process was faster
       await this.#forget(next.version - this.#historyLimit).catch(this.#report); // the next change does it

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import {
   Settings,
   type CoordinationStore,
@@ -236,4 +236,67 @@ it('settings have their history in order, and forget the oldest versions', async
   await expect(settings.rollback(2)).rejects.toMatchObject({ code: 'not-found' });
   await expect(settings.rollback(10, { ifVersion: 13 })).rejects.toMatchObject({ code: 'conflict' });
   expect(await settings.rollback(10, { note: 'why' })).toMatchObject({ version: 15, value: 10, note: 'why' });
+});
+
+describe('settings stay readable', () => {
+  it.each([
+    [1000.5, 1000],
+    [-1, 0],
+  ])('after a change at the time %d', async (wallMs, changedAt) => {
+    const settings = open(new Owners().open({ clock: { now: () => 0, wall: () => wallMs, after: () => () => {} } }));
+    await settings.set({ limit: 2 });
+    expect(await settings.get()).toMatchObject({ version: 1, changedAt });
+  });
+
+  it.each([42, null])('by refusing the note %j', async (note) => {
+    const settings = open(new Owners().open());
+    await expect(settings.set({ limit: 2 }, { note: note as never })).rejects.toMatchObject({ option: 'note' });
+    expect(await settings.history()).toEqual([]);
+  });
+
+  it('by refusing the value undefined', async () => {
+    const settings = new Settings<unknown>(new Owners().open(), 'shop', { initial });
+    await expect(settings.set(undefined)).rejects.toMatchObject({ option: 'value' });
+  });
+});
+
+it.each(['version', 'value', 'changedAt', 'note'])('stored settings without %s are malformed', async (field) => {
+  const store = new Owners().open();
+  await store.put(
+    'settings/shop/current',
+    JSON.stringify({ version: 1, value: initial, changedAt: 0, note: '', [field]: undefined }),
+  );
+  await expect(open(store).get()).rejects.toMatchObject({ code: 'malformed' });
+});
+
+it('settings forget a long history at once when its limit falls to 0', async () => {
+  const store = new Owners().open();
+  for (let limit = 0; limit < 13; limit++) await open(store).set({ limit });
+  await open(store, { historyLimit: 0 }).set(initial);
+  expect(await open(store).history()).toMatchObject([{ version: 14 }]);
+});
+
+it('a watch of settings does not begin with the cache while the store answers', async () => {
+  const owners = new Owners();
+  const store = owners.open();
+  const cache = memoryCache();
+  cache.text = JSON.stringify(await open(store).set({ limit: 5 }));
+  await open(store).set({ limit: 6 });
+  const seen = versionsOf(open(store, { cache }).watch());
+  await owners.run(20);
+  expect(seen).toEqual([[2, 6]]);
+});
+
+it('a watch of settings reports a cache that cannot be read, and waits for the store', async () => {
+  const owners = new Owners();
+  const { store, cut, mend } = owners.openCuttable();
+  const damage = new Error('damaged');
+  const cache = { load: () => Promise.reject(damage), save: () => {} };
+  const onError = vi.fn();
+  cut();
+  const first = open(store, { cache, cacheAfterMs: 10, onError }).watch().next();
+  await owners.run(30);
+  mend();
+  expect((await owners.settled(first)).value).toMatchObject({ version: 0 });
+  expect(onError.mock.calls[0]![0]).toBe(damage);
 });
