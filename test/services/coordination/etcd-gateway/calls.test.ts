@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { accessOf } from '../../../../src/services/coordination/embedded/access.js';
-import { EtcdCalls } from '../../../../src/services/coordination/etcd-gateway/calls.js';
+import { EtcdCalls, type UnaryCall } from '../../../../src/services/coordination/etcd-gateway/calls.js';
 import { JsonFields } from '../../../../src/services/coordination/etcd-gateway/json.js';
 import { StoreCluster } from '../embedded/store-cluster.js';
 
@@ -28,5 +28,65 @@ describe('the revocation of a lease', () => {
 
   it('succeeds also when the leader is lost right after it', async () => {
     expect(await revoke(false)).toBe(2);
+  });
+});
+
+describe('the calls of a member', () => {
+  const key = btoa('a');
+
+  /** The key has revision 2, and the lease 10. */
+  async function open() {
+    const cluster = await StoreCluster.start();
+    const member = cluster.members.get(cluster.leader!)!;
+    const calls = new EtcdCalls(member);
+    const ask = (name: UnaryCall, fields: object) =>
+      cluster.settled(calls[name](new JsonFields(fields), new AbortController().signal));
+    await ask('grant', { ID: 10, TTL: 60 });
+    await ask('put', { key, lease: 10 });
+    return { ask, access: accessOf(member) };
+  }
+
+  it('grant a lease for a second at least', async () => {
+    const { ask } = await open();
+    expect(await ask('grant', { TTL: 0 })).toMatchObject({ TTL: 1 });
+  });
+
+  it('show a lease as over once it has expired, before it is revoked', async () => {
+    const { ask, access } = await open();
+    expect(await ask('timeToLive', { ID: 10 })).toMatchObject({ grantedTTL: 60, keys: [] });
+    vi.spyOn(access, 'left').mockResolvedValue([-1]);
+    expect(await ask('timeToLive', { ID: 10 })).toEqual({ header: { revision: 2 }, ID: '10', TTL: -1 });
+  });
+
+  it('read locally only for a serializable range', async () => {
+    const { ask, access } = await open();
+    const settings = vi.spyOn(access, 'with');
+    for (const serializable of [true, false]) await ask('range', { key, serializable });
+    expect(settings.mock.calls.map(([{ reads }]) => reads)).toEqual(['local', 'linearizable']);
+  });
+
+  it('order leases as numbers', async () => {
+    const { ask } = await open();
+    for (const lease of [9, 10, 11]) {
+      const compare = [{ key, target: 'LEASE', result: 'LESS', lease }];
+      expect(await ask('txn', { compare })).toMatchObject({ succeeded: lease === 11 });
+    }
+  });
+
+  it('hide a write from the comparisons of its transaction, also two levels down', async () => {
+    const { ask } = await open();
+    const inner = { request_txn: { compare: [{ key, target: 'MOD', mod_revision: 2 }] } };
+    const { responses } = await ask('txn', {
+      success: [{ request_put: { key } }, { request_txn: { success: [inner] } }],
+    });
+    expect(responses).toMatchObject([{}, { response_txn: { responses: [{ response_txn: { succeeded: true } }] } }]);
+  });
+
+  it('check the revision of each read in a transaction', async () => {
+    const { ask } = await open();
+    const reads = [2, 3, 2].map((revision) => ({ request_range: { key, revision } }));
+    await expect(ask('txn', { success: [{ request_put: { key } }, ...reads] })).rejects.toMatchObject({
+      code: 'future-revision',
+    });
   });
 });

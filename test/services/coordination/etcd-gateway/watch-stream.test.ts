@@ -2,7 +2,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { seededRandom } from '../../../../src/entries/core.js';
 import type { Operation } from '../../../../src/services/coordination/embedded/transaction.js';
 import { MAX_KEY_BYTES, MAX_WATCHES } from '../../../../src/services/coordination/etcd-gateway/watch-feed.js';
-import { NOTICE_MS } from '../../../../src/services/coordination/etcd-gateway/watch-stream.js';
+import { NOTICE_MS, WatchStream } from '../../../../src/services/coordination/etcd-gateway/watch-stream.js';
 import { seedsFor } from '../../../budget.js';
 import { create, LARGE, revisionsIn, scene, shown, type Heard } from './watch-stream-fixtures.js';
 
@@ -70,6 +70,51 @@ describe('a stream of watches', () => {
     cluster.cut(follower, false);
     await cluster.clock.run(3000);
     expect(await client.lines()).toEqual(['0 created @1', '0 canceled compacted 4 @3']);
+  });
+
+  it('refuses an id that is in use, and keeps the first watch', async () => {
+    const { put, open } = await scene();
+    const client = open();
+    await client.send(create('a', { id: 7n }), create('b', { id: 7n }));
+    await put('a', '');
+    expect(await client.lines()).toEqual(['7 created @1', '-1 created canceled @1', '7 a2 @2']);
+  });
+
+  it('gives no watch events before its start, when it catches up with an older one', async () => {
+    const { put, open, feed } = await scene();
+    await put('a', '1', '2', '3');
+    const client = open();
+    await client.send(create('b', { start: 2 }), create('a', { start: 4 }));
+    vi.spyOn(feed, 'read').mockResolvedValueOnce({ events: [], revision: 2 });
+    expect(revisionsIn(await client.read())).toEqual([4]);
+  });
+
+  it('cancels all watches when the store goes back', async () => {
+    const { put, open, feed } = await scene();
+    const client = open();
+    await client.send(create('a'), create('b'));
+    vi.spyOn(feed, 'read').mockResolvedValueOnce({ events: null, revision: 1 });
+    await put('c', '');
+    expect((await client.lines()).slice(2).sort()).toEqual(['0 canceled compacted 1 @1', '1 canceled compacted 1 @1']);
+  });
+
+  it('answers all requests of a body, and ends with its last watch', async () => {
+    const { cluster, feed } = await scene();
+    const answers = new WatchStream(feed, new AbortController().signal).answerAll([
+      create('a'),
+      'progress',
+      { cancel: 0n },
+    ]);
+    for (const line of ['0 created @1', '-1 @1', '0 canceled @1'])
+      expect(shown((await cluster.settled(answers.next())).value as Heard)).toBe(line);
+    expect((await answers.next()).done).toBe(true);
+  });
+
+  it.each(['head', 'read'] as const)('fails when %s of its feed fails', async (call) => {
+    const { cluster, feed } = await scene();
+    vi.spyOn(feed, call).mockRejectedValue(new Error('broken'));
+    const answers = new WatchStream(feed, new AbortController().signal).answerAll([create('a')]);
+    await expect(cluster.settled(answers.next().then(() => answers.next()))).rejects.toThrow('broken');
   });
 
   it('uses one watch of the store for all streams, and none after the last', async () => {
@@ -140,6 +185,19 @@ describe('progress', () => {
     expect(await client.lines()).toEqual(['0 created @1']);
     await put('b', '');
     expect(await client.lines()).toEqual(['-1 @2']);
+  });
+
+  it('waits on each stream until the feed has reached the store', async () => {
+    const { put, open, feed } = await scene();
+    const clients = [open(), open(), open()];
+    for (const client of clients) await client.send(create('a'));
+    vi.spyOn(feed, 'head').mockResolvedValue({ revision: 2 } as never);
+    for (const client of clients) {
+      await client.send('progress');
+      expect(await client.lines()).toEqual(['0 created @1']);
+    }
+    await put('b', '');
+    for (const client of clients) expect(await client.lines()).toEqual(['-1 @2']);
   });
 
   it('is noted for quiet watches that ask for it', async () => {

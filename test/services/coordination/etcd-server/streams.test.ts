@@ -52,10 +52,10 @@ describe('the end of streams', () => {
 
   it('comes after 3 s without a leader, for those that need one', async () => {
     const { clock, member, open } = scene();
-    const streams = [open(true), open(false)];
+    const streams = [open(true), open(false), open(true)];
     member.hasLeader = false;
     await clock.run(3000);
-    expect(streams).toEqual([{ end: '14 etcdserver: no leader' }, {}]);
+    expect(streams).toEqual([{ end: '14 etcdserver: no leader' }, {}, { end: '14 etcdserver: no leader' }]);
   });
 
   it('does not come of elections', async () => {
@@ -90,6 +90,18 @@ describe('requests in batches', () => {
     expect(taken - found.length).toBe(MAX_BATCH);
     for await (const batch of batches) found.push(...batch);
     expect(found.map((fields) => fields.number('ID'))).toEqual(Array.from({ length: taken }, (_, at) => at + 1));
+  });
+
+  it('include those that wait when the stream ends', async () => {
+    async function* requests(): AsyncGenerator<Fields> {
+      for (let sent = 0; sent < 50; sent++) yield new ProtobufFields({});
+    }
+    let count = 0;
+    for await (const batch of inBatches(requests(), new VirtualClock(), new AbortController().signal)) {
+      count += batch.length;
+      await new Promise(setImmediate);
+    }
+    expect(count).toBe(50);
   });
 
   it('end with the error of a request that cannot be read', async () => {

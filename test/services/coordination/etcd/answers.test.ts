@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { connectEtcd, type EtcdOptions, type Fetch } from '../../../../src/entries/coordination/etcd.js';
+import { refusedWatchError } from '../../../../src/services/coordination/etcd/answers.js';
 
 /** What a program gets when the server answers so. */
 async function errorOf(status: number, body: string, options: EtcdOptions = {}): Promise<unknown> {
@@ -57,6 +58,11 @@ describe('an error of etcd', () => {
     ['a proxy that limits the rate', 429, 'slow down', 'unavailable', 'failed'],
     ['a proxy that wants a login', 401, '<html></html>', 'unauthorized', 'failed'],
     ['a proxy that limits the size', 413, '', 'too-large', 'failed'],
+    ['a proxy that waited for the request', 408, '', 'unavailable', 'failed'],
+    ['a certificate with a name', 400, 'CommonName of client', 'unauthorized', 'failed'],
+    ['a missing lease', 404, failure(5, 'requested lease not found'), 'session-lost', 'failed'],
+    ['a large message', 429, failure(8, 'message larger than max'), 'too-large', 'failed'],
+    ['an invalid request', 400, failure(3, 'too many operations'), 'not-supported', 'failed'],
     ['an old token', 500, failure(2, 'auth: revision in header is old'), 'unauthorized', 'failed'],
     [
       'a compaction between two pages',
@@ -144,4 +150,9 @@ describe('when etcd is replaced', () => {
     await store.get('a');
     expect(reported).toMatchObject([{ code: 'went-back' }]);
   });
+});
+
+it('a watch that etcd refuses has the code of its reason', () => {
+  expect(refusedWatchError('rpc error: code = PermissionDenied desc = denied').code).toBe('unauthorized');
+  expect(refusedWatchError('no leader').code).toBe('unavailable');
 });

@@ -86,6 +86,22 @@ describe('a watch whose stream ends', () => {
     );
   });
 
+  it('goes on from a notice of progress, also after an error', async () => {
+    const { seen, sent } = await watch(2, [
+      [at(5), { result: at(8) }, { code: 14, message: 'no leader' }],
+      [at(20), events(9)],
+    ]);
+    expect(seen).toEqual(['resync', 'k9']);
+    expect(sent['watch']![1]).toMatchObject({ create_request: { start_revision: '8' } });
+  });
+
+  it('reports a deletion', async () => {
+    const { seen } = await watch(3, [
+      [at(5), events(6), { events: [{ type: 'DELETE', kv: { ...pair(6), mod_revision: '7' } }] }],
+    ]);
+    expect(seen).toEqual(['resync', 'k6', 'delete']);
+  });
+
   it.each<[string, object[], boolean]>([
     ['has compacted its revision', [at(20), { canceled: true, compact_revision: '9' }], false],
     ['is at an earlier revision', [at(5)], false],
@@ -102,4 +118,73 @@ describe('a watch whose stream ends', () => {
     );
     expect(seen).toEqual(['resync', 'k6', 'resync']);
   });
+});
+
+describe('a write', () => {
+  const conditions = { ifRevision: 3n, guard: { key: 'lock', token: 4n } };
+  const found = (...revisions: number[]) => ({ response_range: { kvs: revisions.map(pair) } });
+  const hasRevision = (key: string, mod_revision: string) => ({
+    key: stored(key),
+    target: 'MOD',
+    result: 'EQUAL',
+    mod_revision,
+  });
+
+  it.each([
+    ['conflict', [4]],
+    ['not-held', [6]],
+    ['not-held', []],
+  ])('fails with %s if its lock has the revisions %j', async (code, lock) => {
+    const { store, sent } = await open(() => [{ responses: [found(2), found(...lock)] }]);
+    await expect(store.put('k', '', conditions)).rejects.toMatchObject({ code });
+    await expect(store.delete('k', conditions)).rejects.toMatchObject({ code });
+    const compare = [hasRevision('k', '3'), hasRevision('lock', '4')];
+    const failure = ['k', 'lock'].map((key) => ({ request_range: { key: stored(key) } }));
+    expect(sent['kv/txn']).toMatchObject([
+      { compare, failure },
+      { compare, failure },
+    ]);
+  });
+
+  it.each([
+    [true, { succeeded: true, responses: [{ response_delete_range: { deleted: '1' } }] }],
+    [false, { succeeded: true, responses: [{ response_delete_range: {} }] }],
+    [false, { responses: [found(), found(4)] }],
+  ])('that deletes returns %s for %j', async (isDeleted, answer) => {
+    const { store } = await open(() => [answer]);
+    expect(await store.delete('k', conditions)).toBe(isDeleted);
+  });
+
+  it('to a queue reads the last place first, and takes a new one that ends with its session', async () => {
+    const answer = { ID: '7', TTL: '9', succeeded: true, responses: [found(3)] };
+    const { store, sent } = await open(() => [answer]);
+    const session = await store.openSession();
+    expect(await store.enqueue('k', '5', '', { session })).toMatchObject({ revision: 5n, previous: { key: 'k3' } });
+    const success = [
+      { request_range: { key: stored('k'), sort_order: 'DESCEND' } },
+      { request_put: { key: stored('k5'), lease: '7' } },
+    ];
+    expect(sent['kv/txn']).toMatchObject([{ compare: [hasRevision('k5', '0')], success }]);
+    answer.succeeded = false;
+    await expect(store.enqueue('k', '5', '')).rejects.toMatchObject({ code: 'conflict' });
+    await session.close();
+    expect(sent['lease/revoke']).toEqual([{ ID: '7' }]);
+  });
+
+  it('that fills etcd may have happened', async () => {
+    const { store } = await open((path) => [path === 'kv/txn' ? { code: 8, message: 'database space exceeded' } : {}]);
+    await expect(store.put('k', '')).rejects.toMatchObject({ outcome: 'unknown', cause: { code: 'store-full' } });
+  });
+});
+
+it('the previous entry is the newest below a revision, and none is below the first', async () => {
+  const { store, sent } = await open(() => [{ kvs: [pair(3)] }]);
+  expect(await store.previous('k', 1n)).toBeNull();
+  expect(await store.previous('k', 5n)).toMatchObject({ key: 'k3' });
+  expect(sent['kv/range']!.at(-1)).toMatchObject({ max_mod_revision: '4', sort_target: 'MOD', sort_order: 'DESCEND' });
+});
+
+it('a listing ends at its limit, though etcd has more', async () => {
+  const { store } = await open(() => [{ kvs: [pair(3)], more: true }]);
+  expect((await store.list('k', { limit: 3 })).entries).toHaveLength(3);
 });

@@ -1,7 +1,8 @@
-import { expect, it, vi } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { Bucket } from '../../../../src/services/coordination/nats/bucket.js';
 import { Heads } from '../../../../src/services/coordination/nats/head.js';
 import { Origin } from '../../../../src/services/coordination/nats/origin.js';
+import { QuorateError } from '../../../../src/entries/core.js';
 
 const { signal } = new AbortController();
 
@@ -59,4 +60,59 @@ it('answers out of order are no loss of data, and do not hide one', async () => 
   expect(onLoss).not.toHaveBeenCalled();
   await expect(origin.write(signal, async () => 9)).rejects.toMatchObject({ outcome: 'unknown' });
   expect(onLoss).toHaveBeenCalledOnce();
+});
+
+it.each([
+  [100, ['qb']],
+  [101, ['qc']],
+])('the first keys after %i writes outside their prefix are %j', async (last, keys) => {
+  const next = async (_signal: unknown, _filter: string, sequence: number) => ({ key: 'a', sequence });
+  const heads = new Heads({ next } as never, async () => ({ last, keys: ['qc'] }) as never);
+  heads.remember('q', { keys: ['qb'], isAll: false, last: 0 }, new Set());
+  expect((await heads.first(signal, 'q', false)).keys).toEqual(keys);
+});
+
+it('the first keys are remembered for the last 64 prefixes', async () => {
+  const heads = new Heads({} as never, async () => ({ last: 0, keys: [] }) as never);
+  for (let n = 0; n <= 64; n++) heads.remember(`${n}/`, { keys: [`${n}/a`], isAll: false, last: 0 }, new Set());
+  expect((await heads.first(signal, '0/', false)).keys).toEqual([]);
+  expect((await heads.first(signal, '1/', false)).keys).toEqual(['1/a']);
+});
+
+it('the removal of a message that is gone is not a failure', async () => {
+  const deleteMessage = vi
+    .fn()
+    .mockRejectedValueOnce(new Error('no message found'))
+    .mockRejectedValue(new Error('away'));
+  const bucket = bucketOn({ manager: { streams: { deleteMessage } } });
+  const remove = () => bucket.remove(signal, { key: 'k', sequence: 7 }, { max_msgs_per_subject: 1 } as never);
+  expect(await remove()).toBe(false);
+  await expect(remove()).rejects.toThrow('away');
+});
+
+describe('a bucket whose consumers cannot be read', () => {
+  function open(code: string) {
+    const onLoss = vi.fn();
+    const link = { run: () => Promise.reject(new QuorateError(code, 'refused')) };
+    const origin = new Origin({ link, bucket: {}, onLoss, report: () => {} } as never);
+    const read = (created: string, last: number) =>
+      origin.read(signal, async () => ({ created, last, config: { num_replicas: 3 } }) as never);
+    return { origin, onLoss, read };
+  }
+
+  it.each(['unauthorized', 'not-supported'])(
+    'tells a loss from an old leader by its creation time: %s',
+    async (code) => {
+      const { origin, onLoss, read } = open(code);
+      await Promise.all([read('1', 0), origin.write(signal, async () => 5)]);
+      await expect(read('1', 4)).rejects.toMatchObject({ code: 'unavailable' });
+      expect(onLoss).not.toHaveBeenCalled();
+      await read('2', 4);
+      expect(onLoss).toHaveBeenCalledOnce();
+    },
+  );
+
+  it('is not used if the reason is an outage', async () => {
+    await expect(open('unavailable').read('1', 0)).rejects.toThrow('refused');
+  });
 });

@@ -180,3 +180,29 @@ describe('the driver', () => {
     expect(texts).toEqual(['a\nb\nc\n', 'SU']);
   });
 });
+
+it('a link leaves a server on which no stream responds', async () => {
+  const { write, connection, clock } = open();
+  for (const ms of [0, 2000]) {
+    clock.advance(ms);
+    await write(() => Promise.reject(Object.assign(new Error('503'), { name: 'NoResponders' })));
+  }
+  expect(connection.reconnect).toHaveBeenCalledOnce();
+});
+
+it('a link queues no hints while it is cut', async () => {
+  const { link, emit, connection } = open();
+  await emit('disconnect');
+  link.tell('1 a');
+  expect(connection.publish).not.toHaveBeenCalled();
+});
+
+it('a seed that cannot sign is refused, and is not shown', () => {
+  const nkeyAuthenticator = () => () => {
+    throw new Error('SUSECRET is invalid');
+  };
+  const refused = { option: 'nkey', message: expect.not.stringContaining('SECRET') };
+  expect(() => loginOf({ nkeyAuthenticator } as never, { servers: 'a', nkey: 'SUSECRET' })).toThrow(
+    expect.objectContaining(refused),
+  );
+});

@@ -195,3 +195,121 @@ it.each([
   nats.beforeWrite.push(() => Promise.reject(Object.assign(new Error(message), { status })));
   await expect(store.put('a', '')).rejects.toMatchObject({ code, outcome });
 });
+
+const refusal = (message: string, fields?: object) => () => Promise.reject(Object.assign(new Error(message), fields));
+const conflict = refusal('wrong last sequence', { code: 10_071 });
+
+describe('an expired key whose deletion fails', () => {
+  async function read(failure: () => Promise<never>) {
+    const { time, nats, store, own } = await open();
+    await own('a');
+    time.clock.advance(1000);
+    nats.beforeWrite.push(failure);
+    return store.get('a');
+  }
+
+  it('is gone for a user who may only read', async () => {
+    expect(await read(refusal('Permissions Violation'))).toBeNull();
+  });
+
+  it('is not gone if the leader cannot write', async () => {
+    await expect(read(refusal('timeout'))).rejects.toMatchObject({ code: 'unavailable' });
+    expect(await read(conflict)).toMatchObject({ key: 'a' });
+  });
+});
+
+it.each([
+  [{}, true, ['a', 'c']],
+  [{ deny_delete: true }, true, ['a', 'c']],
+  [{ deny_delete: true, deny_purge: true }, 'store-full', ['a', 'b', 'c']],
+  [{ max_msgs_per_subject: 5 }, 'store-full', ['a', 'b', 'c']],
+])('a deletion from a full bucket with %j ends with %s', async (config, result, keys) => {
+  const { nats, store } = await open();
+  Object.assign(nats.stream().config, config);
+  for (const key of ['a', 'b', 'c']) await store.put(key, '');
+  nats.beforeWrite.push(refusal('maximum bytes exceeded'));
+  expect(await store.delete('b').catch(({ code }: { code: string }) => code)).toBe(result);
+  expect(await keysOf(store)).toEqual(keys);
+});
+
+it('a deletion fails when reads keep showing a revision that was replaced', async () => {
+  const { nats, store } = await open();
+  await store.put('a', '');
+  nats.beforeWrite.push(conflict);
+  await expect(store.delete('a')).rejects.toMatchObject({ code: 'unavailable', outcome: 'failed' });
+});
+
+it('a key that does not exist is created in up to four attempts', async () => {
+  const { nats, store } = await open();
+  nats.beforeWrite.push(conflict, conflict, conflict);
+  await store.put('a', '', { ifRevision: 0n });
+  nats.beforeWrite.push(conflict, conflict, conflict, conflict);
+  await expect(store.put('b', '', { ifRevision: 0n })).rejects.toMatchObject({ code: 'conflict' });
+});
+
+it('a write that reached no stream is sent again', async () => {
+  const { nats, store } = await open();
+  nats.beforeWrite.push(refusal('503', { name: 'NoResponders' }));
+  expect(await store.put('a', '')).toBe(1n);
+});
+
+it('a renewal that conflicts neither ends nor extends its session', async () => {
+  const { time, nats, store, runTo } = await open();
+  const session = await store.openSession({ ttlMs: 1000 });
+  const { validUntil } = session;
+  nats.beforeWrite.push(conflict);
+  await time.until(() => nats.beforeWrite.length === 0);
+  expect(session.validUntil).toBe(validUntil);
+  await runTo(1100);
+  expect(session.signal.aborted).toBe(false);
+});
+
+it('the wait for an expired key ends behind waits for other keys', async () => {
+  const { time, store, own } = await open();
+  await own('a', 5000);
+  await own('b');
+  store.untilGone('a').catch(() => {});
+  await time.settled(store.untilGone('b'));
+  expect(await keysOf(store)).toEqual(['a']);
+  await store.close();
+});
+
+it.each([
+  [2 ** 20, -1, 512 * 1024],
+  [2 ** 20, 10_000, 5904],
+  [10_000, 20_000, 5904],
+  [10_000, 1001, 500],
+])('max_payload %i and max_msg_size %i allow values of %i bytes', async (maxPayloadBytes, size, bytes) => {
+  const { nats } = await open();
+  nats.stream().config.max_msg_size = size;
+  expect((await onFakeNats(nats, { maxPayloadBytes })).caps.maxValueBytes).toBe(bytes);
+});
+
+it('a restart that changes the creation time of a bucket is not a loss', async () => {
+  const { nats, store, report } = await open();
+  const { cluster } = store;
+  Object.assign(nats.stream(), { created: '99' });
+  await store.list('');
+  expect([store.cluster, report.mock.calls]).toEqual([cluster, []]);
+});
+
+it('a listing removes old deletion markers, and no entry', async () => {
+  const { nats, store, runTo } = await open();
+  for (const key of ['a', 'b', 'c']) await store.put(key, '');
+  nats.stream().messages[1]!.header!.set('KV-Operation', 'DEL');
+  nats.stream().last += 200;
+  expect(await keysOf(store)).toEqual(['a', 'c']);
+  await runTo(50);
+  expect(nats.stream().messages.map(({ seq }) => seq)).toEqual([1, 3]);
+});
+
+it('a long list goes on when its first thousand keys are gone', async () => {
+  const { nats, store } = await open();
+  const stream = nats.stream();
+  const empty = { data: new Uint8Array(), header: undefined, storedAt: 0 };
+  for (let n = 2000; n < 3003; n++)
+    stream.messages.push({ ...empty, subject: `$KV.quorate.q.${n}`, seq: ++stream.last });
+  await keysOf(store, 'q/', 1);
+  stream.messages.splice(0, 1000);
+  expect(await keysOf(store, 'q/', 50)).toEqual(['q/3000', 'q/3001', 'q/3002']);
+});

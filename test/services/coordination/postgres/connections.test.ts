@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { TimeoutError } from '../../../../src/base/core/errors.js';
+import { QuorateError, TimeoutError } from '../../../../src/base/core/errors.js';
 import { deferred } from '../../../../src/base/waiting/index.js';
 import { VirtualClock } from '../../../../src/entries/testing.js';
 import { createPool, type PoolOptions } from '../../../../src/services/coordination/postgres/connections.js';
@@ -11,7 +11,7 @@ const { signal } = new AbortController();
 const failure = (code: string, message = 'refused'): Error => Object.assign(new Error(message), { code });
 
 /** A mock of a pool of the driver. */
-function driverPool(url: string, options: { max: number; onnotice: (notice: object) => void }) {
+function driverPool(url: string, options: { max: number; onclose: () => void; onnotice: (notice: object) => void }) {
   return {
     url,
     options,
@@ -128,6 +128,30 @@ describe('a pool', () => {
     expect(pools.map(({ unsafe }) => unsafe.mock.calls.length)).toEqual([2, 3]);
   });
 
+  it('sends renewals on both again after their connection closed, and fails with its error', async () => {
+    const { pool, pools, usual } = open();
+    await pool.urgentQuery('', [], signal);
+    pools[1]!.options.onclose();
+    pools[1]!.unsafe.mockRejectedValue(failure('53300'));
+    expect(await pool.urgentQuery('', [], signal)).toEqual([]);
+    usual.unsafe.mockRejectedValue(failure('57P01'));
+    await expect(pool.urgentQuery('', [], signal)).rejects.toMatchObject({ code: '53300' });
+  });
+
+  it('acknowledges a write in spite of other notices', async () => {
+    const { pool, usual } = open();
+    const writing = pool.query('', [], signal);
+    usual.options.onnotice({ routine: 'exec_stmt_raise' });
+    expect(await writing).toEqual([]);
+  });
+
+  it('does not begin to listen once it is closed', async () => {
+    const { pool, usual } = open();
+    await pool.close();
+    pool.listen();
+    expect(usual.listen).not.toHaveBeenCalled();
+  });
+
   it('ends all connections when it is closed, and opens no more', async () => {
     const { pools, demote, statements } = open();
     await statements.close();
@@ -149,6 +173,15 @@ describe('a connection of the program', () => {
     const discard = vi.fn();
     await expect(lend(code, discard)('', [], signal)).rejects.toMatchObject({ code });
     expect(discard).toHaveBeenCalledTimes(times);
+  });
+
+  it('leaves the outcome unknown when it breaks', async () => {
+    const broken = new QuorateError('database-unavailable', 'cut', { cause: failure('ECONNRESET') });
+    const query = queryOf({ dialect: 'postgres', connection: () => Promise.reject(broken) } as never);
+    expect(await query('', [], signal).then(null, storeError)).toMatchObject({
+      code: 'unavailable',
+      outcome: 'unknown',
+    });
   });
 
   it('is not used by a call that was given up', async () => {

@@ -1,5 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import { connectPostgres, type PostgresRow } from '../../../../src/entries/coordination/postgres.js';
+import { Follower } from '../../../../src/tools/testing/conformance/store-bench.js';
 import { VirtualTime } from '../../../virtual-time.js';
 
 /** A store whose statements all get `row`. `calls` has the name and the values of each function that a server would run. */
@@ -94,4 +95,48 @@ it('no write is sent while one that was given up still waits for the standby', a
   delete row['wait_event'];
   await store.put('e', '');
   expect(calls.map(([, key]) => key)).toEqual(['a', 'd', 'e']);
+});
+
+it('reads return the entry of a row', async () => {
+  const { store, row, calls } = await open();
+  Object.assign(row, { key: 'q/a', value: Uint8Array.of(120) });
+  const entry = { key: 'q/a', text: 'x', revision: 5n };
+  expect([await store.get('q/a'), await store.previous('q/', 7n)]).toMatchObject([entry, entry]);
+  expect(calls.at(-1)).toEqual(['previous', 'q/', 'q0', '7']);
+});
+
+it('the first place in a queue has none before it', async () => {
+  const { store, row } = await open();
+  row['place'] = '9';
+  expect(await store.enqueue('q/', 'a', '')).toEqual({ revision: 9n, previous: null });
+});
+
+it('writes pass on the refusals of the server', async () => {
+  const { store, row } = await open();
+  row['refusal'] = 'missing';
+  expect(await store.delete('a')).toBe(false);
+  row['refusal'] = 'conflict';
+  await expect(store.delete('a', { ifRevision: 1n })).rejects.toMatchObject({ code: 'conflict' });
+  await expect(store.put('a', '', { ifRevision: 1n })).rejects.toMatchObject({ code: 'conflict' });
+  await expect(store.enqueue('q/', 'a', '')).rejects.toMatchObject({ code: 'conflict' });
+});
+
+it('a watch polls the revision, and lists only after a change', async () => {
+  const { time, store, row, calls } = await open();
+  const { events } = new Follower(store.watch(''));
+  await time.until(() => calls.length === 2);
+  Object.assign(row, { key: 'a', value: new Uint8Array(), revision: '6' });
+  await time.until(() => events.length === 2);
+  expect(calls.map(([name]) => name)).toEqual(['list', 'look', 'look', 'list']);
+  await store.close();
+});
+
+it.each([
+  ['schema', { schema: 'a"b' }],
+  ['schema', { schema: 'a'.repeat(64) }],
+  ['tls', { tls: true }],
+  ['database', { database: { dialect: 'postgres' } }],
+  ['database', { query: undefined, database: { dialect: 'mysql' } }],
+])('the option %s is refused with a pool of the program: %j', async (option, options) => {
+  await expect(connectPostgres({ query: vi.fn(), ...options } as never)).rejects.toMatchObject({ option });
 });

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { Barrier } from '../../../../src/entries/coordination.js';
+import { deferred } from '../../../../src/base/waiting/index.js';
 import { Owners } from '../owners.js';
 
 describe('a barrier', () => {
@@ -75,4 +76,25 @@ describe('a barrier', () => {
     await store.put('barriers/a/gate', 'open!');
     await owners.settled(Promise.all([new Barrier(store, 'a', 2).wait(), new Barrier(store, 'a', 2).wait()]));
   });
+});
+
+it('a barrier that opens before the watch of a process begins lets it pass', async () => {
+  const owners = new Owners();
+  const late = deferred();
+  const slow = owners.open({ subscribe: (...args) => late.promise.then(() => owners.client().subscribe!(...args)) });
+  const waiting = new Barrier(slow, 'import', 2).wait({ timeoutMs: 1000 });
+  await owners.run(30);
+  await owners.settled(new Barrier(owners.open(), 'import', 2).wait());
+  late.resolve();
+  await expect(owners.settled(waiting)).resolves.toBeUndefined();
+});
+
+it('a barrier does not let a process pass whose place is gone', async () => {
+  const owners = new Owners();
+  const store = owners.open();
+  const waiting = new Barrier(owners.open(), 'import', 2).wait().catch((error: unknown) => error);
+  await owners.run(30);
+  await store.delete((await store.list('')).entries[0]!.key);
+  await owners.settled(Promise.all([1, 2].map(() => new Barrier(owners.open(), 'import', 2).wait())));
+  expect(await owners.settled(waiting)).toMatchObject({ code: 'session-lost' });
 });

@@ -100,3 +100,27 @@ it('an election tells of a new leader that has the name of the one before', asyn
   await owners.run(20);
   expect(seen.map((leader) => leader?.token)).toEqual([first.token, (await next).token]);
 });
+
+it('an observer follows the candidates in order, and skips one that has left', async () => {
+  const owners = new Owners();
+  const candidates = ['a', 'b', 'c', 'd'].map((name) => candidate(owners, name));
+  for (const each of candidates) {
+    each.campaign().catch(() => {});
+    await owners.run(20);
+  }
+  const leaders = observed(candidate(owners, 'watcher'));
+  await owners.run(20);
+  for (const at of [0, 2, 1]) {
+    await candidates[at]!.resign();
+    await owners.run(20);
+  }
+  expect(leaders).toEqual(['a', 'b', 'd']);
+});
+
+it('an observer sees a leader that was elected before its watch began', async () => {
+  const owners = new Owners();
+  const leaders = candidate(owners, 'watcher').observe();
+  expect((await leaders.next()).value).toBeNull();
+  await candidate(owners, 'a').campaign();
+  expect((await owners.settled(leaders.next())).value).toMatchObject({ owner: 'a' });
+});

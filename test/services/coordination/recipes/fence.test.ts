@@ -118,3 +118,9 @@ describe('a fence, after several tokens,', () => {
     expect(() => fence.check({ engine: 'etcd', token: 5n })).toThrow('too old');
   });
 });
+
+it('a fence takes further tokens of its cluster', () => {
+  const fence = new Fence();
+  for (const token of [1n, 2n, 3n]) fence.check({ ...etcd(token), cluster: 'east' });
+  expect(fence.state).toMatchObject({ cluster: 'east', highest: '3' });
+});

@@ -90,3 +90,26 @@ describe.each<[string, (store: CoordinationStore, options: LockOptions) => Promi
     expect(await outcome(owners, store)).toMatchObject({ code: 'timeout', cause: { code: 'unavailable' } });
   });
 });
+
+it('a second release does not make a grant valid for longer', async () => {
+  const owners = new Owners();
+  const grant = await new Mutex(owners.open(), 'job').lock();
+  await grant.release();
+  await owners.run(10);
+  await grant.release();
+  expect(grant.validUntil).toBe(0);
+});
+
+it('the loss of a shared session is reported for each grant that is still held', async () => {
+  const owners = new Owners();
+  const { store, pause, resume } = owners.openPausing();
+  const reported = new Set<string>();
+  const lock = (name: string) => new Mutex(store, name, { ttlMs: 1000, onError: () => reported.add(name) }).lock();
+  const [, released] = await Promise.all(['a', 'b', 'c'].map(lock));
+  await released!.release();
+  pause();
+  await owners.clock.run(2000);
+  resume();
+  await owners.run(20);
+  expect(reported).toEqual(new Set(['a', 'c']));
+});

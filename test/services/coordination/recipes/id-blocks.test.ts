@@ -1,7 +1,8 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { IdBlocks, NodeNumbers } from '../../../../src/entries/coordination.js';
 import { QuorateError } from '../../../../src/entries/core.js';
 import { deferred } from '../../../../src/base/waiting/index.js';
+import { RESTORED_FROM } from '../../../../src/replication/log/restored-index.js';
 import { Owners } from '../owners.js';
 
 const unavailable = (): Promise<never> => Promise.reject(new QuorateError('unavailable', 'the network is down'));
@@ -153,4 +154,34 @@ it('ten and more numbers and blocks of ids are given once, in order', async () =
   const store = new Owners().open();
   const [numbers, ids] = [new NodeNumbers(store, 'a'), new IdBlocks(store, 'a', { size: 1, first: 0 })];
   for (let at = 0; at < 12; at++) expect([(await numbers.take()).number, await ids.next()]).toEqual([at, at]);
+});
+
+it('ids notice a lost block after answers came out of order', async () => {
+  const owners = new Owners();
+  const late = deferred();
+  const store = owners.open({
+    async put(key, value, conditions) {
+      const revision = await owners.client().put(key, value, conditions);
+      if (conditions.ifRevision === 0n) await late.promise;
+      return revision;
+    },
+  });
+  const blocks = new IdBlocks(store, 'orders', { size: 10 });
+  const first = blocks.take();
+  await owners.run(10);
+  await blocks.take();
+  late.resolve();
+  await first;
+  await store.put('ids/orders', '11');
+  await expect(blocks.take()).rejects.toMatchObject({ code: 'went-back' });
+});
+
+it('ids with a given first number do not jump after a restore, and warn', async () => {
+  const store = new Owners().open({
+    name: 'quorate',
+    list: async () => ({ entries: [], revision: BigInt(RESTORED_FROM) }),
+  });
+  const log = { debug: vi.fn(), info: vi.fn(), warn: vi.fn(), error: vi.fn() };
+  expect(await new IdBlocks(store, 'orders', { first: 7, log }).next()).toBe(7);
+  expect(JSON.stringify(log.warn.mock.calls)).toContain('restored from a backup');
 });

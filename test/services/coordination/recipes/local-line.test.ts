@@ -1,5 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { Mutex, ReadWriteLock } from '../../../../src/entries/coordination.js';
+import { deferred } from '../../../../src/base/waiting/index.js';
+import { LocalLine } from '../../../../src/services/coordination/recipes/local-line.js';
 import { Owners } from '../owners.js';
 
 describe('the waiters of one process', () => {
@@ -73,4 +75,19 @@ describe('the waiters of one process', () => {
     await owners.run(20);
     expect((await store.list('read-write-locks/job/readers/')).entries).toHaveLength(16);
   });
+});
+
+it('a line goes on when a waiter gives up in the moment of its turn', async () => {
+  const line = LocalLine.of({}, 'job');
+  const { signal } = new AbortController();
+  const impatient = new AbortController();
+  const first = deferred();
+  const turns = Promise.allSettled([
+    line.enter(false, signal, () => first.promise),
+    line.enter(false, impatient.signal, async () => 'second'),
+    line.enter(false, signal, async () => 'third'),
+  ]);
+  first.resolve();
+  impatient.abort('enough');
+  expect(await new Owners().settled(turns)).toMatchObject([{}, { reason: 'enough' }, { value: 'third' }]);
 });

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { lockAll, Mutex, ReadWriteLock } from '../../../../src/entries/coordination.js';
+import { QuorateError } from '../../../../src/entries/core.js';
 import { Owners } from '../owners.js';
 
 describe('several locks', () => {
@@ -68,4 +69,18 @@ it('several locks are not held once the last of them is released', async () => {
   const held = await lockAll([new Mutex(store, 'a'), new Mutex(store, 'b')]);
   await held.grants[1]!.release();
   expect(() => held.requireHeld()).toThrow(/closed/);
+});
+
+it('several locks are released at the end of their scope', async () => {
+  const store = new Owners().open();
+  {
+    await using held = await lockAll(['a', 'b', 'c'].map((name) => new Mutex(store, name)));
+    held.requireHeld();
+  }
+  expect((await store.list('')).entries).toEqual([]);
+});
+
+it('several locks that are tried once do not hide a refusal as a timeout', async () => {
+  const store = new Owners().open({ put: () => Promise.reject(new QuorateError('unauthorized', 'refused')) });
+  await expect(lockAll([new Mutex(store, 'a')], { timeoutMs: 0 })).rejects.toMatchObject({ code: 'unauthorized' });
 });

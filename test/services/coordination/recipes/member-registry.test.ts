@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { MemberRegistry, Registry, type RegisteredInstance } from '../../../../src/entries/coordination.js';
 import { seededRandom } from '../../../../src/entries/core.js';
 import { Membership } from '../../../../src/entries/membership.js';
@@ -260,4 +260,13 @@ describe('a registry on a group of members', () => {
     expect(await answering(60_000)).toEqual(['three:80']);
     await fleet.settled(client.close());
   });
+});
+
+it.each(['close', Symbol.asyncDispose] as const)('no update brings a registration back after %s', async (end) => {
+  const setMetadataEntry = vi.fn(async () => {});
+  const registry = new MemberRegistry({ setMetadataEntry, ended: new AbortController().signal } as never);
+  const registration = await registry.register('shop', { address: 'a:1' });
+  await registration[end]();
+  await expect(registration.drain()).rejects.toMatchObject({ code: 'closed' });
+  expect(setMetadataEntry).toHaveBeenLastCalledWith('service/shop/0', null);
 });

@@ -53,3 +53,15 @@ describe('node numbers', () => {
     expect([number, (await owners.open().list('')).entries.map(({ revision }) => revision)]).toEqual([0, [token]]);
   });
 });
+
+it.each([
+  [5, 2],
+  [2, 1],
+])('of %i numbers, a process behind two others in line takes %i', async (count, number) => {
+  const owners = new Owners();
+  const store = owners.open();
+  for (const name of ['a', 'b']) await store.put(`numbers/shop/wait-${name}.`, name);
+  expect((await new NodeNumbers(store, 'shop', { count }).take()).number).toBe(number);
+  await owners.run(10);
+  expect((await store.list('numbers/shop/wait-')).entries).toMatchObject([{ text: 'a' }, { text: 'b' }]);
+});

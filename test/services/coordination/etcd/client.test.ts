@@ -1,0 +1,59 @@
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { unlessAborted } from '../../../../src/base/waiting/index.js';
+import { connectEtcd, type Fetch } from '../../../../src/entries/coordination/etcd.js';
+import { VirtualTime } from '../../../virtual-time.js';
+
+const header = { revision: '9' };
+
+/** A store with a user. `tokens` has the token of each request but logins. */
+async function open(refusedLogin?: object) {
+  const time = new VirtualTime();
+  const answer = vi.fn(async (): Promise<object> => ({ header }));
+  const onError = vi.fn();
+  const tokens: (string | null)[] = [];
+  let logins = 0;
+  const fetch: Fetch = async (url, { headers, signal }) => {
+    if (url.endsWith('authenticate')) return Response.json(refusedLogin ?? { header, token: `t${++logins}` });
+    tokens.push(new Headers(headers).get('authorization'));
+    return Response.json(await unlessAborted(answer(), signal ?? undefined));
+  };
+  const user = { username: 'ann', password: 'secret' };
+  const store = await connectEtcd({
+    ...user,
+    endpoints: 'a.invalid',
+    fetch,
+    clock: time.clock,
+    callTimeoutMs: 500,
+    onError,
+  });
+  onTestFinished(() => store.close());
+  return { time, store, answer, tokens, onError };
+}
+
+it('a client does not repeat a write of unknown outcome with a new token', async () => {
+  const { store, answer, tokens } = await open();
+  answer.mockResolvedValueOnce({ code: 14, message: 'request timed out' });
+  await expect(store.put('a', '')).rejects.toMatchObject({ outcome: 'unknown' });
+  expect(tokens).toEqual(['t1', 't1']);
+});
+
+it('a client logs in again after a timeout', async () => {
+  const { time, store, answer, tokens } = await open();
+  answer.mockReturnValueOnce(new Promise(() => {}));
+  expect(await time.rejection(store.put('a', ''))).toMatchObject({ code: 'timeout' });
+  await time.clock.run(1);
+  await store.get('a');
+  expect(tokens).toEqual(['t1', 't1', 't2']);
+});
+
+it('a client sends no token to a cluster without authentication', async () => {
+  const { tokens } = await open({ code: 9, message: 'authentication is not enabled' });
+  expect(tokens).toEqual([null]);
+});
+
+it('a client reports a loss once, though several answers show it', async () => {
+  const { store, answer, onError } = await open();
+  answer.mockResolvedValue({ header: { revision: '3' } });
+  await Promise.all(['a', 'b', 'c'].map((key) => store.get(key)));
+  expect(onError.mock.calls).toMatchObject([[{ code: 'went-back' }]]);
+});

@@ -1,0 +1,42 @@
+import { expect, it, vi } from 'vitest';
+import { Keys } from '../../../../src/services/coordination/etcd/keys.js';
+import { confirm, findWitness, witnessOf } from '../../../../src/services/coordination/etcd/witness.js';
+
+const { signal } = new AbortController();
+const header = { revision: '9' };
+const newest = { key: btoa('a'), value: btoa('v'), mod_revision: '7' };
+const first = { header, count: '3', kvs: [newest] };
+
+function open() {
+  const read = vi.fn(async ({ decode }: { decode: (answer: object) => unknown }) => decode(first));
+  return { read, watched: { client: { read } as never, keys: new Keys(''), prefix: '' } };
+}
+
+it('the first witness notices another count, and another newest entry', async () => {
+  const { isSame } = await findWitness(open().watched, signal);
+  const others = ['key', 'value', 'mod_revision'].map((field) => ({ ...first, kvs: [{ ...newest, [field]: '8' }] }));
+  expect([first, { ...first, count: '2' }, ...others].filter(isSame)).toEqual([first]);
+});
+
+it('the witness of a put notices another value at its revision', () => {
+  const { watched } = open();
+  const { isSame } = witnessOf(watched, { type: 'put', entry: watched.keys.entry(newest) });
+  expect([first, { header, kvs: [{ ...newest, value: btoa('w') }] }].map(isSame)).toEqual([true, false]);
+});
+
+it('the witness of a deletion is the key just before it', () => {
+  const { range, isSame } = witnessOf(open().watched, { type: 'delete', key: 'a', revision: 8n });
+  expect(range).toEqual({ key: newest.key, revision: '7' });
+  expect([first, { header }].map(isSame)).toEqual([true, false]);
+});
+
+it.each([
+  ['has been compacted', { range: { revision: '9' } }],
+  ['is a future revision', { code: 'went-back' }],
+  ['no leader', { message: 'no leader' }],
+])('a confirmation that meets "%s" ends with %j', async (message, result) => {
+  const { watched, read } = open();
+  read.mockRejectedValueOnce(new Error(message));
+  const confirming = confirm(watched, { range: {}, isSame: () => true }, signal);
+  expect(await confirming.catch((error: unknown) => error)).toMatchObject(result);
+});

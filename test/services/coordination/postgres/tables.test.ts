@@ -1,0 +1,64 @@
+import { expect, it, vi } from 'vitest';
+import { VirtualClock } from '../../../../src/entries/testing.js';
+import { ownPool } from '../../../../src/services/coordination/postgres/own-pool.js';
+import { Tables } from '../../../../src/services/coordination/postgres/tables.js';
+
+const ROW = { is_there: true, format: 1, incarnation: '1', revision: '5' };
+const failure = (code: string): Error => Object.assign(new Error('no replica identity'), { code });
+
+/** Tables on a server that answers each statement with one row. */
+async function open(fieldsFor: (text: string) => object = () => ({})) {
+  const query = vi.fn(async (text: string) => [{ ...ROW, ...fieldsFor(text) }]);
+  const warn = vi.fn();
+  const settings = { clock: new VirtualClock(), callTimeoutMs: 1000, tls: null, report: () => {}, pollMs: 1 };
+  const tables = new Tables({ ...settings, pool: ownPool(query), schema: 'shop', warn });
+  await tables.prepare();
+  return { query, warn, write: () => tables.select('write', 'SELECT 1', []) };
+}
+
+it.each([
+  [{}, []],
+  [{ is_there: false }, ['creation']],
+  [{ may_upgrade: true }, ['upgrade']],
+])('tables with %j are prepared by %j', async (fields, steps) => {
+  const { query } = await open(() => fields);
+  expect(query.mock.calls.flatMap(([text]) => /^DO \$(\w+)/.exec(text)?.[1] ?? [])).toEqual(steps);
+});
+
+it.each([
+  ['skips_disk', 'without fsync'],
+  ['skips_standby', 'asynchronous standbys'],
+])('a server with %s causes a warning', async (risk, words) => {
+  const { warn } = await open(() => ({ [risk]: true }));
+  expect(warn.mock.calls).toEqual([[expect.stringContaining(words)]]);
+});
+
+it('a role that may not read the statistics can write', async () => {
+  const { write } = await open((text) => {
+    if (text.includes('pg_stat_activity')) throw failure('42501');
+    return {};
+  });
+  expect(await write()).toEqual([ROW]);
+});
+
+it.each(['42P01', '55000'])('a write that meets %s prepares the tables, and is sent again', async (code) => {
+  const { query, write } = await open();
+  query.mockClear().mockRejectedValueOnce(failure(code));
+  expect(await write()).toEqual([ROW]);
+  expect(query.mock.calls[1]![0]).toContain('is_there');
+});
+
+it('a write fails when each statement reaches another server', async () => {
+  let servers = 0;
+  const { write } = await open(() => ({ incarnation: `${++servers}` }));
+  await expect(write()).rejects.toMatchObject({ code: 'unavailable', outcome: 'failed' });
+});
+
+it('a write asks for a durable commit, and waits for locks less long than its caller', async () => {
+  const { query, write } = await open();
+  await write();
+  expect(query.mock.lastCall![0]).toMatch(
+    /IN \('off', 'local'\)\s+THEN set_config\('synchronous_commit', 'on', true\)/,
+  );
+  expect(query.mock.lastCall![0]).toContain("set_config('lock_timeout', '800', true)");
+});

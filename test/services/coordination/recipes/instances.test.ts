@@ -1,0 +1,53 @@
+import { expect, it } from 'vitest';
+import { pause } from '../../../../src/base/waiting/index.js';
+import type { WatchEvent } from '../../../../src/entries/coordination.js';
+import { VirtualClock } from '../../../../src/entries/testing.js';
+import { encoder, StoredEntry } from '../../../../src/services/coordination/entry.js';
+import { Instances } from '../../../../src/services/coordination/recipes/instances.js';
+import { endpointsOf } from '../../../../src/services/coordination/recipes/registry-endpoints.js';
+import { collect } from './collect.js';
+
+const entry = (key: string, revision: bigint, fields?: object) =>
+  new StoredEntry(key, encoder.encode(JSON.stringify({ address: 'a:1', version: key, ...fields })), revision);
+
+it('an address stays until its last registration ends, and a draining one counts last', () => {
+  const instances = new Instances().replace([
+    entry('old', 1n),
+    entry('new', 2n),
+    entry('draining', 3n, { isDraining: true }),
+  ]);
+  for (const key of ['new', 'old', 'draining']) {
+    expect(instances.list()).toMatchObject([{ version: key }]);
+    expect(instances.apply({ type: 'delete', key, revision: 9n })).toHaveLength(key === 'draining' ? 1 : 0);
+  }
+  expect(instances.list()).toEqual([]);
+});
+
+it('an instance is left out if any value of its metadata is not a string', () => {
+  expect(new Instances().replace([entry('a', 1n, { metadata: { a: '', b: 1, c: '' } })]).list()).toEqual([]);
+});
+
+it('each missing server stays for its own grace time, which restarts when it is missing again', async () => {
+  const clock = new VirtualClock();
+  async function* follow(signal: AbortSignal): AsyncGenerator<WatchEvent> {
+    for (const addresses of [['a', 'b', 'c'], [], ['a'], []]) {
+      yield { type: 'resync', revision: 1n, entries: addresses.map((address) => entry(address, 1n, { address })) };
+      await pause(clock, 10, signal);
+    }
+    await pause(clock, 1000, signal);
+  }
+  const lists = collect(endpointsOf(follow, { clock, graceMs: 100 }));
+  for (const [ms, nodes] of [
+    [105, 'abc'],
+    [120, 'a'],
+    [140, ''],
+  ] as const) {
+    while (clock.now() < ms) await clock.run(1);
+    expect(
+      lists
+        .at(-1)!
+        .map(({ node }) => node)
+        .join(''),
+    ).toBe(nodes);
+  }
+});
