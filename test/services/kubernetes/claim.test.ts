@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { Claim } from '../../../src/services/kubernetes/claim.js';
-import { recordOf, type Lease } from '../../../src/services/kubernetes/lease.js';
+import { recordOf, checkStored, parseLease, type Lease } from '../../../src/services/kubernetes/lease.js';
 
 const metadata = { uid: 'u', resourceVersion: '1' };
 
@@ -28,4 +28,23 @@ it.each<Partial<Lease>>([
   { spec: { leaseTransitions: 1 } },
 ])('a record with %j is a new one, though its renewTime is the same', (change) => {
   expect(recordOf({ metadata, spec: {}, ...change })).not.toBe(recordOf({ metadata, spec: {} }));
+});
+
+it('gives each of several renewals at one moment a later second', async () => {
+  const read = async () => ({ lease: null, holder: null });
+  const write = vi.fn(async (_: unknown, spec: Lease['spec']) => ({ metadata, spec }));
+  const claim = new Claim({ read, write, settings: { owner: 'a', ttlMs: 3000, clock: new VirtualClock() } } as never);
+  await claim.acquire(undefined);
+  for (let count = 0; count < 3; count++) await claim.renew(new AbortController().signal);
+  expect(write.mock.calls.map(([, spec]) => Date.parse(spec.renewTime!))).toEqual([0, 1000, 2000, 3000]);
+});
+
+it.each(['uid', 'resourceVersion'])('refuses an empty %s, which a write would not compare', (field) => {
+  expect(() => parseLease('k', { metadata: { ...metadata, [field]: '' } })).toThrow(field);
+});
+
+it('lets the server leave out an empty holder, but not the duration', () => {
+  const sent = { holderIdentity: '', leaseDurationSeconds: 1 };
+  expect(() => checkStored('k', sent, { leaseDurationSeconds: 1 })).not.toThrow();
+  expect(() => checkStored('k', sent, {})).toThrow('leaseDurationSeconds');
 });

@@ -225,3 +225,14 @@ describe('observe', () => {
     await expect(world.settled(observing(a).ended)).rejects.toThrow('verbs: ["get"]');
   });
 });
+
+it('run reports work that fails for a reason of its own while it stops', async () => {
+  const world = new World();
+  const a = world.pod('a');
+  const election = a.election();
+  const error = new Error('the last write failed');
+  const ended = election.run(({ signal }) => pauseInBackground(a, Infinity, signal).then(() => Promise.reject(error)));
+  await world.run(500);
+  await world.settled(Promise.all([election.close(), ended]));
+  expect(a.errors).toEqual([error]);
+});

@@ -188,3 +188,18 @@ describe('the options of a Lease', () => {
     expect(await world.settled(mutex.holder())).toMatchObject({ owner: hostname() });
   });
 });
+
+it('a grant has freed its Lease once it is disposed of', async () => {
+  const world = new World();
+  const grant = await world.settled(world.pod('a').mutex().lock());
+  expect(await world.settled(Promise.resolve(grant[Symbol.asyncDispose]()).then(() => world.spec.holderIdentity))).toBe(
+    '',
+  );
+});
+
+it('tryLock does not repeat a write that was forbidden', async () => {
+  const world = new World();
+  const a = world.pod('a');
+  a.once('POST', { answer: forbidden('create') });
+  await expect(world.settled(a.mutex().tryLock())).rejects.toThrow('create');
+});

@@ -50,3 +50,18 @@ it('closes although the flush hangs, and ends open calls as unknown', async () =
   await drive(clock, link.close(never), 5000);
   expect(await call).toMatchObject({ code: 'closed', outcome: 'unknown' });
 });
+
+it.each(['an error of the program', 'the reason of the signal'])(
+  'passes on %s unchanged after an unknown attempt',
+  async (what) => {
+    const { clock, link } = open();
+    const caller = new AbortController();
+    const error = what.includes('signal') ? away('failed') : new TypeError('a bug');
+    const request = vi.fn(async () => {
+      if (error instanceof QuorateError) caller.abort(error);
+      throw error;
+    });
+    request.mockRejectedValueOnce(away('unknown'));
+    await expect(drive(clock, link.call(caller.signal, request), 100)).rejects.toBe(error);
+  },
+);

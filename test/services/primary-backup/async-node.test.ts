@@ -252,3 +252,17 @@ describe('during the rewind', () => {
     await expect(scene.node('a').propose(line('x'))).rejects.toMatchObject({ code: 'node-failed', cause: broken });
   });
 });
+
+it('an asynchronous node passes on the failure of its journal', async () => {
+  const { scene, cluster } = await startAsynchronous();
+  const failures = scene.heard('a', 'failed');
+  cluster.get('a').journal.beforeAppend = () => Promise.reject(new Error('broken'));
+  await cluster.failure(scene.write('a', 'one'));
+  expect(failures).toHaveLength(1);
+});
+
+it('an asynchronous node passes on the target of a handover, and the force of a promotion', async () => {
+  const { scene, cluster } = await startAsynchronous({ ids: ['a', 'b', 'c'] });
+  expect(await cluster.settled(scene.node('a').transferLeadership('c'))).toBe('c');
+  expect(await cluster.settled(scene.node('b').promote({ force: true }))).toBe(4);
+});

@@ -428,3 +428,17 @@ describe('a change of members', () => {
     expect([cluster.promote('b'), cluster.inSync, cluster.propose('b')()]).toEqual(['promoted', 'b', true]);
   });
 });
+
+it('a primary steps down when the record gives its own epoch to another member', () => {
+  const cluster = Cluster.led('ab');
+  cluster.register.put({ ...cluster.record, primary: 'b' });
+  cluster.until(() => cluster.primaries === '');
+  expect(cluster.writes).toEqual([]);
+});
+
+it('a backup ignores that another one is leaving', () => {
+  const cluster = Cluster.led('abc');
+  cluster.receive('b', 'c', { type: 'leaving' });
+  cluster.pass(2 * HEARTBEAT);
+  expect(cluster.inSync).toBe('abc');
+});

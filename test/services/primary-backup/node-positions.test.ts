@@ -1,4 +1,6 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
+import { initialState } from '../../../src/entries/primary-backup.js';
+import { AppliedPosition } from '../../../src/services/primary-backup/node-positions.js';
 import { line, many } from '../../replication/log/log-cluster.js';
 import { startAsynchronous, startSynchronous, type Setup } from './node-cluster.js';
 
@@ -96,4 +98,36 @@ describe('after a failover that lost a write', () => {
     await cluster.start('b');
     expect(await outcomes('b')).toEqual(['replica-behind', 'replica-behind']);
   });
+});
+
+it('a forwarded write that gets no token has an unknown outcome', async () => {
+  const { scene, cluster } = await startSynchronous({ forwardProposals: true });
+  vi.spyOn(scene.node('b'), 'read').mockRejectedValue(new Error('no primary'));
+  const writing = scene.sessions('b').run('', () => scene.node('b').propose(line('one')));
+  expect(await cluster.failure(writing)).toMatchObject({ code: 'replica-behind', outcome: 'unknown' });
+});
+
+it('a position tells each listener that has not left', () => {
+  const position = new AppliedPosition();
+  const told: string[] = [];
+  const stops = ['a', 'b', 'c'].map((name) => position.of('s').onChange!(() => told.push(name)));
+  stops[1]!();
+  position.advanced({ term: 1, index: 1 });
+  expect(told).toEqual(['a', 'c']);
+});
+
+it('an epoch has left nothing if a record as new as the snapshot does not know it', () => {
+  const state = initialState({ id: 'a' });
+  Object.assign(state.log, { snapshotTerm: 4, snapshotIndex: 9, lastIndex: 9 });
+  state.store.record = {
+    epoch: 4,
+    primary: 'a',
+    inSync: ['a'],
+    copies: 1,
+    start: { term: 4, index: 6 },
+    ends: [{ term: 2, index: 5 }],
+  };
+  const position = new AppliedPosition();
+  position.restored(state);
+  expect([2, 3].map((epoch) => position.of('s').endOf!('s', epoch))).toEqual([5, 0]);
 });

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { deferred } from '../../../src/base/waiting/index.js';
 import { line, many } from '../../replication/log/log-cluster.js';
 import { errorLike, onlyStaleLeft, startSynchronous } from './node-cluster.js';
 
@@ -356,4 +357,21 @@ describe('promote', () => {
     expect(scene.lines('b')).toEqual(['one', 'three']);
     expect(await scene.record()).toMatchObject({ primary: 'b', inSync: ['b'] });
   });
+});
+
+it('a primary says that it has fewer copies than minInSync after a forced promotion', async () => {
+  const { scene, cluster } = await startSynchronous({ minInSync: 2 });
+  await cluster.stop('a');
+  await cluster.settled(scene.node('b').promote({ force: true }));
+  expect(scene.node('b').status().problems).toContainEqual(expect.objectContaining({ remedy: 'start or add backups' }));
+});
+
+it('a handover to a named backup is refused while only another one is in sync', async () => {
+  const { scene, cluster } = await startSynchronous({ ids: THREE, stalledWriteMs: 10_000 });
+  const disk = deferred();
+  cluster.get('c').journal.beforeAppend = () => disk.promise;
+  await scene.write('a', 'one');
+  const error = await cluster.failure(scene.node('a').transferLeadership('c'));
+  disk.resolve();
+  expect(error).toMatchObject(errorLike('no-successor', 'c is not in sync'));
 });

@@ -377,3 +377,57 @@ describe('failover with k of n', () => {
     expect(cluster.sent('b', 'fenceReply').at(-1)).toMatchObject({ granted: false });
   });
 });
+
+describe('an attempt under way', () => {
+  /** `b` waits at this step for an answer of `c`. */
+  function waitingAt(step: 'poll' | 'fence'): Cluster {
+    const cluster = Cluster.led('abc', { acks: 1, ...AUTOMATIC });
+    cluster.stop('a');
+    cluster.withoutStore.add('c');
+    cluster.lose = ({ message }) => message.type === step;
+    cluster.until(() => cluster.state('b').promotion?.step === step);
+    return cluster;
+  }
+
+  it.each(['poll', 'fence'] as const)('answers a call that comes during its %s, and claims one epoch', (step) => {
+    const cluster = waitingAt(step);
+    cluster.lose = () => false;
+    expect([cluster.promote('b'), cluster.record.epoch]).toEqual(['promoted', 3]);
+  });
+
+  it('ends at once when too many refuse its fence', () => {
+    const cluster = waitingAt('fence');
+    for (const from of 'ac') cluster.receive('b', from, { type: 'fenceReply', term: 3, granted: false });
+    expect(cluster.state('b')).toMatchObject({ role: 'follower', promotion: null });
+  });
+
+  it('ignores the answer of a stranger to its fence', () => {
+    const cluster = waitingAt('fence');
+    cluster.receive('b', 'x', { type: 'fenceReply', term: 9, granted: false });
+    expect(cluster.state('b')).toMatchObject({ role: 'candidate', currentTerm: 3 });
+  });
+
+  it('ignores the answer of a stranger to its poll', () => {
+    const cluster = waitingAt('poll');
+    const id = cluster.state('b').store.requests;
+    cluster.receive('b', 'x', { type: 'pollReply', id, granted: false, hearsPrimary: true, isPrimary: true });
+    expect(cluster.state('b').promotion?.answers).toEqual({});
+  });
+
+  it('does not lead if its disk has begun to hang during the claim', () => {
+    const cluster = Cluster.led('ab', { stalledWriteMs: TIMEOUT });
+    cluster.stalled.add('b');
+    cluster.propose('a');
+    cluster.stop('a');
+    const claim = holdClaim(cluster, 'b');
+    cluster.pass(TIMEOUT);
+    cluster.command('b', cluster.register.run(claim));
+    cluster.heal();
+    expect(cluster.said('b', 'notPromoted')).toMatchObject([{ obstacle: 'busy' }]);
+  });
+});
+
+it('founders that are fewer than acks asks for commit with all that they are', () => {
+  const cluster = Cluster.led('ab', { acks: 3 });
+  expect([cluster.record.copies, cluster.propose('a')()]).toEqual([2, true]);
+});

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { pause } from '../../../src/entries/core.js';
+import { pause, QuorateError } from '../../../src/entries/core.js';
 import { openWorld } from './world.js';
 
 /** `kept` has written what `b` has, and `lost` what it lacks. Then `b` is promoted, and writes on; `a` does not know. */
@@ -236,4 +236,34 @@ describe('the polls', () => {
     await polled();
     expect(a.polls).toBe(polls);
   });
+});
+
+it.each([new QuorateError('database-unavailable', 'gone'), Object.assign(new Error('reset'), { code: 'ECONNRESET' })])(
+  'writeOn is not repeated after $code, and its server is no longer used',
+  async (error) => {
+    const { router } = await openWorld();
+    await expect(router.writeOn(() => Promise.reject(error), { timeoutMs: 0 })).rejects.toBe(error);
+    expect(router.status().primary).toBeNull();
+  },
+);
+
+it.each(['is down', 'has just become a standby'])(
+  'noteWrite keeps a session from old replicas when the primary %s',
+  async (how) => {
+    const { a, router, time, polled, read } = await openWorld();
+    if (how === 'is down') {
+      a.state = 'refusing';
+      await polled();
+    } else a.isPrimary = false;
+    const session = router.session();
+    await time.settled(router.noteWrite(session));
+    await expect(read({ session, timeoutMs: 0 })).rejects.toMatchObject({ code: 'no-primary' });
+  },
+);
+
+it('opening waits for a primary whose first poll has timed out', async () => {
+  const { a, clock, open } = await openWorld();
+  a.state = 'frozen';
+  clock.after(100, () => a.thaw());
+  expect((await open({ pollTimeoutMs: 20 })).status().primary).toBe('a');
 });

@@ -125,3 +125,56 @@ describe('a cluster of MariaDB', () => {
     expect(topology.followers.map(({ lagMs }) => lagMs)).toEqual([count - 1, 10]);
   });
 });
+
+it('a primary of MySQL counts what follows a gap, and knows its own log before its first write', async () => {
+  const { history } = await askMysql({ executed: `${FIRST}:1-5:7`, ordered: 0, readonly: 0 });
+  expect(history).toMatchObject([
+    { log: FIRST, index: 7 },
+    { log: SECOND, index: 0 },
+  ]);
+});
+
+it('MariaDB needs a binary log only where it takes writes', async () => {
+  const row = { version: 'MariaDB', id: 1, binlog: 0, applied: '', copied: '', logged: '' };
+  await expect(ask({ ...row, readonly: 0 })).rejects.toThrow('log_bin');
+  expect(await ask({ ...row, readonly: 1 })).toMatchObject({ isWritable: false });
+});
+
+it.each([
+  ['OFF', 9],
+  ['ON', 5],
+])('with read_only %s, what MariaDB has logged and not applied gives the position %i', async (readonly, index) => {
+  const gtids = { applied: '0-1-5,1-1-3', copied: '0-1-5,1-1-3', logged: '0-2-9' };
+  const { position } = await ask({ version: 'MariaDB', id: 2, binlog: 1, readonly, ...gtids });
+  expect(position).toMatchObject([
+    { log: '1', index: 3 },
+    { log: '0', index },
+  ]);
+});
+
+it.each([
+  ['', '0-1-1'],
+  ['0-1-1', ''],
+])('a primary at "%s" and a replica at "%s" may be of one cluster', async (primary, replica) => {
+  const { topology, see } = mariadb();
+  await see('a', 'writable', primary);
+  await see('b', 'read-only', replica);
+  expect(topology.problemOf(topology.servers.get('b')!)).toBeUndefined();
+});
+
+it('a write is lost only once all servers were polled, though a replica that did not write it is down', async () => {
+  const { topology, see } = mariadb();
+  await see('a', 'writable', '0-1-5');
+  await see('c', 'read-only', '0-1-5');
+  topology.fail('c', new Error('it is down'));
+  const routing = new Routing(topology, { balancer: new RoundRobin([]), maxFallbacks: 1, maxLagMs: 1, nearMs: 1 });
+  const need = {
+    startedAt: 0,
+    seen: { ...NOTHING_SEEN, marks: [{ log: '0', writer: '2', index: 6 }] },
+    maxAgeMs: Infinity,
+  };
+  expect(routing.choose(need, false)).toBeUndefined();
+  expect(routing.timeoutOf(need, 1).code).toBe('no-primary');
+  await see('b', 'read-only', '0-1-5');
+  expect(() => routing.choose(need, false)).toThrow(expect.objectContaining({ code: 'session-lost' }));
+});

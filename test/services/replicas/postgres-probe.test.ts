@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import type { Row } from '../../../src/entries/sql.js';
 import { postgresProbe } from '../../../src/services/replicas/probes/postgres.js';
 
@@ -63,4 +63,20 @@ describe('the probe of PostgreSQL', () => {
   it('does not take the end of a crash recovery for the place of the promotion', async () => {
     expect((await probing().ask({ timeline: 2, replayed: '0/F0' })).history).toHaveLength(1);
   });
+});
+
+it('no earlier timeline ends after the place of a promotion', async () => {
+  const { ask } = probing();
+  await ask({ timeline: 2, replayed: '0/F0', received: '0/F0' });
+  const { history } = await ask({ timeline: 3, replayed: '0/80', received: '0/80' });
+  expect(history.map(({ index }) => index)).toEqual([256, 128, 128]);
+});
+
+it('the history file is read again after a lost connection', async () => {
+  const probe = postgresProbe(new Map());
+  const cause = Object.assign(new Error('reset'), { code: 'ECONNRESET' });
+  const readFile = vi.fn(async () => [{ text: '1\t0/40\t' }]).mockRejectedValueOnce(new Error('lost', { cause }));
+  const ask = () => probe(async (text) => (text.includes('pg_read_file') ? readFile() : [{ ...PRIMARY, timeline: 2 }]));
+  await expect(ask()).rejects.toThrow('lost');
+  expect((await ask()).history).toMatchObject([{ index: 256 }, { index: 64 }]);
 });

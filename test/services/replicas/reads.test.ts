@@ -1,7 +1,8 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { deferred } from '../../../src/base/waiting/index.js';
 import { RoundRobin } from '../../../src/entries/balancer.js';
 import { budget } from '../../budget.js';
+import { fakeCluster } from './fake-cluster.js';
 import { openWorld } from './world.js';
 
 describe('a read', () => {
@@ -194,4 +195,37 @@ describe('the limits', () => {
     const alone = await open({ servers: { a: servers.a }, maxFallbacks: 0 });
     expect(await read({ session: alone.session() }, alone)).toMatchObject({ server: 'a' });
   });
+});
+
+it('a read waits for a replica no longer than its timeoutMs, and then takes the primary', async () => {
+  const { router, clock, write, startRead, a } = await openWorld({ waitMs: 1000 });
+  const session = router.session();
+  await write(session);
+  const reading = startRead({ session, timeoutMs: 10 });
+  await clock.run(50);
+  expect(a.statements.at(-1)).toBe('READ');
+  await reading;
+});
+
+it('a read whose work throws on a replica is not repeated', async () => {
+  const { router } = await openWorld();
+  const work = vi.fn(() => Promise.reject(new Error('a bug')));
+  await expect(router.read(work, { maxAgeMs: 1000 })).rejects.toThrow('a bug');
+  expect(work).toHaveBeenCalledOnce();
+});
+
+it('a pool in monitors gets the polls of its server, and no read', async () => {
+  const { clock, open, read } = await openWorld();
+  const monitor = fakeCluster(clock).a;
+  await read({}, await open({ monitors: { a: monitor.database } }));
+  expect(monitor.polls).toBeGreaterThan(0);
+  expect(monitor.statements).toEqual([]);
+});
+
+it('a read on the primary that throws gives its room to the next', async () => {
+  const { router, write, read } = await openWorld({ maxFallbacks: 1 });
+  const options = { session: router.session(), timeoutMs: 0 };
+  await write(options.session);
+  await expect(router.read(() => Promise.reject(new Error('a bug')), options)).rejects.toThrow('a bug');
+  expect(await read(options)).toMatchObject({ server: 'a' });
 });

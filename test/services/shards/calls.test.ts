@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { deferred } from '../../../src/base/waiting/index.js';
 import type { CoordinationStore } from '../../../src/entries/coordination.js';
 import { defineService, method, RequestError, rpcClient, rpcServer, type } from '../../../src/entries/rpc.js';
@@ -237,4 +237,27 @@ describe('calls for keys', () => {
     expect(() => shardClient(shards, { transport })).toThrow('the id of the transport');
     expect(() => shardClient({} as never, { transport })).toThrow('openShards');
   });
+});
+
+it('a client runs its middleware once around a call', async () => {
+  const world = new Rooms();
+  const { shards, transport, key } = await world.start('a');
+  const client = shardClient(shards, {
+    transport,
+    middleware: [(next) => async (input, call) => [await next(input, call)]],
+  });
+  expect(await world.settled(client.service(service).say(key, 1))).toEqual(['a']);
+});
+
+it('a repeated call ends with the very reason of its signal', async () => {
+  const world = new Rooms();
+  const { rooms, key } = await world.start('a');
+  const caller = new AbortController();
+  const reason = new RequestError('not-owner', 'the caller has lost its own shard');
+  const moved = new RequestError('shard-moved', 'moved', { outcome: 'unknown' });
+  world.handle = vi.fn(never).mockRejectedValueOnce(moved);
+  const call = rooms.read(key, 1, { signal: caller.signal });
+  await world.until(() => world.handled.length === 2);
+  caller.abort(reason);
+  await expect(call).rejects.toBe(reason);
 });

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { deferred, pause } from '../../../src/base/waiting/index.js';
 import { createStore, memoryStore, unavailableError } from '../../../src/entries/coordination.js';
 import { openShards, type OwnedShard, type ShardsOptions } from '../../../src/entries/shards.js';
@@ -312,3 +312,35 @@ it.each(['put', 'delete'] as const)(
     expect((await client.list('')).revision).toBe(before.revision);
   },
 );
+
+it('each of three watches sees a change, and ends on close', async () => {
+  const world = new World();
+  const gateway = await world.join('gateway', { owns: false });
+  const watches = [1, 2, 3].map(async () => {
+    let last;
+    for await (const { owners } of gateway.watch()) last = owners[3]?.id;
+    return last;
+  });
+  await world.run(50);
+  await world.has(await world.join('a'), 4);
+  await world.run(50);
+  await gateway.close();
+  expect(await world.settled(Promise.all(watches))).toEqual(['a', 'a', 'a']);
+});
+
+it.each([
+  ['owners/0', 'not JSON'],
+  ['notes/0', '{"id":"x","term":"t"}'],
+])('the key %s with the value %s names no owner', async (key, value) => {
+  const world = new World();
+  await world.open().put(`shards/rooms/${key}`, value);
+  const shards = await world.join('a', { count: 1, owns: false });
+  await expect(world.settled(shards.ownerOf('k', { timeoutMs: 100 }))).rejects.toMatchObject({ code: 'timeout' });
+});
+
+it('opening fails when the store refuses the layout', async () => {
+  const world = new World();
+  const store = world.open();
+  vi.spyOn(store, 'put').mockRejectedValueOnce(new Error('no right'));
+  await expect(world.join('a', {}, store)).rejects.toThrow('no right');
+});

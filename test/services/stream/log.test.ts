@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { z } from 'zod';
-import { Streams, type StreamEngine } from '../../../src/entries/stream.js';
+import { Streams, type StreamEngine, type Stream } from '../../../src/entries/stream.js';
 import { away, never, range } from '../jobs/world.js';
 import { collect, dataIn, World } from './world.js';
 
@@ -376,4 +376,83 @@ describe('retention', () => {
     await world.end(stream.append({ data: 2 }));
     expect(await world.end(dataIn(stream.read()))).toEqual([2]);
   });
+});
+
+describe('a stream with three records', () => {
+  async function filled() {
+    const world = new World();
+    const streams = world.open();
+    const stream = streams.stream('s', { maxBytes: 9000, maxAgeMs: 9000 });
+    await world.end(stream.append(numbers(3)));
+    return { world, engine: world.engine, streams, stream, info: await stream.status() };
+  }
+
+  it('leaves out the part of a page that came after the start of the read', async () => {
+    const { world, engine, stream } = await filled();
+    vi.spyOn(engine, 'bounds').mockResolvedValue([{ start: 0, end: 2, bytes: 0 }]);
+    expect(await world.end(dataIn(stream.read()))).toEqual([0, 1]);
+  });
+
+  it('refuses a position in a partition that it does not have', async () => {
+    const { world, stream, info } = await filled();
+    await expect(world.end(collect(stream.read({ from: `${info.id}:0.0,1.0` })))).rejects.toMatchObject({
+      code: 'foreign-position',
+    });
+  });
+
+  it('loses a limit that is set to Infinity, and keeps the other', async () => {
+    const { streams } = await filled();
+    expect(await streams.stream('s', { maxAgeMs: Infinity }).status()).toMatchObject({
+      maxBytes: 9000,
+      maxAgeMs: null,
+    });
+  });
+
+  it('drops an id that comes twice in one call', async () => {
+    const { world, stream } = await filled();
+    expect(await world.end(stream.append(['a', 'b', 'a'].map((id) => ({ id, data: id }))))).toMatchObject({ added: 2 });
+  });
+
+  it('is trimmed neither backwards nor beyond its end', async () => {
+    const { engine, info } = await filled();
+    for (const before of [9, 1]) await engine.trim(info, 0, before);
+    expect(await engine.bounds(info)).toEqual([{ start: 3, end: 3, bytes: 0 }]);
+  });
+
+  it('outlasts a late delete of an earlier stream with its name', async () => {
+    const { engine, info } = await filled();
+    await engine.delete({ ...info, id: 'earlier' });
+    expect(await engine.list()).toHaveLength(1);
+  });
+
+  it('deletes no group while one has a consumer, and all afterwards', async () => {
+    const { world, engine, stream, info } = await filled();
+    for (const name of 'ab') await stream.group(name).pause();
+    const consumer = stream.consume('c', () => {});
+    await world.run(5);
+    await expect(world.end(stream.delete())).rejects.toMatchObject({ code: 'conflict' });
+    expect(await stream.groups()).toEqual(['a', 'b', 'c']);
+    await world.end(consumer.close());
+    await world.end(stream.delete());
+    expect(await engine.groups.list(info)).toEqual([]);
+  });
+});
+
+it.each<[keyof StreamEngine, (stream: Stream, signal: AbortSignal) => Promise<unknown>]>([
+  ['open', (stream, signal) => stream.groups({ signal })],
+  ['bounds', (stream, signal) => stream.status({ signal })],
+  ['offsetAt', (stream, signal) => stream.read({ from: new Date(0), signal }).next()],
+  ['readKey', (stream, signal) => stream.readKey('k', { signal }).next()],
+  ['trim', (stream, signal) => stream.trim('end', { signal })],
+  ['erase', (stream, signal) => stream.erase('k', { signal })],
+  ['delete', (stream, signal) => stream.delete({ signal })],
+])('an abort reaches %s of the engine', async (name, call) => {
+  const world = new World();
+  const request = vi.fn<(...values: unknown[]) => Promise<never>>(never);
+  const caller = new AbortController();
+  const calling = call(world.open({ [name]: request }).stream('s', { versioned: name !== 'trim' }), caller.signal);
+  await world.run(5);
+  caller.abort(new Error('left'));
+  await expect(calling).rejects.toThrow('left');
+  expect(request.mock.lastCall!.at(-1)).toHaveProperty('signal.aborted', true);
 });

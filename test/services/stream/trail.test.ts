@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { Trail } from '../../../src/services/stream/trail.js';
 import { infoOf, recordOf } from './samples.js';
 
@@ -42,4 +42,22 @@ it.each([
 ])('finds where to go back to: %j', async ({ from, start, lostFrom, intact }) => {
   const trail = await trailOf(from, 9);
   expect(await trail.intactUntil(1, start, pagesOf(lostFrom))).toBe(intact);
+});
+
+it('does not skip its check when the read for it fails', async () => {
+  const trail = await trailOf(0, 5);
+  await expect(trail.read(1, 5, vi.fn(pagesOf()).mockRejectedValueOnce(new Error('away')))).rejects.toThrow('away');
+});
+
+it('gets past a last record that fills a page', async () => {
+  const trail = await trailOf(0, 5);
+  const { records } = await pagesOf()(4);
+  const read = vi.fn(pagesOf()).mockResolvedValueOnce({ records: records.slice(0, 1), next: 5, end: 200 });
+  expect(await trail.read(1, 5, read)).toMatchObject({ next: 7 });
+});
+
+it('goes back to the start of an emptied partition only if it has read from there', async () => {
+  const trail = await trailOf(0, 5);
+  const empty = async (next: number) => ({ records: [], next, end: 0 });
+  expect([await trail.intactUntil(1, 0, empty), await trail.intactUntil(2, 0, empty)]).toEqual([0, undefined]);
 });

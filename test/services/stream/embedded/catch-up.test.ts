@@ -1,5 +1,12 @@
-import { expect, it, vi } from 'vitest';
-import { fillGap, findGaps } from '../../../../src/services/stream/embedded/catch-up.js';
+import { describe, expect, it, vi } from 'vitest';
+import { VirtualClock } from '../../../../src/entries/testing.js';
+import {
+  fillGap,
+  findGaps,
+  parsePieceRequest,
+  type PieceRequest,
+} from '../../../../src/services/stream/embedded/catch-up.js';
+import { drive } from '../../jobs/drive.js';
 import { away } from '../../jobs/world.js';
 
 const PIECE = 256 * 1024;
@@ -48,4 +55,38 @@ it.each(['fails', 'sends too little'])('fetches the rest from the next member wh
     [10 + PIECE, PIECE],
     [10 + 2 * PIECE, 20],
   ]);
+});
+
+it('asks for a relay in each second round, reports a long wait, and ends when the file is dropped', async () => {
+  const clock = new VirtualClock();
+  const disk = { truncate: vi.fn(async () => {}) };
+  const relays: number[] = [];
+  const ask = async (_: string, { relay }: PieceRequest) => (relays.push(relay) < 8 ? undefined : null);
+  const sources = {
+    clock,
+    ask,
+    others: () => ['a'],
+    random: () => 0.5,
+    report: vi.fn(),
+    signal: new AbortController().signal,
+  };
+  await drive(clock, fillGap(disk as never, 7, { ...segmentOf(100, () => 0), have: 1010 } as never, sources), 2000);
+  expect(relays).toEqual([0, 1, 0, 2, 0, 3, 0, 4]);
+  expect(sources.report).toHaveBeenCalledOnce();
+  expect(disk.truncate.mock.calls).toEqual([['f', 100]]);
+});
+
+describe('a request for a piece', () => {
+  const request = { index: 1, name: '1-0-0.records', position: 0, length: PIECE + 1, relay: 0 };
+
+  it('gets one piece at most', () => {
+    expect(parsePieceRequest(request)).toEqual({ ...request, length: PIECE });
+  });
+
+  it.each([{ name: '../1-0-0.records' }, { name: '1-0-0.records.old' }, { position: -1 }, { length: 0.5 }])(
+    'is refused with %j',
+    (wrong) => {
+      expect(() => parsePieceRequest({ ...request, ...wrong })).toThrow('invalid');
+    },
+  );
 });

@@ -1,0 +1,14 @@
+import { expect, it, vi } from 'vitest';
+import { stopping } from '../../../src/services/link/node/stopping.js';
+
+it('listens for signals only if it is asked to, and until it is closed', async () => {
+  const before = process.listenerCount('SIGTERM');
+  const close = vi.fn(async () => {});
+  stopping({ close }, {});
+  const part = stopping({ close }, { stopOnSignals: true });
+  const during = process.listenerCount('SIGTERM');
+  await part.close();
+  expect(during).toBeGreaterThan(0);
+  expect(process.listenerCount('SIGTERM')).toBe(before);
+  expect(close).toHaveBeenCalledOnce();
+});

@@ -1,0 +1,12 @@
+import { expect, it, vi } from 'vitest';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { Waiters } from '../../../src/services/shards/waiters.js';
+
+it('forgets a call that has timed out', async () => {
+  const clock = new VirtualClock();
+  const waiters = new Waiters(clock, 'the shards');
+  const look = vi.fn(() => undefined);
+  await Promise.all([waiters.until(look, { timeoutMs: 5 }), clock.run(5)]);
+  waiters.changed();
+  expect(look).toHaveBeenCalledOnce();
+});

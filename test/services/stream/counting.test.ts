@@ -1,0 +1,47 @@
+import { describe, expect, it, vi } from 'vitest';
+import { countBetween } from '../../../src/services/stream/engine.js';
+import { countStreams } from '../../../src/services/stream/operate.js';
+import { away } from '../jobs/world.js';
+import { infoOf } from './samples.js';
+import { World } from './world.js';
+
+it.each([
+  [0, 50, 1, 30],
+  [15, 35, 1, 10],
+  [22, 27, 1, 5],
+  [45, 42, 1, 0],
+  [0, 50, 7, 5],
+])('from %i to %i with two gaps and a stride of %i are %i records', (from, end, stride, count) => {
+  const gaps = [
+    { partition: 1, from: 10, to: 20 },
+    { partition: 2, from: 0, to: 20 },
+    { partition: 1, from: 30, to: 40 },
+  ];
+  expect(countBetween({ strideOf: () => stride } as never, { ...infoOf(), gaps }, 1, from, end)).toBe(count);
+});
+
+describe('counting streams', () => {
+  async function threeStreams() {
+    const { engine } = new World();
+    for (const name of 'abc') await engine.open({ ...infoOf(), name });
+    return {
+      bounds: vi.spyOn(engine, 'bounds'),
+      count: (only?: string) => countStreams(engine, new AbortController().signal, only),
+    };
+  }
+
+  it.each([
+    [7, 23],
+    [null, null],
+  ])('adds up the partitions of the named one, if one has %s bytes', async (size, bytes) => {
+    const { bounds, count } = await threeStreams();
+    bounds.mockResolvedValue([5, size, 11].map((bytes, start) => ({ start, end: 9, bytes })));
+    expect(await count('b')).toMatchObject([{ name: 'b', records: 24, bytes }]);
+  });
+
+  it('does not take an outage for a deleted stream', async () => {
+    const { bounds, count } = await threeStreams();
+    bounds.mockRejectedValueOnce(away());
+    await expect(count()).rejects.toMatchObject({ code: 'unavailable' });
+  });
+});

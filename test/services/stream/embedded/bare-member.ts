@@ -1,0 +1,43 @@
+import { onTestFinished, vi } from 'vitest';
+import { memoryStore } from '../../../../src/entries/coordination.js';
+import { VirtualClock } from '../../../../src/entries/testing.js';
+import type { Sources } from '../../../../src/services/stream/embedded/catch-up.js';
+import { EmbeddedEngine } from '../../../../src/services/stream/embedded/engine.js';
+import { memorySegmentFiles } from '../../../../src/services/stream/embedded/files.js';
+import { StreamsMachine } from '../../../../src/services/stream/embedded/machine.js';
+import type { Request } from '../../../../src/services/stream/embedded/protocol.js';
+import { StreamsService } from '../../../../src/services/stream/embedded/service.js';
+import type { StreamDefinition } from '../../../../src/services/stream/engine.js';
+
+export const LAYOUT = { name: 's', id: 'i', hash: 'murmur3', partitions: 3, versioned: false };
+
+/** A leader without consensus, which applies each command at once, with one stream and the engine of a client. */
+export async function bareMember(definition: Partial<StreamDefinition> = {}) {
+  const clock = new VirtualClock();
+  const files = memorySegmentFiles();
+  const report = vi.fn();
+  const sources = { clock, report, random: () => 0.5, others: () => ['b', 'c'], ask: vi.fn<Sources['ask']>() };
+  const machine = new StreamsMachine<unknown>({ snapshot: () => [], restore: () => {} } as never, files, sources);
+  let index = 0;
+  const apply = async (...commands: Uint8Array[]) =>
+    machine.apply(commands.map((data) => ({ data, index: ++index })) as never);
+  const node = {
+    status: () => ({ id: 'a', leader: 'a' }),
+    read: async () => {},
+    propose: vi.fn(async (command: Uint8Array) => (await apply(command))[0]),
+  };
+  const stamp = { time: 0, maxKeys: 3, segmentBytes: 2 ** 24 };
+  const service = new StreamsService({ node: node as never, machine, clock, report, stamp: () => stamp });
+  const ask = vi.fn((request: Request, { signal }: { signal?: AbortSignal | undefined }) =>
+    service.answer(request, signal),
+  );
+  const store = memoryStore({ clock });
+  const access = { store, ask, news: () => new AbortController().signal, close: () => store.close() };
+  const engine = new EmbeddedEngine(access, { clock, random: sources.random, callTimeoutMs: 100 });
+  onTestFinished(() => engine.close());
+  const info = await engine.open({ ...LAYOUT, ...definition });
+  let ids = 0;
+  const append = (partition: number, key = 'k', data = '1') =>
+    engine.append(info, [{ partition, expected: null, records: [{ id: `${ids++}`, key, data, headers: {} }] }]);
+  return { clock, files, report, sources, machine, apply, node, stamp, service, ask, engine, info, append };
+}

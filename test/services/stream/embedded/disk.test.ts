@@ -1,0 +1,39 @@
+import { expect, it, vi } from 'vitest';
+import { Disk } from '../../../../src/services/stream/embedded/disk.js';
+import { memorySegmentFiles } from '../../../../src/services/stream/embedded/files.js';
+
+it('believes no note of a sync that is missing or damaged', async () => {
+  const files = memorySegmentFiles();
+  const disk = new Disk(files);
+  expect(await disk.synced()).toBe(0);
+  await disk.sync(7);
+  expect(await disk.synced()).toBe(7);
+  await files.write('synced.records', 10, Uint8Array.of(99));
+  expect(await disk.synced()).toBe(0);
+});
+
+it('lists only files of records, since what it lists may be removed', async () => {
+  const disk = new Disk(memorySegmentFiles());
+  for (const name of ['journal', '1-0-0.records', 'synced.records']) await disk.truncate(name, 5);
+  expect([...(await disk.list())]).toEqual([['1-0-0.records', 5]]);
+});
+
+it('syncs each changed file once, before the note', async () => {
+  const files = memorySegmentFiles();
+  const sync = vi.spyOn(files, 'sync');
+  const disk = new Disk(files);
+  disk.adopt('adopted');
+  await disk.truncate('cut', 1);
+  for (const name of ['extended', 'removed']) disk.extend(name, 0, 5, false);
+  await disk.remove('removed');
+  for (const index of [1, 2]) await disk.sync(index);
+  expect(sync.mock.calls.flat()).toEqual([['adopted', 'cut', 'extended'], ['synced.records'], [], ['synced.records']]);
+});
+
+it('notes no sync after one has failed', async () => {
+  const files = memorySegmentFiles();
+  vi.spyOn(files, 'sync').mockRejectedValueOnce(new Error('a bad disk'));
+  const disk = new Disk(files);
+  for (const index of [1, 2]) await expect(disk.sync(index)).rejects.toMatchObject({ code: 'journal-failed' });
+  expect(await new Disk(files).synced()).toBe(0);
+});

@@ -1,0 +1,56 @@
+import { describe, expect, it } from 'vitest';
+import { NotLeaderError } from '../../../../src/replication/log/log-errors.js';
+import { drive } from '../../jobs/drive.js';
+import { bareMember } from './bare-member.js';
+
+describe('the watch of a client', () => {
+  async function watching() {
+    const member = await bareMember();
+    const woken: (number | null)[] = [];
+    const stop = member.engine.watch(member.info, (partition) => woken.push(partition));
+    await member.clock.run(1);
+    return { ...member, woken, stop, atStart: woken.splice(0) };
+  }
+
+  it('wakes for all partitions at its start and at the first answer, and then once for each append', async () => {
+    const { clock, append, woken, atStart } = await watching();
+    for (const partition of [2, 0, 2]) {
+      await append(partition);
+      await clock.run(1);
+    }
+    expect(atStart).toEqual([null, null]);
+    expect(woken).toEqual([2, 0, 2]);
+  });
+
+  it('learns what was appended while it had no leader', async () => {
+    const { clock, service, ask, append, woken } = await watching();
+    ask.mockRejectedValueOnce(new NotLeaderError(null));
+    service.release();
+    await clock.run(1);
+    for (const partition of [2, 0, 1]) await append(partition);
+    await clock.run(100);
+    expect(woken).toEqual([0, 1, 2]);
+  });
+
+  it.each(['stop', 'close'])('asks no more after %s', async (end) => {
+    const { clock, engine, info, ask, stop } = await watching();
+    ask.mockClear();
+    if (end === 'stop') stop();
+    else await engine.close().then(() => engine.watch(info, () => {}));
+    await clock.run(30_000);
+    expect(ask).not.toHaveBeenCalled();
+  });
+});
+
+it.each([
+  ['bounds', 'failed'],
+  ['sweep', 'unknown'],
+  ['delete', 'unknown'],
+  ['open', 'unknown'],
+  ['append', 'unknown'],
+] as const)('%s gives up without a leader, with the outcome %s', async (call, outcome) => {
+  const { clock, engine, info, ask, append } = await bareMember();
+  ask.mockRejectedValue(new NotLeaderError(null));
+  const calling = call === 'append' ? append(0) : engine[call](info);
+  await expect(drive<unknown>(clock, calling, 50)).rejects.toMatchObject({ code: 'unavailable', outcome });
+});

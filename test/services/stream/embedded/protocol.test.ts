@@ -1,0 +1,28 @@
+import { expect, it } from 'vitest';
+import { encodeRecords } from '../../../../src/services/stream/embedded/frames.js';
+import { decodeStored, encodeStored, parseRequest } from '../../../../src/services/stream/embedded/protocol.js';
+import { recordOf } from '../samples.js';
+import { LAYOUT } from './bare-member.js';
+
+it.each([{ name: 1 }, { partitions: 0 }, { partitions: 1.5 }, { versioned: 1 }, { maxBytes: '1' }, { maxAgeMs: NaN }])(
+  'refuses to open a stream with %o',
+  (wrong) => {
+    expect(() => parseRequest({ $stream: 'open', ...LAYOUT, ...wrong })).toThrow(
+      `${Object.keys(wrong).join()} of a request`,
+    );
+  },
+);
+
+it.each([
+  [-1, -1, 1],
+  [0, NaN, 1],
+  [0, -1, 0, 0, -1, 1],
+  [0, -1, 0.5, 0, -1, 0.5],
+])('refuses an append to partition %d that expects %d and has %d records', (...appends) => {
+  const records = encodeRecords([recordOf('1')]);
+  expect(() => parseRequest({ $stream: 'append', ...LAYOUT, appends, records })).toThrow('count is wrong');
+});
+
+it.each([0, 1])('refuses stored data whose byte %i is of another format', (at) => {
+  expect(() => decodeStored(encodeStored({}).fill(9, at, at + 1))).toThrow('format 1');
+});

@@ -1,0 +1,71 @@
+import { expect, it, vi } from 'vitest';
+import { deferred } from '../../../../src/base/waiting/index.js';
+import { range } from '../../jobs/world.js';
+import { bareMember, LAYOUT } from './bare-member.js';
+
+it('tells each follower once that its stream is deleted, and nothing of a new one with that name', async () => {
+  const { service, engine, info, machine } = await bareMember();
+  const followers = range(3).map(() => vi.fn());
+  for (const tell of followers) service.follow(info, 0, tell);
+  await engine.delete(info);
+  await engine.open({ ...LAYOUT, id: 'new' });
+  await engine.delete(machine.state.streams.get('s')!.info);
+  for (const tell of followers) expect(tell.mock.calls).toEqual([[{ index: 2, partitions: null }]]);
+});
+
+it.each(['maxBytes', 'maxAgeMs'])('stores a new %s, and proposes nothing for the same again', async (limit) => {
+  const { engine, node } = await bareMember({ maxBytes: 5, maxAgeMs: 5 });
+  node.propose.mockClear();
+  for (const value of [7, 7, null])
+    expect(await engine.open({ ...LAYOUT, [limit]: value })).toMatchObject({
+      maxBytes: 5,
+      maxAgeMs: 5,
+      [limit]: value,
+    });
+  expect(node.propose).toHaveBeenCalledTimes(2);
+});
+
+it('reads no file while files are being fetched', async () => {
+  const { clock, engine, info, machine, files, append } = await bareMember();
+  await append(0);
+  const fetched = deferred();
+  vi.spyOn(machine, 'settling', 'get').mockReturnValue(fetched.promise);
+  const read = vi.spyOn(files, 'read');
+  const page = engine.read(info, 0, 0);
+  await clock.run(1);
+  expect(read).not.toHaveBeenCalled();
+  fetched.resolve();
+  expect(await page).toMatchObject({ next: 1 });
+});
+
+it('does not take a file that is trimmed during a read for damage', async () => {
+  const { engine, info, machine, files, stamp, append, report } = await bareMember();
+  await append(0);
+  const { end } = machine.state.find(info).partitions[0]!;
+  vi.spyOn(files, 'read').mockImplementationOnce(async () => {
+    machine.state.apply({ $stream: 'cut', ...info, ...stamp, starts: [[0, { ...end }]] }, 3);
+    return new Uint8Array(0);
+  });
+  await expect(engine.read(info, 0, 0)).rejects.toMatchObject({ code: 'trimmed' });
+  expect(report).not.toHaveBeenCalled();
+});
+
+it.each([
+  ['EDQUOT', 'journal-full'],
+  ['EIO', 'journal-failed'],
+])('proposes a command, which ends the member, when a read meets %s', async (system, code) => {
+  const { service, info, files, node, append } = await bareMember();
+  await append(0);
+  vi.spyOn(files, 'write').mockRejectedValue({ code: system });
+  await expect(service.answer({ $stream: 'read', ...info, partition: 0, from: 0 }, undefined)).rejects.toMatchObject({
+    code,
+  });
+  await expect(node.propose.mock.results.at(-1)!.value).rejects.toMatchObject({ code });
+});
+
+it('ends a page of a key after the record that passes 1 MiB', async () => {
+  const { engine, info, append } = await bareMember({ versioned: true });
+  for (const digit of '1234') await append(1, 'k', digit.repeat(350_000));
+  const { records, version } = await engine.readKey(info, { partition: 1, key: 'k', afterVersion: 0 });
+  expect([records.map(({ data }) => data.at(-1)), version]).toEqual([['1', '2', '3'], 4]);
+});
