@@ -123,3 +123,24 @@ it('a call that has ended with an unknown outcome makes room for another idempot
   await time.rejection(keyed(-1, 'k'));
   expect(await time.settled(keyed(5, 'l'))).toBe(2);
 });
+
+it('calls without an idempotency key each run', async () => {
+  const { time, client } = await scene();
+  expect(await time.settled(Promise.all([5, 5, 5].map((amount) => client.pay(amount))))).toEqual([1, 2, 3]);
+});
+
+it('a call that fails after its key has expired leaves the answer of a later call with that key', async () => {
+  const { time, keyed } = await scene({ ttlMs: 80 });
+  const first = keyed(0, 'k').catch(() => {});
+  await time.clock.run(90);
+  const second = keyed(5, 'k');
+  await time.settled(first);
+  expect(await time.settled(Promise.all([second, keyed(5, 'k')]))).toEqual([2, 2]);
+});
+
+it('an idempotency key tells inputs apart by their bytes', async () => {
+  const call = direct();
+  for (let i = 0; i < 3; i++) expect(await call('k', Uint8Array.of(1))).toBe(1);
+  for (const other of [Uint8Array.of(2), { 0: 1 }])
+    await expect(call('k', other)).rejects.toMatchObject({ code: 'key-reused' });
+});

@@ -113,7 +113,7 @@ export function idempotencyKeys(options: IdempotencyKeysOptions = {}): Middlewar
         kept.isOver = true;
         kept.hasBegun = (context as ServedCall).hasBegun;
         const told = kept.hasBegun ? errorOfHandler(error) : error;
-        if (isQuorateError(told) && told.outcome === 'failed') calls.delete(name);
+        if (isQuorateError(told) && told.outcome === 'failed' && calls.get(name) === kept) calls.delete(name);
       },
     );
     return answer;
