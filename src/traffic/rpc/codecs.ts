@@ -73,6 +73,11 @@ export function checkCodecs(codecs: Iterable<CallCodec> = []): readonly CallCode
 
 const CONTENT_TYPE = /^[a-z0-9.+-]+\/[a-z0-9.+-]+$/;
 
+/** The codecs for the calls of a service, in order of preference: its own comes before those of the client. */
+export function preferredCodecs(own: CallCodec | undefined, given: readonly CallCodec[]): readonly CallCodec[] {
+  return own === undefined ? given : [own, ...given];
+}
+
 /** A value as a codec writes it; `null` stays what it is, also for codecs without it. */
 export function encodeValue(codec: Codec, value: unknown): Uint8Array | null {
   return value === undefined || value === null ? null : codec.encode(value);

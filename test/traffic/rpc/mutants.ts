@@ -156,12 +156,7 @@ const bugs: Readonly<Record<string, readonly (readonly [string, string, string, 
     ['a length with its highest bit set is negative', 'envelopes.ts', 'prefix[1]! * 2 ** 24', '(prefix[1]! << 24)'],
   ],
   'grpc/client-answers': [
-    [
-      'the codecs of a gRPC client come before that of the service',
-      'grpc/client.ts',
-      '[codec, ...given]',
-      '[...given, codec]',
-    ],
+    ['the codecs of a gRPC client come before that of the service', 'codecs.ts', '[own, ...given]', '[...given, own]'],
     [
       'an answer without a status has succeeded',
       'grpc/client-stream.ts',

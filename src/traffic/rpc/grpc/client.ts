@@ -5,7 +5,7 @@ import { reporter, type Report } from '../../../base/core/report.js';
 import { skipsInvalid } from '../../balancer/endpoints/follow-endpoints.js';
 import { Attempts, type AttemptsOptions } from '../attempts.js';
 import { checkClientOptions, type ClientRules } from '../client-options.js';
-import type { CallCodec } from '../codecs.js';
+import { preferredCodecs, type CallCodec } from '../codecs.js';
 import { streamsInput, type Methods, type ServiceDefinition } from '../contract.js';
 import type { OutgoingCall } from '../outgoing-call.js';
 import { Servers, type Addresses } from '../servers.js';
@@ -63,7 +63,7 @@ export class GrpcClient implements AsyncDisposable {
   service<M extends Methods>(definition: ServiceDefinition<M>): ServiceClient<M> {
     const { name, methods, codec } = checkOptions('service', definition, 'a result of defineService()');
     const { middleware, timeoutMs, codecs: given, ...rules } = this.#rules;
-    const codecs = codec === undefined ? given : [codec, ...given];
+    const codecs = preferredCodecs(codec, given);
     const targets = new Map(Object.keys(methods).map((method) => [method, targetOf(codecs, name, method)]));
     const options: AttemptsOptions = {
       ...rules,

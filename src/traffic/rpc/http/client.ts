@@ -4,7 +4,15 @@ import { checkFunction, checkList, checkNumber, checkOptionKeys, checkOptions } 
 import { checkClock } from '../../../base/core/system.js';
 import { Interruptible, onAbort, unlessAborted, watchLimit } from '../../../base/waiting/index.js';
 import type { Fetch } from '../../http/balanced-fetch.js';
-import { checkCodecs, COMMON_CODECS, decodeOutput, JSON_TYPE, type CallCodec, type MethodCodecs } from '../codecs.js';
+import {
+  checkCodecs,
+  COMMON_CODECS,
+  decodeOutput,
+  JSON_TYPE,
+  preferredCodecs,
+  type CallCodec,
+  type MethodCodecs,
+} from '../codecs.js';
 import { streamsInput, type Methods, type ServiceDefinition } from '../contract.js';
 import { afterEffect, noteCallError } from '../errors.js';
 import { json, mappingOf, type JsonMapping } from '../json.js';
@@ -86,7 +94,9 @@ export function httpClient(options: HttpClientOptions): HttpClient {
     service(definition) {
       const { codec } = Object(definition) as ServiceDefinition;
       const own =
-        codec === undefined ? sender : { ...sender, codec, negotiation: new Negotiation([codec, ...codecs], clock) };
+        codec === undefined
+          ? sender
+          : { ...sender, codec, negotiation: new Negotiation(preferredCodecs(codec, codecs), clock) };
       return serviceClient(definition, { ...settings, send: (input, call) => send(input, call, own) });
     },
   };
