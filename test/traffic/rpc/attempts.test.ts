@@ -60,3 +60,43 @@ describe('each attempt of a call', () => {
     expect(await scene.rejection(get(7))).toMatchObject({ outcome: doubtful === 'none' ? 'failed' : 'unknown' });
   });
 });
+
+describe('a client that hedges', () => {
+  it('sends a second attempt also with maxAttempts 1', async () => {
+    const { scene, seen, get } = await failing({ hedgeMs: 10, maxAttempts: 1 });
+    await scene.rejection(get(7));
+    expect(seen.map(({ id }) => id)).toEqual(['a', 'b']);
+  });
+
+  it('sends a slow stream to one server', async () => {
+    const scene = new Scene();
+    const feed = defineService('feed', {
+      list: method({ output: type<string>(), stream: 'server', idempotent: true }),
+    });
+    const asked: string[] = [];
+    for (const id of IDS) {
+      const list = async (): Promise<string[]> => {
+        asked.push(id);
+        await pause(scene.clock, 50);
+        return [];
+      };
+      await scene.server(id, implement(feed, { list }));
+    }
+    const client = await scene.client(IDS, { hedgeMs: 10 });
+    await scene.settled(client.service(feed).list().next());
+    expect(asked).toHaveLength(1);
+  });
+
+  it.each([[['a']], [['a', 'b']]])('asks none of %j again before the longest wait that was named', async (ids) => {
+    const scene = new Scene();
+    const times: number[] = [];
+    const get = (): void => {
+      const count = times.push(scene.clock.now());
+      if (count <= ids.length) throw new RequestError('overloaded', 'no', { retryAfterMs: count === 1 ? 200 : 20 });
+    };
+    for (const id of ids) await scene.server(id, implement(service, { get }));
+    const client = await scene.client(ids, { hedgeMs: 10 });
+    await scene.settled(client.service(service).get(7));
+    expect(times.at(-1)).toBeGreaterThan(200);
+  });
+});

@@ -51,3 +51,20 @@ describe('the context of a handler', () => {
     expect(call.isLogged).toBe(true);
   });
 });
+
+it('a call is given up at its deadline, also if its signal was never read', () => {
+  const { clock, call } = setUp();
+  clock.advance(69);
+  expect(call.isGivenUp).toBe(false);
+  clock.advance(1);
+  expect(call.isGivenUp).toBe(true);
+});
+
+it('observers hear of the end from the innermost out, and none is added afterwards', () => {
+  const { call } = setUp();
+  const heard: string[] = [];
+  for (const name of 'abc') call.observe((code) => heard.push(`${name} ${code}`), false);
+  call.end('timeout', null);
+  expect(heard).toEqual(['c timeout', 'b timeout', 'a timeout']);
+  expect(call.observe(() => {}, false)).toBe(false);
+});

@@ -100,3 +100,13 @@ describe('Protobuf', () => {
     expect(input['~standard'].validate({ field: 1 })).toEqual({ issues: [{ message: 'field must be a string' }] });
   });
 });
+
+it('stored JSON takes objects that only look like a Buffer, or have a tag of their own', () => {
+  expect(
+    toJsonText([{ type: 'Buffer' }, Object.assign(Object.create(null), { [Symbol.toStringTag]: 'Row', id: 1 })]),
+  ).toBe('[{"type":"Buffer"},{"id":1}]');
+});
+
+it('stored JSON refuses a function as the whole value', () => {
+  expect(() => toJsonText(() => 1)).toThrow('is a function');
+});

@@ -61,3 +61,14 @@ describe('groupByContent', () => {
     expect(groupOf({ url: '/', headers: { host: 'A.beta.example.:80' } })).toBe('beta');
   });
 });
+
+it.each([
+  [{ host: 'Shop.example' }, { host: 'shop.example:80' }, true],
+  [{ host: 'shop.example' }, { host: 'a.shop.example' }, false],
+  [{ language: 'DE' }, { 'accept-language': 'de' }, true],
+  [{ language: 'de' }, { 'accept-language': 'den' }, false],
+])('the rule %j and the headers %j match: %s', (rule, headers, matches) => {
+  expect(groupByContent([{ ...rule, group: true }], false)(new Request('http://inner.example', { headers }))).toBe(
+    matches,
+  );
+});

@@ -25,3 +25,9 @@ it('references follow their definition from tuples, unions, records and conditio
   });
   expect(components.all()['order']).toEqual(around({ $ref: '#/components/schemas/Item/properties/id' }));
 });
+
+it('a schema may refer to itself by its $id', () => {
+  const components = new Components({});
+  components.add('tree', { $id: 'Tree', items: { $ref: 'Tree' } });
+  expect(components.all()).toEqual({ tree: { items: schemaNamed('tree') } });
+});

@@ -250,3 +250,8 @@ describe('the arguments of openApiOf', () => {
     expect(make).toThrow(expect.objectContaining({ option }));
   });
 });
+
+it.each([[[]], ['text']])('toJsonSchema may not return %j', (schema) => {
+  const service = defineService('s', { put: method({ input: type<number>() }) });
+  expect(() => openApiOf([service], { ...INFO, toJsonSchema: () => schema as object })).toThrow('is not an object');
+});

@@ -1,10 +1,11 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { pauseInBackground } from '../../../src/base/waiting/index.js';
 import { RoundRobin } from '../../../src/entries/balancer.js';
 import { ConnectionLimits, RetryBudget } from '../../../src/entries/balancer/layers.js';
 import type { Clock } from '../../../src/entries/core.js';
 import { RequestError } from '../../../src/entries/host.js';
 import { defineService, implement, method, rpcServer, type, type CallContext } from '../../../src/entries/rpc.js';
+import { Servers } from '../../../src/traffic/rpc/servers.js';
 import { Scene } from './scene.js';
 
 const names = defineService('names', {
@@ -327,4 +328,34 @@ describe('a client without servers', () => {
       message: expect.stringMatching(/the service names has no servers.*registry\.endpoints/),
     });
   });
+});
+
+it('a client gives its transport the address of each server', async () => {
+  const scene = new Scene();
+  const transport = scene.transport('client');
+  const setAddress = vi.spyOn(transport, 'setAddress').mockReturnValue();
+  const balancer = new RoundRobin();
+  const servers = { a: 'first', b: 'second', c: 'third' };
+  await scene.client(servers, { transport, balancer });
+  expect(setAddress.mock.calls).toEqual(Object.entries(servers));
+  expect(balancer.nodes).toEqual(['a', 'b', 'c']);
+});
+
+it('each server that has left gets calls again after 15 seconds', () => {
+  const { clock } = new Scene();
+  const balancer = new RoundRobin();
+  const servers = new Servers(
+    { servers: ['a', 'b', 'c'] },
+    { check: (_, id) => id as string, replace() {} },
+    balancer,
+    clock,
+  );
+  const pickedAfter = (ms: number): Set<string> => {
+    clock.advance(ms);
+    return new Set([1, 2, 3].map(() => balancer.pick().node));
+  };
+  servers.leaves('a');
+  clock.advance(10);
+  servers.leaves('b');
+  expect([14_989, 1, 10].map(pickedAfter)).toEqual([new Set('c'), new Set('ac'), new Set('abc')]);
 });

@@ -47,3 +47,14 @@ describe.each(['one', 'many'])('a call with %s of its outputs to come', (name) =
     expect(metadata).toEqual({ 'global-a': 'own', 'global-b': 'outer' });
   });
 });
+
+it('a call returns a promise also when middleware answers at once', async () => {
+  const { one } = serviceClient(service, { middleware: [() => () => 7], timeoutMs: 900, send: async () => 0 });
+  await expect(one(1)).resolves.toBe(7);
+});
+
+it.each([null, {}, 'abc'])('%j is not sent as a stream', async (items) => {
+  const sink = defineService('s', { sum: method({ ...numbers, stream: 'client' }) });
+  const { sum } = serviceClient(sink, { middleware: [], timeoutMs: 900, send: async () => 0 });
+  await expect(sum(items as never)).rejects.toMatchObject({ code: 'invalid-option' });
+});

@@ -150,3 +150,42 @@ describe('messages in a stream', () => {
     expect(push).toThrow(/more than/);
   });
 });
+
+describe('the details of a status', () => {
+  const detail = { type: 'a.B', value: new Uint8Array(700) };
+
+  it.each([
+    ['are too large together', { protobuf: [detail, detail, detail] }],
+    ['JSON cannot hold', { count: 1n }],
+  ])('are left out for values that %s', (_, details) => {
+    expect(sent(new RequestError('sold-out', 'a', { details }))).toMatchObject({
+      code: 'sold-out',
+      details: undefined,
+      message: expect.stringContaining('could not be sent'),
+    });
+  });
+
+  it('stay JSON when they only look like Protobuf messages', () => {
+    const details = { protobuf: [{ type: 'a.B', value: 'text' }] };
+    expect(sent(new RequestError('sold-out', 'a', { details })).details).toEqual(details);
+  });
+
+  it.each([
+    ['0a020803', 3000],
+    ['0a041080897a', 2],
+  ])('may name a wait in only seconds or only nanoseconds: %s', (hex, ms) => {
+    const details = [{ type: 'google.rpc.RetryInfo', value: Buffer.from(hex, 'hex') }];
+    expect(errorOfStatus({ code: 8, message: '', details }, 's/m').retryAfterMs).toBe(ms);
+  });
+
+  it('may be an empty list', () => {
+    expect(foreign(fields.statusFields({ code: 5, message: 'a', details: [] })).code).toBe('not-found');
+  });
+});
+
+it.each(['application/grpc; charset=utf-8', 'Application/GRPC', 'application/grpc+proto'])(
+  '%s means Protobuf',
+  (type) => {
+    expect(fields.codecTypeOf(type)).toBe('application/protobuf');
+  },
+);

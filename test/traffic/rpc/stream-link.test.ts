@@ -3,6 +3,8 @@ import { messagePackCodec } from 'quorate/codec';
 import { VirtualClock } from 'quorate/testing';
 import type { Channel } from '../../../src/base/core/transport.js';
 import { Link, WINDOW } from '../../../src/traffic/rpc/streams/link.js';
+import { Streams } from '../../../src/traffic/rpc/streams/streams.js';
+import { Scene } from './scene.js';
 
 function setUp() {
   const clock = new VirtualClock();
@@ -79,5 +81,24 @@ describe('one side of a stream', () => {
     link.accept();
     link.fail(new Error('closed afterwards'));
     await expect(lengths()).rejects.toMatchObject({ code: 'connection-lost' });
+  });
+});
+
+it('an item that the transport drops fails its sender', async () => {
+  const { link, drops } = setUp();
+  link.receive({ credit: 64 });
+  drops.push('dropped');
+  await expect(link.send(1)).rejects.toMatchObject({ code: 'connection-lost', outcome: 'unknown' });
+});
+
+describe('the streams of a transport', () => {
+  it('need a window, and an id that no open stream has', () => {
+    const scene = new Scene();
+    const streams = new Streams(scene.transport('server'), scene.clock);
+    const link = streams.accept('ann', { id: 1, window: 9 });
+    for (const start of [{ id: 1, window: 9 }, { id: 2 }])
+      expect(() => streams.accept('bob', start)).toThrow('invalid stream');
+    streams.close(link);
+    expect(streams.accept('bob', { id: 1, window: 9 }).peer).toBe('bob');
   });
 });

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { passOn, type Metadata } from '../../../src/traffic/rpc/metadata.js';
 import { formatTraceparent, parseTraceparent, randomId, takeParent } from '../../../src/traffic/rpc/trace-context.js';
+import { tracing } from '../../../src/traffic/rpc/middleware/tracing.js';
 
 const ids = `${'0af7651916cd43dd8448eb211c80319c'}-${'b7ad6b7169203331'}`;
 
@@ -75,4 +76,21 @@ describe('tracestate', () => {
     expect(members(17, value)).toHaveLength(4096);
     expect(kept({ traceparent, tracestate: members(18, value) })).toEqual([members(17, value), members(17, value)]);
   });
+});
+
+it('a call with its own traceparent takes no part of the outer trace', () => {
+  const own = { traceparent: `00-${ids}-00` };
+  passOn({ traceparent: `00-${ids}-01`, tracestate: 'a=1' }, own);
+  expect(own).toEqual({ traceparent: `00-${ids}-00` });
+});
+
+it.each([
+  [{}, false, 0],
+  [{ traceparent: `00-${ids}-00` }, true, 0],
+  [{ traceparent: `00-${ids}-01` }, false, 1],
+])('a call with %j, where new traces are sampled: %s, has %i spans', (metadata: Metadata, isSampled, count) => {
+  const spans: unknown[] = [];
+  const handle = tracing({ onSpan: (span) => spans.push(span), isSampled: () => isSampled })(() => 7);
+  expect(handle(null, { service: 's', method: 'm', metadata })).toBe(7);
+  expect(spans).toHaveLength(count);
 });

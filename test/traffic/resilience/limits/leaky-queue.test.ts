@@ -129,3 +129,21 @@ it('has all its room again after calls have passed or left', async () => {
     expect((await calls).flatMap((call) => (call.status === 'fulfilled' ? call.value : []))).toEqual([0, 1, 3]);
   }
 });
+
+it.each([
+  [2, 0],
+  [20, 1],
+])('a queue with maxKeys %i holds back %i calls of the oldest of three keys', async (maxKeys, queued) => {
+  const { clock, queue } = make({ maxKeys });
+  for (const key of 'abca') void queue.run(() => {}, { key });
+  expect(queue.status().queued).toBe(queued);
+  await clock.run(100);
+});
+
+it('a task gets the signal of its call, also after a wait', async () => {
+  const { clock, queue } = make();
+  const { signal } = new AbortController();
+  const calls = [1, 2, 3].map(() => queue.run((given) => given === signal, { signal }));
+  await clock.run(200);
+  expect(await Promise.all(calls)).toEqual([true, true, true]);
+});

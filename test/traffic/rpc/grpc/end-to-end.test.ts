@@ -2,8 +2,9 @@ import { describe, expect, it } from 'vitest';
 import { answerMetadata, implement, RequestError } from '../../../../src/entries/rpc.js';
 import type { GrpcClientOptions } from '../../../../src/entries/rpc/grpc.js';
 import { Authority } from '../../../io/transport/certificates.js';
-import { clientOf, drain, failureOf, kinds } from './client-scene.js';
-import { serve } from './scene.js';
+import { stock as protoStock } from '../protobuf/shop.js';
+import { bare, clientOf, drain, failureOf, kinds } from './client-scene.js';
+import { dial, frame, send, serve } from './scene.js';
 
 const services = [
   implement(kinds, {
@@ -72,9 +73,51 @@ describe('mutual TLS', async () => {
     expect(await nameAt(grpc.address, options)).toBe(expected);
   });
 
+  it('refuses a name that is not in the certificate, also without the option authority', async () => {
+    const { grpc } = await serve({ services }, { tls: stock });
+    expect(await nameAt(grpc.address, { authority: undefined })).toBe('refused');
+  });
+
+  it('uses what setTls gives a client', async () => {
+    const { grpc } = await serve({ services }, { tls: stock });
+    const { client, read } = clientOf([grpc.address], { tls: stock, authority: 'stock.test' });
+    client.setTls(orders);
+    expect(await read(null)).toBe('orders.test');
+  });
+
+  it('cannot be turned on or off by setTls of a server', async () => {
+    const oneWay = { cert: stock.cert, key: stock.key };
+    for (const [tls, next] of [
+      [oneWay, stock],
+      [stock, oneWay],
+      [undefined, oneWay],
+    ] as const) {
+      const { grpc } = await serve({ services }, { tls });
+      expect(() => grpc.setTls(next)).toThrow('of the same kind');
+      await grpc.close();
+    }
+  });
+
+  it('refuses a key without its certificate', () => {
+    expect(() => clientOf([], { tls: { key: orders.key } })).toThrow('cert');
+  });
+
   it('uses the certificate and the authority of setTls', async () => {
     const { grpc } = await serve({ services }, { tls: stranger });
     grpc.setTls(stock);
     expect(await nameAt(grpc.address, {})).toBe('orders.test');
   });
+});
+
+it('a method from a .proto file is called by its name there, and no input is an empty message', async () => {
+  const { client, heads } = await bare((stream) => stream.respond({ 'grpc-status': '5' }, { endStream: true }));
+  await failureOf(client.service(protoStock).reserve(undefined as never));
+  expect(heads).toMatchObject([{ ':path': '/shop.Stock/Reserve', 'content-type': 'application/grpc' }]);
+});
+
+it('health says NOT_SERVING once the RPC server is closed', async () => {
+  const { server, grpc } = await serve({ services });
+  await server.close();
+  const { messages } = await send(await dial(grpc.address), 'grpc.health.v1.Health/Check', frame({}));
+  expect(messages.map(String)).toEqual(['{"status":2}']);
 });

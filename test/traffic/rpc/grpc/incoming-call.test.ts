@@ -72,3 +72,28 @@ describe('an incoming call', () => {
     expect(call.signal.aborted).toBe(true);
   });
 });
+
+it.each(['closed', 'destroyed'])('neither an answer nor an error is written to a stream that is %s', async (state) => {
+  for (const afterMs of [0, 70]) {
+    const { stream, answer } = setUp();
+    Object.defineProperty(stream, state, { value: true });
+    await answer(afterMs);
+    expect([stream.respond.mock.calls, stream.end.mock.calls]).toEqual([[], []]);
+  }
+});
+
+it('a call that was answered is not aborted at its deadline', async () => {
+  const { call, answer } = setUp();
+  await answer();
+  call.expire();
+  expect(call.signal.aborted).toBe(false);
+});
+
+it('a call whose client leaves with the end of its input runs no handler', async () => {
+  const { seen, stream, answer } = setUp();
+  const answered = answer();
+  await Promise.resolve();
+  stream.emit('aborted');
+  await answered;
+  expect(seen.timeLeftMs).toBe(-1);
+});

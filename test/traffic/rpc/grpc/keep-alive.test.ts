@@ -33,3 +33,16 @@ it('pings begin again after a time without calls, and end with the session', () 
   clock.advance(220);
   expect(pings).toEqual([210]);
 });
+
+it('no ping is sent while one is under way', () => {
+  const { pings, pingNow } = setUp();
+  for (let i = 0; i < 3; i++) pingNow();
+  expect(pings).toEqual([0]);
+});
+
+it.each(['closed', 'destroyed'])('a session that is %s gets no ping', (state) => {
+  const { clock, pings, session } = setUp();
+  Object.assign(session, { [state]: true });
+  clock.advance(200);
+  expect(pings).toEqual([]);
+});

@@ -1,5 +1,6 @@
 import { createFileRegistry, fromBinary, toJson } from '@bufbuild/protobuf';
 import { FileDescriptorProtoSchema } from '@bufbuild/protobuf/wkt';
+import protobuf from 'protobufjs';
 import { describe, expect, it } from 'vitest';
 import { defineService, implement, method, protobufService, RequestError } from '../../../../src/entries/rpc.js';
 import { envelope } from '../../../../src/traffic/rpc/envelopes.js';
@@ -113,4 +114,13 @@ describe('reflection', () => {
     const { grpc } = await serve({ services: [shop] }, { reflection: false });
     expect((await ask(grpc.address, [{ listServices: '' }])).status).toBe(12);
   });
+});
+
+it('reflection finds a service without a package, and each extension of its message', async () => {
+  const parsed = protobuf.parse(`syntax = "proto2"; message M { extensions 1 to 9; }
+    extend M { optional bool a = 1; optional bool b = 2; optional bool c = 3; } service S { rpc Get(M) returns (M); }`);
+  const { grpc } = await serve({ services: [implement(protobufService(parsed.root, 'S'), { get: () => ({}) })] });
+  const { told } = await ask(grpc.address, [{ listServices: '' }, { allExtensionNumbersOfType: 'M' }]);
+  expect(told[0]!.listServicesResponse!.service).toContainEqual({ name: 'S' });
+  expect(told[1]).toMatchObject({ allExtensionNumbersResponse: { extensionNumber: [1, 2, 3] } });
 });

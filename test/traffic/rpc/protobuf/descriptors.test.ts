@@ -85,3 +85,19 @@ describe('the descriptors of a service', () => {
     expect([...again.files].map(({ proto }) => proto)).toEqual([...registry.files].map(({ proto }) => proto));
   });
 });
+
+it('two services each have only their own methods', () => {
+  const { methods } = described(root, 'shop.Stock', 'shop.Unserved').getService('shop.Unserved')!;
+  expect(methods.map(({ name }) => name)).toEqual(['Tell']);
+});
+
+it('an edition keeps packed lists, open enums, 64-bit defaults and the types of extensions', () => {
+  const parsed = protobuf.parse(`edition = "2023"; enum E { A = 0; } message Extra {}
+    message M { repeated int32 a = 1; E b = 2; int64 c = 3 [default = -7]; extensions 9 to 10; }
+    extend M { Extra extra = 10; } service S { rpc Get(M) returns (M); }`);
+  const own = described(parsed.root, 'S');
+  const { fields, proto } = own.getMessage('M')!;
+  expect(fields).toMatchObject([{ packed: true }, { enum: { open: true } }, { proto: { defaultValue: '-7' } }]);
+  expect(proto.extensionRange).toMatchObject([{ start: 9, end: 11 }]);
+  expect(own.getExtension('extra')?.message?.typeName).toBe('Extra');
+});

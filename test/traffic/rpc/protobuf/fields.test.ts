@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { catchWarnings } from '../../../warnings.js';
 import { codecsOf } from './shop.js';
 
 it.each(['int32', 'sint32', 'sfixed32', 'uint32', 'fixed32'])('a %s keeps both ends of its range', (type) => {
@@ -18,4 +19,41 @@ it('an entry of a map may repeat a key, begin with its value, or have no value',
   const { input } = codecsOf('map<int32, int32> sums = 1;');
   const entries = ['0a0408011005', '0a0408011006', '0a0410070802', '0a020803'];
   expect(input.decode(Buffer.from(entries.join(''), 'hex'))).toEqual({ sums: { 1: 6, 2: 7, 3: 0 } });
+});
+
+it.each([
+  ['a map of another wire type', 'map<int32, int32> a = 1;', '0805', {}],
+  ['an item of another wire type', 'repeated int32 a = 1;', '0d010000000807', [7]],
+  ['an unknown field of an entry', 'map<int32, int32> a = 1;', '0a06080110051809', { 1: 5 }],
+  ['a missing message of an entry', 'map<int32, Outer> a = 1;', '0a020801', { 1: { a: {} } }],
+])('a reader passes over %s', (_, fields, hex, a) => {
+  expect(codecsOf(fields).input.decode(Buffer.from(hex, 'hex'))).toEqual({ a });
+});
+
+it('a field number beyond the range is not taken for a small one', () => {
+  expect(() => codecsOf('int32 a = 1;').input.decode(Buffer.from('888080801005', 'hex'))).toThrow('out of range');
+});
+
+it.each([
+  ['uint64 a = 1;', { a: { low: -1, high: -1, unsigned: true } }, { a: 2n ** 64n - 1n }],
+  ['map<string, int32> a = 1;', { a: new Map() }, { a: {} }],
+  ['oneof o { int32 a = 1; int32 b = 2; } int32 c = 3;', { a: 0, b: null, c: '1' }, { a: 0, c: 1 }],
+])('a conversion for %s keeps the meaning of %o', (fields, given, expected) => {
+  catchWarnings();
+  const { input } = codecsOf(fields, 'proto3', { int64: 'bigint' });
+  expect(input.decode(input.encode(given))).toEqual(expected);
+});
+
+it.each([
+  ['int64 a = 1;', { a: { low: 1 } }],
+  ['bytes a = 1;', { a: new DataView(new ArrayBuffer(3)) }],
+  ['int32 a = 1;', null],
+])('a message with %s cannot hold %o', (fields, value) => {
+  expect(() => codecsOf(fields).input.encode(value)).toThrow(expect.objectContaining({ code: 'not-encodable' }));
+});
+
+it('null for a nested message needs no conversion', () => {
+  const warnings = catchWarnings();
+  expect(codecsOf('Outer a = 1;').input.encode({ a: null })).toHaveLength(0);
+  expect(warnings).toEqual([]);
 });

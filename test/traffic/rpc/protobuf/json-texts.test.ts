@@ -43,3 +43,20 @@ it('a field mask converts each word of each path', () => {
 it('an integer may have a fraction and an exponent, as long as it is whole', () => {
   expect(['-1.50e1', '1200.0e-2', '1.55e1', '15e-1'].map(parseInteger)).toEqual(['-15', '12', undefined, undefined]);
 });
+
+it.each(['2030-01-00T00:00:00Z', '2030-01-01', '9999-12-31T23:59:00-00:01'])('%s is not a timestamp', (text) => {
+  expect(parseTimestamp(text)).toBeUndefined();
+});
+
+it.each([
+  [formatTimestamp, -62_135_596_801n, 0],
+  [formatTimestamp, 0n, 1e9],
+  [formatDuration, -315_576_000_001n, 0],
+  [formatDuration, 0n, -1e9],
+])('%o refuses %s seconds and %i nanoseconds', (format, seconds, nanos) => {
+  expect(format({ seconds, nanos })).toBeUndefined();
+});
+
+it('an empty field mask has no paths', () => {
+  expect(parseMask('')).toEqual({ paths: [] });
+});

@@ -148,3 +148,38 @@ describe('the JSON Schema of a message', () => {
     expect(() => schemaOf('reserve', 'openapi-3.0')).toThrow('draft-2020-12 or draft-07');
   });
 });
+
+describe('ProtoJSON of special values', () => {
+  const any = (name: string, fields: object) => ({ knownAny: { '@type': `type.googleapis.com/${name}`, ...fields } });
+
+  it.each<object>([
+    { knownStruct: { a: 1.5, b: [null, 'x', false, { c: [] }] } },
+    { knownListValue: [0, '', true] },
+    { knownDuration: '-1.500s', knownFieldMask: 'userId,name' },
+    { knownFieldMask: '', knownAny: {} },
+    { color: 'BLUE', colors: ['RED', 'INFRARED', 7], nothing: null },
+    { manyDouble: ['NaN', 'Infinity', '-Infinity'] },
+    { record: { recordId: 1, lineitem: [{ unitPrice: -1 }, {}, { unitPrice: 3 }] } },
+    { entry: { needed: 'a', next: { needed: 'b' }, level: 'HIGH' } },
+    any('shop.Item', { itemName: 'a', count: '3' }),
+    any('google.protobuf.Duration', { value: '3s' }),
+    any('google.protobuf.Int32Value', { value: 0 }),
+    any('google.protobuf.Value', { value: null }),
+  ])('writes %j as it was read', (json) => {
+    expect(write(read(JSON.stringify(json)))).toEqual(json);
+  });
+
+  it('takes null for an enum or a message as not set', () => {
+    expect(read('{"maybeColor":null,"knownStruct":null,"part":null}')).toEqual(read('{}'));
+  });
+
+  it.each([
+    ['{"manyInt32":1}', 'must be an array'],
+    ['{"colors":[null]}', 'must be one of'],
+    ['{"oneBytes":"AQ I="}', 'must be base64'],
+    ['{"oneFloat":[1]}', 'must be a float'],
+    ['{"knownAny":{"value":1}}', 'must have a @type'],
+  ])('refuses %s', (text, problem) => {
+    expect(() => read(text)).toThrow(problem);
+  });
+});

@@ -1,0 +1,27 @@
+import { expect, it } from 'vitest';
+import { answerMetadata, implement, RequestError, rpcServer } from 'quorate/rpc';
+import { httpHandler } from 'quorate/rpc/http';
+import { handlers, math } from '../guards-fixtures.js';
+
+function answer(echo: typeof handlers.echo, more = {}): Promise<Response> {
+  const handle = httpHandler(rpcServer({ services: [implement(math, { ...handlers, echo })] }));
+  const headers = { 'connect-protocol-version': '1', 'content-type': 'application/json', ...more };
+  return handle(new Request('http://inner.example/math/echo', { method: 'POST', headers, body: '1' }));
+}
+
+it('has all values of all metadata', async () => {
+  const { headers } = await answer((_, context) =>
+    Object.assign(answerMetadata(context).trailers, { a: '1', 'b-bin': 'AQ==,Ag==,Aw==', c: '3' }),
+  );
+  expect(['a', 'b-bin', 'c'].map((name) => headers.get(`trailer-${name}`))).toEqual(['1', 'AQ==, Ag==, Aw==', '3']);
+});
+
+it('gives the handler the header Host before the host of the URL', async () => {
+  const response = await answer((_, { metadata }) => metadata['host'], { host: 'shop.example' });
+  expect(await response.json()).toBe('shop.example');
+});
+
+it('does not blame the caller for malformed data that the handler met', async () => {
+  const response = await answer(() => Promise.reject(new RequestError('malformed', 'a row', { outcome: 'unknown' })));
+  expect(response.status).toBe(500);
+});

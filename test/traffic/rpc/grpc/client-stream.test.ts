@@ -1,0 +1,119 @@
+import { getEventListeners } from 'node:events';
+import { PassThrough } from 'node:stream';
+import { expect, it, vi } from 'vitest';
+import { jsonCodec } from 'quorate/rpc';
+import { VirtualClock } from 'quorate/testing';
+import { ClientStream } from '../../../../src/traffic/rpc/grpc/client-stream.js';
+import { failureOf, HEAD, OK } from './client-scene.js';
+import { frame } from './scene.js';
+
+/** An attempt with 70 ms, on a stream whose events the test makes. */
+function setUp() {
+  const clock = new VirtualClock();
+  const { signal } = new AbortController();
+  const call = { stream: 'none', timeoutMs: 70, onMetadata: vi.fn() };
+  const connection = { isLost: false, probe: vi.fn(), remove: vi.fn(), answered() {}, countReset() {} };
+  const target = { path: 's/m', contentType: HEAD['content-type'], codecs: jsonCodec().of('s', 'm') };
+  const owner = { clock, settings: { maxMessageBytes: 99 }, release: vi.fn() };
+  const sent = {
+    attempt: { to: 'a', leftMs: 70, call, signal },
+    target,
+    connection,
+    fields: {},
+    body: Uint8Array.of(1),
+  };
+  const attempt = new ClientStream(sent as never, owner as never);
+  const stream = Object.assign(new PassThrough(), { end() {}, close: vi.fn() });
+  const request = vi.fn((_fields: object) => stream);
+  const start = () => attempt.start({ request } as never);
+  return { clock, signal, call, connection, owner, attempt, stream, request, start, result: failureOf(attempt.output) };
+}
+
+it.each([
+  [30, '40m'],
+  [90, '1m'],
+])('after %i ms of waiting, sends the time limit %s', (ms, timeout) => {
+  const { clock, request, start } = setUp();
+  clock.advance(ms);
+  start();
+  expect(request.mock.calls[0]![0]).toEqual({ 'grpc-timeout': timeout });
+});
+
+it('fails without effect, and holds nothing, when its stream cannot be opened', async () => {
+  const { signal, connection, owner, request, start, result } = setUp();
+  request.mockImplementation(() => {
+    throw new Error('no stream');
+  });
+  start();
+  expect(await result).toMatchObject({ code: 'unreachable', outcome: 'failed' });
+  expect(owner.release).toHaveBeenCalledOnce();
+  expect(connection.remove).toHaveBeenCalledOnce();
+  expect(getEventListeners(signal, 'abort')).toEqual([]);
+});
+
+it.each([
+  [69, 'cancelled'],
+  [70, 'timeout'],
+])('takes a reset after %i ms as %s', async (ms, code) => {
+  const { clock, stream, start, result } = setUp();
+  start();
+  clock.advance(ms);
+  Object.assign(stream, { rstCode: 8 }).emit('close');
+  expect(await result).toMatchObject({ code, outcome: 'unknown' });
+});
+
+it.each([
+  [0, false, 'not-found'],
+  [8, false, 'cancelled'],
+  [0, true, 'connection-lost'],
+])(
+  'takes a status among the headers, with reset code %i and a lost connection: %s, as %s',
+  async (rstCode, isLost, code) => {
+    const { connection, stream, start, result } = setUp();
+    start();
+    stream.emit('response', { ...HEAD, 'grpc-status': '5' }, 0);
+    connection.isLost = isLost;
+    Object.assign(stream, { rstCode }).push(null);
+    expect(await result).toMatchObject({ code });
+  },
+);
+
+it('prefers an error of gRPC to the HTTP status beside it', async () => {
+  const { stream, start, result } = setUp();
+  start();
+  stream.emit('response', { ':status': 503, 'grpc-status': '7' }, 0);
+  expect(await result).toMatchObject({ code: 'permission-denied' });
+});
+
+it('takes a content type with a parameter', async () => {
+  const { stream, start, result } = setUp();
+  start();
+  stream.emit('response', { ...HEAD, 'content-type': 'application/grpc+json; charset=utf-8' }, 0);
+  stream.push(frame(7));
+  stream.emit('trailers', OK);
+  expect(await result).toEqual({ output: 7 });
+});
+
+it('resets a stream whose status comes before the request is sent', async () => {
+  const { stream, start } = setUp();
+  start();
+  stream.emit('response', { ...HEAD, 'grpc-status': '8' }, 1);
+  await new Promise((resolve) => setImmediate(resolve));
+  expect(stream.close).toHaveBeenCalledOnce();
+});
+
+it('does not probe a server that has begun to answer', () => {
+  const { connection, attempt, stream, start } = setUp();
+  start();
+  stream.emit('response', HEAD, 0);
+  attempt.expire();
+  expect(connection.probe).not.toHaveBeenCalled();
+});
+
+it.each(['response', 'trailers'])('reports no metadata of %s after its end', (event) => {
+  const { call, attempt, stream, start } = setUp();
+  start();
+  attempt.expire();
+  stream.emit(event, { ...HEAD, ...OK }, 1);
+  expect(call.onMetadata).not.toHaveBeenCalled();
+});

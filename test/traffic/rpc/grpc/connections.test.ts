@@ -1,0 +1,64 @@
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { VirtualClock } from 'quorate/testing';
+import { checkGrpcOptions } from '../../../../src/traffic/rpc/grpc/client-options.js';
+import { Connections } from '../../../../src/traffic/rpc/grpc/connections.js';
+import { unlessThrown } from '../../../../src/traffic/rpc/status.js';
+import { bare, bareTcp } from './client-scene.js';
+
+function setUp() {
+  const clock = new VirtualClock();
+  const report = vi.fn();
+  const connections = new Connections({ settings: checkGrpcOptions({ servers: [] }), clock, report }, () => 0.5);
+  onTestFinished(() => connections.close());
+  return { clock, report, connections };
+}
+
+it('stops all calls that wait for servers that were removed, and no others', async () => {
+  const addresses = await Promise.all([1, 2, 3].map(async () => (await bareTcp()).address));
+  const { connections } = setUp();
+  const stopped: number[] = [];
+  for (let i = 0; i < 9; i++) connections.to(addresses[i % 3]!).add({ start: () => 1, stop: () => stopped.push(i) });
+  connections.keep([addresses[1]!]);
+  expect(stopped).toEqual([0, 3, 6, 2, 5, 8]);
+});
+
+it('reports a silent server once, at the seventh failure in a row', async () => {
+  const { address } = await bareTcp();
+  const { clock, report, connections } = setUp();
+  const reports = Array.from({ length: 8 }, () => {
+    unlessThrown(() => connections.to(address));
+    clock.advance(10_000);
+    return report.mock.calls.length;
+  });
+  expect(reports).toEqual([0, 0, 0, 0, 0, 0, 1, 1]);
+});
+
+it('retires a connection after 900 resets, of which it forgets one every 35 ms', async () => {
+  const { address } = await bare(() => {});
+  const { clock, connections } = setUp();
+  const connection = connections.to(address);
+  await new Promise<void>((resolve) => {
+    const call = {
+      start(): undefined {
+        connection.remove(call);
+        resolve();
+      },
+      stop() {},
+    };
+    connection.add(call);
+  });
+  connection.answered();
+  for (let i = 0; i < 900; i++) connection.countReset();
+  clock.advance(35);
+  connection.countReset();
+  expect(connections.statusOf(address).state).toBe('ready');
+  connection.countReset();
+  expect(connections.statusOf(address).state).toBe('idle');
+});
+
+it('expects an IPv6 authority in certificates without brackets and port', () => {
+  expect(checkGrpcOptions({ servers: [], authority: '[::1]:443' }).authority).toEqual({
+    text: '[::1]:443',
+    host: '::1',
+  });
+});

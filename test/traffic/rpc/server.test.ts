@@ -1,0 +1,74 @@
+import { describe, expect, it, vi } from 'vitest';
+import { answerMetadata, implement, jsonCodec, rpcServer } from 'quorate/rpc';
+import { pause } from '../../../src/base/waiting/index.js';
+import { Endpoint } from '../../../src/traffic/rpc/endpoint.js';
+import { parseCall } from '../../../src/traffic/rpc/wire.js';
+import { handlers, math, services } from './guards-fixtures.js';
+import { Scene } from './scene.js';
+
+function setUp(echo: typeof handlers.echo) {
+  const { clock } = new Scene();
+  const server = rpcServer({ services: [implement(math, { ...handlers, echo })], clock });
+  const call = () =>
+    server.answer('math/echo', 1, { from: 'ann', metadata: '', timeoutMs: 70, caller: new AbortController() });
+  return { clock, server, call };
+}
+
+describe('a server', () => {
+  it('does not deliver what a handler returns after its signal has aborted at the deadline', async () => {
+    const { clock, server, call } = setUp(
+      (_, { signal }) => new Promise((resolve) => (signal.onabort = () => resolve('half'))),
+    );
+    const answer = call();
+    clock.advance(70);
+    await expect(answer).rejects.toMatchObject({ code: 'timeout', outcome: 'unknown' });
+    expect(server.status().running).toBe(0);
+  });
+
+  it('lets a handler set response metadata that the protocol cannot send', () => {
+    const { call } = setUp((_, context) => (answerMetadata(context).trailers['cost'] = '3'));
+    expect(call()).toBe('3');
+  });
+
+  it('uses the first of several codecs of one type', () => {
+    const all = [...'abc'].map((path) => ({ ...jsonCodec().of('', '')!, path }));
+    const server = rpcServer({ services, codecs: all.map((one) => ({ type: 'x/y', of: () => one })) });
+    expect(server.route('math/echo').codecs.get('x/y')).toBe(all[0]);
+  });
+
+  it.each([-1, NaN])('refuses a call with the time limit %d', (ms) => {
+    expect(() => parseCall(['math/echo', 1, ms], {} as never)).toThrow('not a call');
+  });
+});
+
+describe('a server that closes', () => {
+  it('aborts all remaining calls after timeoutMs', async () => {
+    const signals: AbortSignal[] = [];
+    const { clock, server, call } = setUp((_, { signal }) => new Promise(() => signals.push(signal)));
+    for (let i = 0; i < 3; i++) call();
+    void server.close({ timeoutMs: 30 });
+    await clock.run(29);
+    expect(signals.some(({ aborted }) => aborted)).toBe(false);
+    await clock.run(1);
+    expect(signals.map(({ reason }) => reason)).toMatchObject(Array(3).fill({ code: 'closed', outcome: 'unknown' }));
+  });
+
+  it('tells each client of a transport, and no more once another server has taken its place', async () => {
+    const scene = new Scene();
+    const { clock } = scene;
+    const own = scene.transport('a');
+    const server = rpcServer({ services: [implement(math, { ...handlers, echo: () => pause(clock, 50) })], clock });
+    server.listen(own);
+    const transport = scene.transport('client');
+    const client = await scene.client(['a'], { transport });
+    const serverLeaves = vi.fn();
+    for (let i = 0; i < 3; i++) Endpoint.of(transport, clock).addClient({ serverLeaves });
+    const call = client.service(math).echo(1);
+    await clock.run(5);
+    const closed = server.close();
+    await clock.run(5);
+    rpcServer({ services, clock }).listen(own);
+    await scene.settled(Promise.all([call, closed]));
+    expect(serverLeaves.mock.calls).toEqual([['a'], ['a'], ['a']]);
+  });
+});
