@@ -36,7 +36,7 @@ export class Expander<State> {
       if (!this.#budget.tick()) return;
       this.generated++;
       if (!this.#space.within() || (this.#skipsStill && this.#space.still(words))) return;
-      if (used + width > this.#buffer.length) this.#enlarge();
+      while (used + width > this.#buffer.length) this.#enlarge();
       this.#buffer.set(found, used);
       used += width;
     });

@@ -1,5 +1,6 @@
 import type { Input } from '../../../base/core/machine.js';
 import type { NodeId } from '../../../base/core/node-id.js';
+import { findDifference } from '../compare.js';
 import { Interner } from './interner.js';
 import type { Envelope, ExploredNode, MachineModel } from './machine-model.js';
 import { armedTimers, makeDue, NodeRun, withoutRandom, type Event } from './node-run.js';
@@ -246,6 +247,5 @@ function argument(input: NodeInput): number {
 
 /** Whether two outcomes are one: `sent` and the node decide, and outputs by what they say. */
 function sameOutcome<Message, Output>(a: Outcome<Message, Output>, b: Outcome<Message, Output>): boolean {
-  if (a.node !== b.node || a.events.length !== b.events.length) return false;
-  return JSON.stringify(a.events) === JSON.stringify(b.events);
+  return a.node === b.node && findDifference(a.events, b.events) === null;
 }

@@ -8,7 +8,7 @@ export function clonePlain<T>(value: T): T {
 
 function cloneObject(value: object): unknown {
   if (Array.isArray(value)) return value.map(clonePlain);
-  if (isBytes(value)) return value.slice();
+  if (isBytes(value)) return Uint8Array.prototype.slice.call(value); // a Buffer's own slice does not copy
   if (value instanceof Set) return new Set(Array.from(value, clonePlain));
   if (value instanceof Map) return new Map(Array.from(value, ([key, item]) => [clonePlain(key), clonePlain(item)]));
   const copy: Record<string, unknown> = {};

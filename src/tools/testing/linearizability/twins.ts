@@ -32,10 +32,11 @@ function inOrderOfReturn(windows: readonly Interval[]): number[] {
 }
 
 /** What is no plain data is equal only to itself. */
-function keyOf({ input, output }: Step<unknown, unknown>): unknown {
+function keyOf(operation: Step<unknown, unknown>): unknown {
+  const { input, output } = operation;
   try {
     return canonicalText([input, output]);
   } catch {
-    return input;
+    return output === undefined ? input : operation;
   }
 }

@@ -16,6 +16,7 @@ export function formatEvent({ at, node, what }: TraceEvent): string {
 }
 
 function brief(_key: string, value: unknown): unknown {
+  if (typeof value === 'bigint') return String(value);
   return isBytes(value) ? `${value.length} bytes` : value;
 }
 

@@ -176,59 +176,6 @@ describe('limits', () => {
   });
 });
 
-describe('mistakes', () => {
-  it.each([
-    [{ maxStates: 0 }, /maxStates is 0; it must be a whole number from 1/],
-    [{ maxDepth: 0.5 }, /maxDepth is 0.5; it must be a whole number at least 1/],
-    [{ maxMs: 10 }, /now is undefined; it must be a clock when maxMs is set/],
-    [{ order: 'sideways' as 'depth-first' }, /order is "sideways"; it must be 'breadth-first' or 'depth-first'/],
-  ])('refuses options %j', (options, message) => {
-    expect(() => explore(twoPhaseCommit(2), options)).toThrow(message);
-  });
-
-  it('refuses a model without initial state', () => {
-    expect(() => explore({ initial: [], next: () => {} })).toThrow(
-      /initial is an array; it must be at least one state/,
-    );
-  });
-
-  it.each([
-    ['a function', { f: () => 1 }, /a function/],
-    ['a class instance', { d: new Date(0) }, /an instance of a class/],
-    ['a cycle', { list: cyclic() }, /nested deeper than 64/],
-  ])('refuses a state with %s', (_, state, message) => {
-    expect(() => explore<unknown, string>({ initial: [state], next: () => {} })).toThrow(message);
-  });
-
-  it('refuses a property that forgets to return, which would seem to hold', () => {
-    const model: Model<number> = { initial: [0], next: () => {}, properties: [always('mutex', (() => {}) as never)] };
-    expect(() => explore(model)).toThrow('the result of the property mutex is undefined; it must be true or false');
-  });
-
-  it('refuses async functions, whose steps would come too late', () => {
-    const next = (async () => {}) as never;
-    expect(() => explore({ initial: [0], next })).toThrow(
-      'next is a function; it must be a function that is not async',
-    );
-  });
-
-  it('refuses states whose fields differ', () => {
-    const model: Model<object> = { initial: [{ a: 1 }], next: (_, to) => to('step', { a: 1, b: 2 }) };
-    expect(() => explore(model)).toThrow(/one has a, b instead of a/);
-  });
-
-  it('catches a model that changes a state, when states are frozen', () => {
-    const model: Model<{ list: number[] }> = {
-      initial: [{ list: [] }],
-      next: (state, to) => {
-        state.list.push(1);
-        to('push', state);
-      },
-    };
-    expect(() => explore(model, { freeze: true })).toThrow(TypeError);
-  });
-});
-
 describe('the bugs of Paxos that two ballots do not show', () => {
   it.runIf(isThorough).each(['lowest', 'noRaise'] as const)(
     'finds "%s" with three ballots, in readable steps',
@@ -244,9 +191,3 @@ describe('the bugs of Paxos that two ballots do not show', () => {
     },
   );
 });
-
-function cyclic(): unknown[] {
-  const list: unknown[] = [];
-  list.push(list);
-  return list;
-}

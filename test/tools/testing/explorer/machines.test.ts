@@ -1,5 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import { nextRandom, NOTHING, seedRandom, type Machine, type RandomState } from '../../../../src/entries/core.js';
+import {
+  nextRandom,
+  NOTHING,
+  seedRandom,
+  type Effects,
+  type Input,
+  type Machine,
+  type RandomState,
+} from '../../../../src/entries/core.js';
 import {
   always,
   exploreMachines,
@@ -86,6 +94,26 @@ function received(model: ReturnType<typeof pair>): string[] {
   return [...seen].sort();
 }
 
+/** One node that gets one command, and remembers nothing. */
+function reacting(
+  react: (input: Input<unknown, 'go'>, random: RandomState) => Partial<Effects<unknown, unknown, never>>,
+): MachineModel<unknown, 'go', unknown, never, { random: RandomState }> {
+  return {
+    nodes: ['n'],
+    initialState: () => ({ random: seedRandom(1) }),
+    commands: () => ['go'],
+    create(_, state) {
+      const effects: Effects<unknown, unknown, never>[] = [];
+      return {
+        wakeAt: Infinity,
+        step: (input) => void effects.push({ ...NOTHING, ...react(input, state.random) }),
+        take: () => effects.shift() ?? NOTHING,
+        state: () => state,
+      };
+    },
+  };
+}
+
 describe('networks', () => {
   it('deliver in any order, each message once', () => {
     expect(received(pair(undefined))).toEqual(['', '1', '12', '2', '21']);
@@ -126,6 +154,32 @@ describe('networks', () => {
   it('have no step for a message that is ignored, unless others wait behind it', () => {
     expect(exploreMachines(pair({}, [0, 1]))).toMatchObject({ distinct: 2, generated: 2 });
     expect(exploreMachines(pair({ ordered: true }, [0, 1]))).toMatchObject({ distinct: 3, generated: 3 });
+  });
+
+  it('drop messages to nodes outside the model', () => {
+    expect(exploreMachines({ ...pair({ maxInFlight: 0 }), nodes: ['a'] }).distinct).toBe(1);
+  });
+
+  it('drop only the messages that do nothing, if the model is monotonic', () => {
+    const model = { ...pair({ maxInFlight: 2 }, [1, 0, 0, 2]), monotonic: true };
+    expect(received(model)).toEqual(['', '1', '12', '2', '21']);
+  });
+
+  it.each([
+    ['an output', { outputs: [{ output: 1, after: 0 }] }, 'holds'],
+    ['answers without end', { messages: [{ to: 'n', message: 1, after: 0 }] }, 'holds'],
+    ['an answer that is ignored', { messages: [{ to: 'n', message: 0, after: 0 }] }, 'violated'],
+  ])('of a monotonic model judge a message that causes only %s', (_, effects, outcome) => {
+    const model = reacting((input) => {
+      if (input.type === 'command') return { messages: [{ to: 'n', message: 1, after: 0 }] };
+      return input.type === 'message' && input.message === 1 ? effects : {};
+    });
+    const { properties } = exploreMachines({
+      ...model,
+      monotonic: true,
+      sometimes: { kept: ({ messages }) => messages.length > 0 },
+    });
+    expect(properties).toMatchObject([{ outcome }]);
   });
 
   it('hold a limited number of messages', () => {
@@ -237,6 +291,19 @@ describe('timers and draws', () => {
       'late,early heads',
       'late,early tails',
     ]);
+  });
+
+  it.each([
+    ['number', (drawn: number) => drawn],
+    ['bigint', (drawn: number) => BigInt(drawn)],
+    ['Set', (drawn: number) => new Set([drawn])],
+    ['Map', (drawn: number) => new Map([['drawn', drawn]])],
+  ])('follows each pair of draws that shows only in a %s of a message', (_, wrap) => {
+    const model = reacting(({ type }, random) => {
+      const draw = () => wrap(Math.round(nextRandom(random)));
+      return type === 'command' ? { messages: [{ to: 'n', message: [draw(), draw()], after: 0 }] } : {};
+    });
+    expect(exploreMachines({ ...model, draws: [0.1, 0.9] })).toMatchObject({ distinct: 5, generated: 5 });
   });
 
   it('makes the generator draw what it is told', () => {
@@ -391,6 +458,12 @@ describe('mistakes', () => {
     expect(() => exploreMachines({ ...sum(), draws: [1] })).toThrow(/draws is 1/);
     expect(() => exploreMachines({ ...sum(), draws: [] })).toThrow(/draws/);
     expect(() => exploreMachines({ ...sum(), network: { maxInFlight: -1 } })).toThrow(/network.maxInFlight is -1/);
+  });
+
+  it('says when take never returns NOTHING', () => {
+    const create: SumModel['create'] = (_, state) =>
+      Object.assign(new SumMachine(state, {}), { take: () => ({ ...NOTHING }) });
+    expect(() => exploreMachines(sum({ create }))).toThrow(/n keeps producing effects/);
   });
 
   it('says when a machine does not come to rest', () => {

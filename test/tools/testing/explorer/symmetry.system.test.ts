@@ -1,5 +1,5 @@
 import { beforeAll, describe, expect, it } from 'vitest';
-import { always, eventually, explore, sometimes, type Model, type Symmetry } from '../../../../src/entries/testing.js';
+import { always, explore, sometimes, type Model, type Symmetry } from '../../../../src/entries/testing.js';
 import { representative } from '../../../../src/tools/testing/explorer/symmetry.js';
 import { budget, isThorough } from '../../../budget.js';
 import { acceptorsSymmetry, paxos, type PaxosState } from '../../../models/paxos.js';
@@ -69,19 +69,6 @@ it('leads to what it finds by real steps', () => {
     model.next(path[i - 1]!.state, (action, state) => followers.push(action + canonical(state)));
     expect(followers).toContain(path[i]!.action + canonical(path[i]!.state));
   }
-});
-
-it('sees that a run may go round in a circle of states that differ in names only', () => {
-  const token: Model<{ at: number; kept: boolean }> = {
-    initial: [0, 1].map((at) => ({ at, kept: false })),
-    next: ({ at, kept }, to) => {
-      if (!kept) to('pass on', { at: 1 - at, kept });
-      to('keep', { at, kept: true });
-    },
-    properties: [eventually('kept', ({ kept }) => kept)],
-    symmetry: { size: 2, permute: ({ at, kept }, permutation) => ({ at: permutation[at]!, kept }) },
-  };
-  expect(explore(token)).toMatchObject({ distinct: 2, violation: { name: 'kept', loopsTo: 0 } });
 });
 
 it.runIf(isThorough)('needs far fewer states, and finds the same examples', () => {

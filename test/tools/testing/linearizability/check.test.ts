@@ -153,6 +153,35 @@ describe('checkLinearizability', () => {
     expect(checkLinearizability(history, keyValueModel(), { maxSteps: 10_000 })).toEqual(result);
   });
 
+  it('leaves the keys undecided for which no steps are left', () => {
+    const history = [...'abcd'].map((key) => ok(1, [0, 1], { op: 'delete', key } as const, undefined));
+    expect(checkLinearizability(history, keyValueModel(), { maxSteps: 2 })).toEqual({
+      verdict: 'unknown',
+      steps: 2,
+      undecided: ['c', 'd'],
+    });
+  });
+
+  it('accepts an order that it finds with its last step', () => {
+    const history = [1, 2, 3].map((value) => ok(value, [0, 1], write(value), undefined));
+    expect(checkLinearizability(history, registerModel(), { maxSteps: 3 }).verdict).toBe('ok');
+  });
+
+  it('tells equal calls apart by outputs that are not plain data', () => {
+    const history = [2, 1, 0].map((time, at) => ok(at, [0, 1 + at], 'tick', new Date(time)));
+    const result = checkLinearizability<number, string, Date>(history, {
+      init: () => 0,
+      step: (time, _, output) => (output?.getTime() === time ? time + 1 : null),
+      key: (time) => time,
+    });
+    expect(result).toMatchObject({ verdict: 'ok', orders: new Map([['', [2, 1, 0]]]) });
+  });
+
+  it('refuses a get whose found is not a boolean', () => {
+    const get = ok(1, [0, 1], { op: 'get', key: 'k' } as const, { found: 0 as never });
+    expect(() => checkLinearizability([get], keyValueModel())).toThrow('history[0].output');
+  });
+
   it('answers unknown when its memory runs out', () => {
     const result = checkLinearizability(hard('k', 30), keyValueModel(), { maxMemoryBytes: 1_000_000 });
     expect(result).toMatchObject({ verdict: 'unknown', undecided: ['k'] });
@@ -183,6 +212,7 @@ describe('checkLinearizability', () => {
 
   it.each([
     [ok(1, [2, 1], read, null), 'history[0].returnedAt'],
+    [ok(1, [0, null as never], read, null), 'history[0].returnedAt'],
     [ok(1, [NaN, 1], read, null), 'history[0].calledAt'],
     [ok(1, [0, Infinity], read, null), 'history[0].returnedAt'],
   ])('refuses times that make no sense', (operation, name) => {

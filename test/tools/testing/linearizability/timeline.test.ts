@@ -104,3 +104,21 @@ describe('renderTimeline', () => {
     expect(() => renderTimeline(wrong, result, { maxOperations: 0 })).toThrow('maxOperations');
   });
 });
+
+it.each([
+  [{ found: true, value: 7 }, '7'],
+  [{ size: 7 }, '{&quot;size&quot;:7}'],
+  [null, 'null'],
+  [new Error('<&>\0'), 'Error: &lt;&amp;&gt;\ufffd'],
+])('labels a call that returned %j', (output, text) => {
+  const page = renderTimeline([ok(1, [0, 1], 5, output)], { verdict: 'ok', steps: 1, orders: new Map() });
+  expect(page).toContain(`>5 → ${text}</text>`);
+});
+
+it('draws only the first operations of a correct history, and overlaps those that touch in time', () => {
+  const history = [3, 2, 1].map((at) => ok(at, [at, at + 1], write(at), undefined));
+  const page = renderTimeline(history, checkLinearizability(history, registerModel()), { maxOperations: 2 });
+  const first = bar(page, 'write 1');
+  expect(bar(page, 'write 2').x).toBeLessThan(first.x + first.width);
+  expect(page).not.toContain('write 3');
+});

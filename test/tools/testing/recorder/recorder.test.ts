@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { systemClock, type NodeId } from '../../../../src/entries/core.js';
 import {
   formatRecording,
@@ -7,6 +7,7 @@ import {
   RecordingTransport,
   replayRecording,
   VirtualClock,
+  zabReplayRules,
   type Recording,
   type ReplayOptions,
   type ReplayResult,
@@ -33,7 +34,7 @@ describe('a recording', () => {
     const message = {
       bytes: Uint8Array.of(0, 255),
       $bytes: 'AA==',
-      list: [{ $object: 1 }, { $bytes: 'AA==' }, null, -0.5],
+      list: [{ $object: 1 }, { $bytes: 'AA==' }, { one: 1 }, null, -0.5],
     };
     const own: Recording = {
       node: 'a',
@@ -41,6 +42,28 @@ describe('a recording', () => {
       cut: true,
     };
     expect(parseRecording(formatRecording(own))).toEqual(own);
+  });
+
+  it('passes addresses, channel options and size limits through', async () => {
+    const inner = new MemoryNetwork().transport('a');
+    const limited = Object.assign(inner.channel('c'), { maxBytesTo: (to: NodeId) => to.length });
+    const channel = vi.spyOn(inner, 'channel').mockReturnValue(limited);
+    const setAddress = vi.spyOn(inner, 'setAddress');
+    const options = { codec: raftReplayRules().codec!('raft')! };
+    await using transport = new RecordingTransport(inner);
+    transport.setAddress('b', 'there');
+    expect(transport.channel('c', options).maxBytesTo!('far')).toBe(3);
+    expect(channel).toHaveBeenCalledWith('c', options);
+    expect(setAddress).toHaveBeenCalledWith('b', 'there');
+  });
+
+  it('counts time from its start, and notes a message that was not taken', async () => {
+    const clock = new VirtualClock();
+    clock.advance(100);
+    await using transport = new RecordingTransport(new MemoryNetwork().transport('a'), { clock });
+    clock.advance(7);
+    expect(transport.channel('c').send('absent', 1)).toBe(false);
+    expect(transport.recording().events).toMatchObject([{ at: 7, taken: false }]);
   });
 
   it('is cut at its limits, and says so', async () => {
@@ -64,6 +87,10 @@ describe('parseRecording', () => {
     ['', 'must begin with a header'],
     ['{"node":"a"}', 'line 1 must be the header'],
     ['{"recording":2,"node":"a"}', 'the recording has version 2, and this version of quorate reads version 1'],
+    ['{"recording":1,"node":""}', 'line 1 must be the header'],
+    [`${header}\nnull`, 'line 2 is not a JSON object'],
+    [`${header}\n{"type":"peer","peer":"b","up":true}`, '"channel" must be'],
+    [`${header}\n{"type":"peer","channel":"c","peer":"b","up":true,"at":"1"}`, '"at" must be'],
     [`${header}\nhello`, 'line 2 is not valid JSON'],
     [`${header}\n[]`, 'line 2 is not a JSON object'],
     [`${header}\n{"type":"send","channel":"c","peer":"b"}`, 'line 2: "message" is missing'],
@@ -224,6 +251,60 @@ describe('the rules of a replay', () => {
   });
 });
 
+describe('a replay', () => {
+  const echo = (message: number, send: (message: unknown) => void): void => send(message);
+
+  it.each(['time', 'answers'] as const)('paced by %s reports a missing message in any stream', async (pace) => {
+    const { mismatch } = await played([tell(1), say(1), say(2)], echo, { pace, stream: String, timeoutMs: 70 });
+    expect(mismatch).toMatch('expected 2, got nothing within 70 ms');
+  });
+
+  it.each([{}, { stream: String }])('reports a message too many, with the rules %o', async (rules) => {
+    const { mismatch } = await played([tell(1), say(1), tell(2, 10), tell(3, 20)], echo, { pace: 'time', ...rules });
+    expect(mismatch).toBe('expected no more messages to b on channel c, got 2');
+  });
+
+  it('ignores what the node sends after the end of the recording', async () => {
+    const result = await played(
+      [tell(1), say(1)],
+      (message, send, clock) => clock.after(5, () => [message, 2].forEach(send)),
+      { pace: 'time' },
+    );
+    expect(result).toMatchObject({ mismatch: null, compared: 1 });
+  });
+
+  it('does not wait for messages that were not taken, or that the rules leave out', async () => {
+    const dropped = JSON.stringify({ type: 'send', channel: 'c', peer: 'b', message: 5, taken: false });
+    const normalise = (message: unknown): unknown => (message === 9 ? undefined : message);
+    expect(await played([dropped, say(9), tell(1), say(1)], echo, { normalise })).toMatchObject({
+      mismatch: null,
+      toldAt: [0],
+    });
+  });
+
+  it('opens each channel with its codec, and closes its peers when it is aborted while it waits', async () => {
+    const clock = new VirtualClock();
+    const peer = new MemoryNetwork().transport('b');
+    const channel = vi.spyOn(peer, 'channel');
+    const close = vi.spyOn(peer, 'close');
+    const rules = raftReplayRules();
+    const stop = new AbortController();
+    const events = ['c', 'raft'].map((name) => ({ type: 'peer', at: 0, channel: name, peer: 'b', up: true }) as const);
+    const ended = replayRecording(
+      { node: 'a', events, cut: false },
+      { ...rules, open: () => peer, clock, pace: 'answers', signal: stop.signal },
+    );
+    await clock.run(1);
+    stop.abort(new Error('enough'));
+    await expect(ended).rejects.toThrow('enough');
+    expect(channel.mock.calls).toStrictEqual([
+      ['c', {}],
+      ['raft', { codec: rules.codec!('raft') }],
+    ]);
+    expect(close).toHaveBeenCalledOnce();
+  });
+});
+
 describe('a replay with both paces', () => {
   it('waits for answers, and keeps the recorded time between messages', async () => {
     const script = [tell(1, 100), say(1, 100), tell(2, 150), say(2, 150), tell(3, 400), say(3, 400)];
@@ -264,6 +345,16 @@ describe('the rules for Raft', () => {
     expect(stream!(ack, 'raft', 'b')).not.toBe(stream!({ ...ack, round: 1 }, 'raft', 'b'));
   });
 
+  it('compare an acknowledgement whole, and keep each kind of answer in its own order', () => {
+    expect(normalise!(ack, 'raft', 'b')).toEqual(ack);
+    const answers = [ack, { ...ack, success: false }, { type: 'requestVoteReply' }];
+    expect(answers.map((answer) => stream!(answer, 'raft', 'b'))).toEqual([
+      'acknowledgement',
+      'rejection',
+      'requestVoteReply',
+    ]);
+  });
+
   it('play what peers ask, and not what they answer', () => {
     expect(plays!({ type: 'requestVote' }, 'raft', 'b')).toBe(true);
     expect(plays!({ type: 'requestVoteReply' }, 'raft', 'b')).toBe(false);
@@ -271,7 +362,15 @@ describe('the rules for Raft', () => {
 
   it('leave other channels as they are', () => {
     expect(normalise!('hello', 'c', 'b')).toBe('hello');
+    expect([covers!('hello', ack), covers!(ack, null)]).toEqual([false, false]);
     expect(plays!('hello', 'c', 'b')).toBe(true);
     expect(stream!('hello', 'c', 'b')).toBe('');
   });
+});
+
+it('the rules for Zab play the offer of an epoch and compare its answer, but no election', () => {
+  const { normalise, plays } = zabReplayRules('g');
+  const types = ['notification', 'followerInfo', 'observerInfo', 'leaderInfo', 'ackEpoch', 'introduction'];
+  expect(types.filter((type) => plays!({ type }, 'g/zab', 'b'))).toEqual(['leaderInfo', 'introduction']);
+  expect(types.filter((type) => normalise!({ type }, 'g/zab', 'b') !== undefined)).toEqual(['ackEpoch']);
 });

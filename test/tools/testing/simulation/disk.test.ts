@@ -128,3 +128,10 @@ it('still refuses when the bad record was kept behind a checkpoint, though it is
   replace(on, 'checkpoint', 8, 100);
   expect([on.records, on.open()]).toEqual([[100, 8], false]);
 });
+
+it('does not take a corrupt checkpoint without records for a torn write', () => {
+  const on = disk(1);
+  replace(on, 'up to 1', 2);
+  on.flipBits(1);
+  expect(on.open()).toBe(false);
+});

@@ -33,6 +33,8 @@ it('the time of a simulation never goes back, whatever the delay', () => {
 it.each([
   [{ latencyMs: 5 }, 'conditions.latencyMs is 5; it must be a minimum and a maximum in milliseconds, such as [1, 10]'],
   [{ diskMs: [5, 1] }, 'conditions.diskMs'],
+  [{ diskMs: [-1, 1] }, 'conditions.diskMs'],
+  [{ diskMs: [1, Infinity] }, 'conditions.diskMs'],
   [{ delayMs: [0, NaN] }, 'conditions.delayMs'],
   [{ loss: '0.1' }, 'conditions.loss is "0.1"; it must be a number from 0 to 1'],
   [{ duplication: 2 }, 'conditions.duplication'],

@@ -152,3 +152,22 @@ it('reproduces a failure from faults that went through JSON', () => {
   });
   expect(traces[0]).toBe(traces[1]);
 });
+
+it.each(['cut', 'clog'] as const)('mends each given link of a %s, and no other', (type) => {
+  const probes = new Probes({ nodes: [...'abcd'] });
+  const links = [...'bcd'].map((from) => [from, 'a'] as const);
+  probes.simulation.fault({ type, links, ms: 50 });
+  probes.simulation.mend(links.slice(1));
+  for (const [from] of links) probes.send(from, 'a', from);
+  probes.simulation.run(49);
+  expect(probes.texts('a')).toEqual(['c', 'd']);
+});
+
+it('keeps the conditions that a change leaves out, and loses messages to unknown nodes', () => {
+  const arrivals: unknown[] = [];
+  const probes = new Probes({ onSend: ({ arrivesAt }) => arrivals.push(arrivesAt) }, { delayed: 1, delayMs: [7, 7] });
+  probes.simulation.setConditions({ duplication: 1 });
+  for (const to of ['b', 'stranger']) probes.send('a', to, 'hello');
+  probes.simulation.run(10);
+  expect(arrivals).toEqual([8, 8, null]);
+});

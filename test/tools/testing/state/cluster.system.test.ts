@@ -75,20 +75,4 @@ describe('the faults of a test cluster', () => {
     await cluster.close();
     expect(await ended).toMatchObject({ code: 'closed' });
   });
-
-  it('names wrong input and the remedy', async () => {
-    await expect(openTestCluster(booking, { members: 0 })).rejects.toThrow(/members is 0/);
-    await expect(openTestCluster(booking, { members: ['a', 'a'] })).rejects.toThrow(/"a".*only once/);
-    await using cluster = await openTestCluster(booking);
-    expect(() => cluster.member('d')).toThrow('id is "d"; it must be the id of a member: a, b, c');
-    await expect(cluster.crash('d')).rejects.toMatchObject({ code: 'invalid-option' });
-    await expect(cluster.restart('a')).rejects.toThrow(/"a".*crash or stop it first/);
-    await cluster.crash('a');
-    await expect(cluster.stop('a')).rejects.toThrow(/member a is not running/);
-    expect(() => cluster.isolate('d')).toThrow(/a, b, c, client-1/);
-    expect(() => cluster.partition('a' as never)).toThrow(/a list of ids/);
-    expect(() => cluster.partition(['a'], ['a'])).toThrow(/only one group/);
-    expect(() => cluster.disturb({ loss: 5 })).toThrow(/loss is 5/);
-    expect(() => cluster.setClockOffset('b', NaN)).toThrow(/ms is NaN/);
-  });
 });

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { VirtualClock } from '../../../../src/entries/testing.js';
-import { FaultyNetwork } from '../../../../src/tools/testing/state/network.js';
+import { checkDisturbances, FaultyNetwork } from '../../../../src/tools/testing/state/network.js';
 
 it('partitions and isolation cut both directions, until the network reconnects', () => {
   const network = new FaultyNetwork([...'abcd'], new VirtualClock(), () => 0);
@@ -12,3 +12,36 @@ it('partitions and isolation cut both directions, until the network reconnects',
   network.reconnect();
   expect(reached()).toEqual(Array(4).fill('abcd'));
 });
+
+async function sentWith(disturbances: Parameters<typeof checkDisturbances>[0]) {
+  const clock = new VirtualClock();
+  const network = new FaultyNetwork(['a', 'b'], clock, () => 0.5);
+  network.disturbances = checkDisturbances(disturbances);
+  const receiver = network.transport('b');
+  const arrivals: number[] = [];
+  const stop = receiver.channel('c').listen({ message: () => void arrivals.push(clock.now()) });
+  network.transport('a').channel('c').send('b', 1);
+  await clock.run(1);
+  const ends = { 'a cut': () => network.isolate('a'), close: () => receiver.close(), 'the end of listening': stop };
+  return { clock, arrivals, ends };
+}
+
+it.each([
+  [{ loss: 0.6 }, []],
+  [{ loss: 0.4, duplication: 0.4 }, [0]],
+  [{ duplication: 0.6, maxDelayMs: 20 }, [10, 10]],
+])('with %o a message arrives at %j', async (disturbances, times) => {
+  const { clock, arrivals } = await sentWith(disturbances);
+  await clock.run(20);
+  expect(arrivals).toEqual(times);
+});
+
+it.each(['a cut', 'close', 'the end of listening'] as const)(
+  'a delayed message does not arrive after %s',
+  async (end) => {
+    const { clock, arrivals, ends } = await sentWith({ maxDelayMs: 20 });
+    await ends[end]();
+    await clock.run(20);
+    expect(arrivals).toEqual([]);
+  },
+);

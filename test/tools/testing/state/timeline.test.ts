@@ -39,3 +39,11 @@ it('fires the short rest of a long wait on time', () => {
   runUntil(timeline, 2 * DAY_MS);
   expect(firedAt).toBe(DAY_MS + 20_000);
 });
+
+it('moves on for a delay that is too small to add to its time', () => {
+  const timeline = new Timeline(0, 1000);
+  runUntil(timeline, DAY_MS);
+  timeline.clock.after(1e-12, () => {});
+  timeline.step(Infinity, false);
+  expect(timeline.clock.now()).toBeGreaterThan(DAY_MS);
+});

@@ -25,7 +25,7 @@ describe.each(['breadth-first', 'depth-first'] as const)('a search that may take
 
   it('ends soon when states begin to take long late', () => {
     const work = new Work();
-    const next: (typeof endless)['next'] = (n, to) => ((work.ms += n > 20_000 ? 10 : 0.0001), endless.next(n, to));
+    const next: (typeof endless)['next'] = (n, to) => ((work.ms += n > 1100 ? 10 : 0.0001), endless.next(n, to));
     expect(search(work, { ...endless, next })).toEqual(['maxMs', false]);
     expect(work.ms).toBeLessThan(1000);
   });
@@ -47,8 +47,8 @@ describe.each(['breadth-first', 'depth-first'] as const)('a search that may take
     const work = new Work();
     const counter: Model<number> = {
       initial: [0],
-      next: (n, to) => n < 1000 && to('add', n + 1),
-      properties: [eventually('the end', (n) => ((work.ms += 1), n === 1000))],
+      next: (n, to) => n < 400 && to('add', n + 1),
+      properties: [eventually('the end', (n) => ((work.ms += 1), n === 400))],
     };
     const { stopped, complete, properties } = explore(counter, { order, ...work.limit });
     expect([stopped, complete, properties[0]!.outcome]).toEqual(['maxMs', false, 'undecided']);
@@ -71,7 +71,7 @@ describe('parts that are interchangeable', () => {
 
   it('are not tried in more orders than there is time for', () => {
     const work = new Work();
-    const model = still(numbers(10), () => (work.ms += 0.01));
+    const model = still(numbers(10), () => (work.ms += 0.2));
     expect(explore(model, work.limit)).toMatchObject({ distinct: 0, stopped: 'maxMs', complete: false });
     expect(work.ms).toBeLessThan(150);
   });

@@ -1,0 +1,98 @@
+import { expect, it } from 'vitest';
+import { NOTHING } from '../../../../src/entries/core.js';
+import {
+  calmConditions,
+  simulate,
+  SimulationError,
+  type ClusterModel,
+  type SimulateOptions,
+  type TimedFault,
+} from '../../../../src/entries/testing.js';
+
+type Options = SimulateOptions & ClusterModel<never, bigint, never, bigint, { restored: bigint[] }>;
+
+/** Nodes that write down three commands in all, and read them again after a crash. */
+const model: Options = {
+  nodes: ['a', 'b', 'c'],
+  seed: 4,
+  seeds: 3,
+  durationMs: 100,
+  settleMs: 30,
+  commandEveryMs: 5,
+  conditions: calmConditions,
+  faults: [],
+  initialState: () => ({ restored: [] }),
+  replay: (state, record) => void state.restored.push(record),
+  commands: (_id, _state, given) => (given < 3 ? [BigInt(given)] : []),
+  create(_, state) {
+    const writes: bigint[] = [];
+    return {
+      wakeAt: Infinity,
+      step(input) {
+        if (input.type === 'command') writes.push(input.command);
+      },
+      take: () => (writes.length === 0 ? NOTHING : { ...NOTHING, writes: writes.splice(0) }),
+      state: () => state,
+    };
+  },
+};
+
+const crash = (node: string, at: number, downMs = 500): TimedFault => ({ at, fault: { type: 'crash', node, downMs } });
+
+function failureOf(run: () => unknown): SimulationError {
+  try {
+    run();
+  } catch (error) {
+    if (error instanceof SimulationError) return error;
+    throw error;
+  }
+  throw new Error('nothing failed');
+}
+
+it('adds up the runs of all seeds', () => {
+  const runs = [4, 5, 6].map((seed) => simulate({ ...model, seed, seeds: 1 }));
+  expect(new Set(runs.map(({ trace }) => trace)).size).toBe(3);
+  expect(simulate(model)).toMatchObject({
+    runs: 3,
+    commands: 9,
+    steps: runs.reduce((sum, { steps }) => sum + steps, 0),
+  });
+});
+
+it('gives no commands while the nodes settle', () => {
+  expect(simulate({ ...model, durationMs: 0 }).commands).toBe(0);
+});
+
+it('restarts nodes from their disks before the last check, and leaves out the lost ones', () => {
+  const seen: unknown[] = [];
+  const faults = [crash('b', 0, Infinity), crash('a', 99)];
+  simulate({ ...model, nodes: ['a', 'b'], seeds: 1, faults }, () => ({
+    healed: (hosts) => void seen.push(...hosts.map((host) => host.state())),
+  }));
+  expect(seen).toEqual([{ restored: [0n, 1n, 2n] }]);
+});
+
+it.each<TimedFault>([crash('b', 3), { afterStep: 1, fault: { type: 'crash', node: 'b', downMs: 500 } }])(
+  'checks each invariant on the running nodes, and shrinks the faults to %j',
+  (needed) => {
+    const always: Options['always'] = { fine: () => true, 'b runs': ({ nodes }) => 'b' in nodes };
+    const error = failureOf(() => simulate({ ...model, always, faults: [crash('a', 1), needed, crash('c', 99)] }));
+    expect(error).toMatchObject({ seed: 4, cause: { message: '"b runs" does not hold' } });
+    expect(error.faults).toEqual([needed]);
+  },
+);
+
+it('does not shrink to a failure of another kind', () => {
+  const faults = [crash('a', 1), crash('b', 2, Infinity)];
+  const healed = (hosts: readonly unknown[]): void => {
+    throw hosts.length < 3 ? new RangeError('one is lost') : new TypeError('another');
+  };
+  const error = failureOf(() => simulate({ ...model, faults }, () => ({ healed })));
+  expect(error).toMatchObject({ at: 130, cause: { message: 'one is lost' } });
+  expect(error.faults).toEqual([faults[1]]);
+});
+
+it('reports the events before a failure, also those with a bigint', () => {
+  const { recent } = failureOf(() => simulate({ ...model, nodes: ['a'], always: { never: () => false } }));
+  expect(recent).toBe('0.000 a {"type":"start"}\n0.000 a {"type":"command","command":"0"}');
+});

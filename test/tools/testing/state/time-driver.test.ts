@@ -1,0 +1,39 @@
+import { expect, it } from 'vitest';
+import { TimeDriver } from '../../../../src/tools/testing/state/time-driver.js';
+import { Timeline } from '../../../../src/tools/testing/state/timeline.js';
+
+function setUp() {
+  const timeline = new Timeline(0, 1000);
+  return { clock: timeline.clock, driver: new TimeDriver(timeline), never: new Promise<never>(() => {}) };
+}
+
+it('rejects a call for which no timer is left, without moving the clock', async () => {
+  const { clock, driver, never } = setUp();
+  await expect(driver.call(never)).rejects.toMatchObject({ code: 'timeout' });
+  expect(clock.now()).toBe(0);
+});
+
+it('ends a run at its limit, and does not count the time that advance moves', async () => {
+  const { clock, driver, never } = setUp();
+  const run = driver.run(() => driver.advance(500).then(() => never), { timeoutMs: 70 });
+  await expect(run).rejects.toMatchObject({ code: 'timeout', outcome: 'unknown' });
+  expect(clock.now()).toBe(570);
+});
+
+it('overlaps advances, and ends each at its own time', async () => {
+  const { clock, driver } = setUp();
+  expect(await Promise.all([30, 10, 20].map((ms) => driver.advance(ms).then(() => clock.now())))).toEqual([30, 10, 20]);
+});
+
+it('moves the clock for a reader while nothing else waits', async () => {
+  const { clock, driver } = setUp();
+  await driver.follow(new Promise<void>((resolve) => clock.after(7, resolve)));
+  expect(clock.now()).toBe(7);
+});
+
+it('rejects every wait when it closes', async () => {
+  const { driver, never } = setUp();
+  const ended = Promise.allSettled([driver.call(never), driver.run(never), driver.advance(5)]);
+  driver.close();
+  expect(await ended).toMatchObject(Array(3).fill({ reason: { code: 'closed' } }));
+});
