@@ -22,7 +22,8 @@ export function replicatedTransactions(calls: Calls<typeof transactionState>): T
     },
     get,
     async claim({ owner, names, leaseMs, limit }) {
-      const ids = await calls.claim(owner, names, leaseMs, limit);
+      if (limit < 1) return [];
+      const ids = await calls.claim(owner, names, leaseMs, Math.floor(limit));
       if (ids.length === 0) return [];
       return (await calls.get(ids)).filter((found) => found.owner === owner);
     },

@@ -63,6 +63,17 @@ export function storeConformance(title: string, open: () => StoreScene | Promise
       expect((await claim('a', 60_000, 1)).map((one) => one.id)).toEqual([`${id}-early`]);
     });
 
+    it('claims only as many as fit wholly into the limit', async () => {
+      for (const end of 'xyz') await create(id + end);
+      expect(await claim('a', 60_000, 0)).toEqual([]);
+      expect(await claim('a', 60_000, 1.5)).toHaveLength(1);
+    });
+
+    it('finds nothing under an impossible id', async () => {
+      await create();
+      expect(await store.get(`${id} `)).toBeNull();
+    });
+
     it('lets others claim what a dead owner had, and refuses what that one still writes', async () => {
       await create();
       const [dead] = await claim('dead', 20_000);
