@@ -17,6 +17,9 @@ it.each([
   ['jobs purge mail', 'jobs needs one of queues, list'],
   ['jobs constructor', 'jobs needs one of'],
   ['jobs show mail', 'takes QUEUE and ID, found mail'],
+  ['jobs pause mail bills', 'takes QUEUE, found mail bills'],
+  ['jobs add mail 1 --delay= --database sqlite:x', '--delay must be a number'],
+  ['jobs --database sqlite:x --cluster c', '--cluster works only with --member'],
   ['jobs retry mail', 'either ids or --all'],
   ['jobs retry mail a --all', 'either ids or --all'],
   ['jobs remove mail --all', '--all is not an option of jobs remove'],
@@ -46,4 +49,12 @@ it('takes an option before the environment, and does not guess between two varia
 it('takes --delay in seconds', () => {
   const call = parseJobsCommand('add mail 1 --delay 1.5 --store redis://x'.split(' '), {});
   expect(call).toMatchObject({ mayBeNew: false, action: { input: 1, options: { delayMs: 1500, priority: 0 } } });
+});
+
+it.each([
+  ['--database sqlite:y --prefix p', { at: { database: 'sqlite:y', prefix: 'p' } }],
+  ['list mail --state done', { action: { states: ['done'], limit: 100 } }],
+  ['add mail --priority=-3', { action: { input: undefined, options: { priority: -3 } } }],
+])('quorate jobs %s means %j', (line, meaning) => {
+  expect(parseJobsCommand(line.split(' '), { QUORATE_DATABASE: 'sqlite:x' })).toMatchObject(meaning);
 });

@@ -1,6 +1,7 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { Jobs } from '../../../src/entries/jobs.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
+import { Queue } from '../../../src/services/jobs/queue.js';
 import { JOB_ENGINES } from '../../../src/tools/cli/jobs/connect.js';
 import { ModelEngine } from '../../services/jobs/model-engine.js';
 import { quorate } from './in-process.js';
@@ -53,4 +54,39 @@ it('retries and removes the jobs that are named, and lists up to one limit for a
     expect.stringContaining('raise --limit'),
   ]);
   expect((await call('retry mail --all')).out).toBe('retried 1 job\n');
+});
+
+it('shows all queues, or the one that is named', async () => {
+  await mailWith('abc');
+  await call('add new 1 --create');
+  expect((await call('queues')).out).toMatch(/oldest\nmail +3( +0){4}\nnew +1( +0){4}\n$/);
+  expect(JSON.parse((await call('queues new --json')).out)).toMatchObject({ name: 'new', waiting: 1 });
+});
+
+it('shows the schedules of a queue', async () => {
+  await (await mailWith('a')).schedule('digest', { everyMs: 60_000 });
+  expect((await call('schedules')).out).toMatch(/\nmail +digest +every 60 s +\S+Z +0 +0\n$/);
+});
+
+it('lists page after page, and does not warn of a limit that it did not reach', async () => {
+  const queue = await mailWith('abc');
+  const first = await queue.list('waiting', { limit: 2 });
+  const list = vi.spyOn(Queue.prototype, 'list').mockResolvedValueOnce(first);
+  onTestFinished(() => list.mockRestore());
+  const { out, error } = await call('list mail --state waiting --limit 1001');
+  expect([out.match(/^\w\b/gm)?.sort(), error]).toEqual([['a', 'b', 'c'], '']);
+  expect(list.mock.calls.map(([, options]) => options?.limit)).toEqual([1000, 999]);
+});
+
+it('fails to show a job that is not there', async () => {
+  await mailWith('a');
+  const { code, out } = await call('show mail b --json');
+  expect([code, JSON.parse(out)]).toMatchObject([1, { ok: false, code: 'not-found' }]);
+});
+
+it('ends with exit code 1 after an error of a driver', async () => {
+  await mailWith('a');
+  vi.mocked(JOB_ENGINES.members).mockRejectedValue(new Error('broken'));
+  const { code, out } = await call('queues --json');
+  expect([code, JSON.parse(out)]).toMatchObject([1, { code: 'error', message: 'broken' }]);
 });

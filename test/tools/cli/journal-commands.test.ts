@@ -228,3 +228,14 @@ it.each([
 ])('quorate journal %s means %j', (line, meaning) => {
   expect(parseCommand(['journal', ...line.split(' ')])).toMatchObject(meaning);
 });
+
+it.each([
+  ['backup a b --as-new-cluster c', 'only for journal restore'],
+  ['check a --key-file k', '--key-file is only for'],
+  ['check a --every 1', 'only for journal backup'],
+  ['check a --keep 1', 'only for journal backup'],
+  ['backup a b --keep 3', 'need --every'],
+  ['backup a b --key-file k', 'need --every'],
+])('quorate journal %s is refused, as its option would have no effect', (line, why) => {
+  expect(() => parseCommand(['journal', ...line.split(' ')])).toThrow(why);
+});

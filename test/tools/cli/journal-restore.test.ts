@@ -1,8 +1,9 @@
-import { readdir } from 'node:fs/promises';
+import { readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { configurationOf, type RaftRecord } from '../../../src/entries/raft.js';
 import { backupFileJournal, openFileJournal, type FileLayer } from '../../../src/entries/storage/file.js';
+import { EncryptedJournal } from '../../../src/io/storage/encrypted/encrypted-journal.js';
 import { backUp } from '../../../src/io/storage/file/backup.js';
 import { nodeFileLayer } from '../../../src/io/storage/file/node-file-layer.js';
 import { withHeader } from '../../../src/replication/consensus/leader-log/checkpoints.js';
@@ -12,6 +13,7 @@ import { runJournalCommand } from '../../../src/tools/cli/journal.js';
 import { runCommand } from '../../../src/tools/cli/run.js';
 import { faultyLayer, notingLayer, systemError } from '../../io/storage/faulty-layer.js';
 import { journalOptions, sharedIn, temporaryDirectory, withJournal } from '../../io/storage/temporary-place.js';
+import { hangUpOfLast, start } from './in-process.js';
 
 async function quorate(...args: readonly string[]): Promise<string[]> {
   let out = '';
@@ -125,5 +127,51 @@ describe('a disk that is full from any write on', () => {
         expect(await readdir(target).catch(() => [])).toEqual([]);
       },
     );
+  });
+});
+
+describe('a journal that was encrypted after its start', () => {
+  async function prepare() {
+    const root = await temporaryDirectory();
+    const path = (name: string): string => join(root, name);
+    const key = Buffer.alloc(32, 7);
+    await writeFile(path('keys'), key.toString('hex'));
+    await fill(path('journal'));
+    await withJournal(journalOptions(path('journal'), { cluster: 'shop-2' }), async (plain) => {
+      const journal = new EncryptedJournal(plain, { keys: [key], acceptPlain: true });
+      await journal.append(
+        encodeRecords('store', [{ type: 'command', index: 4, term: 1, data: Buffer.from('secret') }]),
+      );
+    });
+    return { path, keys: ['--key-file', path('keys'), '--accept-plain'] };
+  }
+
+  it('is restored in encrypted form, for members that start with the key file', async () => {
+    const { path, keys } = await prepare();
+    await backupFileJournal(path('journal'), path('backup'));
+    const cluster = ['--as-new-cluster', 'next', '--member', 'x'];
+    const [first] = await quorate('journal', 'restore', path('backup'), path('new'), ...cluster, ...keys);
+    expect(first).toContain(`--key-file ${path('keys')}`);
+    await using journal = await openFileJournal({ directory: path('new/x'), cluster: 'next', node: 'x' });
+    let stored = '';
+    for await (const item of journal.replay())
+      if (item.type === 'record') stored += Buffer.from(item.record.data).toString();
+    expect([stored.length > 0, stored.includes('secret')]).toEqual([true, false]);
+  });
+
+  it('has its regular backups checked with the keys', async () => {
+    const { path, keys } = await prepare();
+    const { printed, code } = start(['journal', 'backup', path('journal'), path('all'), '--every', '3600', ...keys]);
+    await expect.poll(() => printed.out + printed.error, { interval: 2 }).not.toBe('');
+    hangUpOfLast()();
+    expect([await code, printed]).toEqual([0, { out: expect.stringContaining('can be restored'), error: '' }]);
+  });
+
+  it('is refused regular backups at once if the key file is wrong', async () => {
+    const root = await temporaryDirectory();
+    const file = join(root, 'keys');
+    await writeFile(file, 'no key');
+    const { printed, code } = start(['journal', 'backup', root, join(root, 'all'), '--every', '1', '--key-file', file]);
+    expect([await code, printed.error]).toEqual([2, expect.stringContaining(`line 1 of ${file}`)]);
   });
 });

@@ -1,5 +1,5 @@
 import Sqlite from 'libsql';
-import { beforeEach, expect, it } from 'vitest';
+import { beforeEach, expect, it, vi } from 'vitest';
 import {
   HeldBranches,
   sqliteDatabase,
@@ -141,4 +141,31 @@ it('a held branch follows the first of two decisions that come together', async 
   await branch.run(of('a'));
   const ends = await server.settle(Promise.allSettled([branch.cancel(of('a')), branch.confirm(of('a'))]));
   expect([ends, server.notes]).toMatchObject([[{ status: 'fulfilled' }, { reason: { code: 'branch-lost' } }], []]);
+});
+
+it('confirm has an unknown outcome when the answer to COMMIT is lost', async () => {
+  const branch = open().branch(server.note('a'));
+  await branch.run(of('a'));
+  server.before = (text) => {
+    if (text === 'COMMIT') throw cut();
+  };
+  await expect(branch.confirm(of('a'))).rejects.toMatchObject({ code: 'commit-unknown', outcome: 'unknown' });
+});
+
+it('a held branch that is not told rolls back if its step failed in a transaction that commits', async () => {
+  const get = vi.fn(async () => ({ state: 'committed' as const, steps: [{ name: 'credit', value: '{"error":{}}' }] }));
+  const held = open({ store: { get } });
+  await held.branch(server.note('a')).run(of('a'));
+  await server.clock.run(8001);
+  expect([get.mock.calls, held.size, server.notes]).toEqual([[['a']], 0, []]);
+});
+
+it('the time that a branch may be held begins after its work', async () => {
+  const held = open({ askAfterMs: 10, maxHoldMs: 30 });
+  const running = held.branch(() => new Promise<void>((end) => server.clock.after(100, end))).run(of('a'));
+  await server.clock.run(129);
+  await running;
+  expect([held.size, errors]).toEqual([1, []]);
+  await server.clock.run(2);
+  expect(held.size).toBe(0);
 });

@@ -30,3 +30,23 @@ it.each([
     ]),
   ).toEqual(earlier);
 });
+
+it('a first stamp in MySQL needs no UPDATE privilege', async () => {
+  const { database, query } = script('mysql', { UPDATE: refusal(1142) });
+  await expect(new CommitOrder(new BranchFence(database)).stamp(query, 'a')).resolves.toBeUndefined();
+});
+
+it('only a row of its own commit shows that a transaction committed, with or without a stamp', async () => {
+  const rows = ['a commit', 'a stamp 7.25', 'b stamp 1', 'c commit', 'd check'].map((text) => {
+    const [transaction_id, inserted_by, result] = text.split(' ');
+    return { transaction_id, inserted_by, result };
+  });
+  const order = new CommitOrder(
+    new BranchFence(script('postgres', { 'IN ()': refusal('42601'), SELECT: rows }).database),
+  );
+  expect(await order.committed([...'dcba'])).toEqual([
+    { id: 'c', stamp: null },
+    { id: 'a', stamp: 7.25 },
+  ]);
+  expect(await order.committed([])).toEqual([]);
+});

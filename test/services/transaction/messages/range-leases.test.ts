@@ -1,17 +1,18 @@
 import Sqlite from 'libsql';
-import { beforeEach, expect, it } from 'vitest';
+import { beforeEach, expect, it, vi } from 'vitest';
 import { VirtualClock } from '../../../../src/entries/testing.js';
-import { sqliteDatabase } from '../../../../src/entries/transaction.js';
-import { leaseTable, RangeLeases } from '../../../../src/services/transaction/messages/range-leases.js';
+import { sqliteDatabase, type Database } from '../../../../src/entries/transaction.js';
+import { leaseTable, RangeLeases, rangeOf } from '../../../../src/services/transaction/messages/range-leases.js';
 
 const RANGES = Array.from({ length: 16 }, (_, range) => range);
 
 let clock: VirtualClock;
+let database: Database;
 let relays: RangeLeases[];
 
 beforeEach(async () => {
   clock = new VirtualClock();
-  const database = sqliteDatabase(new Sqlite(':memory:'), { clock });
+  database = sqliteDatabase(new Sqlite(':memory:'), { clock });
   await leaseTable(database, 'leases').create();
   relays = ['a', 'b', 'c'].map((name) => new RangeLeases(database, 'leases', name, 1000));
 });
@@ -58,4 +59,28 @@ it('a lease counts from before the database was asked', async () => {
   expect(shares()).toEqual([16, 0, 0]);
   clock.advance(1);
   expect(shares()).toEqual([0, 0, 0]);
+});
+
+it('each relay that has died is reported once', async () => {
+  const onLost = vi.fn();
+  relays[0] = new RangeLeases(database, 'leases', 'a', 1000, { onLost });
+  await renew(2);
+  await renew(6, relays.slice(0, 1));
+  expect([onLost.mock.calls, shares()]).toEqual([
+    [['b'], ['c']],
+    [16, 0, 0],
+  ]);
+});
+
+it('a relay that finds a rival right after it has joined leaves at once', async () => {
+  const objection = (_: unknown, hasJoined: boolean) => (hasJoined ? new Error('rival') : undefined);
+  await expect(new RangeLeases(database, 'leases', 'd', 1000, { objection }).renew(() => false)).rejects.toThrow(
+    'rival',
+  );
+  await renew(1, relays.slice(0, 1));
+  expect(shares()).toEqual([16, 0, 0]);
+});
+
+it('keys keep the ranges that earlier versions have stored', () => {
+  expect(['a', 'abc', '123456789'].map(rangeOf)).toEqual([3, 2, 6]);
 });

@@ -134,7 +134,8 @@ it('refuses wrong messages and pauses, and warns of unknown options', async () =
   const [warnings, notifications] = [catchWarnings(), new Notifications(outbox.database)];
   await expect(add(undefined)).rejects.toMatchObject({ option: 'body' });
   await expect(notifications.add(vi.fn(), { to: '', about: 'a', body: 1 })).rejects.toMatchObject({ option: 'to' });
-  for (const pausesMs of [[], [-1], [NaN]]) expect(() => outbox.relay(send, { pausesMs })).toThrow('pausesMs');
+  for (const pausesMs of [[], [-1], [NaN], [1, Infinity]])
+    expect(() => outbox.relay(send, { pausesMs })).toThrow('pausesMs');
   await outbox.relay(send, { pollMss: 1 } as object).close();
   await outbox.failing({ limitt: 1 } as object);
   expect(warnings.map(({ message }) => message.split('mean ')[1])).toEqual(['pollMs?', 'limit?']);
@@ -248,4 +249,56 @@ it('a list of failing messages has 4 million characters of bodies at most, and s
   for (const [at, text] of texts.entries()) await outbox.database.transaction((query) => query(insert, [text, at + 1]));
   const lengths = (await outbox.failing()).map(({ body }) => (body as string | undefined)?.length);
   expect(lengths).toEqual([999_998, 999_998, 999_998, 999_994, undefined, 4, undefined]);
+});
+
+it.each(['has sent all', 'closes'])('all who wait for a relay to be idle go on when it %s', async (event) => {
+  const idle = vi.fn();
+  failing = /./;
+  await using relay = outbox.relay(send, { onError() {} });
+  for (let n = 0; n < 3; n++) void relay.idle().then(idle);
+  await pass(0);
+  expect(idle).not.toHaveBeenCalled();
+  failing = null;
+  if (event === 'closes') await relay.close();
+  await pass(1000);
+  expect(idle).toHaveBeenCalledTimes(3);
+});
+
+it('of the retries that wait for a place, a relay sends all but one that was dropped meanwhile', async () => {
+  const received = new Moment();
+  await addEach('abc');
+  await using _ = outbox.relay((message) => (message.attempt === 1 ? { ok: false } : (send(message), received.comes)), {
+    concurrency: 2,
+    pausesMs: [100],
+    onError() {},
+  });
+  await pass(1100);
+  await outbox.drop((await outbox.failing()).find(({ key }) => key === 'b')!.id);
+  await pass(1100);
+  received.come();
+  await pass(1100);
+  expect(sent).toEqual(['a', 'c']);
+});
+
+it('the last of the given pauses repeats', async () => {
+  await add('a');
+  await using relay = outbox.relay(() => ({ ok: false }), { pausesMs: [10, 30], onError() {} });
+  for (const pauseMs of [10, 30, 30, 30]) {
+    await relay.idle();
+    expect(await outbox.failing()).toMatchObject([{ nextAt: clock.wall() + pauseMs }]);
+    clock.advance(pauseMs);
+  }
+});
+
+it('a notice that takes too long has its signal aborted', async () => {
+  const notifications = new Notifications(outbox.database);
+  const signals: AbortSignal[] = [];
+  await notifications.createTable();
+  await outbox.database.transaction((query) => notifications.add(query, { to: 'shop', about: 'a', body: 1 }));
+  await using _ = notifications.relay((_, { signal }) => (signals.push(signal), never()), {
+    timeoutMs: 100,
+    onError() {},
+  });
+  await pass(300);
+  expect(signals.map(({ aborted }) => aborted)).toEqual([true]);
 });

@@ -1,4 +1,5 @@
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
+import { Outbox } from '../../../../src/entries/transaction.js';
 import { HalfTable } from '../../../../src/services/transaction/messages/half-table.js';
 import { MessageTable, toMessage } from '../../../../src/services/transaction/messages/message-table.js';
 import { refusal, script, type Answers } from '../script.js';
@@ -62,4 +63,24 @@ it('the next page of half messages begins after the last row of a full one', asy
       ['k', 998],
     ],
   ]);
+});
+
+it('a half message is added again if another call takes it out before it can be shared', async () => {
+  const table = new HalfTable(script('postgres').database, 'm', 'due');
+  const add = vi.spyOn(table, 'add').mockResolvedValueOnce(false).mockResolvedValue(true);
+  expect(await table.share({ id: 'a', key: 'k', text: '1' })).toBe(true);
+  expect(add).toHaveBeenCalledTimes(2);
+});
+
+it('new messages without an order of keys are taken the longest due first', async () => {
+  const rows = [7, 5, 6].map((due, id) => ({ id, attempts: 0, due }));
+  const { database } = script('postgres', { 'attempts = 0 ORDER BY due LIMIT 9': rows });
+  const { fresh } = await new MessageTable(database, 'm', 'due').take([0], [], 9, { fresh: true, retries: false });
+  expect(fresh.map(({ due }) => due)).toEqual([5, 6, 7]);
+});
+
+it.each([true, false])('an outbox sends NOTIFY outside XA only if it is asked to: %s', async (notify) => {
+  const { database, query, sent } = script('postgres');
+  await new Outbox(database, { notify }).add(query, { key: 'k', body: 1 });
+  expect(sent[0]!.includes("('quorate.xa', true) = 'on' THEN '' ELSE pg_notify('quorate_outbox'")).toBe(notify);
 });

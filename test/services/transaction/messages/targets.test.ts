@@ -1,6 +1,7 @@
 import Sqlite from 'libsql';
 import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { Outbox, sqliteDatabase, type Message } from '../../../../src/entries/transaction.js';
+import { Rivals } from '../../../../src/services/transaction/messages/target.js';
 import { addAll, bill, billed, conflict, forgetSent, keys, mail, mailed } from './target-cases.js';
 
 beforeEach(forgetSent);
@@ -54,4 +55,10 @@ describe('relays of one process', () => {
   it.each(['', ' a', 'a ', 'größe', 'a'.repeat(81), 7])('refuse the target %j', (target) => {
     expect(() => outbox.relay(mail, { target: target as string })).toThrow('target is');
   });
+});
+
+it('a relay of an earlier version, whose name has no target, is no rival', () => {
+  const log = vi.fn();
+  const rivals = new Rivals({ name: 'outbox' } as never, { name: 'mail', code: '1' }, { log });
+  expect([rivals.objection(['relay 7'], false), log.mock.calls]).toEqual([undefined, []]);
 });

@@ -116,6 +116,21 @@ describe('a leader', () => {
     expect(answers(cluster)).toMatchObject([{ type: 'propose' }, { type: 'propose' }]);
   });
 
+  it('counts no answer with the wrong number of votes', () => {
+    const { cluster, first } = leading();
+    const wrong = { ballot: first, votes: ['yes', 'yes'] } as const;
+    cluster.receive('b', 'a', { type: 'promise', transaction, ballot: first, accepted: wrong });
+    for (const from of 'bc') cluster.receive(from, 'a', { type: 'accepted', transaction, ...wrong });
+    expect([answers(cluster), cluster.decided]).toEqual([[], []]);
+  });
+
+  it('begins its next ballot above the one for which it was refused', () => {
+    const { cluster, first } = leading();
+    cluster.receive('b', 'a', { type: 'refused', transaction, ballot: first, promised: ballot(7, 'c') });
+    cluster.wake('a');
+    expect(answers(cluster)[0]).toMatchObject({ type: 'begin', ballot: ballot(8, 'a') });
+  });
+
   it('does not add up what acceptors accepted in several ballots', () => {
     const cluster = new Cluster(['a'], { acceptors: ['b', 'c', 'd'], retryMs: 100, prepareTimeoutMs: 100 });
     cluster.commit('a', ['b']);
@@ -195,4 +210,41 @@ it('two transactions of one name do not mix', () => {
   const other = { leader: 'c', participants: ['a', 'c'] };
   cluster.receive('c', 'a', { type: 'vote', transaction, roles: other, vote: 'yes' });
   expect(answers(cluster)).toEqual([]);
+});
+
+it.each<PaxosCommitMessage>([
+  { type: 'begin', transaction, roles, ballot: ballot(1, 'b') },
+  { type: 'prepare', transaction, roles, acceptors: ['b'] },
+])('a node that is neither acceptor nor participant ignores $type', (message) => {
+  const cluster = new Cluster(['a'], { acceptors: ['b'] });
+  cluster.receive('b', 'a', message);
+  expect([answers(cluster), cluster.state('a').openCount]).toEqual([[], 0]);
+});
+
+it('a participant ignores the end of a transaction with the same name and more participants', () => {
+  const cluster = alone();
+  const about = (...participants: string[]) => ({ transaction, roles: { leader: 'b', participants } });
+  cluster.receive('b', 'a', { type: 'prepare', ...about('a'), acceptors: ['c'] });
+  cluster.receive('b', 'a', { type: 'end', ...about('a', 'c'), decision: 'aborted' });
+  expect(cluster.ends).toEqual({});
+});
+
+it('a prepared participant cannot end before the decision', () => {
+  const cluster = alone();
+  cluster.receive('b', 'a', {
+    type: 'prepare',
+    transaction,
+    roles: { leader: 'b', participants: ['a'] },
+    acceptors: ['c'],
+  });
+  cluster.command('a', { type: 'ended', transaction, heuristic: null });
+  expect(cluster.records('a')).toMatchObject([{ type: 'voted' }]);
+});
+
+it('a leader that lost its transaction in a crash stores the commit that another node reports', () => {
+  const cluster = alone();
+  cluster.receive('b', 'a', { type: 'end', transaction, roles: { ...roles, leader: 'a' }, decision: 'committed' });
+  cluster.start('a');
+  cluster.commit('a', roles.participants);
+  expect(cluster.decided).toEqual(['committed']);
 });

@@ -47,3 +47,11 @@ it('the socket is destroyed if the broker does not answer a close', async () => 
   await clock.run(2001);
   expect(destroy).toHaveBeenCalledOnce();
 });
+
+it('a connection whose channel does not open in time is destroyed, although its close fails', async () => {
+  const { clock, connection, destroy, open } = start();
+  connection.createConfirmChannel = () => new Promise(() => {});
+  connection.close = () => Promise.reject(new Error('closed already'));
+  await Promise.all([expect(open()).rejects.toMatchObject({ code: 'timeout', outcome: 'failed' }), clock.run(200)]);
+  expect(destroy).toHaveBeenCalledOnce();
+});

@@ -46,6 +46,7 @@ describe('a RabbitMQ target', () => {
   it.each([
     [{ queue: 'orders' }, '', 'orders'],
     [{ exchange: 'shop' }, 'shop', 'k'],
+    [{ exchange: 'shop', routingKey: ({ id }: { id: string }) => `to.${id}` }, 'shop', 'to.m'],
     [{ exchange: 'shop', routingKey: '' }, 'shop', ''],
   ])('sends persistent, mandatory messages to %j, also on a later connection', async (route, exchange, routingKey) => {
     const publish = vi.spyOn(MockAmqp.prototype, 'publish');
@@ -100,6 +101,28 @@ describe('a RabbitMQ target', () => {
     await send.close();
     await sending;
     await expect(send(message('a'))).rejects.toMatchObject({ code: 'closed' });
+  });
+
+  it('opens one new connection for all messages, at once if the lost one had worked', async () => {
+    await using send = toRabbitMq(connect, { exchange: 'shop', clock });
+    const first = send(message('a'));
+    await pass();
+    lines[0]!.confirms[0]!(undefined);
+    await first;
+    lines[0]!.emit('close');
+    for (const id of 'bcd') void outcome(send(message(id)));
+    await pass();
+    expect(lines.map(({ calls }) => calls.join())).toEqual(['publish a', 'publish b,publish c,publish d']);
+  });
+
+  it('gives up a message when its signal aborts, and keeps the connection', async () => {
+    await using send = toRabbitMq(connect, { queue: 'orders', clock });
+    const controller = new AbortController();
+    const sent = outcome(send(message('a'), { signal: controller.signal }));
+    await pass();
+    controller.abort(new Error('given up'));
+    await pass();
+    expect([await sent, lines]).toMatchObject([{ message: 'given up' }, [{ isClosed: false }]]);
   });
 
   it('closes a connection that opens too late', async () => {
@@ -228,6 +251,50 @@ describe('a RabbitMQ consumer', () => {
     deliver(null);
     await pass(200);
     expect(lines.map(({ calls }) => calls.join())).toEqual(['prefetch 32,reject a,cancel', 'prefetch 32']);
+  });
+
+  it('holds back no message without a key, and rejects none if attempts have no limit', async () => {
+    const subscribe = vi.spyOn(MockAmqp.prototype, 'consume');
+    onTestFinished(() => subscribe.mockRestore());
+    const handler: RabbitMqHandler = ({ id, attempt }) => id === 'a' && attempt < 12 && Promise.reject(new Error('no'));
+    await consume(handler, { maxAttempts: Infinity, backoffMs: 10, maxBackoffMs: 10 });
+    for (const messageId of 'abc')
+      subscribe.mock.calls[0]![1]({ content: Buffer.from('1'), properties: { messageId } });
+    await pass(1200);
+    expect(lines[0]!.calls.slice(1)).toEqual(['ack b', 'ack c', 'ack a']);
+  });
+
+  it('subscribes again when it cannot acknowledge', async () => {
+    await consume(note);
+    lines[0]!.ack = () => {
+      throw cut();
+    };
+    lines[0]!.cancel = () => Promise.reject(cut());
+    lines[0]!.deliver('a1');
+    await pass(200);
+    expect(lines.map(({ isClosed }) => isClosed)).toEqual([true, false]);
+  });
+
+  it('finishes the running handler when it closes, and leaves all other messages to the broker', async () => {
+    const end = new Moment();
+    const consumer = await consume(() => end.comes, { prefetch: 5 });
+    lines[0]!.deliver('a1', 'a2');
+    await pass();
+    const closed = consumer.close();
+    await pass();
+    lines[0]!.deliver('b1', '');
+    end.come();
+    await closed;
+    expect(lines[0]!.calls).toEqual(['prefetch 5', 'cancel', 'ack a1']);
+  });
+
+  it('logs a failed message without its content', async () => {
+    const log = vi.fn();
+    await consume(() => Promise.reject(new FinalError('no')), { onError: undefined, log });
+    lines[0]!.deliver('a1');
+    await pass();
+    expect(log.mock.lastCall![2]).toMatchObject({ id: 'a1', attempt: 1, isDead: true });
+    expect(log.mock.lastCall![2]).not.toHaveProperty('content');
   });
 
   it('acknowledges nothing that did not commit', async () => {

@@ -93,3 +93,46 @@ it('a second creation in MySQL reads the first past its snapshot', async () => {
     await new TransactionTable(database).createIn(query, { id: 'a', name: 'n', input: '2', dueInMs: 0 }),
   ).toMatchObject({ input: '1' });
 });
+
+it('shared writes of several kinds each get their own result', async () => {
+  const writes = new SharedWrites(script('postgres').database);
+  const [odd, even] = ['odd', 'even'].map((name) => ({
+    one: async (_: Query, n: number) => `${name} ${n}`,
+    many: async (_: Query, all: readonly number[]) => all.map((n) => `${name} ${n}/${all.length}`),
+  }));
+  const results = await Promise.all([0, 1, 2, 3, 4, 5].map((n) => writes.add(n % 2 ? odd! : even!, n)));
+  expect(results).toEqual(['even 0', 'odd 1/3', 'even 2', 'odd 3/3', 'even 4', 'odd 5/3']);
+});
+
+it('a shared write that the database refuses fails alone', async () => {
+  const writes = new SharedWrites(script('postgres', { wrong: refusal('22001') }).database);
+  const ends = await Promise.allSettled(['a', 'b', 'wrong', 'c'].map((text) => writes.add({ one }, text)));
+  expect(ends.map(({ status }) => status === 'fulfilled')).toEqual([true, true, false, true]);
+});
+
+it('unforced updates share no transaction with forced ones', async () => {
+  const { database } = script('postgres');
+  const transactions: string[][] = [];
+  vi.spyOn(database, 'transaction').mockImplementation(async (work) => {
+    const { query, sent } = script('postgres');
+    transactions.push(sent);
+    return work(query);
+  });
+  const table = new TransactionTable(database);
+  const change = { state: 'committed' } as const;
+  await Promise.all([...'abcd'].flatMap((id) => [table.update(id, 1, change), table.updateUnforced(id, 1, change)]));
+  expect(transactions.map((sent) => sent.join().includes('synchronous_commit')).sort()).toEqual([false, true]);
+});
+
+it('empty lists, which servers refuse, are not sent', async () => {
+  const { database, sent } = script('postgres');
+  const table = new TransactionTable(database);
+  await table.claim({ owner: 'me', names: [], leaseMs: 7, limit: 3 });
+  await table.renew('me', [], 7);
+  expect(sent).toEqual([]);
+});
+
+it('cleaning on a server locks the rows that it will delete', async () => {
+  const { database } = script('postgres', { 'LIMIT 5 FOR UPDATE SKIP LOCKED': [{ id: 'a' }, { id: 'b' }] });
+  expect(await new TransactionTable(database).clean(0, 5)).toBe(2);
+});

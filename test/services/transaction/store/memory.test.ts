@@ -17,3 +17,20 @@ it('refuses more transactions than its limit, until old ones are deleted', async
   expect(await store.clean(0)).toBe(1);
   await expect(create('second')).resolves.toBeNull();
 });
+
+it('counts ended transactions against its limit', async () => {
+  const store = new MemoryTransactionStore({ maxTransactions: 2 });
+  const create = (id: string) => store.create({ id, name: 'transfer', input: '', state: 'committed', dueInMs: 0 });
+  for (const id of 'aba') await create(id);
+  await expect(create('c')).rejects.toMatchObject({ code: 'overloaded' });
+});
+
+it('counts the greatest age and delay, whichever transactions have them', async () => {
+  const clock = new VirtualClock();
+  const store = new MemoryTransactionStore({ clock });
+  for (const dueInMs of [25, 3, 8]) {
+    await store.create({ id: `t${dueInMs}`, name: 'n', input: '', dueInMs });
+    clock.advance(10);
+  }
+  expect(await store.count()).toEqual([{ name: 'n', open: 3, stuck: 0, oldestMs: 30, overdueMs: 17 }]);
+});

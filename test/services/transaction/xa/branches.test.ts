@@ -1,5 +1,5 @@
 import Sqlite from 'libsql';
-import { beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { sqliteDatabase, XaBranches, type TransactionState } from '../../../../src/entries/transaction.js';
 import { KEEP_MS } from '../../../../src/services/transaction/xa/kept-connections.js';
 import { cut } from '../intercept.js';
@@ -242,4 +242,43 @@ it('refuses SQLite, and names that another coordinator may have', () => {
   const database = sqliteDatabase(new Sqlite(':memory:'));
   expect(() => new XaBranches(database, { coordinator })).toThrow(/use AtBranches/);
   expect(() => new XaBranches(database, { coordinator: 'shop' })).toThrow(/coordinator is "shop".*UUID/);
+});
+
+describe('the line for connections', () => {
+  beforeEach(() => start('postgres'));
+
+  it.each([
+    ['is undecided', ['a', 'old', 'b', 'c']],
+    ['was cancelled', ['a', 'b', 'c', 'old']],
+  ])(
+    'lets a transaction with a prepared branch have the last one only while it is open: it %s',
+    async (state, order) => {
+      const done = new Moment();
+      const begun: string[] = [];
+      xa = new XaBranches(smallPool(server.database, 2), { coordinator });
+      await server.settle(noting('old').run(of('old')));
+      if (state === 'was cancelled') await server.settle(noting('old').cancel(of('old')));
+      const branch = xa.branch((_, { transaction }) => (begun.push(transaction), done.comes));
+      const running = ['a', 'b', 'c', 'old'].map(async (name) => branch.run({ ...of(name), branch: 'next' }));
+      await server.clock.run(500);
+      expect(begun).toEqual(order.slice(0, order.indexOf('b')));
+      done.come();
+      await server.settle(Promise.all(running));
+      expect(begun).toEqual(order);
+    },
+  );
+
+  it('does not repeat work that fails on the last one for another reason than a lock', async () => {
+    const work = vi.fn(() => Promise.reject(new Error('sold out')));
+    const branch = new XaBranches(smallPool(server.database, 1), { coordinator }).branch(work);
+    await expect(server.settle(branch.run(of('a')))).rejects.toThrow('sold out');
+    expect(work).toHaveBeenCalledOnce();
+  });
+
+  it('fails as a whole when the database is away, and serves later branches', async () => {
+    vi.spyOn(server.database, 'connection').mockRejectedValueOnce(cut());
+    const ends = await Promise.allSettled([...'abc'].map(async (name) => noting(name).run(of(name))));
+    expect(ends).toMatchObject(Array(3).fill({ reason: { code: 'ECONNRESET' } }));
+    expect(await codeOf(noting('d').run(of('d')))).toBe('ok');
+  });
 });

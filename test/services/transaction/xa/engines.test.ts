@@ -49,6 +49,19 @@ describe('XA in MySQL', () => {
     expect(await engine.list(script('mysql', prepared).query)).toEqual([]);
   });
 
+  it('passes on errors that it cannot explain', async () => {
+    const error = refusal(1399);
+    const { query } = script('mysql', { XA: error });
+    await expect(engine.bounds(id, 1).begin(query)).rejects.toBe(error);
+    await expect(engine.list(query)).rejects.toBe(error);
+  });
+
+  it('lists a branch behind one of another program, with age 0 if the clock was set back', async () => {
+    const rows = ['tother', `t${coordinator}:b`].map((data) => ({ formatID: 1, gtrid_length: 1, data }));
+    const { query } = script('mysql', { 'XA RECOVER': rows, 'AS age': [{ age: -5 }] });
+    expect(await engine.list(query)).toMatchObject([{ ...id, ageMs: 0 }]);
+  });
+
   it('explains a missing permission to list', async () => {
     await expect(engine.list(script('mysql', { 'XA RECOVER': refusal(1401) }).query)).rejects.toMatchObject({
       code: 'no-permission',
@@ -77,6 +90,17 @@ describe('XA in PostgreSQL', () => {
   it('asks the catalog if the driver does not say that it has prepared', async () => {
     const { query } = script('postgres', { [`gid = 'quorate:${coordinator}:t:b'`]: [{}] });
     await expect(postgresXa.bounds(id, 1).end(query)).resolves.toBeUndefined();
+  });
+
+  it('fails if neither the driver nor the catalog says that it has prepared', async () => {
+    await expect(postgresXa.bounds(id, 1).end(script('postgres').query)).rejects.toMatchObject({
+      code: 'transaction-over',
+    });
+  });
+
+  it('lists a name that cannot be decoded as it is', async () => {
+    const { query } = script('postgres', { SELECT: [{ gid: 'quorate:c:100%:b' }] });
+    expect(await postgresXa.list(query)).toMatchObject([{ transaction: '100%' }]);
   });
 
   it('does not count a busy branch as ended', async () => {

@@ -1,0 +1,50 @@
+import Sqlite from 'libsql';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { BranchFence, HalfMessages, Outbox, sqliteDatabase } from '../../../../src/entries/transaction.js';
+import { VirtualClock } from '../../../../src/entries/testing.js';
+import { HalfTable } from '../../../../src/services/transaction/messages/half-table.js';
+import { refusal, script } from '../script.js';
+
+/** A message that is due for its check, and whose transaction is still open in PostgreSQL. */
+async function waitingMessage() {
+  const handle = new Sqlite(':memory:');
+  onTestFinished(() => void handle.close());
+  const outbox = new Outbox(sqliteDatabase(handle, { clock: new VirtualClock(0, 1e12) }));
+  const fence = new BranchFence(script('postgres', { INSERT: refusal('55P03') }).database);
+  const onError = vi.fn();
+  const half = new HalfMessages({ producer: 'p', outbox, fence, onError });
+  await outbox.createTable();
+  await half.createTable();
+  await new HalfTable(outbox.database, 'quorate_half_p', 'due').share({ id: 'a', key: 'k', text: '1', due: 1 });
+  return { half, outbox, onError };
+}
+
+it.each([
+  ['submit', 1],
+  ['discard', 0],
+] as const)('%s ends a half message for good', async (end, sent) => {
+  const { half, outbox } = await waitingMessage();
+  expect([await half[end]('a'), await half.submit('a'), await half.discard('a')]).toEqual([true, false, false]);
+  expect((await outbox.status()).waiting).toBe(sent);
+});
+
+it.each(['producer', 'check'])(
+  'a check keeps the message of an open transaction, and calls onError of the %s',
+  async (owner) => {
+    const { half, onError } = await waitingMessage();
+    const listener = owner === 'check' ? vi.fn() : onError;
+    await using check = half.check(owner === 'check' ? { onError: listener } : {});
+    await check.idle();
+    expect(listener.mock.calls).toMatchObject([[{ code: 'branch-busy' }, { id: 'a' }]]);
+    expect(await half.status()).toMatchObject({ waiting: 1, failing: 1 });
+  },
+);
+
+it.each([{ producer: 'a.b' }, { producer: 'p'.repeat(21) }, { outbox: {} }, { fence: {} }])(
+  'half messages refuse %j',
+  (wrong: object) => {
+    const { database } = script('postgres');
+    const options = { producer: 'p', outbox: new Outbox(database), fence: new BranchFence(database), ...wrong };
+    expect(() => new HalfMessages(options)).toThrow(expect.objectContaining({ option: Object.keys(wrong)[0] }));
+  },
+);

@@ -1,0 +1,29 @@
+import { join } from 'node:path';
+import Sqlite from 'libsql';
+import { expect, it, vi } from 'vitest';
+import { withEngine } from '../../../src/tools/cli/engines.js';
+import { temporaryDirectory } from '../../io/storage/temporary-place.js';
+
+it('a command uses a database only if it has the tables of its prefix, and closes the engine after it', async () => {
+  const path = join(await temporaryDirectory(), 'shop.db');
+  const handle = new Sqlite(path);
+  handle.exec('PRAGMA synchronous = OFF; CREATE TABLE shop_jobs (id)');
+  handle.close();
+  const events: string[] = [];
+  const sql = ({ prefix }: { prefix: string }) => ({
+    [Symbol.asyncDispose]: async () => void events.push(`closed ${prefix}`),
+  });
+  const engines = {
+    kept: 'queues',
+    tables: ['usual', 'jobs'] as const,
+    sql,
+    members: vi.fn(),
+    redis: vi.fn(),
+    other: vi.fn(),
+  };
+  const run = (prefix?: string) =>
+    withEngine({ database: `sqlite:${path}`, prefix }, engines, async () => void events.push('used'));
+  await run('shop');
+  await expect(run()).rejects.toMatchObject({ code: 'missing-table' });
+  expect(events).toEqual(['used', 'closed shop', 'closed usual']);
+});
