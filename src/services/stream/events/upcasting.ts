@@ -59,6 +59,7 @@ function upcast<Event extends VersionedEvent>(event: Event, from: number, steps:
   }
   for (let version = from; version <= steps.length; version++) {
     const next = steps[version - 1]!(event);
+    if (next instanceof Promise) next.catch(() => null); // the caller gets the error below
     if (typeof next !== 'object' || next === null || next instanceof Promise) {
       const what = `the upcaster of ${type} from version ${version} returned ${describeValue(next)}`;
       throw new QuorateError('invalid-input', `${what}; it must return the event, and not be async`);

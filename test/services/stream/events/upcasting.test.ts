@@ -96,6 +96,15 @@ describe('upcasting', () => {
     expect(() => forgetful['~standard'].validate({ type: 'paid' })).toThrow('must return the event');
   });
 
+  it.each([
+    ['returns null', () => null],
+    ['is async', async () => ({})],
+    ['rejects', () => Promise.reject(new Error('a bug'))],
+  ])('refuses an upcaster that %s', (_, upcaster) => {
+    const { validate } = upcasting<Paid>({ paid: [upcaster as never] })['~standard'];
+    expect(() => validate({ type: 'paid' })).toThrow('must return the event');
+  });
+
   it('checks the newest shape with a schema', async () => {
     const validate = (value: unknown) => ({ issues: [{ message: JSON.stringify(value) }] });
     const schema = upcasting<Paid>(
