@@ -1,9 +1,11 @@
 import { describe, expect, it, vi } from 'vitest';
-import type { Clock } from '../../../src/entries/core.js';
+import { ClosedError, type Clock } from '../../../src/entries/core.js';
 import { FinalError, storeGroups, type StreamEngine } from '../../../src/entries/stream.js';
+import { rulesOf } from '../../../src/services/stream/groups/rules.js';
 import { Owners } from '../coordination/owners.js';
 import { away, never, range } from '../jobs/world.js';
 import { failing, filled } from './filled.js';
+import { recordOf } from './samples.js';
 import { overlay, World } from './world.js';
 
 describe('order', () => {
@@ -191,6 +193,19 @@ describe('failures', () => {
       { running: 1, handled: 1, state: 'consuming' },
     ]);
     expect(partitions[0]!.stalledMs).toBeGreaterThan(59_000);
+  });
+
+  it('aborts the signal of each attempt that takes too long, and counts retries and dead letters', async () => {
+    const { consume, caughtUp } = await filled(1, 1);
+    const signals: AbortSignal[] = [];
+    const consumer = consume((_, signal) => (signals.push(signal), never()), {
+      timeoutMs: 50,
+      backoffMs: 1,
+      maxAttempts: 3,
+    });
+    await caughtUp();
+    expect(signals.map(({ aborted }) => aborted)).toEqual([true, true, true]);
+    expect(consumer.status()).toMatchObject({ running: 0, handled: 0, retried: 2, dead: 1 });
   });
 });
 
@@ -497,5 +512,119 @@ describe('operating', () => {
   ])('refuses the option %o', (options) => {
     const stream = new World().open().stream('s');
     expect(() => stream.consume('g', () => {}, options as never)).toThrow(Object.keys(options)[0]);
+  });
+
+  it('refuses a table without a database', () => {
+    expect(() => rulesOf({ table: 'positions' }, 'id')).toThrow('database');
+  });
+
+  it('does not cut a first pause that is above the default of the longest', () => {
+    expect(rulesOf({ backoffMs: 90_000 }, 'id').maxBackoffMs).toBe(90_000);
+  });
+
+  it.each(['', 'a.b', 'a/b', 'g'.repeat(49), 7])('refuses the group name %j', (name) => {
+    expect(() =>
+      new World()
+        .open()
+        .stream('s')
+        .group(name as string),
+    ).toThrow('1 to 48');
+  });
+
+  it('drains when it is disposed of', async () => {
+    const { world, seen, consume } = await filled(1, 1);
+    const consumer = consume(() => world.sleep(500));
+    await world.end(world.sleep(200));
+    const closed = consumer[Symbol.asyncDispose]();
+    expect(consumer.status().state).toBe('draining');
+    await world.end(closed);
+    expect(seen).toEqual([0]);
+  });
+
+  it('is not disturbed by the pause of a group whose name begins with its own', async () => {
+    const { world, stream, consume } = await filled(1, 1);
+    consume(
+      failing(() => true),
+      { backoffMs: 1e9 },
+    );
+    await world.end(world.sleep(200));
+    await world.end(stream.group('g2').pause());
+    await world.end(world.sleep(200));
+    expect(world.reports).toHaveLength(1);
+  });
+
+  it('obeys a resume that overtakes the answer that it is paused', async () => {
+    const { world, group, seen, consume } = await filled(1, 1);
+    await world.end(group.pause());
+    let reads = 0;
+    const get: typeof world.store.get = async (key, options) => {
+      const entry = await world.store.get(key, options);
+      // The first read is that of the join.
+      if (key.endsWith('/groups/g') && ++reads === 2) await group.resume().then(() => world.sleep(50));
+      return entry;
+    };
+    consume(undefined, {}, { groups: storeGroups(overlay(world.store, { get })) });
+    await world.end(world.sleep(500));
+    expect(seen).toEqual([0]);
+  });
+
+  it('does not take a damaged position for none', async () => {
+    const { world, stream, offset } = await filled(1, 1);
+    await world.store.put(`stream/${(await world.end(stream.status())).id}/positions/g/0`, '{');
+    await expect(offset()).rejects.toMatchObject({ code: 'state-damaged' });
+  });
+
+  it('reports an engine that was closed, and closes too', async () => {
+    const { world, consume } = await filled(0, 1);
+    const consumer = consume(undefined, {}, { open: () => Promise.reject(new ClosedError('the engine')) });
+    await world.run();
+    expect([consumer.status().state, world.reports]).toMatchObject(['closed', [{ code: 'closed' }]]);
+  });
+});
+
+describe('dead letters', () => {
+  /** Three that another program has written. */
+  async function withLetters(data = '1') {
+    const all = await filled(0, 1);
+    const { world } = all;
+    const dead = await world.end(world.open().stream('s.g.dead').status());
+    for (const id of 'abc')
+      await world.engine.append(dead, [{ partition: 0, expected: null, records: [recordOf(id, data)] }]);
+    return { ...all, dead };
+  }
+
+  it('count as none before the first, and looking creates no stream', async () => {
+    const { world, group, consume } = await filled(0, 1);
+    expect([await world.end(group.dropDead()), await world.end(consume().replayDead())]).toEqual([0, 0]);
+    expect(await world.engine.list()).toHaveLength(1);
+  });
+
+  it('show data that is not JSON as text', async () => {
+    const { world, group } = await withLetters('{');
+    expect(await world.end(group.deadLetters({ limit: 1 }))).toMatchObject([{ id: 'a', data: '{' }]);
+  });
+
+  it('begin after those that retention has removed', async () => {
+    const { world, group, dead } = await withLetters();
+    await world.engine.trim(dead, 0, 1);
+    expect(await world.end(group.deadLetters())).toMatchObject([{ id: 'b' }, { id: 'c' }]);
+  });
+
+  it('are listed up to about 1 MiB', async () => {
+    const { world, group } = await withLetters(JSON.stringify('x'.repeat(530_000)));
+    expect((await world.end(group.deadLetters())).length).toBe(2);
+  });
+
+  it.each([
+    ['drop', true],
+    ['drop', false],
+    ['replay', true],
+    ['replay', false],
+  ])('are gone after a %s, and trimmed if the engine can (%s)', async (how, administers) => {
+    const { world, group, dead, consume } = await withLetters();
+    const consumer = consume(undefined, {}, { caps: { ...world.engine.caps, administers } });
+    expect(await world.end(how === 'drop' ? consumer.group.dropDead() : consumer.replayDead())).toBe(3);
+    expect(await world.end(group.deadLetters())).toEqual([]);
+    expect(await world.engine.bounds(dead)).toMatchObject([{ start: administers ? 3 : 0 }]);
   });
 });

@@ -45,7 +45,7 @@ function open(death: string | null = null, offsets = [3, 5, 8]) {
     },
   };
   const end = () => handleInTransactions(run as never, table as never).catch(() => steps);
-  return { clock, releasing, lost, handler, commit, judge, run, end };
+  return { clock, releasing, lost, handler, commit, judge, run, table, end };
 }
 
 it('a transaction that runs out of time stores the position of the first unhandled record', async () => {
@@ -115,4 +115,10 @@ it.each([
   });
   await end();
   expect(judge).toHaveBeenCalledTimes(times);
+});
+
+it('a transaction that cannot begin ends the run', async () => {
+  const { table, end } = open();
+  vi.spyOn(table.database, 'transaction').mockRejectedValueOnce(new Error('the pool has ended'));
+  expect(await end()).toEqual([]);
 });

@@ -1,8 +1,9 @@
 import { expect, it, vi } from 'vitest';
 import { pause } from '../../../src/base/waiting/index.js';
+import { QuorateError } from '../../../src/entries/core.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { PartitionRun } from '../../../src/services/stream/groups/partition-run.js';
-import { range } from '../jobs/world.js';
+import { away, range } from '../jobs/world.js';
 
 function open(until = Infinity) {
   const clock = new VirtualClock();
@@ -15,15 +16,18 @@ function open(until = Infinity) {
   const commit = vi.fn((_offset: number) => pause(clock, 10));
   const release = vi.fn();
   const handling = { parts: { link: { clock }, rules: { drainMs: 1000 } }, intake: { hold: () => release } };
-  const assignment = { offset: 0, signal, releasing: signal, read, commit };
+  const assignment = { partition: 0, offset: 0, signal, releasing: signal, read, commit };
+  const call = (signal: AbortSignal, request: (signal: AbortSignal) => unknown) => request(signal);
+  const log = { link: { clock, call }, read: vi.fn(), bounds: async () => [{ start: 0 }] };
+  const trail = { intactUntil: async () => 5 };
   const run = new PartitionRun(
     assignment as never,
-    { log: { link: { clock } }, until } as never,
+    { log, trail, opened: {}, until } as never,
     handling as never,
     vi.fn(),
   );
   const work = (steps: () => Promise<void>) => Promise.all([run.run(steps), clock.run(500)]);
-  return { clock, commit, release, run, work };
+  return { clock, log, commit, release, run, work };
 }
 
 it('gives back the memory of each finished page, and of the rest when it ends', async () => {
@@ -57,4 +61,26 @@ it('stops handlers and reads when a commit fails', async () => {
   commit.mockRejectedValue(new Error('refused'));
   await expect(work(async () => run.advance(1))).rejects.toThrow('refused');
   expect([run.signal.aborted, run.releasing.aborted]).toEqual([true, true]);
+});
+
+it.each([
+  [3, 3],
+  [8, 5],
+])('with records intact until 5, goes back from %i to %i', async (from, to) => {
+  const { run } = open();
+  run.advance(from);
+  await run.goBack();
+  expect(run.offset).toBe(to);
+});
+
+it('takes a record for lost if it has moved or is out of range, but not in an outage', async () => {
+  const { log, run } = open();
+  const has = () => run.has({ offset: 3, id: 'a' });
+  log.read
+    .mockResolvedValueOnce({ records: [{ offset: 4, id: 'a' }] })
+    .mockRejectedValueOnce(new QuorateError('trimmed', 'gone'))
+    .mockRejectedValueOnce(new QuorateError('foreign-position', 'gone'))
+    .mockRejectedValueOnce(away());
+  expect([await has(), await has(), await has()]).toEqual([false, false, false]);
+  await expect(has()).rejects.toThrow('no route');
 });

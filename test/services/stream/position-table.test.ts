@@ -1,5 +1,5 @@
 import Sqlite from 'libsql';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { sqliteDatabase } from '../../../src/entries/sql.js';
 import { PositionTable } from '../../../src/services/stream/groups/position-table.js';
 
@@ -35,4 +35,27 @@ it.each([
   await table.claim(CLAIM, NEW, first);
   await table.database.transaction((query) => table.write(query, CLAIM, { offset: 8, death: 'begun' }));
   expect(await table.claim({ ...CLAIM, owner: 'b' }, { ...NEW, ...assignment }, first)).toEqual({ offset, death });
+});
+
+it.each([
+  ['mysql', [/^UPDATE .* AND owner = \?$/, /^SELECT .* AND owner = \? FOR UPDATE$/]],
+  ['postgres', [/AND owner = \$2 RETURNING set_config\('idle_in_transaction_session_timeout'/]],
+])('a write on %s checks its owner', async (dialect, statements) => {
+  const query = vi.fn(async (text: string) => (/SELECT|RETURNING/.test(text) ? [{ held: 1 }] : []));
+  const write = () =>
+    new PositionTable({ dialect } as never, 'positions').write(query as never, CLAIM, { offset: 8, death: null });
+  await write();
+  expect(query.mock.calls.map(([text]) => text)).toEqual(
+    statements.map((form): unknown => expect.stringMatching(form)),
+  );
+  query.mockResolvedValue([]);
+  await expect(write()).rejects.toMatchObject({ code: 'not-held' });
+});
+
+it('creates its table again after a claim has missed it', async () => {
+  const table = open();
+  await table.claim(CLAIM, NEW, first);
+  await table.database.transaction((query) => query('DROP TABLE positions'));
+  await expect(table.claim(CLAIM, NEW, first)).rejects.toMatchObject({ code: 'missing-table' });
+  expect(await table.claim(CLAIM, NEW, first)).toEqual({ offset: 7, death: null });
 });

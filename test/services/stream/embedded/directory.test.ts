@@ -1,10 +1,10 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, expect, it } from 'vitest';
+import { afterAll, expect, it, onTestFinished } from 'vitest';
 import { backupFileJournal } from '../../../../src/entries/storage/file.js';
 import { openStreams } from '../../../../src/entries/stream/node.js';
-import { DirectoryFiles } from '../../../../src/services/stream/node/files.js';
+import { DirectoryFiles, MOST_OPEN_FILES } from '../../../../src/services/stream/node/files.js';
 import { runJournalCommand } from '../../../../src/tools/cli/journal.js';
 import { freePorts } from '../../../process/free-ports.js';
 
@@ -57,4 +57,36 @@ it('writes at positions, cuts and removes files, which keep their bytes when the
     { 'a.records': 5, 'b.records': 3 },
   ]);
   await files.close();
+});
+
+function openFiles() {
+  const directory = mkdtempSync(join(folder, 'files-'));
+  const files = new DirectoryFiles(directory);
+  onTestFinished(() => files.close());
+  return { directory, files };
+}
+
+it('does not take a file that cannot be opened for an empty one', async () => {
+  const { directory, files } = openFiles();
+  mkdirSync(join(directory, 'a'));
+  await expect(files.read('a', 0, 1)).rejects.toMatchObject({ code: 'EISDIR' });
+});
+
+it('fails a sync if any of its files is gone', async () => {
+  const { files } = openFiles();
+  await files.truncate('a', 0);
+  await expect(files.sync(['a', 'gone', 'a'])).rejects.toMatchObject({ code: 'ENOENT' });
+});
+
+it('closes the least recently used file when too many are open', async () => {
+  const { directory, files } = openFiles();
+  for (const name of [...Array(MOST_OPEN_FILES).keys(), 0, 'more']) await files.truncate(`${name}`, 1);
+  rmSync(directory, { recursive: true }); // only open files can still be read
+  const lengths = [];
+  for (const name of '012') lengths.push((await files.read(name, 0, 1)).length);
+  expect(lengths).toEqual([1, 0, 1]);
+});
+
+it('refuses encryption, which would not cover the records', async () => {
+  await expect(openStreams({ encryption: {} } as never)).rejects.toThrow('encrypt the disk');
 });

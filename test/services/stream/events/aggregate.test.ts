@@ -41,6 +41,8 @@ describe('an aggregate', () => {
   it.each([
     ['decide throws', { decide: () => JSON.parse('{') as Moved }, SyntaxError],
     ['decide returns nothing', { decide: () => undefined as never }, 'the result of decide is undefined'],
+    ['decide returns null', { decide: () => null as never }, 'the result of decide is null'],
+    ['evolve rejects', { evolve: () => Promise.reject(new Error('a bug')) as never }, 'not a promise'],
     ['an event is not JSON', { decide: () => [{ by: 1 }, { by: NaN }] }, 'must be finite'],
     ['there are too many events', { decide: () => range(1001).map((by) => ({ by })) }, '1001 records'],
     ['evolve throws', { evolve: () => JSON.parse('{') as Account }, SyntaxError],
@@ -246,6 +248,14 @@ describe('a lost answer', () => {
     await expect(world.end(bank.execute('a', [1]), 1000)).rejects.toMatchObject(error);
     expect((await world.end(bank.load('a'))).version).toBe(1);
   });
+
+  it('may be the cause of any conflict on an engine that knows no ids', async () => {
+    const world = new World();
+    await world.end(bankOf(world.open()).execute('a', [1]));
+    const caps = { ...world.engine.caps, deduplicates: false };
+    const bank = bankOf(world.open({ caps, readKey: async () => ({ records: [], version: 0 }) }));
+    await expect(world.end(bank.execute('a', [1]))).rejects.toMatchObject({ code: 'conflict', outcome: 'unknown' });
+  });
 });
 
 describe('a command in a transaction', () => {
@@ -315,5 +325,14 @@ describe('an erased key', () => {
     const store = { get: () => null, set: () => {}, delete: () => Promise.reject(away('failed')) };
     const bank = bankOf(world.open(), { snapshots: { store, schemaVersion: 1 } });
     await expect(world.end(bank.erase('a'))).rejects.toMatchObject({ code: 'unavailable', outcome: 'unknown' });
+  });
+
+  it('loses a leftover snapshot when it is read, and a failure of that is reported', async () => {
+    const world = new World();
+    await world.end(bankOf(world.open()).erase('a'));
+    const store = { get: () => null, set: () => {}, delete: (key: string) => Promise.reject(new Error(key)) };
+    const bank = bankOf(world.open(), { snapshots: { store, schemaVersion: 1 } });
+    await expect(world.end(bank.load('a'))).rejects.toMatchObject({ code: 'erased' });
+    expect(world.reports).toMatchObject([{ message: 'accounts/a' }]);
   });
 });

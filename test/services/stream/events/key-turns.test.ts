@@ -28,3 +28,11 @@ it('a command that stops waiting as its turn comes passes the turn on', async ()
   await clock.run(2000);
   expect((await ends).map(({ status }) => status)).toEqual(['fulfilled', 'rejected', 'fulfilled']);
 });
+
+it('a command that times out before its turn is known to have failed', async () => {
+  const clock = new VirtualClock();
+  const turns = new KeyTurns({ clock, timeoutMs: 1000 } as never);
+  const ends = Promise.allSettled(range(3).map(() => turns.run('k', undefined, () => pause(clock, 600))));
+  await clock.run(2000);
+  expect((await ends)[2]).toMatchObject({ reason: { code: 'timeout', outcome: 'failed' } });
+});

@@ -1,5 +1,6 @@
 import Sqlite from 'libsql';
 import { describe, expect, it } from 'vitest';
+import { deferred } from '../../../../src/base/waiting/index.js';
 import { sqliteDatabase } from '../../../../src/entries/sql.js';
 import { FinalError, openMemoryProjection, Projection, type StreamEngine } from '../../../../src/entries/stream.js';
 import { away, range } from '../../jobs/world.js';
@@ -176,5 +177,37 @@ describe('a durable projection', () => {
     await world.end(longest.untilReady(999_999));
     await expect(longest.run(1_000_000, () => {})).rejects.toThrow('version is 1000000');
     expect(() => new Projection(stream, 'n'.repeat(41))).toThrow('name is');
+  });
+
+  it('lists its versions by number', async () => {
+    const world = new World();
+    const stream = accountsIn(world.open());
+    for (const version of [9, 10, 2]) await world.end(stream.group(`totals-v${version}`).seek('start'));
+    expect((await world.end(totalsIn(world).status())).versions).toMatchObject(
+      [2, 9, 10].map((version) => ({ version, isReady: false })),
+    );
+  });
+
+  it('reads all pages of its marks, and passes those that it does not know', async () => {
+    const world = new World();
+    const key = `${(await world.end(accountsIn(world.open()).status())).id}/totals`;
+    const marks = ['ready', 'newer', 'ready'].map((mark, at) => ({ key, data: { mark, version: at + 1 } }));
+    await world.end(world.open().stream('quorate.projections').append(marks));
+    const read: StreamEngine['read'] = async (info, partition, from) => {
+      const { records, end } = await world.engine.read(info, partition, from);
+      return { records: records.slice(0, 1), next: from + 1, end };
+    };
+    expect(await world.end(new Projection(accountsIn(world.open({ read })), 'totals').current())).toBe(3);
+  });
+
+  it('tells its own onError that it cannot be marked as ready', async () => {
+    const world = new World();
+    const totals = new Projection(
+      accountsIn(world.open({ append: () => Promise.reject(away()) }, { timeoutMs: 100 })),
+      'totals',
+    );
+    const reported = deferred<unknown>();
+    await world.end(totals.run(1, () => {}, { onError: reported.resolve }));
+    expect([await world.end(reported.promise), world.reports]).toMatchObject([{ code: 'timeout' }, []]);
   });
 });

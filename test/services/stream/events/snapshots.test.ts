@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { crc32 } from '../../../../src/base/core/crc32.js';
 import { Aggregate, storeSnapshots, type SnapshotStore } from '../../../../src/entries/stream.js';
 import { parseState, toStateText } from '../../../../src/services/stream/events/state-text.js';
 import { never, range } from '../../jobs/world.js';
@@ -113,6 +114,39 @@ describe('snapshots', () => {
     for (const by of [1, 2, 3]) await world.end(sums.execute('a', by));
     expect((await world.end(sums.load('a'))).state).toStrictEqual(new Sum().add(6));
     expect(world.reports).toMatchObject([{ code: 'not-encodable' }]);
+  });
+
+  it('above cacheBytes evict no others', async () => {
+    const world = new World();
+    const { streams, take } = counting(world);
+    const bank = bankOf(streams, { cacheBytes: 500 });
+    await world.end(bank.execute('a', TEN));
+    await world.end(bank.execute('b', TEN, { id: 'x'.repeat(250) }));
+    await world.end(bank.load('a'));
+    expect(take()).toBe(1);
+  });
+
+  it('in a newer format are ignored', async () => {
+    const { world, store, snapshots } = await prepared();
+    const body = JSON.stringify({ format: 2, schemaVersion: 1, snapshot: {} });
+    store.set('accounts/a', `${crc32(Buffer.from(body))} ${body}`);
+    expect((await world.end(bankOf(world.open(), { snapshots }).load('a'))).state).toEqual({ balance: 10 });
+  });
+
+  it('fail no command that makes the state impossible to copy', async () => {
+    const world = new World();
+    const bank = bankOf(world.open(), { evolve: ({ balance }, { by }) => ({ balance: balance + by, form: /a/ }) });
+    expect(await world.end(bank.execute('a', [2]))).toMatchObject({ state: { balance: 2 } });
+  });
+
+  it('on their way are given up without a report when the streams close', async () => {
+    const world = new World();
+    const streams = world.open();
+    const store = { get: () => null, set: never, delete: never };
+    await world.end(bankOf(streams, { snapshots: { store, schemaVersion: 1, every: 1 } }).execute('a', [1]));
+    await world.end(streams.close());
+    await world.clock.run(2000);
+    expect(world.reports).toEqual([]);
   });
 });
 

@@ -1,6 +1,8 @@
 import { describe, expect, it } from 'vitest';
+import { ClosedError } from '../../../../src/entries/core.js';
 import type { Stream, StreamRecord } from '../../../../src/entries/stream.js';
 import { kafkaStreams } from '../../../../src/entries/stream/kafka.js';
+import { infoOf } from '../samples.js';
 import { refusal } from './fake-kafka.js';
 import { test } from './engine-fixtures.js';
 
@@ -20,6 +22,8 @@ function consume(stream: Stream, options = {}) {
 
 const withCode = (code: string, words = /./): unknown =>
   expect.objectContaining({ code, message: expect.stringMatching(words) as unknown });
+
+const missingCall = () => Object.assign(new Error('too old'), { name: 'KafkaJSServerDoesNotSupportApiKey' });
 
 describe('topics', () => {
   it('need a client', () => {
@@ -85,6 +89,38 @@ describe('topics', () => {
     expect([world.kafka.topics.size, world.kafka.offsets.size]).toEqual([0, 0]);
     await expect(other.append({ data: 2 })).rejects.toEqual(withCode('stream-deleted'));
   });
+
+  test('are listed by name, without internal ones and those with too long a name', async ({ streams, kafka }) => {
+    for (const name of ['b', '__consumer_offsets', 'c'.repeat(128), 'd'.repeat(129), '_a']) kafka.add(name, 1);
+    expect((await streams.engine.list()).map(({ name }) => name)).toEqual(['_a', 'b', 'c'.repeat(128)]);
+  });
+
+  test('of dead letters use one partition, however many they have', async (world) => {
+    world.kafka.add('orders.g.dead', 3);
+    const dead = world.streams.stream('orders.g.dead');
+    await dead.append({ data: 1 });
+    await consume(dead).group.untilCaughtUp();
+    expect([(await dead.status()).partitions, world.errors]).toEqual([1, []]);
+  });
+
+  test('cannot be versioned', async ({ streams }) => {
+    await expect(streams.engine.open({ ...infoOf(), versioned: true })).rejects.toEqual(withCode('not-supported'));
+  });
+
+  test('are left to a broker that lacks the call to create them', async (world) => {
+    world.failOnce('createTopics', missingCall());
+    await expect(world.streams.engine.open(infoOf())).rejects.toEqual(withCode('unavailable', /create it/));
+    expect(world.kafka.callsOf('consumer')).toMatchObject([{ allowAutoTopicCreation: true }]);
+    expect(world.kafka.callsOf('subscribe')).toMatchObject([{ topics: ['orders'] }]);
+  });
+
+  test('are deleted once, and are gone for the next call', async ({ streams: { engine }, kafka }) => {
+    const info = await engine.open(infoOf());
+    await engine.delete(info);
+    await expect(engine.bounds(info)).rejects.toEqual(withCode('stream-deleted'));
+    await engine.delete(info);
+    expect(kafka.callsOf('deleteTopics')).toHaveLength(1);
+  });
 });
 
 describe('appends', () => {
@@ -116,6 +152,21 @@ describe('appends', () => {
     await world.append('a'.repeat(400_000), 'b'.repeat(400_000));
     const sent = world.kafka.callsOf('send') as { messages: unknown[] }[];
     expect(sent.map(({ messages }) => messages.length)).toEqual([2, 1, 1]);
+  });
+
+  test('go on without a producer id if the cluster gives none', async (world) => {
+    await world.orders.status();
+    world.failOnce('connect', refusal('CLUSTER_AUTHORIZATION_FAILED'));
+    await world.append(1);
+    expect(world.kafka.callsOf('producer')).toMatchObject(
+      [true, false].map((idempotent) => ({ idempotent, allowAutoTopicCreation: false })),
+    );
+  });
+
+  test('keep their partitions in the client', async (world) => {
+    await world.append(1);
+    const [config] = world.kafka.callsOf('producer') as { createPartitioner(): (args: object) => number }[];
+    expect(config!.createPartitioner()({ message: { partition: 2 } })).toBe(2);
   });
 });
 
@@ -161,6 +212,30 @@ describe('reading', () => {
     await world.wait();
     world.kafka.partitionsOf('orders')[0]!.end = 1;
     await expect(reading).rejects.toEqual(withCode('foreign-position'));
+  });
+
+  test('does not wait at the end', async ({ streams: { engine } }) => {
+    expect(await engine.read(await engine.open(infoOf()), 1, 0)).toEqual({ records: [], next: 0, end: 0 });
+  });
+
+  test('keeps one consumer until a minute after the last read', async (world) => {
+    await world.append(1);
+    for (let reads = 0; reads < 3; reads++) {
+      await dataOf(world.orders.read());
+      world.clock.advance(40_000);
+    }
+    expect([world.kafka.callsOf('consumer').length, world.kafka.consumers.size]).toEqual([1, 1]);
+    world.clock.advance(20_000);
+    await world.wait(1);
+    expect(world.kafka.consumers.size).toBe(0);
+  });
+
+  test('gives no records of a deleted topic for a new one', async (world) => {
+    for (const data of [1, 2]) {
+      await world.append(data);
+      expect(await dataOf(world.orders.read())).toEqual([data]);
+      await world.orders.delete();
+    }
   });
 });
 
@@ -220,6 +295,58 @@ describe('a member', () => {
     world.kafka.instead.set('fetchOffsets', async () => [{ partitions: [] }]);
     expect((await world.member()).first.offset).toBe(2);
   });
+
+  test('leaves neither commits nor restarts to the client', async (world) => {
+    const { config } = (await world.member()).consumer;
+    expect(config).toMatchObject({ sessionTimeout: 6000, heartbeatInterval: 1000, allowAutoTopicCreation: false });
+    expect(await config.retry!.restartOnFailure()).toBe(false);
+    expect(world.kafka.callsOf('run')).toMatchObject([{ autoCommit: false }, { autoCommit: false }]);
+  });
+
+  test('loses only the partitions that have moved', async (world) => {
+    world.kafka.add('orders', 3);
+    const { runs, consumer } = await world.member();
+    const held = () => runs.filter(({ signal }) => !signal.aborted).map(({ partition }) => partition);
+    expect(held()).toEqual([0, 1, 2]);
+    consumer.assign([1]);
+    expect(held()).toEqual([1]);
+    consumer.emit('group_join', { memberId: consumer.memberId, memberAssignment: {} });
+    await world.wait(1);
+    expect([held(), world.errors]).toEqual([[], []]);
+  });
+
+  test('joins again after a crash, and ignores the old consumer', async (world) => {
+    const { runs, consumer } = await world.member();
+    consumer.emit('crash', { error: new Error('crashed') });
+    await world.wait();
+    consumer.assign([]);
+    expect(runs.map(({ signal }) => signal.aborted)).toEqual([true, false]);
+    expect(world.errors).toEqual([withCode('unavailable', /crashed/)]);
+  });
+
+  test('does not take an earlier confirmation for that of a dropped commit', async (world) => {
+    const { first } = await world.member();
+    await first.commit(1);
+    world.kafka.instead.set('commitOffsets', async () => {});
+    await first.commit(3);
+    expect((await world.orders.group('g').status()).lag).toBe(0);
+  });
+
+  test('does not trust a late heartbeat for a whole session', async (world) => {
+    const { first, consumer } = await world.member();
+    consumer.isCut = true;
+    world.clock.advance(5000);
+    consumer.emit('heartbeat');
+    first.requireValid();
+    world.clock.advance(1000);
+    expect(() => first.requireValid()).toThrow('not confirmed the session');
+  });
+
+  test('takes a partition again after its run has failed for good', async (world) => {
+    world.failOnce('fetchOffsets', new ClosedError('the admin'));
+    expect((await world.member()).runs).toHaveLength(1);
+    expect(world.errors).toEqual([withCode('closed')]);
+  });
 });
 
 describe('a group', () => {
@@ -260,5 +387,77 @@ describe('a group', () => {
     await world.append(1);
     await world.wait();
     expect(consumer.seen).toEqual([]);
+  });
+
+  test('pauses all members of this process, until the last one has left', async (world) => {
+    const consumers = [...'abc'].map((id) => consume(world.orders, { id }));
+    const group = world.orders.group('g');
+    await world.wait(200);
+    await group.pause();
+    await world.append(1);
+    await world.wait(300);
+    await consumers[0]!.close();
+    expect(consumers.flatMap(({ seen }) => seen)).toEqual([]);
+    expect(await group.status()).toMatchObject({ isPaused: true, members: ['b', 'c'] });
+    for (const consumer of consumers) await consumer.close();
+    expect(await group.status()).toMatchObject({ isPaused: false, members: [] });
+  });
+
+  test('is moved by its member in this process, once a rebalance is over', async (world) => {
+    const { runs, first, consumer } = await world.member();
+    consumer.assign([]);
+    first.finish();
+    consumer.emit('rebalancing');
+    const seeking = world.streams.engine.groups.seek(infoOf(1), 'g', new Map([[0, 2]]), { id: 'once' });
+    await world.wait(100);
+    consumer.assign([0]);
+    await seeking;
+    runs.at(-1)!.finish();
+    await world.wait(100);
+    expect(runs.at(-1)).toMatchObject({ offset: 2, seek: { id: 'once', offset: 2 } });
+  });
+
+  test('moves no partition unless this process holds all', async (world) => {
+    world.kafka.add('orders', 3);
+    (await world.member()).consumer.assign([0, 1]);
+    await expect(world.orders.group('g').seek('end')).rejects.toEqual(withCode('conflict'));
+    expect(world.kafka.callsOf('commitOffsets')).toEqual([]);
+  });
+
+  for (const [call, type, code] of [
+    ['commitOffsets', 'UNKNOWN_MEMBER_ID', 'unavailable'],
+    ['run', 'GROUP_AUTHORIZATION_FAILED', 'unauthorized'],
+  ] as const)
+    test(`fails a seek that meets ${type}, and keeps no member for it`, async (world) => {
+      await world.orders.status();
+      world.failOnce(call, refusal(type));
+      await expect(world.streams.engine.groups.seek(infoOf(1), 'g', new Map([[0, 0]]))).rejects.toEqual(withCode(code));
+      expect(world.kafka.membersOf('orders.g')).toEqual([]);
+    });
+
+  test('is not removed while any process has a member', async (world) => {
+    await world.member();
+    for (const { engine } of [world.streams, world.open()])
+      await expect(engine.groups.remove(infoOf(1), 'g')).rejects.toEqual(withCode('conflict'));
+    expect(world.kafka.callsOf('deleteGroups')).toHaveLength(1);
+  });
+
+  test('shows a member of another process that has not committed', async (world) => {
+    const { consumer } = await world.member();
+    expect((await world.open().engine.groups.get(infoOf(1), 'g')).members).toEqual([consumer.memberId]);
+  });
+
+  test('counts a member once that does not know its id yet', async (world) => {
+    world.kafka.instead.set('run', async () => {});
+    await world.member();
+    world.kafka.instead.set('describeGroups', async () => ({ groups: [{ members: [{ memberId: 'joining' }] }] }));
+    expect((await world.orders.group('g').status()).members).toEqual(['me']);
+  });
+
+  test('shows what this process knows if the broker cannot tell', async (world) => {
+    await world.member();
+    for (const call of ['listGroups', 'describeGroups']) world.failOnce(call, missingCall());
+    expect(await world.orders.groups()).toEqual(['g']);
+    expect(await world.orders.group('g').status()).toMatchObject({ members: ['me'], partitions: [{ owner: 'me' }] });
   });
 });

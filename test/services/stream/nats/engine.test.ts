@@ -1,12 +1,21 @@
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { memoryStore } from '../../../../src/entries/coordination.js';
+import { QuorateError } from '../../../../src/entries/core.js';
 import { streamEngineCases, VirtualClock } from '../../../../src/entries/testing.js';
+import { connectNatsStreams } from '../../../../src/services/stream/nats/connect.js';
 import { NatsStreamEngine } from '../../../../src/services/stream/nats/engine.js';
-import { idsOf, numbered, StreamBench } from '../../../../src/tools/testing/conformance/stream/bench.js';
+import {
+  dataOf,
+  idsOf,
+  numbered,
+  recordsOf,
+  StreamBench,
+} from '../../../../src/tools/testing/conformance/stream/bench.js';
 import { runCases } from '../../../tools/testing/conformance/run-cases.js';
 import { drive } from '../../jobs/drive.js';
 import { away } from '../../jobs/world.js';
 import { FakeJetStream } from './fake-jetstream.js';
+import { answer, beforeNext, opened } from './fixtures.js';
 
 const clock = new VirtualClock(0, 1.8e12);
 
@@ -90,4 +99,81 @@ describe.each([1, 3])('with %i replicas', (replicas) => {
     fake.streams.delete(configs()[2]!.name);
     await expect(bench.open()).rejects.toMatchObject({ code: 'state-damaged' });
   });
+});
+
+describe('an append', () => {
+  it.each([false, true])('is refused whole if one message is too large (versioned: %s)', async (versioned) => {
+    const { bench, server, stream } = await opened({ versioned });
+    Object.assign(server, { maxPayloadBytes: 2000 });
+    await bench.refuse('too-large', stream, ['a', { id: 'b', key: 'other', data: dataOf(2000) }]);
+    await bench.has(stream, []);
+  });
+
+  it.each([answer(10_023), new QuorateError('store-full', 'full')])(
+    'says that the stream is full after %s',
+    async (error) => {
+      const { bench, client, stream } = await opened();
+      vi.spyOn(client, 'publish').mockRejectedValueOnce(error);
+      await expect(bench.offer(stream, ['a'])).rejects.toMatchObject({ code: 'stream-full', outcome: 'unknown' });
+    },
+  );
+
+  it('notices a deleted stream when nobody responds', async () => {
+    const { bench, client, fake, stream } = await opened();
+    fake.streams.clear();
+    vi.spyOn(client, 'publish').mockRejectedValueOnce(Object.assign(new Error('503'), { name: 'NoResponders' }));
+    await expect(bench.offer(stream, ['a'])).rejects.toMatchObject({ code: 'stream-deleted' });
+  });
+
+  it('rejects with the reason of its signal', async () => {
+    const { engine, client, stream } = await opened();
+    const caller = new AbortController();
+    const reason = away('failed');
+    beforeNext(client, 'publish', () => {
+      caller.abort(reason);
+      throw reason;
+    });
+    await expect(
+      engine.append(stream, [{ partition: 0, expected: null, records: recordsOf(['a']) }], caller),
+    ).rejects.toBe(reason);
+  });
+
+  it.each([
+    [1, ['', 'a', '', 'c']],
+    [3, ['', '', '', '']],
+  ])('with %i replicas chains its messages by the short ids %j', async (replicas, links) => {
+    const { bench, stream, first } = await opened({}, replicas);
+    await bench.append(stream, ['a', 'b'.repeat(41), 'c', 'd']);
+    expect(first.messages.map(({ header }) => header.get('Nats-Expected-Last-Msg-Id'))).toEqual(links);
+  });
+});
+
+it.each([
+  [false, 1],
+  [true, 1000],
+])('with versioned: %s, a message takes %i offsets', async (versioned, stride) => {
+  const { engine, stream } = await opened({ versioned });
+  expect(engine.strideOf(stream)).toBe(stride);
+});
+
+it('wakes each watcher for its own stream, and all after a reconnection', async () => {
+  const { engine, stream, clock } = await opened();
+  const woken = new Set<string>();
+  const wokenBy = async (action: () => unknown) => {
+    await clock.run(1);
+    woken.clear();
+    await action();
+    await clock.run(1);
+    return [...woken].sort();
+  };
+  engine.watch({ ...stream, id: 'other' }, (partition) => woken.add(`other ${partition}`));
+  for (const name of 'ab') engine.watch(stream, (partition) => woken.add(`${name} ${partition}`));
+  const appends = [0, 2].map((partition) => ({ partition, expected: null, records: recordsOf(['r']) }));
+  expect(await wokenBy(() => engine.append(stream, appends))).toEqual(['a 0', 'a 2', 'b 0', 'b 2']);
+  expect(await wokenBy(() => engine.wakeAll())).toEqual(['a null', 'b null', 'other null']);
+  expect(await wokenBy(() => engine.delete(stream))).toEqual(['a null', 'b null']);
+});
+
+it.each(['', 'a.b', '*', 'p'.repeat(33), 7])('refuses the prefix %j', async (prefix) => {
+  await expect(connectNatsStreams({ servers: [], prefix: prefix as string })).rejects.toThrow('prefix is');
 });

@@ -65,3 +65,25 @@ it('counts the bytes of headers and spare bytes against the limit of the server'
   expect(partition.oversize(draft)).toBeUndefined();
   expect(partition.oversize(draft, 70)).toMatchObject({ code: 'too-large' });
 });
+
+it('a late answer does not lower the sequence that later ones must have', async () => {
+  const { streams, partition } = open();
+  streams.info.mockResolvedValueOnce(stateOf(7)).mockResolvedValue(stateOf(6));
+  await Promise.all([partition.info(undefined), partition.info(undefined)]);
+  await expect(partition.info(undefined)).rejects.toMatchObject({ code: 'unavailable' });
+});
+
+it('a new partition starts at 1, and has no limits without a description', async () => {
+  const { streams, partition } = open();
+  streams.info.mockResolvedValue({ ...stateOf(0), state: { first_seq: 0, last_seq: 0, messages: 0, bytes: 0 } });
+  expect(await partition.state(undefined)).toMatchObject({ first: 1, last: 0, maxBytes: null, maxAgeMs: null });
+});
+
+it.each([[[1, 2]], [[1, 2, 12]]])('a search up to 9 that wants none of %j ends at 3', async (sequences) => {
+  const { streams, partition } = open();
+  const messages = sequences.map((seq) => ({ seq, time: new Date(0) }));
+  streams.getMessage.mockImplementation(
+    (_name, query: { seq: number }) => messages.find(({ seq }) => seq >= query.seq) ?? null,
+  );
+  expect(await partition.search(undefined, { first: 1, last: 9 }, () => false)).toBe(3);
+});

@@ -56,3 +56,29 @@ it('removes a silent consumer, and tries the next one only after a rest', async 
   await pull();
   expect(consumers.add).toHaveBeenCalledTimes(2);
 });
+
+it.each([0, 2])('does not wait for more than the %i messages that are pending', async (count) => {
+  const { consumers, pull } = open([replyOf(1), replyOf(2)].slice(0, count));
+  consumers.add.mockResolvedValue({ name: 'c', num_pending: count });
+  expect([await pull(), await pull()]).toMatchObject([{ length: count }, { length: count }]);
+  expect(consumers.delete).toHaveBeenCalledTimes(2);
+});
+
+it('keeps a page whose consumer cannot be removed', async () => {
+  const { consumers, pull } = open([replyOf(1), '']);
+  consumers.delete.mockRejectedValue(new Error('refused'));
+  expect(await pull()).toHaveLength(1);
+});
+
+it('has the payload limit of its connection', () => {
+  const link = { connection: { info: { max_payload: 700 } } };
+  expect(new Server(link as never, { clock: new VirtualClock() } as never).maxPayloadBytes).toBe(700);
+});
+
+it('closes its link, and takes no more requests', async () => {
+  const link = { close: vi.fn(), run: vi.fn() };
+  const server = new Server({ link } as never, { clock: new VirtualClock(), callTimeoutMs: 5000 } as never);
+  await server.close();
+  expect(link.close).toHaveBeenCalledOnce();
+  await expect(server.run(undefined, 'failed', vi.fn())).rejects.toMatchObject({ code: 'closed' });
+});

@@ -1,0 +1,51 @@
+import { expect, it, vi } from 'vitest';
+import { pauseInBackground } from '../../../src/base/waiting/index.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { handleByKey } from '../../../src/services/stream/groups/by-key.js';
+import { range } from '../jobs/world.js';
+import { recordOf } from './samples.js';
+
+/** A partition with `count` pages of one key. Its first handler runs until the partition is lost, and then calls `end`. */
+async function lostDuringHandler(count: number, size: number, end = () => {}) {
+  const clock = new VirtualClock();
+  const lost = new AbortController();
+  const { signal } = lost;
+  const untilLost = () => pauseInBackground(clock, Infinity, signal);
+  const read = vi.fn(async (from: number) => {
+    if (from === count * size) await untilLost();
+    return { records: range(size).map((at) => ({ offset: from + at, ...recordOf('r') })), next: from + size };
+  });
+  const run = {
+    assignment: { offset: 0, requireValid() {} },
+    source: { log: { link: { clock } } },
+    handling: { counts: { handled: 0 }, judge: vi.fn(), inPlace: (work: () => unknown) => work() },
+    signal,
+    releasing: signal,
+    read,
+    advance: vi.fn(),
+    originalOf: vi.fn(),
+    attempt: () => untilLost().then(end),
+  };
+  const working = handleByKey(run as never);
+  await clock.run(1);
+  lost.abort();
+  await working;
+  return run;
+}
+
+it('reads no more than 10,000 records ahead', async () => {
+  expect((await lostDuringHandler(12, 1000)).read).toHaveBeenCalledTimes(10);
+});
+
+it('does not pass a record whose handler returns because the partition is lost', async () => {
+  const { advance, handling } = await lostDuringHandler(1, 3);
+  expect(advance).toHaveBeenLastCalledWith(0);
+  expect(handling.counts.handled).toBe(0);
+});
+
+it('does not blame a record whose handler throws because the partition is lost', async () => {
+  const { handling } = await lostDuringHandler(1, 3, () => {
+    throw new Error('aborted');
+  });
+  expect(handling.judge).not.toHaveBeenCalled();
+});

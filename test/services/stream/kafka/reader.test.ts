@@ -1,0 +1,85 @@
+import { expect, it, onTestFinished } from 'vitest';
+import { VirtualClock } from '../../../../src/entries/testing.js';
+import { Reader } from '../../../../src/services/stream/kafka/reader.js';
+import { Topics } from '../../../../src/services/stream/kafka/topics.js';
+import { drive } from '../../jobs/drive.js';
+import { range } from '../../jobs/world.js';
+import { infoOf } from '../samples.js';
+import { FakeKafka, refusal } from './fake-kafka.js';
+
+/** Three partitions, each with `count` records. */
+function open(count = 3, bytes = 1) {
+  const clock = new VirtualClock();
+  const kafka = new FakeKafka(clock);
+  const value = Buffer.alloc(bytes, '1');
+  const messages = range(count).map((at) => ({ offset: `${at}`, timestamp: '0', key: null, value }));
+  const partitions = range(3).map(() => ({ start: 0, end: count, messages }));
+  kafka.topics.set('orders', partitions);
+  const reader = new Reader(new Topics(kafka, clock), infoOf());
+  onTestFinished(() => reader.close());
+  const read = (from: number, partition = 0) => drive(clock, reader.read(partition, from), 100);
+  return { clock, kafka, partitions, reader, read, consumer: () => [...kafka.consumers][0]! };
+}
+
+it('a page has at most 1,000 records, and the next one goes on after them', async () => {
+  const { clock, read } = open(1002);
+  expect(await read(0)).toMatchObject({ next: 500, end: 1002 });
+  await clock.run(300);
+  expect(await read(0)).toMatchObject({ records: { length: 1000 }, next: 1000 });
+  expect(await read(1000)).toMatchObject({ records: [{ offset: 1000 }, { offset: 1001 }], next: 1002 });
+});
+
+it('cuts a page by size, and pauses a partition until its records are read', async () => {
+  const { kafka, read } = open(4, 530_000);
+  const lastOrder = () => kafka.calls.filter(([name]) => name === 'pause' || name === 'resume').at(-1);
+  expect((await read(0)).next).toBe(2);
+  expect(lastOrder()).toEqual(['pause', [{ topic: 'orders', partitions: [0] }]]);
+  await read(2);
+  expect(lastOrder()).toEqual(['resume', [{ topic: 'orders', partitions: [0] }]]);
+});
+
+it('leaves out the records of a batch that it already has', async () => {
+  const { partitions, read, consumer } = open();
+  partitions[0]!.end = 2;
+  await read(0);
+  partitions[0]!.end = 3;
+  consumer().deliver(0, 0);
+  expect((await read(0)).records.map(({ offset }) => offset)).toEqual([0, 1, 2]);
+});
+
+it('seeks ahead, and again after a batch from before the seek', async () => {
+  const { kafka, read, consumer } = open(600);
+  await read(0);
+  await read(598);
+  consumer().deliver(0, 0);
+  expect(kafka.callsOf('seek')).toMatchObject([{ offset: '0' }, { offset: '598' }, { offset: '600' }]);
+});
+
+it('seeks and resumes each partition that it still reads after a new join', async () => {
+  const { kafka, reader, read, consumer } = open();
+  for (const partition of range(3)) await read(0, partition);
+  reader.forget(1);
+  consumer().deliver(1, 0);
+  kafka.calls.length = 0;
+  consumer().assign(range(3));
+  expect(kafka.callsOf('seek')).toMatchObject([0, 2].map((partition) => ({ partition, offset: '3' })));
+  expect(kafka.callsOf('resume')).toMatchObject([[{ partitions: [0] }], [{ partitions: [2] }]]);
+});
+
+it.each(['subscribe', 'seek'])('fails a read if %s fails, and replaces the consumer', async (call) => {
+  const { kafka, read } = open();
+  kafka.instead.set(call, () => {
+    throw refusal('GROUP_AUTHORIZATION_FAILED');
+  });
+  await expect(read(0)).rejects.toMatchObject({ code: 'unauthorized' });
+  expect((await read(0)).records).toHaveLength(3);
+  expect(kafka.callsOf('disconnect')).toHaveLength(1);
+});
+
+it('does not join once it is closed', async () => {
+  const { kafka, reader, read } = open();
+  reader.start();
+  await reader.close();
+  await expect(read(0)).rejects.toMatchObject({ code: 'closed' });
+  expect([kafka.callsOf('run'), kafka.connections]).toEqual([[], 0]);
+});

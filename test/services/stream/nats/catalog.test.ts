@@ -1,0 +1,111 @@
+import { expect, it, vi } from 'vitest';
+import { away } from '../../jobs/world.js';
+import { answer, beforeNext, opened } from './fixtures.js';
+
+const UNLIMITED = { max_bytes: -1, max_msgs: -1, max_msgs_per_subject: -1 };
+
+it.each([{ subjects: ['p.stream.s.0', 'other'] }, { no_ack: true }, { duplicate_window: 120e9 - 1 }])(
+  'refuses a partition with %j',
+  async (setting) => {
+    const { bench, first } = await opened();
+    Object.assign(first.config, setting);
+    await expect(bench.open()).rejects.toMatchObject({ code: 'not-supported' });
+  },
+);
+
+it.each(['max_age', ...Object.keys(UNLIMITED)])('refuses a versioned partition with %s', async (limit) => {
+  const { bench, first } = await opened({ versioned: true });
+  Object.assign(first.config, UNLIMITED);
+  await bench.open();
+  Object.assign(first.config, { [limit]: 1 });
+  await expect(bench.open()).rejects.toMatchObject({ code: 'not-supported' });
+});
+
+it('warns of too few replicas and of storage in memory', async () => {
+  const { bench, first, warn } = await opened({}, 3);
+  Object.assign(first.config, { num_replicas: 2, storage: 'memory' });
+  await bench.open();
+  expect(warn.mock.calls).toEqual([[expect.stringContaining('2 of 3')], [expect.stringContaining('memory')]]);
+});
+
+it.each([
+  [{ maxAgeMs: 8e12 }, 8e18],
+  [{ maxAgeMs: 8e12 + 1 }, 0],
+  [{ maxAgeMs: 5, versioned: true }, 0],
+])('%j gives a max_age of %d', async (definition, nanos) => {
+  expect((await opened(definition)).first.config.max_age).toBe(nanos);
+});
+
+it('creates each partition once, also beyond the first batch', async () => {
+  const { bench, admin } = await opened();
+  const add = vi.spyOn(admin, 'add');
+  await bench.open({ name: 'wide', partitions: 33 });
+  expect(add).toHaveBeenCalledTimes(33);
+});
+
+it.each([
+  [answer(10_027), 'stream-full'],
+  [away(), 'unavailable'],
+])('a creation that meets %s fails with %s, and is finished by the next open', async (error, code) => {
+  const { bench, engine, admin, stream } = await opened();
+  vi.spyOn(admin, 'add').mockRejectedValueOnce(error);
+  await expect(bench.open({ name: 't', id: 'begun' })).rejects.toMatchObject({ code });
+  expect(await engine.list()).toEqual([stream]);
+  expect(await bench.open({ name: 't' })).toMatchObject({ id: 'begun' });
+});
+
+it('accepts a partition that another process has just created', async () => {
+  const { bench, admin } = await opened();
+  beforeNext(admin, 'add', () => bench.open({ name: 't' }).then(() => Promise.reject(answer(10_058))));
+  expect(await bench.open({ name: 't', id: 'mine' })).toMatchObject({ id: 'mine' });
+});
+
+it('leaves no partition of a stream that was deleted during its creation', async () => {
+  const { bench, engine, admin, fake } = await opened();
+  beforeNext(admin, 'add', async () => {
+    await engine.delete(await bench.open({ name: 't' }));
+    await bench.open({ name: 't', id: 'new' });
+  });
+  expect(await bench.open({ name: 't', id: 'old' })).toMatchObject({ id: 'new' });
+  expect([...fake.streams.keys()].join()).not.toContain('old');
+});
+
+it('finishes a failed deletion before it uses the name again', async () => {
+  const { bench, engine, admin, fake, stream } = await opened();
+  vi.spyOn(admin, 'delete').mockRejectedValueOnce(away());
+  await expect(engine.delete(stream)).rejects.toThrow('no route');
+  expect(await engine.list()).toEqual([]);
+  await bench.open({ id: 'new' });
+  expect([...fake.streams.keys()]).toEqual(['p~s~new~0', 'p~s~new~1', 'p~s~new~2']);
+});
+
+it('gives a new id to a stream that has lost all partitions', async () => {
+  const { bench, fake } = await opened();
+  fake.streams.clear();
+  expect(await bench.open({ id: 'new' })).toMatchObject({ id: 'new' });
+});
+
+it('does not take a deletion during open for damage', async () => {
+  const { bench, engine, admin, stream } = await opened();
+  beforeNext(admin, 'info', () => engine.delete(stream));
+  expect(await bench.open({ id: 'new' })).toMatchObject({ id: 'new' });
+});
+
+it('keeps a stream whose partitions have no leader', async () => {
+  const { bench, engine, admin, stream } = await opened();
+  vi.spyOn(admin, 'info').mockRejectedValue(answer(10_059));
+  await expect(bench.open()).rejects.toThrow('error 10059');
+  expect(await engine.list()).toEqual([stream]);
+});
+
+it('does not take a failure of the store for a lost race', async () => {
+  const { bench, store } = await opened();
+  vi.spyOn(store, 'put').mockRejectedValueOnce(away());
+  await expect(bench.open({ maxBytes: 9000 })).rejects.toThrow('no route');
+});
+
+it('refuses an entry that is not JSON', async () => {
+  const { bench, store } = await opened();
+  await store.put('streams/s', '{');
+  await expect(bench.open()).rejects.toMatchObject({ code: 'state-damaged' });
+});

@@ -1,0 +1,147 @@
+import { describe, expect, it, vi } from 'vitest';
+import { KNOWN_MS } from '../../../../src/services/stream/engine.js';
+import { idsOf, numbered } from '../../../../src/tools/testing/conformance/stream/bench.js';
+import { away } from '../../jobs/world.js';
+import { answer, beforeNext, opened } from './fixtures.js';
+
+/** A versioned stream whose key `k` has one message for each id. */
+async function withKey(ids: Iterable<string> = 'abc', replicas = 1) {
+  const all = await opened({ versioned: true }, replicas);
+  const { bench, engine, stream } = all;
+  for (const id of ids) await bench.append(stream, [id]);
+  const read = (afterVersion = 0) => engine.readKey(stream, { partition: 0, key: 'k', afterVersion });
+  return { ...all, read, erase: () => engine.erase(stream, 0, 'k') };
+}
+
+describe('a versioned append', () => {
+  it.each([1, 3])('stores an id once that it has several times, with %i replicas', async (replicas) => {
+    const { bench, stream } = await withKey('', replicas);
+    expect(await bench.append(stream, [...'abb', { id: 'b', key: 'other' }])).toMatchObject({ added: 2 });
+    await bench.has(stream, [...'ab']);
+  });
+
+  it('skips the ids that came with another key, and stores the rest', async () => {
+    const { bench, stream } = await withKey('');
+    await bench.append(
+      stream,
+      [...'ab'].map((id) => ({ id, key: 'other' })),
+    );
+    expect(await bench.append(stream, [...'abc'])).toMatchObject({ added: 1, version: 1 });
+    await bench.has(stream, [...'abc']);
+  });
+
+  it('ends after its newest record, also if a repeated one comes last', async () => {
+    const { bench, stream } = await withKey();
+    expect(await bench.append(stream, [...'da'])).toMatchObject({ added: 1, next: 4000 });
+  });
+
+  it('fails if the leader refuses it and shows no newer message', async () => {
+    const { bench, stream, client } = await withKey();
+    vi.spyOn(client, 'publish').mockRejectedValueOnce(answer(10_071));
+    await expect(bench.offer(stream, ['d'])).rejects.toMatchObject({ code: 'unavailable' });
+  });
+
+  it('is refused if its only key is erased meanwhile', async () => {
+    const { bench, stream, client, erase } = await withKey();
+    beforeNext(client, 'publish', erase);
+    await bench.refuse('erased', stream, ['d']);
+  });
+
+  it('has an unknown outcome if one of its keys is erased meanwhile', async () => {
+    const { bench, stream, client, erase } = await withKey();
+    beforeNext(client, 'publish', erase);
+    await expect(bench.offer(stream, ['d', { id: 'e', key: 'other' }])).rejects.toMatchObject({
+      code: 'erased',
+      outcome: 'unknown',
+    });
+  });
+
+  it.each([
+    [KNOWN_MS, 0],
+    [KNOWN_MS + 1, 1],
+  ])('of an id from %i ms ago adds %i', async (ms, added) => {
+    const { bench, stream, clock } = await withKey('a', 3);
+    clock.advance(ms);
+    await bench.append(stream, ['b']);
+    expect(await bench.append(stream, ['a'])).toMatchObject({ added });
+  });
+
+  it('stores a record again that the server has lost', async () => {
+    const { bench, stream, first } = await withKey('a');
+    await bench.append(stream, [...'bc']);
+    await bench.append(stream, ['d']);
+    first.messages.length = 1;
+    expect(await bench.append(stream, ['c'])).toMatchObject({ added: 1, version: 2 });
+  });
+});
+
+describe('reading a key', () => {
+  it.each([3, 4])('gives nothing after version %i of 3', async (version) => {
+    expect(await (await withKey()).read(version)).toEqual({ records: [], version: 3 });
+  });
+
+  it('finds a long history among other keys, also without a consumer', async () => {
+    const { bench, stream, server, read } = await withKey('');
+    for (const id of numbered(20)) await bench.append(stream, [{ id: `other-${id}`, key: 'other' }, id]);
+    vi.spyOn(server, 'pull').mockResolvedValue([]);
+    for (const version of [0, 1, 3]) expect(idsOf((await read(version)).records)).toEqual(numbered(20).slice(version));
+  });
+
+  it('does not take an erasure during the read for damage', async () => {
+    const { admin, read, erase } = await withKey();
+    beforeNext(admin, 'getMessage', () => beforeNext(admin, 'getMessage', erase));
+    await expect(read()).rejects.toMatchObject({ code: 'erased' });
+  });
+
+  it('refuses a last message without a version', async () => {
+    const { first, read } = await withKey();
+    first.messages[2]!.header.delete('Quorate-Version');
+    await expect(read()).rejects.toMatchObject({ code: 'state-damaged' });
+  });
+});
+
+it('a page does not pass the last message of a versioned stream unseen', async () => {
+  const { engine, stream, first } = await withKey();
+  first.messages.pop();
+  await expect(engine.read(stream, 0, 2000)).rejects.toMatchObject({ code: 'unavailable' });
+});
+
+describe('erasing a key', () => {
+  it('overwrites each message, also one that arrives meanwhile', async () => {
+    const { bench, stream, client, admin, first, erase } = await withKey();
+    const deleteMessage = vi.spyOn(admin, 'deleteMessage');
+    beforeNext(client, 'publish', () => bench.append(stream, ['d']));
+    await erase();
+    expect(deleteMessage.mock.calls).toEqual([1, 2, 3, 4].map((sequence) => [first.config.name, sequence, true]));
+  });
+
+  it('ends a key that has no records yet', async () => {
+    const { bench, stream, erase } = await withKey('');
+    await erase();
+    await bench.refuse('erased', stream, ['a']);
+  });
+
+  it('fails if the leader refuses the mark and shows no newer message', async () => {
+    const { client, erase } = await withKey();
+    vi.spyOn(client, 'publish').mockRejectedValueOnce(answer(10_071));
+    await expect(erase()).rejects.toMatchObject({ code: 'unavailable' });
+  });
+
+  it('fails if a new leader shows none of the remaining messages', async () => {
+    const { admin, erase } = await withKey();
+    beforeNext(admin, 'deleteMessage', () => vi.spyOn(admin, 'getMessage').mockResolvedValueOnce(null));
+    await expect(erase()).rejects.toMatchObject({ code: 'unavailable' });
+  });
+
+  it('passes a failed deletion only if the message is gone', async () => {
+    const { admin, first, erase } = await withKey();
+    beforeNext(admin, 'deleteMessage', () => Promise.reject(away()));
+    await expect(erase()).rejects.toThrow('no route');
+    beforeNext(admin, 'deleteMessage', () => {
+      first.messages.shift();
+      throw away();
+    });
+    await erase();
+    expect(first.messages).toMatchObject([{ seq: 4 }]);
+  });
+});
