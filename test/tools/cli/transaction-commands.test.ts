@@ -12,7 +12,9 @@ import {
   transactionState,
   TransactionTable,
 } from '../../../src/entries/transaction.js';
+import { parseTransactionCommand } from '../../../src/tools/cli/transactions/arguments.js';
 import { openByFirst } from '../../../src/tools/cli/transactions/load.js';
+import { historyText, outcomeText } from '../../../src/tools/cli/transactions/text.js';
 import { freePorts } from '../../process/free-ports.js';
 import { onSqlite } from '../../services/transaction/databases.js';
 import { linesOf, quorate, transactionCommandCases } from './transaction-command-cases.js';
@@ -75,7 +77,7 @@ describe('quorate transactions', () => {
     [[], 'no store is given'],
     [['--member', 'a=b:1', '--table', 'x'], 'cannot be combined with --database or --table'],
     [['--database', 'sqlite:x', '--secret-file', 'x'], '--secret-file works only with --member'],
-    [['--database', 'oracle://ann:secret@bank/x'], 'found bank/x'],
+    [['--database', 'oracle://ann:secret@bank/x'], 'found oracle://;'],
     [['--database', 'sqlite:x', 'undo', 't1'], 'found undo'],
     [['--database', 'sqlite:x', 'abort'], 'transactions abort takes one id, found nothing'],
     [['--database', 'sqlite:x', 'show', 't1', 't2'], 'takes one id, found t1 t2'],
@@ -93,4 +95,54 @@ describe('quorate transactions', () => {
     expect(out).toContain('quorate transactions settle ID');
     expect(out).not.toContain('quorate kv');
   });
+});
+
+it.each(['oracle://ann:hidden@bank/x', 'oracle://bank/x?password=hidden', 'host=bank password=hidden'])(
+  'refuses --database %s without showing the password',
+  async (address) => {
+    const { error } = await quorate('--database', address);
+    expect(error).toContain('--database must begin with');
+    expect(error).not.toContain('hidden');
+  },
+);
+
+it.each([
+  [notLoaded('one', 'a test', new Error('wrong processor')), 'loading it failed: wrong processor'],
+  [Object.assign(new Error('one://ann:hidden@'), { code: 'ERR_INVALID_URL' }), '--database is not a valid address'],
+])('does not call a driver missing that fails with %s', async (failure, message) => {
+  await expect(openByFirst({ one: () => Promise.reject(failure) }, 'one:')).rejects.toThrow(message);
+});
+
+it.each([
+  [{ dueInMs: -120_000, owner: 'gone' }, 'has waited 2 min for a coordinator'],
+  [{ dueInMs: 5000, owner: 'one' }, 'coordinator one is running it'],
+  [{ dueInMs: 7_200_000, owner: null }, 'next attempt in 2 h'],
+  [{ dueInMs: null, output: '42' }, /attempts +0\ninput +1\noutput +42/],
+])('shows a transaction with %j as %s', (more, text) => {
+  const history = { id: 't', name: 'n', state: 'open', ageMs: 0, attempts: 0, problem: null, input: '1', output: null };
+  expect(historyText({ ...history, steps: [], ...more } as never)).toMatch(text);
+});
+
+it.each(['retry', 'abort'] as const)('does not call %s done if it changed nothing', (type) => {
+  expect(outcomeText(type, 'aborting', false)).toMatch(/^nothing changed/);
+});
+
+it.each(['member', 'node'])('takes the cluster and the secret with --%s', (option) => {
+  const args = `transactions --${option} a=a:1 --cluster shop --secret-file s`.split(' ');
+  expect(parseTransactionCommand(args, {})).toMatchObject({ at: { cluster: 'shop', secretFile: 's' } });
+});
+
+it('prefers --database to the environment', () => {
+  const parse = (...flags: string[]) => parseTransactionCommand(['transactions', ...flags], { QUORATE_DATABASE: 'x' });
+  expect([parse(), parse('--database', 'y')]).toMatchObject([{ at: { database: 'x' } }, { at: { database: 'y' } }]);
+});
+
+it.each([
+  ['--group g', '--group works only with --node'],
+  ['list t1', 'takes options only'],
+  ['--member a=a:1 --database x', 'cannot be combined'],
+  ['--limit 1.5', '--limit must be'],
+  ['--limit 1000001', '--limit must be'],
+])('transactions %s is a wrong call', (line, message) => {
+  expect(() => parseTransactionCommand(`transactions ${line}`.split(' '), { QUORATE_DATABASE: 'x' })).toThrow(message);
 });

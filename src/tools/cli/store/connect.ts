@@ -11,7 +11,7 @@ import type { CoordinationStore } from '../../../services/coordination/store.js'
 import { connectZooKeeper } from '../../../services/coordination/zookeeper/connect.js';
 import { numberOf, wrong } from '../shell.js';
 import type { StoreChoice } from './choice.js';
-import { driverUrl, readStoreUrl, type StoreUrl } from './url.js';
+import { driverUrl, readStoreUrl, shownScheme, type StoreUrl } from './url.js';
 
 interface Engine {
   /** Its parameters, beside `prefix` and those for TLS and the password. */
@@ -72,8 +72,7 @@ export async function connectTo(choice: StoreChoice): Promise<CoordinationStore>
   const scheme = /^([a-z+]+):/.exec(choice.url)?.[1] ?? '';
   if (!Object.hasOwn(engines, scheme)) {
     const known = Object.keys(engines).map((name) => `${name}://`);
-    const found = /^[\w+.-]{1,32}:\/\//.exec(choice.url)?.[0] ?? 'none of them'; // the rest may have a password
-    throw wrong(`--store must begin with ${known.join(', ')}, found ${found}`);
+    throw wrong(`--store must begin with ${known.join(', ')}, found ${shownScheme(choice.url)}`);
   }
   return engines[scheme]!.connect(await urlOf(scheme, choice.url));
 }

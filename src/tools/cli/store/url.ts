@@ -49,6 +49,11 @@ export function driverUrl({ scheme, username = '', password, hosts, path, others
   return `${scheme}://${user === '' ? '' : `${user}@`}${hosts.join(',')}${path}${query}`;
 }
 
+/** All that an error shows of an address with an unknown scheme: the rest may have a password. */
+export function shownScheme(address: string): string {
+  return /^[\w+.-]{1,32}:\/\//.exec(address)?.[0] ?? 'none of them';
+}
+
 async function tlsOf(given: Parameters): Promise<EngineTlsOptions | undefined> {
   const [wanted, servername] = [given.take('tls'), given.take('servername')];
   if (wanted !== undefined && wanted !== 'true') throw wrong(`tls in --store must be true, found ${shown(wanted)}`);

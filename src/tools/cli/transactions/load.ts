@@ -7,6 +7,7 @@ import { notLoaded } from '../../../base/core/optional-package.js';
 import type { Database } from '../../../io/sql/database.js';
 import { mysqlDatabase, postgresDatabase, sqliteDatabase, type SqliteHandle } from '../../../io/sql/drivers.js';
 import { wrong } from '../shell.js';
+import { shownScheme } from '../store/url.js';
 
 /** A database for one command. */
 export interface OpenedDatabase {
@@ -98,7 +99,7 @@ export async function openDatabase(address: string): Promise<OpenedDatabase> {
   const scheme = /^[a-z]+:/.exec(address)?.[0] ?? '';
   if (Object.hasOwn(drivers, scheme)) return openByFirst(drivers[scheme]!, address);
   const allowed = 'postgres://, mysql://, mariadb:// or sqlite:';
-  throw wrong(`--database must begin with ${allowed}, found ${address.split('@').at(-1)}`); // a password stands before @
+  throw wrong(`--database must begin with ${allowed}, found ${shownScheme(address)}`);
 }
 
 /** Opens a database by the first driver that is installed. @throws QuorateError with code `missing-package` */
