@@ -19,3 +19,7 @@ it('answers clients of etcd on loopback unless another host is given', () => {
   expect(start('--etcd-port 1')).toHaveProperty('etcd', { host: '127.0.0.1', tls: null });
   expect(start('--etcd-port 1 --etcd-host :: --token-file t')).toHaveProperty('etcd.host', '::');
 });
+
+it.each(['', ' --http-port 2 --token-file t'])('client certificates are enough for another host%s', (more) => {
+  expect(start(`${TLS} --etcd-ca-file a --etcd-host ::${more}`)).toHaveProperty('etcd.host', '::');
+});

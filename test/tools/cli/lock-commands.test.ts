@@ -1,10 +1,11 @@
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { Mutex } from '../../../src/entries/coordination.js';
 import type { StoreMember } from '../../../src/entries/coordination/embedded.js';
 import { openStore } from '../../../src/entries/coordination/node.js';
+import { QuorateError } from '../../../src/entries/core.js';
 import { accessOf } from '../../../src/services/coordination/embedded/access.js';
 import { parseStoreCommand } from '../../../src/tools/cli/store/arguments.js';
 import { runLocked } from '../../../src/tools/cli/store/locked-command.js';
@@ -45,6 +46,33 @@ describe('the commands that run another one', () => {
 
   it.each(['lock', 'elect'])('do not take exit code 75 of the command for a lost lock: %s', async (verb) => {
     expect(await quorate(verb, 'mailer', '--', 'sh', '-c', 'exit 75')).toEqual({ code: 75, out: '', error: '' });
+  });
+
+  it.each([
+    new Error('the store is away'),
+    new QuorateError('timeout', 'the store is away', { cause: new Error('refused') }),
+  ])('do not take a failure of the store for a busy lock: %s', async (failure) => {
+    const lock = vi.spyOn(Mutex.prototype, 'lock').mockRejectedValue(failure);
+    onTestFinished(() => lock.mockRestore());
+    expect((await quorate('lock', 'away', '--', 'true')).error).toContain('the store is away');
+  });
+
+  it('stop waiting for the lock on a signal, and end with 128 plus its number', async () => {
+    await new Mutex(store, 'queue').run(async () => {
+      const waiting = quorate('lock', 'queue', '--', 'true');
+      await expect.poll(async () => (await store.list('locks/queue/')).entries, { interval: 2 }).toHaveLength(2);
+      hangUpOfLast()();
+      expect((await waiting).code).toBe(129);
+    });
+  });
+
+  it('end a command at once whose lock was lost before it began', async () => {
+    const grant = { token: 1n, signal: AbortSignal.abort(), release: vi.fn() };
+    const lock = vi.spyOn(Mutex.prototype, 'lock').mockResolvedValue(grant as never);
+    onTestFinished(() => lock.mockRestore());
+    const file = join(folder, 'unlocked');
+    expect((await quorate('lock', 'early', '--', 'sh', '-c', `sleep 20; echo > ${file}`)).code).toBe(75);
+    await expect(readFile(file)).rejects.toThrow('ENOENT');
   });
 
   it('run a command with --wait 0 when the lock is free', async () => {

@@ -1,5 +1,7 @@
 import { expect, it } from 'vitest';
 import { parseStoreCommand } from '../../../src/tools/cli/store/arguments.js';
+import type { StartCommand } from '../../../src/tools/cli/store/cluster-arguments.js';
+import { asPod } from '../../../src/tools/cli/store/stateful-set.js';
 
 const START = 'cluster start --id a --directory d';
 const POD = 'cluster start --directory d --stateful-set';
@@ -43,4 +45,32 @@ it('the name of the cluster comes from the environment, unless an option gives i
   const parse = (...flags: string[]) =>
     parseStoreCommand(['kv', 'list', ...flags], { QUORATE_MEMBERS: 'a=a:1', QUORATE_CLUSTER: 'x' });
   expect([parse(), parse('--cluster', 'y')]).toMatchObject([{ store: { cluster: 'x' } }, { store: { cluster: 'y' } }]);
+});
+
+it.each([
+  ['kv put k two words', 'takes a key and a value'],
+  ['kv delete a b', 'takes one key'],
+  ['kv get k --store etcd://x --cluster c', '--cluster works only with --member'],
+  ['kv get k --member a=', 'must be ID=HOST:PORT'],
+  ['lock -- run', 'needs a name'],
+  ['lock a b -- run', 'takes one name'],
+  ['cluster remove a b', 'takes one ID'],
+  ['cluster backup ', 'takes one TARGET'],
+  ['cluster start --id a', '--directory must say'],
+  ['cluster start --id z --directory d', 'must name this member too'],
+  [`${START} join`, 'takes options only'],
+  [`${START} --store etcd://x`, 'not with --store'],
+  [`${START} --token-file t`, 'need --http-port or --etcd-port'],
+  [`${START} --allow-host x`, 'need --http-port or --etcd-port'],
+  [`${START} --http-host x`, '--http-host needs --http-port'],
+])('quorate %s is a wrong call', (line, message) => {
+  expect(() => parseStoreCommand(line.split(' '), { QUORATE_MEMBERS: 'a=a:1' })).toThrow(message);
+});
+
+it('a pod finds its id and the founders, and keeps its secret', async () => {
+  const call = parseStoreCommand(`${POD} app.test --secret-file s`.split(' '), {}) as StartCommand;
+  expect(await asPod({ ...call, statefulSet: { ...call.statefulSet, pod: 'app-4' } })).toMatchObject({
+    id: 'app-4',
+    store: { secretFile: 's', members: { 'app-2': 'app-2.app.test:4100', 'app-4': 'app-4.app.test:4100' } },
+  });
 });

@@ -93,6 +93,10 @@ describe('the commands that use a store', () => {
     expect(await code).toBe(0);
   });
 
+  it('fail when a watch fails', async () => {
+    expect(await quorate('kv', 'watch', 'k'.repeat(4097))).toMatchObject({ code: 2, out: '' });
+  });
+
   it('tell an empty value from a missing key', async () => {
     await store.put('empty', '');
     expect(await quorate('kv', 'get', 'empty')).toEqual({ code: 0, out: '\n', error: '' });

@@ -1,9 +1,10 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { connectTo } from '../../../src/tools/cli/store/connect.js';
+import { connectTo, urlOf } from '../../../src/tools/cli/store/connect.js';
 import { driverUrl, readStoreUrl } from '../../../src/tools/cli/store/url.js';
 import { temporaryDirectory } from '../../io/storage/temporary-place.js';
+import { serve } from '../inspect/serve.js';
 
 async function fileWith(text: string): Promise<string> {
   const path = join(await temporaryDirectory(), 'file');
@@ -61,4 +62,30 @@ describe('the address of a store', () => {
     expect(error.message).toContain(said);
     expect(error.message).not.toMatch(/hid|den/);
   });
+});
+
+it.each([
+  ['etcd:one', 'must be like ENGINE://'],
+  ['etcd://me:100%@one', 'write it as %25'],
+])('%s is not an address', async (url, message) => {
+  await expect(readStoreUrl(url, [])).rejects.toThrow(message);
+});
+
+it.each(['postgres', 'redis'])('%s leaves unknown parameters to its driver', async (scheme) => {
+  expect((await urlOf(scheme, `${scheme}://one?prefix=p&own=1`)).others).toEqual(['own=1']);
+});
+
+it.each([
+  ['etcd://me:word@HOST/proxy', ['/proxy/v3/', '"me"', '"word"']],
+  ['etcd://HOST?prefix=shops/', [btoa('shops/')]],
+  ['consul://HOST/proxy?prefix=shops/&token=word', ['/proxy/v1/', 'shops', 'word']],
+])('the server at %s is sent %j', async (address, parts) => {
+  let sent = '';
+  const server = await serve(async (request) => {
+    sent += [request.url, ...request.headers.values(), await request.text()].join(' ');
+    return Response.json({ code: 7, message: 'permission denied' }, { status: 403 });
+  });
+  const url = address.replace('HOST', new URL(server).host);
+  await expect(connectTo({ url, members: {}, secretFile: null })).rejects.toThrow();
+  for (const part of parts) expect(sent).toContain(part);
 });

@@ -1,12 +1,45 @@
-import { it, onTestFinished, vi } from 'vitest';
-import { memoryStreams } from '../../../src/entries/stream.js';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { memoryStreams, type Streams } from '../../../src/entries/stream.js';
 import { STREAM_ENGINES } from '../../../src/tools/cli/stream/connect.js';
+import { quorate } from './in-process.js';
 import { quiet, showAndSteer } from './stream-command-cases.js';
 
-it('quorate stream shows and steers streams in memory', async () => {
+const call = (line: string) => quorate(...`stream ${line} --member a=mock`.split(' '));
+
+/** Streams in memory, which commands get in place of members. */
+function mockStreams(): Streams {
   const streams = memoryStreams(quiet);
   streams[Symbol.asyncDispose] = () => Promise.resolve(); // the next command needs them too
   const connect = vi.spyOn(STREAM_ENGINES, 'members').mockResolvedValue(streams);
   onTestFinished(() => connect.mockRestore());
-  await showAndSteer([streams, '--member a=mock']);
+  onTestFinished(() => streams.close());
+  return streams;
+}
+
+it('quorate stream shows and steers streams in memory', async () => {
+  await showAndSteer([mockStreams(), '--member a=mock']);
+});
+
+it('lists only the stream that is named, with its limits and partitions', async () => {
+  const streams = mockStreams();
+  for (const name of ['a', 'b', 'c'])
+    await streams.stream(name, { partitions: 1, maxAgeMs: 900_000 }).append([{ data: 1 }, { data: 2 }]);
+  expect((await call('list b')).out).toMatch(/^stream .*\nb +1 +2 .* 900 s\n\npartition .*\n0 +0 +2 +\d+\n$/);
+  expect(await call('list d')).toMatchObject({ code: 1, out: '' });
+});
+
+it('says when --limit leaves out dead letters', async () => {
+  const orders = mockStreams().stream('orders', { partitions: 1 });
+  await orders.append([1, 2, 3].map((data) => ({ data })));
+  await using consumer = orders.consume('mail', () => Promise.reject(new Error('no')), { maxAttempts: 1 });
+  await consumer.group.untilCaughtUp();
+  expect((await call('dead orders mail --limit 2')).error).toContain('the oldest 2 of 3');
+  expect((await call('dead orders mail --limit 3')).error).toBe('');
+});
+
+it('pauses a group before its first consumer with --create', async () => {
+  const orders = mockStreams().stream('orders');
+  await orders.append({ data: 1 });
+  await call('pause orders mail --create');
+  expect(await orders.group('mail').status()).toMatchObject({ isPaused: true });
 });

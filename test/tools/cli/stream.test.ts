@@ -1,4 +1,4 @@
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { memoryStreams, type Stream, type StreamRecord } from '../../../src/entries/stream.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { runCommand } from '../../../src/tools/cli/run.js';
@@ -17,6 +17,7 @@ it.each([
   ['stream head', 'stream needs one of list, tail, groups, seek, pause, resume, dead, found head'],
   ['stream seek a b', 'stream seek takes STREAM, GROUP and PLACE, found a b'],
   ['stream seek a b 5', 'PLACE is "5"; it must be start, end, a time such as'],
+  ['stream seek a b 2030-01-31T25:00Z', 'PLACE is "2030-01-31T25:00Z"'],
   ['stream seek a b 2030-02-30', 'PLACE is "2030-02-30"'],
   ['stream seek a b 2030-01-31T12:00', 'PLACE is "2030-01-31T12:00"'],
   ['stream tail a --last 1001', '--last must be a number from 0 to 1000'],
@@ -61,6 +62,28 @@ describe('tail', () => {
     expect(dataOf(last)).toEqual([7, 8, 9, 10, 11]);
     expect(new Set(dataOf(await read(stream, `--from ${last[1]!.position}`)))).toEqual(new Set([9, 10, 11]));
     expect([await read(stream, '--last 0'), (await read(stream, '--last 1000')).length]).toEqual([[], 12]);
+  });
+
+  it.each([0, 1, 2])('reads only --partition %i', async (partition) => {
+    const stream = await filled('abcdefghijkl');
+    const own = dataOf((await read(stream, '--from start')).filter((record) => record.partition === partition));
+    expect(dataOf(await read(stream, `--from start --partition ${partition}`))).toEqual(own);
+    expect(dataOf(await read(stream, `--last 2 --partition ${partition}`))).toEqual(own.slice(-2));
+  });
+
+  it('refuses a partition that the stream does not have', async () => {
+    await expect(read(await filled('a'), '--partition 3')).rejects.toThrow('--partition is 3');
+  });
+
+  it('prints a record once that is appended while it looks for the last ones', async () => {
+    const stream = await filled('aaa');
+    const earlier = await stream.status();
+    await stream.append({ key: 'a', data: 3 });
+    vi.spyOn(stream, 'status').mockResolvedValueOnce(earlier);
+    const batches = tail(stream, actionOf('tail a -n 2 -f') as TailAction, undefined);
+    expect((await batches.next()).value).toMatchObject([{ data: 1 }, { data: 2 }]);
+    expect((await batches.next()).value).toMatchObject([{ data: 3 }]);
+    await batches.return();
   });
 
   it('looks behind a gap in the offsets', async () => {

@@ -1,14 +1,19 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { QuorateError, systemClock } from '../../../src/entries/core.js';
 import { AgentClient } from '../../../src/entries/supervisor.js';
+import { openTcpTransport } from '../../../src/entries/transport/tcp.js';
 import { parseSuperviseCommand } from '../../../src/tools/cli/supervise/arguments.js';
 import { readConfig } from '../../../src/tools/cli/supervise/config.js';
 import { commandGate } from '../../../src/tools/cli/supervise/gate.js';
+import { Agent } from '../../../src/tools/supervisor/agent/agent.js';
+import { Fleet } from '../../../src/tools/supervisor/fleet/fleet.js';
 import { Agents, shell } from '../supervisor/agents.js';
-import { quorate } from './in-process.js';
+import { quorate, start } from './in-process.js';
 
 const agents = new Agents();
+afterEach(() => void vi.restoreAllMocks());
 
 function configWith(options: object): { folder: string; path: string } {
   const folder = agents.folder();
@@ -53,7 +58,6 @@ it.each([
   const { folder, path } = configWith({ programs: {} });
   mkdirSync(join(folder, 'state'));
   writeFileSync(join(folder, 'state/status.json'), '');
-  onTestFinished(() => void vi.restoreAllMocks());
   vi.spyOn(AgentClient.prototype, 'status').mockReturnValue({ programs: [], problem: null, ...status } as never);
   const deploy = vi.spyOn(AgentClient.prototype, 'deploy').mockResolvedValue();
   const abort = vi.spyOn(AgentClient.prototype, 'abort').mockResolvedValue();
@@ -68,4 +72,155 @@ it('a gate gets the version and its folder, and answers by its exit code', async
   for (const [measure, code] of Object.entries({ good: '0', bad: '1', unknown: '75' }))
     expect(await gate(code, signal)).toBe(measure);
   await expect(gate('2', signal)).rejects.toThrow('ended with code 2');
+});
+
+it('a gate that is killed gives no verdict', async () => {
+  const gate = commandGate(shell('kill -s KILL $$'), agents.folder());
+  await expect(gate('1', new AbortController().signal)).rejects.toThrow('ended with SIGKILL');
+});
+
+it('a gate is given up when its time is over', async () => {
+  await expect(commandGate(['sleep', '20'], agents.folder())('1', AbortSignal.abort())).rejects.toThrow('aborted');
+});
+
+it.each([
+  [{ fleet: {} }, 'fleet.store'],
+  [{ fleet: { store: 7 } }, 'fleet.store'],
+  [{ fleet: { members: { a: 'a:1' }, cluster: '' } }, 'fleet.cluster'],
+  [{ programs: {}, gate: ['a\0'] }, 'NUL'],
+])('the configuration %j is refused', async (options, message) => {
+  await expect(readConfig(configWith(options).path, () => {})).rejects.toThrow(message);
+});
+
+/** A fleet whose store only accepts connections: tests mock the calls of `Fleet`. */
+async function mockFleet(): Promise<object> {
+  const store = await openTcpTransport({ id: 'a', cluster: 'shop', listen: { host: '127.0.0.1', port: 0 } });
+  onTestFinished(() => store.close());
+  return { name: 'shop', host: 'one', cluster: 'shop', members: { a: store.address } };
+}
+
+describe('quorate deploy for a fleet', () => {
+  /** The fleet has these statuses in turn. */
+  async function deploy(args: string[], statuses: object[], options = {}) {
+    const { path } = configWith({ fleet: await mockFleet(), ...options });
+    const { after } = systemClock;
+    vi.spyOn(systemClock, 'after').mockImplementation((ms, callback) => after(ms === 200 ? 0 : ms, callback)); // no pause between polls
+    const status = vi.spyOn(Fleet.prototype, 'status').mockRejectedValue(new Error('asked too often'));
+    for (const next of statuses)
+      status.mockResolvedValueOnce({ hosts: [], missing: [], controller: 'one', ...next } as never);
+    return quorate('deploy', ...args, '--config', path);
+  }
+  const upgrade = (phase: string, more = {}) => ({
+    rollout: { to: '7', phase, reason: 'bad', waitsFor: null, ...more },
+  });
+
+  it('follows an upgrade to its end, and prints each change once', async () => {
+    const begin = vi.spyOn(Fleet.prototype, 'deploy').mockResolvedValue();
+    const forward = upgrade('forward');
+    const stuck = upgrade('back', { waitsFor: 'web', stuck: true });
+    const { code, out } = await deploy(
+      ['7'],
+      [forward, forward, { ...forward, controller: null }, stuck, upgrade('reverted')],
+    );
+    expect([code, begin.mock.calls]).toEqual([1, [['7']]]);
+    expect(out.trim().split('\n')).toEqual([
+      'upgrade to 7',
+      'upgrade to 7; paused, because no agent is running',
+      'upgrade to 7 is rolling back: bad; STUCK, waits for web',
+      'the upgrade to 7 was rolled back: bad',
+    ]);
+  });
+
+  it('aborts an upgrade, and succeeds once it is rolled back', async () => {
+    const abort = vi.spyOn(Fleet.prototype, 'abort').mockResolvedValue();
+    expect((await deploy(['abort'], [upgrade('forward'), upgrade('back'), upgrade('reverted')])).code).toBe(0);
+    expect(abort).toHaveBeenCalledOnce();
+  });
+
+  it.each([
+    ['one', 0],
+    [null, 1],
+  ])('shows what is not ready, and ends for the controller %s with %i', async (controller, code) => {
+    expect(await deploy(['status'], [{ controller, missing: ['web'], ...upgrade('forward') }])).toMatchObject({
+      code,
+      out: expect.stringContaining('NOT READY: web\nupgrade to 7'),
+    });
+  });
+
+  it('sets the plan of a file', async () => {
+    const set = vi.spyOn(Fleet.prototype, 'set').mockResolvedValue();
+    expect((await deploy(['plan', configWith({ version: '7' }).path], [{}])).code).toBe(0);
+    expect(set.mock.calls).toMatchObject([[{ version: '7' }]]);
+  });
+
+  it.each(['gateMs', 'rollout'])('passes %s to the fleet, which checks it', async (name) => {
+    expect((await deploy(['status'], [{}], { [name]: -1 })).error).toContain(`${name} is -1`);
+  });
+});
+
+describe('quorate supervise', () => {
+  /** Starts an agent whose signal handlers are kept from the process. */
+  function supervise(options: object) {
+    vi.stubEnv('NOTIFY_SOCKET', undefined);
+    onTestFinished(() => void vi.unstubAllEnvs());
+    const on = vi.spyOn(process, 'on').mockReturnValue(process);
+    const handlerOf = (signal: string) => on.mock.calls.findLast(([name]) => name === signal)?.[1];
+    const send = async (signal: string): Promise<void> => {
+      await expect.poll(() => handlerOf(signal), { interval: 2 }).toBeDefined();
+      handlerOf(signal)!();
+    };
+    const { path } = configWith(options);
+    return { path, send, stopPrograms: vi.spyOn(Agent.prototype, 'close'), ...start(['supervise', path]) };
+  }
+
+  it.each([
+    ['SIGTERM', 1],
+    ['SIGINT', 1],
+    ['SIGUSR2', 0],
+  ])('stops its programs unless the signal is SIGUSR2: %s', async (signal, stops) => {
+    const { send, code, stopPrograms } = supervise({ programs: {} });
+    await send(signal);
+    expect(await code).toBe(0);
+    expect(stopPrograms).toHaveBeenCalledTimes(stops);
+  });
+
+  it('reloads its programs on SIGHUP, also after a damaged file', async () => {
+    const set = vi.spyOn(Agent.prototype, 'setPrograms').mockReturnValue();
+    const { path, send, code, printed } = supervise({ programs: {} });
+    await send('SIGHUP');
+    await expect.poll(() => set, { interval: 2 }).toHaveBeenCalled();
+    writeFileSync(path, '{');
+    await send('SIGHUP');
+    await expect.poll(() => printed.error, { interval: 2 }).toContain('the programs stay as they are');
+    writeFileSync(path, JSON.stringify({ programs: { web: {} } }));
+    await send('SIGHUP');
+    await expect.poll(() => set.mock.calls, { interval: 2 }).toMatchObject([[{}], [{ web: {} }]]);
+    await send('SIGTERM');
+    await code;
+  });
+
+  it('joins its fleet as its host, and leaves it at the end', async () => {
+    const close = vi.fn();
+    const joins = vi.spyOn(Fleet.prototype, 'join').mockReturnValue({ close } as never);
+    const { send, code } = supervise({ fleet: await mockFleet() });
+    await send('SIGUSR2');
+    await code;
+    expect(joins.mock.lastCall?.[1]).toBe('one');
+    expect(close).toHaveBeenCalledOnce();
+  });
+
+  it.each([
+    ['stops the programs of a wrong first start', 'invalid-option', null, 1],
+    ['keeps programs that it has adopted', 'invalid-option', 7, 0],
+    ['keeps programs while the store is away', 'unreachable', null, 0],
+  ])('%s, if it cannot join its fleet', async (_, failure, pid, stops) => {
+    vi.spyOn(Agent.prototype, 'status').mockReturnValue({ programs: [{ pid: null }, { pid }] } as never);
+    vi.spyOn(Fleet.prototype, 'join').mockImplementation(() => {
+      throw new QuorateError(failure, 'cannot join');
+    });
+    const { code, printed, stopPrograms } = supervise({ fleet: await mockFleet() });
+    await code;
+    expect(printed.error).toContain('cannot join');
+    expect(stopPrograms).toHaveBeenCalledTimes(stops);
+  });
 });

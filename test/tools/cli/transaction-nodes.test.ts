@@ -1,5 +1,5 @@
 import { hostname } from 'node:os';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import { messagePackCodec } from '../../../src/entries/codec.js';
 import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import { CommitNode, CommitOperator } from '../../../src/entries/transaction/commit.js';
@@ -109,4 +109,22 @@ it.each([
 ])('refuses %j, and says why', async (args, why) => {
   const { code, error } = await quorate(...args);
   expect({ code, error }).toEqual({ code: 2, error: expect.stringContaining(why) as string });
+});
+
+it('shows what is stuck, and a decision that differs from the one by hand', async () => {
+  const stuck = [{ transaction: 't1', decision: 'committed', attempts: 3, reason: 'full' }];
+  const settlements = [{ transaction: 't2', settled: 'aborted', decided: 'committed', at: 0, reason: 'ann' }];
+  const report = vi
+    .spyOn(CommitOperator.prototype, 'report')
+    .mockResolvedValue({ waiting: [], stuck, settlements } as never);
+  onTestFinished(() => report.mockRestore());
+  expect((await quorate(...at)).out).toMatch(/t1 +bank +committed +3 +full.*t2 +bank +aborted +committed/s);
+  expect((await quorate(...at, '--json')).out).toContain(JSON.stringify({ type: 'stuck', node: 'bank', ...stuck[0] }));
+});
+
+it('names a silent node in JSON, and when a transaction may be in doubt only there', async () => {
+  const report = vi.spyOn(CommitOperator.prototype, 'report').mockRejectedValue(new Error('away'));
+  onTestFinished(() => report.mockRestore());
+  expect(JSON.parse((await quorate(...at, '--json')).out)).toEqual({ type: 'silent', node: 'bank', reason: 'away' });
+  expect((await quorate('abort', 't1', ...at, '--reason', 'test')).error).toContain('bank did not answer');
 });

@@ -3,11 +3,12 @@ import { Absences } from '../../../src/tools/inspect/absences.js';
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
 
 /** The node `a`, whose status a test sets for some seconds at a time. */
-function watch() {
+function watch(peers?: object[]) {
   const clock = new VirtualClock();
   let changed = (): object => ({});
   const status = () => ({ id: 'a', leader: 'a', addresses: { a: null, b: null, c: null }, ...changed() }) as never;
-  const absences = new Absences({ node: { status }, transport: null, clock });
+  const transport = peers ? { status: () => ({ peers }) as never } : null;
+  const absences = new Absences({ node: { status }, transport, clock });
   const events: string[] = [];
   const stop = absences.follow(({ name }) => events.push(name));
   onTestFinished(stop);
@@ -61,4 +62,30 @@ it('outlasts a status that throws, and looks no more once it is stopped', async 
   stop();
   await during(3000, () => ({}));
   expect(events).toEqual(['member-away']);
+});
+
+it.each([
+  ['not-listening', true, ['member-away', 'member-back']],
+  ['not-listening', false, ['member-away']],
+  ['not-answering', true, ['member-away']],
+])('a follower reports for a member that was %s, with connected %s: %j', async (reason, connected, expected) => {
+  const { during, events } = watch([
+    { id: 'b', connected: true },
+    { id: 'c', connected },
+  ]);
+  await during(3000, () => ({ leader: null, ...silent(reason) }));
+  await during(1000, () => ({ leader: 'b' }));
+  expect(events).toEqual(expected);
+});
+
+it('dates an absence from when the member was last heard', async () => {
+  const { absences, during } = watch();
+  await during(3000, () => ({
+    ...silent(),
+    peers: [
+      { id: 'b', silentMs: 5 },
+      { id: 'c', silentMs: 700 },
+    ],
+  }));
+  expect(absences.since()).toEqual({ c: new Date(300).toISOString() });
 });

@@ -160,3 +160,37 @@ it.each([
   const primary = { ...says('a', 'a', away(gone)), inSync: { members: ['a', 'b'], mayFail: 1 } };
   expect(viewOf('log', primary, [])).toMatchObject({ level: 'warning', mayFail });
 });
+
+it('warns on the page of a removed member, though the cluster is well', () => {
+  const removed = says('d', null, { problems: [{ member: 'd', reason: 'not-a-member' }] });
+  expect(viewOf('log', removed, [says('a', 'a')]).level).toBe('warning');
+});
+
+it('needs no majority of backups, and shows those that are not in sync as behind', () => {
+  expect(viewOf('log', says('a', 'a', { inSync: ['a'], mayFail: 0 }), [])).toMatchObject({
+    level: 'warning',
+    members: [{ state: 'well' }, { state: 'behind' }, { state: 'behind' }],
+  });
+});
+
+it.each([
+  ['a', 'without its store'],
+  ['b', 'without b'],
+])('says that a primary which finds %s unreachable works %s', (member, verdict) => {
+  const primary = says('a', 'a', { inSync: members, mayFail: 0, problems: [{ member, reason: 'unreachable' }] });
+  expect(viewOf('log', primary, [])).toMatchObject({ mayFail: 0, verdict: expect.stringContaining(verdict) });
+});
+
+it('does not count a member for which an entry is too large', () => {
+  expect(viewOf('log', says('a', 'a', { peers: [{ id: 'c', tooLargeIndex: 7 }] }), []).mayFail).toBe(0);
+});
+
+it('reads what is valid of the times, peers and sizes that a member sends', () => {
+  const status = { id: 'a', members, peers: [{ id: 7 }, { id: 'b' }] };
+  const awaySince = { b: 'lately', c: new Date(5000).toISOString() };
+  expect(readLogStatus({ log: { status, awaySince, contents: { keys: 3, bytes: 9 } } }, 'log')).toMatchObject({
+    awaySince: new Map([['c', 5000]]),
+    peers: new Map([['b', { lag: 0, getsSnapshot: false }]]),
+    store: { keys: 3, bytes: 9, maxBytes: null },
+  });
+});

@@ -47,6 +47,8 @@ it.each([
 it.each([
   [{ to: 7 }, 'to is 7; it must be a text: who'],
   [{}, 'to is undefined; it must be a text: who'],
+  [{ to: '' }, 'to is ""; it must be a text: who'],
+  [{ to: 'b', weight: '5' }, 'weight is "5"; it must be a number from 0 to 9'],
   [{ to: 'd' }, 'to is "d"; it must be one of "b", "c"'],
   [{ to: 'b', weight: -1 }, 'weight is -1; it must be a number from 0 to 9'],
   [{ to: 'b', weight: 10 }, 'weight is 10; it must be a number from 0 to 9'],
@@ -124,4 +126,15 @@ it('a text of more than 1024 characters is refused as an argument', async () => 
   await using inspection = inspect({ part: { status: () => null, commands } }, { token: TOKEN });
   expect((await command(inspection, 'part/go', { why: 'x'.repeat(1024) })).status).toBe(200);
   expect((await command(inspection, 'part/go', { why: 'x'.repeat(1025) })).status).toBe(400);
+});
+
+it.each([
+  { weight: 0, now: false },
+  { weight: 9, now: true },
+])('passes on the arguments %j', async (args) => {
+  const [inspection] = withCommand((given) => given, {
+    weight: { type: 'number', description: 'how much', min: 0, max: 9 },
+    now: { type: 'boolean', description: 'whether at once' },
+  });
+  expect((await command(inspection, 'part/act', args)).json.result).toEqual(args);
 });

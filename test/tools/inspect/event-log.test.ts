@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { VirtualClock } from '../../../src/entries/testing.js';
-import { EventStreams } from '../../../src/tools/inspect/event-streams.js';
+import { EventStreams, MAX_STREAMS } from '../../../src/tools/inspect/event-streams.js';
 import { EventLog, KEPT_EVENTS, readEvents, SHARED_EVENTS } from '../../../src/tools/inspect/events.js';
 
 const EVENT = { name: 'changed', message: 'it changed' };
@@ -34,4 +34,32 @@ it('the other readers still get events when one leaves', async () => {
   streams.close();
   const texts = await Promise.all(bodies.map((body) => new Response(body).text()));
   expect(texts.map((text) => text.match(/^id: /gm)?.length)).toEqual([2, 1, 2]);
+});
+
+it('malformed events of another member are left out, and an older version sends none', () => {
+  const [good] = fullLog().after(0);
+  const wrong = [{ id: '1' }, { at: 'lately' }, { message: 7 }].map((field) => ({ ...good, ...field }));
+  expect(readEvents('b', [null, ...wrong, good])).toEqual([{ ...good, member: 'b' }]);
+  expect(readEvents('b', undefined)).toEqual([]);
+});
+
+it('a long message is cut', () => {
+  const log = new EventLog(new VirtualClock());
+  log.add('part', { ...EVENT, message: 'x'.repeat(501) });
+  expect(log.after(0)[0]!.message).toHaveLength(500);
+});
+
+it('a stream whose reader has already left ends after all kept events', async () => {
+  const body = new EventStreams(fullLog(), new VirtualClock()).open(0, AbortSignal.abort());
+  expect((await new Response(body).text()).match(/^id: /gm)).toHaveLength(KEPT_EVENTS);
+});
+
+it('a cancelled stream frees its place, and is not written to again', async () => {
+  const clock = new VirtualClock();
+  const log = new EventLog(clock);
+  const streams = new EventStreams(log, clock);
+  for (let i = 0; i < MAX_STREAMS; i++) await streams.open(0, new AbortController().signal).cancel();
+  expect(streams.isFull).toBe(false);
+  expect(() => log.add('part', EVENT)).not.toThrow();
+  expect(() => clock.advance(15_000)).not.toThrow();
 });

@@ -1,6 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import { inspect, type Part } from '../../../src/entries/inspect.js';
 import { MAX_BODY_BYTES } from '../../../src/tools/inspect/handler.js';
+import { VirtualTime } from '../../virtual-time.js';
 import { ask, bearer, command, TOKEN } from './ask.js';
 
 const part: Part = { status: () => ({ count: 1 }) };
@@ -128,4 +129,23 @@ it('runs nothing for a path with more behind the command', async () => {
   await using inspection = inspect({ counter }, { token: TOKEN });
   expect((await command(inspection, 'counter/reset/more')).json).toMatchObject({ outcome: 'failed' });
   expect(counter.run).not.toHaveBeenCalled();
+});
+
+it.each(['/other/part', '/status/part/more', '/status/%', '/commands/part'])('has nothing at %s', async (path) => {
+  expect((await ask(inspect({ part }), path)).status).toBe(404);
+});
+
+it('refuses a command without a content type', async () => {
+  await using inspection = inspect({ counter: counting() }, { token: TOKEN });
+  expect((await ask(inspection, '/commands/counter/reset', { method: 'POST', headers: bearer })).status).toBe(415);
+});
+
+it('shows the other parts when the status of one hangs', async () => {
+  const time = new VirtualTime();
+  const stuck = { kind: 'log', status: () => new Promise(() => {}) };
+  await using inspection = inspect({ stuck, part }, { clock: time.clock });
+  expect((await time.settled(ask(inspection, '/overview'))).json).toMatchObject({
+    clusters: [],
+    status: { parts: { stuck: { kind: 'log', error: { code: 'timeout' } }, part: { status: { count: 1 } } } },
+  });
 });

@@ -9,6 +9,12 @@ it.each([
   ['a map as an object', new Map([['a', new Map([[1, 2n]])]]), { a: { 1: '2' } }],
   ['a set as a list', new Set(['a', 'b']), ['a', 'b']],
   ['a date as in ISO 8601', new Date(0), '1970-01-01T00:00:00.000Z'],
+  ['an invalid date as text', new Date(NaN), 'Invalid Date'],
+  [
+    'the code and cause of any error',
+    Object.assign(new Error('no', { cause: 7 }), { code: 'EIO' }),
+    { name: 'Error', message: 'no', code: 'EIO', cause: 7 },
+  ],
   ['no functions', { a: () => 1, b: undefined, c: [undefined] }, { c: [null] }],
   ['a key named __proto__ as any other', JSON.parse('{"__proto__":1}'), JSON.parse('{"__proto__":1}')],
 ])('writes %s', (_, value, json) => {
@@ -32,4 +38,8 @@ it('comes to an end with a value that holds itself, and shows one twice that is 
 it('leaves out what comes after 100,000 values', () => {
   const json = toJson(Array.from({ length: 200_000 }, (_, i) => i)) as unknown[];
   expect([json.length, json.at(-1)]).toEqual([100_000, '…']);
+});
+
+it('leaves out the keys that come after 100,000 values', () => {
+  expect(Object.keys(toJson({ large: Array(100_000).fill(0), late: 1 })!)).toEqual(['large']);
 });

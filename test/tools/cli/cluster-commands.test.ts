@@ -1,0 +1,79 @@
+import { afterEach, expect, it, vi } from 'vitest';
+import { QuorateError } from '../../../src/entries/core.js';
+import { openTcpTransport } from '../../../src/entries/transport/tcp.js';
+import { LeaderRoute } from '../../../src/replication/sessions/leader-route.js';
+import { quorate } from './in-process.js';
+
+afterEach(() => void vi.restoreAllMocks());
+
+const members = ['a', 'b', 'c'].map((id, lag) => ({ id, address: null, voter: id !== 'c', lag, silentMs: 7 }));
+const STATUS = { leader: 'a', members, problems: [] };
+
+/** Runs a command against a mock leader, which gives these answers in turn. */
+async function cluster(line: string, ...answers: unknown[]) {
+  await using leader = await openTcpTransport({ id: 'a', cluster: 'quorate', listen: { host: '127.0.0.1', port: 0 } });
+  const ask = vi.spyOn(LeaderRoute.prototype, 'ask').mockImplementation(async () => {
+    const answer = answers.shift();
+    if (answer instanceof Error) throw answer;
+    return answer;
+  });
+  const result = await quorate('cluster', ...line.split(' '), '--member', `a=${leader.address!}`);
+  return { ...result, lastRequest: ask.mock.lastCall?.[0] };
+}
+
+it.each([
+  ['add d=d:4', { type: 'add', member: { id: 'd', address: 'd:4' }, role: 'voter' }, false],
+  ['add d=d:4 --learner', { role: 'learner' }, false],
+  ['add d=d:4 --force', { role: 'voter' }, true],
+  ['remove c', { type: 'remove', member: 'c' }, false],
+  ['remove b --force', { member: 'b' }, true],
+])('cluster %s asks for %j, with force %s', async (line, change, force) => {
+  expect(await cluster(line, STATUS)).toMatchObject({ code: 0, lastRequest: { change, force } });
+});
+
+it.each([
+  ['add d=d:4', []],
+  ['remove b', [STATUS]],
+])('cluster %s fails if the leader refuses', async (line, earlier) => {
+  expect(await cluster(line, ...earlier, new Error('no'))).toMatchObject({ code: 1, out: '', error: 'quorate: no\n' });
+});
+
+it.each([
+  ['transfer', null],
+  ['transfer b', 'b'],
+])('cluster %s names the new leader', async (line, to) => {
+  expect(await cluster(line, STATUS, 'b')).toMatchObject({ code: 0, out: 'b leads\n', lastRequest: { to } });
+});
+
+it('cluster status shows roles and lag, and fails on a problem', async () => {
+  const problems = [{ member: 'b', message: 'it is silent', remedy: 'start it' }];
+  const { code, out } = await cluster('status --group jobs', { ...STATUS, problems });
+  expect(code).toBe(1);
+  expect(out.trim().replace(/ +/g, ' ').split('\n')).toEqual([
+    'a leads',
+    'b follows 1 entries behind, last seen 7 ms ago',
+    'c learns 2 entries behind, last seen 7 ms ago',
+    'PROBLEM b: it is silent; start it',
+  ]);
+});
+
+it.each([
+  [[members[1]], 'NOTE a is in your list, but it is not a member'],
+  [[members[1], { ...members[0], address: 'old:1' }], 'the other members connect to it at old:1'],
+])('cluster status notes how the given members differ, and succeeds (%#)', async (members, note) => {
+  expect(await cluster('status --group jobs', { ...STATUS, members })).toMatchObject({
+    code: 0,
+    out: expect.stringContaining(note),
+  });
+});
+
+it.each([
+  ['malformed', 0],
+  ['timeout', 1],
+  ['not-supported', 1],
+])(
+  'cluster status falls back to the request of version 0.1 only if the new one is unknown: %s',
+  async (failure, code) => {
+    expect((await cluster('status', new QuorateError(failure, 'no'), STATUS)).code).toBe(code);
+  },
+);

@@ -1,0 +1,130 @@
+import { once } from 'node:events';
+import { readdir, writeFile } from 'node:fs/promises';
+import { request } from 'node:https';
+import { join } from 'node:path';
+import { afterEach, expect, it, vi } from 'vitest';
+import { systemClock } from '../../../src/entries/core.js';
+import { RaftNode } from '../../../src/replication/raft/node.js';
+import { temporaryDirectory } from '../../io/storage/temporary-place.js';
+import { Authority } from '../../io/transport/certificates.js';
+import { freePorts } from '../../process/free-ports.js';
+import { bearer, TOKEN } from '../inspect/ask.js';
+import { hangUpOfLast, quorate, start } from './in-process.js';
+
+afterEach(() => void vi.restoreAllMocks());
+
+async function fileWith(text: string): Promise<string> {
+  const path = join(await temporaryDirectory(), 'file');
+  await writeFile(path, text, { mode: 0o600 });
+  return path;
+}
+
+/** Runs the only member of a cluster until it is disposed of. */
+async function startMember(directory: string, ...flags: string[]) {
+  const [port] = await freePorts(1);
+  const at = ['--member', `a=127.0.0.1:${port}`];
+  const status = vi.spyOn(RaftNode.prototype, 'status');
+  const { printed, code } = start(['cluster', 'start', '--id', 'a', '--directory', directory, ...at, ...flags]);
+  await expect.poll(() => printed.out + printed.error, { interval: 2 }).toContain('a leads');
+  const node = status.mock.contexts.at(-1) as RaftNode;
+  status.mockRestore();
+  const hangUp = hangUpOfLast();
+  const stop = async (): Promise<void> => {
+    hangUp();
+    await code;
+  };
+  return { at, node, printed, code, stop, [Symbol.asyncDispose]: stop };
+}
+
+it('asks for the token at the page and at the port for etcd, and ends with 0 on a signal', async () => {
+  const [etcd] = await freePorts(1);
+  const flags = ['--http-port', '0', '--etcd-port', String(etcd), '--token-file', await fileWith(`${TOKEN}\n`)];
+  await using member = await startMember(await temporaryDirectory(), ...flags);
+  const page = new URL('status', /http:[^;]+/.exec(member.printed.out)![0]);
+  const range = `http://127.0.0.1:${etcd}/v3/kv/range`;
+  const statuses = [];
+  for (const token of [{}, bearer]) {
+    const headers = { ...token, connection: 'close' };
+    statuses.push((await fetch(page, { headers })).status);
+    statuses.push((await fetch(range, { headers, method: 'POST', body: '{"key":"YQ=="}' })).status);
+  }
+  expect(statuses).toEqual([401, 401, 200, 200]);
+  await member.stop();
+  expect(await member.code).toBe(0);
+});
+
+it('asks clients of etcd for a certificate instead of the token with --etcd-ca-file', async () => {
+  const [port] = await freePorts(1);
+  const authority = await Authority.create('tests');
+  const { ca, cert, key } = await authority.issue('a');
+  const flags = ['--http-port', '0', '--etcd-port', String(port), '--token-file', await fileWith(TOKEN)];
+  for (const [name, pem] of Object.entries({ ca, cert, key })) flags.push(`--etcd-${name}-file`, await fileWith(pem));
+  await using _member = await startMember(await temporaryDirectory(), ...flags);
+  const read = async (identity: object): Promise<unknown> => {
+    const options = { method: 'POST', agent: false, servername: 'a', ca, ...identity };
+    const sent = request(`https://127.0.0.1:${port}/v3/kv/range`, options).end('{"key":"YQ=="}');
+    const [response] = await once(sent, 'response');
+    return response.resume().statusCode;
+  };
+  expect(await read({ cert, key })).toBe(200);
+  await expect(read({})).rejects.toThrow();
+});
+
+it('limits the store to --max-bytes', async () => {
+  await using member = await startMember(await temporaryDirectory(), '--max-bytes', '7000000');
+  expect((await quorate('cluster', 'status', ...member.at)).out).toContain('of at most 7000000');
+});
+
+it('does not start unencrypted when --key-file is missing', async () => {
+  const directory = await temporaryDirectory();
+  const flags = ['--id', 'a', '--member', 'a=127.0.0.1:0', '--directory', directory];
+  const { error } = await quorate('cluster', 'start', ...flags, '--key-file', join(directory, 'lost-keys'));
+  expect(error).toContain('lost-keys');
+  expect(await readdir(directory)).toEqual([]);
+});
+
+it('gives cluster backup a sound journal', async () => {
+  await using member = await startMember(await temporaryDirectory());
+  const target = join(await temporaryDirectory(), 'backup');
+  expect(await quorate('cluster', 'backup', target, ...member.at)).toMatchObject({ code: 0 });
+  expect(await quorate('journal', 'check', target)).toMatchObject({ code: 0 });
+});
+
+it('warns when its directory has another group than it runs', async () => {
+  const directory = await temporaryDirectory();
+  await using streams = await startMember(directory, '--group', 'streams');
+  await streams.node.read();
+  await streams.stop();
+  await using store = await startMember(directory);
+  expect(streams.printed.error).toBe('');
+  expect(store.printed.error).toContain('a runs a store, but its directory has streams');
+});
+
+it('ends with 1 when its node fails', async () => {
+  await using member = await startMember(await temporaryDirectory());
+  member.node.emit('failed', new Error('the disk is gone') as never);
+  expect(await member.code).toBe(1);
+  expect(member.printed.error).toContain('the disk is gone');
+});
+
+it('prints a problem once if two checks in a row find it, and again if it returns', async () => {
+  const { after } = systemClock;
+  let check = (): void => {};
+  vi.spyOn(systemClock, 'after').mockImplementation((ms, callback) => {
+    if (ms !== 3000) return after(ms, callback);
+    check = callback;
+    return () => {};
+  });
+  await using member = await startMember(await temporaryDirectory());
+  const well = member.node.status();
+  const moved = { ...well, addresses: { a: 'old:1' } };
+  const status = vi.spyOn(member.node, 'status');
+  const printed = [moved, well, moved, moved, moved, well, well, moved, moved].map((next) => {
+    status.mockReturnValue(next);
+    member.printed.error = '';
+    check();
+    return /PROBLEM|resolved/.exec(member.printed.error)?.[0] ?? '';
+  });
+  status.mockRestore();
+  expect(printed).toEqual(['', '', '', 'PROBLEM', '', 'resolved', '', '', 'PROBLEM']);
+});

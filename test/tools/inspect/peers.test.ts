@@ -1,0 +1,108 @@
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { deferred, pause } from '../../../src/base/waiting/index.js';
+import { inspect, type ClusterView, type Part } from '../../../src/entries/inspect.js';
+import { MemoryNetwork } from '../../../src/io/transport/memory.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { Peers, type PeerRequest } from '../../../src/tools/inspect/peers.js';
+import { ask, bearer, TOKEN } from './ask.js';
+
+const POST = { method: 'POST', headers: { ...bearer, 'content-type': 'application/json' } };
+const REQUEST: PeerRequest = { method: 'GET', path: '/status', authorization: null, body: '' };
+
+/** The inspections of a cluster in which c has another token, and d is down. Each has had 25 events. */
+function cluster() {
+  const network = new MemoryNetwork();
+  const clock = new VirtualClock();
+  const open = (id: string, token = TOKEN) => {
+    const addresses = { a: null, b: null, c: null, d: null };
+    const run = vi.fn((): unknown => id);
+    const log: Part = {
+      kind: 'log',
+      status: () => ({ id, leader: 'b', members: Object.keys(addresses), addresses }),
+      commands: { act: { description: 'Acts.', run } },
+      events(tell) {
+        for (let i = 0; i < 25; i++) tell({ name: 'changed', message: 'it changed' });
+        return () => {};
+      },
+    };
+    const inspection = inspect({ log }, { token, clock, transport: network.transport(id) });
+    onTestFinished(() => inspection.close());
+    return Object.assign(inspection, { run });
+  };
+  return { clock, a: open('a'), b: open('b'), c: open('c', `${TOKEN}-2`) };
+}
+
+it('shows the parts and the newest events of the members that answer', async () => {
+  const [view] = (await ask(cluster().a, '/cluster', { headers: bearer })).json as ClusterView[];
+  expect(view!.members.map(({ parts }) => parts !== null)).toEqual([true, true, false, false]);
+  expect(view!.events).toMatchObject(Array.from({ length: 20 }, (_, i) => ({ member: 'b', id: 6 + i })));
+});
+
+it.each([
+  ['a', 200, [1, 0, 0]],
+  ['b', 200, [0, 1, 0]],
+  ['c', 401, [0, 0, 0]],
+  ['d', 502, [0, 0, 0]],
+  ['b/members/a', 405, [0, 0, 0]],
+])('a command for /members/%s has status %i, and the members run it %j times', async (member, status, runs) => {
+  const { a, b, c } = cluster();
+  expect((await ask(a, `/members/${member}/commands/log/act`, POST)).status).toBe(status);
+  expect([a, b, c].map(({ run }) => run.mock.calls.length)).toEqual(runs);
+});
+
+it.each([
+  [59_000, 200, 'done'],
+  [61_000, 504, 'unknown'],
+])('a command that takes %i ms on another member has status %i, and is %s', async (ms, status, outcome) => {
+  const { a, b, clock } = cluster();
+  const began = deferred<void>();
+  b.run.mockImplementation(() => {
+    began.resolve();
+    return pause(clock, ms);
+  });
+  const answer = ask(a, '/members/b/commands/log/act', POST);
+  await began.promise;
+  await clock.run(62_000);
+  expect(await answer).toMatchObject({ status, json: { outcome } });
+});
+
+/** Asks a member that answers so, and lets a second pass. */
+async function exchange(request: object, answer: unknown): Promise<unknown> {
+  const network = new MemoryNetwork();
+  const clock = new VirtualClock();
+  const peers = ['a', 'b'].map((id) => new Peers(network.transport(id), clock, async () => answer as never));
+  for (const peer of peers) onTestFinished(() => peer.close());
+  const [result] = await Promise.all([peers[0]!.ask('b', { ...REQUEST, ...request }), clock.run(1000)]);
+  return result;
+}
+
+it('gives up on the status of a silent member within a second', async () => {
+  await expect(exchange({}, new Promise(() => {}))).rejects.toMatchObject({ code: 'timeout' });
+});
+
+it.each([{ status: 199 }, { status: 600 }, { status: '200' }, { body: 7 }])(
+  'refuses an answer with %j',
+  async (wrong) => {
+    await expect(exchange({}, { status: 200, body: '{}', ...wrong })).rejects.toThrow('valid inspection response');
+  },
+);
+
+it.each([{ path: 7 }, { body: 7 }, { authorization: 7 }])('refuses a request with %j', async (wrong) => {
+  await expect(exchange(wrong, { status: 200, body: '{}' })).rejects.toThrow('valid inspection request');
+});
+
+it.each([{ wrong: {} }, { 'a/b': { status: () => null } }])(
+  'refuses the parts %j, and frees the transport',
+  async (parts) => {
+    const transport = new MemoryNetwork().transport('a');
+    expect(() => inspect(parts as never, { transport })).toThrow(/^parts/);
+    await inspect({}, { transport }).close();
+  },
+);
+
+it('uses the transport of the first part that has one', async () => {
+  const network = new MemoryNetwork();
+  const partOn = (id: string) => ({ status: () => null, transport: network.transport(id) });
+  await using inspection = inspect({ first: partOn('a'), second: partOn('b') });
+  expect((await ask(inspection, '/status')).json.member).toBe('a');
+});
