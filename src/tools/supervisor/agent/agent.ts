@@ -380,9 +380,15 @@ export class Agent implements AsyncDisposable {
           'program-failed',
           `${failed.name} exited too often; its output is in ${this.#directory}`,
         );
-      if (programs.every(({ state }) => state === 'ready' || state === 'exited')) return;
+      if (programs.every((program) => program.state === 'ready' || this.#isOver(program))) return;
       await pause(this.#clock, LOOK_MS / 4, signal);
     }
+  }
+
+  /** Whether a program has ended and is not meant to run again. A temporary one may have been stopped with another. */
+  #isOver({ name, state }: ProgramStatus): boolean {
+    if (state !== 'stopped') return state === 'exited';
+    return this.#assignments.wanted.some((program) => program.name === name && program.restart === 'temporary');
   }
 
   /**
@@ -445,7 +451,10 @@ export class Agent implements AsyncDisposable {
     this.#isClosing = true;
     this.#setWanted([]);
     this.#look();
-    while (this.#supervision.names.length > 0) await pause(this.#clock, LOOK_MS / 4);
+    while (this.#supervision.names.length > 0) {
+      await pause(this.#clock, LOOK_MS / 4);
+      if (this.#isLeaving) return; // nobody follows the programs now, and the folder belongs to the next agent
+    }
     rmSync(join(this.#directory, SESSION_FILE), { force: true });
     this.#assignments.forget();
     await this.leave();
