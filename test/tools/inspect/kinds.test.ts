@@ -11,9 +11,13 @@ import { MultiPaxosNode } from '../../../src/entries/paxos.js';
 import { RaftNode } from '../../../src/entries/raft.js';
 import { CircuitBreaker } from '../../../src/entries/resilience.js';
 import { MemoryJournal } from '../../../src/entries/storage/memory.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
 import { MemoryTransactionStore, openCoordinator } from '../../../src/entries/transaction.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import { ZabNode } from '../../../src/entries/zab.js';
+import { logKind } from '../../../src/tools/inspect/kinds/log.js';
+import { membershipKind } from '../../../src/tools/inspect/kinds/membership.js';
+import { supervisorKind } from '../../../src/tools/inspect/kinds/supervisor.js';
 import { ask, bearer, command, TOKEN } from './ask.js';
 
 function open(parts: Parts): Inspection {
@@ -200,6 +204,8 @@ it.each([
   [{ programs: [{ name: 'a', state: 'waiting' }], rollout: null }, 'warning', 'Not ready: a.'],
   [{ problem: 'no space' }, 'warning', 'The supervisor cannot do its work: no space.'],
   [{ change: { phase: 'reverted' } }, 'warning', 'New options of the programs were rolled back: correct them.'],
+  [{ change: { phase: 'back' } }, 'warning', 'New options of the programs are being rolled back.'],
+  [{ programs: [{ state: 'exited' }, { state: 'stopped' }] }, 'well', 'All programs are ready.'],
   [{ missing: ['berlin/a'], rollout: null }, 'warning', 'Not ready: berlin/a.'],
   [{ programs: [], rollout: { to: '2', phase: 'forward' } }, 'well', 'Version 2 is being deployed.'],
   [{ programs: [], rollout: { to: '2', phase: 'back' } }, 'warning', 'Version 2 is being rolled back.'],
@@ -216,7 +222,7 @@ it.each([
 
 describe('a log of your own', () => {
   function logWith(status: object) {
-    const methods = { propose() {}, read: vi.fn(), snapshot() {}, changeMembers: vi.fn(), unheard: vi.fn() };
+    const methods = { propose() {}, async read() {}, snapshot() {}, changeMembers: vi.fn(), unheard: vi.fn() };
     const now = { id: 'a', leader: 'a', members: ['a', 'b'], learners: [], failed: null, ...status };
     return Object.assign(new EventEmitter(), methods, { status: () => now });
   }
@@ -258,6 +264,42 @@ describe('a log of your own', () => {
     expect(node.transferLeadership.mock.lastCall![0]).toBe('c');
   });
 
+  const partOf = (node: object, more = {}) => logKind.complete(Object.assign(node, more), new VirtualClock())!;
+  const { signal } = new AbortController();
+
+  it('is ready as a pod once it has its role, even that of a learner', async () => {
+    const ready = (hasRole: boolean) =>
+      partOf(logWith({ learners: ['a'] }), { steward: { hasRole: () => hasRole } }).checks!.ready!(signal);
+    await expect(ready(false)).rejects.toMatchObject({ code: 'not-ready' });
+    await expect(ready(true)).resolves.toBeUndefined();
+  });
+
+  it.each(['read', 'ready'])('is not ready when its %s fails, which gets the signal', async (name) => {
+    const check = vi.fn().mockRejectedValue(new Error('away'));
+    const part = partOf(logWith({}), { read: undefined, promote() {}, [name]: check });
+    await expect(part.checks!.ready!(signal)).rejects.toThrow('away');
+    expect(check.mock.lastCall![0].signal).toBe(signal);
+  });
+
+  it.each([
+    [{}, ['transfer', 'snapshot', 'add-member', 'remove-member']],
+    [{ members: ['a'] }, ['snapshot', 'add-member', 'remove-member']],
+    [{ leader: 'b' }, ['promote', 'snapshot']],
+  ])('with %j offers %j', (status, names) => {
+    const { commands = {} } = partOf(logWith(status), { promote() {}, transferLeadership() {} });
+    expect(Object.keys(commands).filter((name) => commands[name]!.isAvailable?.() !== false)).toEqual(names);
+  });
+
+  it('has its events told until the end, and only a fatal error thrown', () => {
+    const node = logWith({});
+    const names: string[] = [];
+    const end = partOf(node, { unheard: undefined }).events!(({ name }) => names.push(name));
+    for (const event of ['leader', 'removed', 'snapshotFailed']) node.emit(event, 'b');
+    expect(() => node.emit('failed', new Error('disk'))).toThrow('disk');
+    end();
+    expect([names, node.eventNames()]).toEqual([['leader-changed', 'removed', 'snapshot-failed', 'failed'], []]);
+  });
+
   it('is not ready as a learner', async () => {
     const { status, text } = await ask(open({ node: logWith({ learners: ['a'] }) }), '/readyz');
     expect([status, text]).toEqual([503, expect.stringContaining('a is a learner')]);
@@ -286,4 +328,26 @@ it('a part that throws hides no other, and a body that is not JSON runs no comma
 
 it.each([{ path: '/cluster/' }, { metrics: {} }, { transport: {} }])('refuses the option %j', (options) => {
   expect(() => inspect({}, options as never)).toThrow(`${Object.keys(options)[0]} is`);
+});
+
+it('shows a service whose entry is not JSON', async () => {
+  await using store = memoryStore();
+  await store.put('services/shop/1', 'plain');
+  expect(await coordinationPart(store).status()).toMatchObject({ services: [{ service: 'shop', text: 'plain' }] });
+});
+
+it('gives no verdict on a fleet that has not read its store', () => {
+  expect(supervisorKind.complete({ status: () => null, deploy() {} }, new VirtualClock())!.verdict!()).toBeNull();
+});
+
+it('shows 500 members of a group, tells who has failed, and is not live after its own failure', () => {
+  const methods = { join() {}, leave() {}, setMetadata() {}, members: () => Array(501).fill({}) };
+  const group = Object.assign(new EventEmitter(), methods, { status: () => ({ failed: new Error('broken') }) });
+  const part = membershipKind.complete(group, new VirtualClock())!;
+  const listener = vi.fn();
+  part.events!(listener);
+  group.emit('failed', { name: 'b' });
+  expect(listener.mock.calls).toEqual([[{ name: 'member-failed', message: 'b has failed' }]]);
+  expect(part.status!()).toHaveProperty('members.length', 500);
+  expect(part.checks!.live).toThrow('broken');
 });

@@ -1,10 +1,13 @@
 import { once } from 'node:events';
+import fs from 'node:fs/promises';
 import { request, type IncomingMessage, type RequestListener, type ServerResponse } from 'node:http';
-import { expect, it, onTestFinished } from 'vitest';
+import { syncBuiltinESMExports } from 'node:module';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { systemClock } from '../../../src/entries/core.js';
 import { inspect, type InspectOptions, type Part } from '../../../src/entries/inspect.js';
 import { inspectionListener, openInspection, type OpenInspectionOptions } from '../../../src/entries/inspect/node.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
+import { disksPart } from '../../../src/tools/inspect/node/parts.js';
 import { bearer, TOKEN } from './ask.js';
 import { listen } from './serve.js';
 
@@ -107,4 +110,23 @@ it('works below a path of a framework that has read the body already', async () 
   const headers = { ...bearer, 'content-type': 'application/json' };
   const given = { method: 'POST', headers, body: '{"by":3}' };
   expect(await (await fetch(`${url}/tools/commands/counter/add`, given)).json()).toMatchObject({ result: 3 });
+});
+
+it('does not redirect the page where no framework has mounted it', async () => {
+  await using inspection = inspect({ part });
+  expect((await fetch(await listen(inspectionListener(inspection)), { redirect: 'manual' })).status).toBe(200);
+});
+
+it('shows the space that this process may use on the disk of each journal', async () => {
+  const statfs = vi.spyOn(fs, 'statfs').mockResolvedValue({ bsize: 10, blocks: 9, bfree: 5, bavail: 3 } as never);
+  syncBuiltinESMExports();
+  onTestFinished(() => {
+    statfs.mockRestore();
+    syncBuiltinESMExports();
+  });
+  const memberIn = (directory: string) => ({ ...part, journal: { directory } });
+  const jobs = { ...part, queue() {}, queues() {}, engine: { counts() {} }, member: memberIn('c') };
+  const disks = disksPart({ part, a: memberIn('a'), b: Promise.resolve(memberIn('b')), jobs });
+  await Promise.resolve();
+  expect(await disks.status()).toEqual([...'abc'].map((directory) => ({ directory, bytes: 90, freeBytes: 30 })));
 });

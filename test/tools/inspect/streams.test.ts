@@ -1,4 +1,4 @@
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { memoryStore } from '../../../src/entries/coordination.js';
 import {
   inspect,
@@ -116,4 +116,39 @@ it('shards are shown by member, with a warning for those without an owner', asyn
   expect(await scene.look(scene.open({ part }))).toMatchObject({ kind: 'shards', status });
   await scene.within(1000, Promise.all([part.close(), owner.close()]));
   await store.close();
+});
+
+it('groups are ranked by lag, and one that has a consumer is no reason to warn', async () => {
+  const scene = new Inspected();
+  for (const [name, records] of Object.entries({ a: [1, 2], b: [1, 2, 3], c: [1] })) {
+    await scene.streams.stream(name).group('g').seek('start');
+    await scene.append(name, records);
+    scene.streams.stream(name).consume('g', () => new Promise(() => {}));
+  }
+  await scene.clock.run(1000);
+  const { status, verdict } = await scene.look();
+  expect([status.groups.map(({ lag }) => lag), verdict]).toMatchObject([[3, 2, 1], { level: 'well' }]);
+});
+
+it('a consumer warns of its problems', async () => {
+  const scene = new Inspected();
+  const part = { status: () => ({ problems: [{}], partitions: [] }), replayDead() {} };
+  expect((await scene.look(scene.open({ part }))).verdict).toMatchObject({ level: 'warning' });
+});
+
+it('groups share the 50 dead letters that are shown', async () => {
+  const scene = new Inspected();
+  for (const name of 'abcdef') await scene.kill(name, 'mail', Array<number>(9).fill(1));
+  expect((await scene.look()).status.groups.map(({ deadLetters }) => deadLetters.length)).toEqual(Array(6).fill(8));
+});
+
+it('partitions that have lost records come first, then those that lag most', async () => {
+  const scene = new Inspected();
+  await scene.streams.stream('orders', { partitions: 3 }).group('mail').seek('start');
+  vi.spyOn(scene.streams.engine, 'bounds').mockResolvedValue([
+    { start: 0, end: 5, bytes: 0 },
+    { start: 0, end: 7, bytes: 0 },
+    { start: 1, end: 2, bytes: 0 },
+  ]);
+  expect((await scene.look()).status.groups[0]!.partitions.map(({ partition }) => partition)).toEqual([2, 1, 0]);
 });

@@ -31,6 +31,7 @@ it.each([
   ['inbox', { name: 'x' }, 'caller > process x > inner'],
   ['relay', { name: 'x' }, 'send x > inner'],
   ['request', { channel: 'rpc' }, 'caller > inner'],
+  ['serve', { channel: 'rpc' }, 'caller > inner'],
   ['serve', { channel: 'x' }, 'inner'],
   ['propose', {}, 'inner'],
   ['batch', {}, 'inner'],
@@ -55,4 +56,20 @@ it('the span of a failed call has the code of the error, but not its message', a
   expect(traces.spans.map(({ status, events, attributes }) => [status, events, attributes['error.type']])).toEqual([
     [{ code: 2 }, [], 'conflict'],
   ]);
+});
+
+it('a request that outlives the span in which it was planned gets no span', async () => {
+  const traces = new Traces();
+  let fire = (): void => {};
+  const fired = new Promise<void>((resolve) => (fire = resolve));
+  const [late] = await traces.within('caller', async () => [fired.then(() => traced('request', { channel: 'x' }))]);
+  fire();
+  await late;
+  expect(traces.spans.map(({ name }) => name)).toEqual(['caller']);
+});
+
+it('the span of a batch has the number of its messages', async () => {
+  const traces = new Traces();
+  await traced('stream-append', { stream: 'x', ids: ['1', '2', '3'] });
+  expect(traces.spans[0]!.attributes).toMatchObject({ 'messaging.batch.message_count': 3 });
 });

@@ -240,7 +240,14 @@ describe('what a collector gives', () => {
     [counter, 'a_total', () => -1],
     [counter, 'a_total', () => NaN],
     [histogram, 'a', () => 1],
+    [gauge, 'a', () => ({ then() {}, catch: () => expect.unreachable() })],
     [histogram, 'a', () => ({})],
+    [histogram, 'a', () => ({ limits: [1, 2], within: [1], count: 1, sum: 0 })],
+    [histogram, 'a', () => ({ limits: [NaN], within: [1], count: 1, sum: 0 })],
+    [histogram, 'a', () => ({ limits: [1], within: [0.5], count: 1, sum: 0 })],
+    [histogram, 'a', () => ({ limits: [1], within: [2], count: 1, sum: 0 })],
+    [histogram, 'a', () => ({ limits: [1], within: [1], count: 1, sum: NaN })],
+    [histogram, 'a', () => ({ limits: [1], within: [1], count: 1, sum: null })],
     [histogram, 'a', () => ({ limits: [2, 1], within: [0, 0], count: 0, sum: 0 })],
     [histogram, 'a', () => ({ limits: [1, 2], within: [2, 1], count: 3, sum: 0 })],
   ])('is reported if it is not a value, and the other series stay (%#)', (make, name, read) => {
@@ -322,4 +329,25 @@ it('removing a collector frees only its own labels, and only once', () => {
   metrics.add(jobs(2), { queue: 'a' });
   remove!();
   for (const queue of 'abc') expect(() => metrics.add(jobs(3), { queue })).toThrow('must be different');
+});
+
+it('removing a collector frees all its names, and tells all followers', () => {
+  const metrics = new Metrics();
+  const sizes: number[] = [];
+  const gauges = [...'abc'].map((name) => gauge(name, 'A.', () => 1));
+  const remove = metrics.add(collector(() => 0, gauges));
+  for (const at of [0, 1, 2]) metrics.follow(({ size }) => (sizes[at] = size));
+  expect(sizes).toEqual([5, 5, 5]);
+  remove();
+  expect(sizes).toEqual([2, 2, 2]);
+});
+
+it('a worker that has another type for a name is left out of that metric', () => {
+  const families = (['gauge', 'counter', 'gauge'] as const).map((type, value) => ({
+    name: 'a',
+    help: 'A.',
+    type,
+    samples: [{ labels: { worker: String(value) }, value }],
+  }));
+  expect(linesOf(renderMetrics(families).body)).toEqual(['a{worker="0"} 0', 'a{worker="2"} 2']);
 });

@@ -4,6 +4,7 @@ import { collector, counter, gauge, histogram, Metrics, registerMetrics } from '
 interface Registered {
   readonly name: string;
   readonly type: string;
+  reset?(): void;
   get?(): Promise<object>;
   getForPromString?(): Promise<object>;
 }
@@ -90,4 +91,12 @@ it.each([
   expect(await all.get('drift')!.getForPromString!()).toMatchObject({
     values: endings.map((end) => ({ metricName: `drift_${end}` })),
   });
+});
+
+it('a registry may rename and reset a metric without effect, and gets no values while it fails', async () => {
+  const { all, metrics } = registered();
+  metrics.add(jobs(() => JSON.parse('{')));
+  const metric = Object.assign(all.get('jobs')!, { name: 'other' });
+  metric.reset!();
+  expect([metric.name, await metric.get!()]).toMatchObject(['jobs', { values: [] }]);
 });

@@ -66,6 +66,10 @@ it('raftMetrics give each number its own series', () => {
     quorate_raft_malformed_messages_total: 11,
     quorate_raft_dropped_messages_total: 12,
   });
+  expect(valuesOf(raftMetrics(partWith({ ...status, failed: null, snapshotFailure: 'full' })))).toMatchObject({
+    quorate_raft_failed: 0,
+    quorate_raft_snapshot_failing: 1,
+  });
 });
 
 it('storeMetrics give each number its own series', () => {
@@ -213,6 +217,9 @@ it('transactionMetrics give each number its own series', () => {
     quorate_transactions_missing: 2,
     quorate_transactions_store_up: 0,
   });
+  expect(valuesOf(transactionMetrics(partWith({ ...status, storeProblem: null })))).toMatchObject({
+    quorate_transactions_store_up: 1,
+  });
 });
 
 it('commitMetrics give each number its own series', () => {
@@ -266,4 +273,9 @@ it('workerMetrics give each number its own series', () => {
     quorate_worker_wait_duration_seconds_sum: 6,
     quorate_worker_run_duration_seconds_sum: 7,
   });
+});
+
+it('jobMetrics have no counts and no error while the engine is away', () => {
+  const values = valuesOf(jobMetrics({ engine: {} as never }, { clock: new VirtualClock(), onError() {} }));
+  expect(Object.entries(values).filter(([name]) => name.startsWith('quorate_jobs'))).toEqual([['quorate_jobs_up', 0]]);
 });

@@ -156,6 +156,12 @@ describe('an agent that starts no process', () => {
     ['version', { versions: '.' }],
     ['programs is', { programs: { '../a': missing } }],
     ['a.command', { programs: { a: { command: [] } } }],
+    ['a.command', { programs: { a: { command: [''] } } }],
+    ['a.command', { programs: { a: { command: ['./not-there', 'a\0'] } } }],
+    ['a.cwd', { programs: { a: { ...missing, cwd: '' } } }],
+    ['a.env', { programs: { a: { ...missing, env: { 'A\0': '' } } } }],
+    ['gate', { gate: 'good' }],
+    ['version', { version: 1 }],
     ['a.restart', { programs: { a: { ...missing, restart: 'always' } } }],
     ['a.ready', { programs: { a: { ...missing, ready: 'soon' } } }],
     ['a.env.PORT', { programs: { a: { ...missing, env: { PORT: 80 } } } }],
@@ -221,4 +227,26 @@ it('the newest runs are kept, also from the tenth on', () => {
 
 it('a notice says only what it has', () => {
   expect(parseNotice('READY=0\nLEADER=yes\nSTATUS=a=b\nREADY')).toEqual({ ready: false, leader: false, status: 'a=b' });
+});
+
+it('a client needs the folder of an agent, and sees that an agent was killed', () => {
+  const directory = agents.folder();
+  expect(() => new AgentClient(directory)).toThrow('the folder of an agent');
+  writeJson(join(directory, 'status.json'), { agent: { pid: process.pid, startTicks: '0', boot: '' }, status: {} });
+  expect(new AgentClient(directory).status().running).toBe(false);
+});
+
+it('an agent warns of a failure that nobody listens to', async () => {
+  const warnings = catchWarnings();
+  (await agents.open({})).setPrograms({ a: { ...missing, cwd: join(agents.folder(), 'none'), restart: 'temporary' } });
+  expect(warnings).toMatchObject([{ message: expect.stringContaining('none does not exist') }]);
+});
+
+it('an agent that cannot read a run leaves the folder free', async () => {
+  const directory = agents.folder();
+  const run = new RunFolders(join(directory, 'programs/job')).add(0, 1);
+  writeFileSync(join(run, 'ended'), '{');
+  await expect(agents.open({ directory })).rejects.toMatchObject({ code: 'state-damaged' });
+  rmSync(run, { recursive: true });
+  expect((await agents.open({ directory })).status().programs).toEqual([]);
 });

@@ -59,9 +59,25 @@ it.each([
   ['0', {}, '0'],
   ['1', { isReady: false }, '0'],
   ['0', { isAway: true }, '1'],
+  ['0', { cannotWait: true }, '1'],
 ])('when the last member has change %s and %j, the way back leads to change %s', (b, facts, base) => {
   const record = { ...withWanted(FIRST, NEW, members()), versions: { a: '1', b, c: '1' } };
   expect(confirmed(record, members(facts)).deployed).toBe(base);
   const next = withWanted(record, { ...NEW, starts: { web: { ...OLD, version: '3' } } }, members(facts));
   expect(next.rollout).toMatchObject({ to: '2', from: { a: base, b: base, c: base } });
+});
+
+it('a change is not confirmed while all its members are away', () => {
+  const record = withWanted(FIRST, NEW, members());
+  const away = members().map((member) => ({ ...member, isAway: true }));
+  expect(confirmed(record, away)).toBe(record);
+});
+
+it('a member that still has the wanted options takes part in the next try, and keeps its way back', () => {
+  const begun = withWanted(FIRST, NEW, members());
+  const record = { ...begun, versions: { a: '1' }, rollout: { ...begun.rollout!, phase: 'reverted' as const } };
+  expect(withWanted(record, NEW, members())).toMatchObject({
+    versions: { a: '2', b: '0' },
+    rollout: { from: { a: '0' } },
+  });
 });

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { Election } from '../../../src/entries/coordination.js';
 import { Scene } from './changes-setup.js';
 
 describe('a plan that restarts programs', () => {
@@ -73,4 +74,15 @@ it('a damaged plan is not quoted, and can be replaced', async () => {
   expect(error).toMatchObject({ code: 'state-damaged', message: expect.not.stringContaining('hunter2') });
   await scene.begin();
   expect(scene.runs.size).toBe(3);
+});
+
+it('a newer agent carries out a change while the controller is too old for it', async () => {
+  const scene = new Scene({ rollout: { canaryMs: 0 } });
+  const grant = await scene.settled(new Election(scene.store, 'fleet-shop', { owner: 'a' }).campaign());
+  const old = { programs: [{ name: 'web', state: 'ready', version: '1', ends: 0 }], controls: {} };
+  await scene.settled(scene.store.put('fleets/shop/hosts/a', JSON.stringify(old)));
+  await scene.begin('old', ['b', 'c']);
+  await scene.plan('new', 6000);
+  expect([scene.starts, (await scene.change())?.phase]).toEqual([['b new 1', 'c new 1'], 'done']);
+  await scene.settled(grant.release());
 });

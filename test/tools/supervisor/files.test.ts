@@ -1,4 +1,4 @@
-import { appendFileSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { appendFileSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { inspect } from 'node:util';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
@@ -123,4 +123,29 @@ it('a status of several lines is told as one', () => {
   onTestFinished(() => void vi.unstubAllEnvs());
   notifySupervisor({ ready: false, status: 'waits for\nREADY=1' });
   expect(parseNotice(readFileSync(path, 'utf8'))).toEqual({ ready: false, leader: false, status: 'waits for READY=1' });
+});
+
+it('output is emptied even if it cannot be copied', () => {
+  const run = agents.folder();
+  writeFileSync(join(run, 'output'), 'first');
+  symlinkSync(join(run, 'none/output'), join(run, 'output.old'));
+  limitOutput(run, 4, (action) => action());
+  expect(readFileSync(join(run, 'output'), 'utf8')).toBe('');
+});
+
+it('runs go on after their folder was removed, and a lower limit removes all that exceed it', () => {
+  const folders = new RunFolders(agents.folder());
+  rmSync(folders.directory, { recursive: true });
+  const runs = [9, 9, 9, 9, 2].map((keep) => folders.add(0, keep));
+  expect(folders.list()).toEqual([runs[4], runs[3]]);
+});
+
+it('a notice says by default that the program is ready, and is not written without a supervisor', () => {
+  const path = join(agents.folder(), 'notice');
+  onTestFinished(() => void vi.unstubAllEnvs());
+  vi.stubEnv(NOTIFY_VARIABLE, path);
+  notifySupervisor({ leader: true });
+  vi.stubEnv(NOTIFY_VARIABLE, undefined);
+  notifySupervisor();
+  expect(parseNotice(readFileSync(path, 'utf8'))).toEqual({ ready: true, leader: true, status: '' });
 });

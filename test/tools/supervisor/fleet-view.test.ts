@@ -1,5 +1,14 @@
 import { expect, it } from 'vitest';
-import { membersOf, statusOf, type FleetView, type HostProgram } from '../../../src/tools/supervisor/fleet/view.js';
+import {
+  membersOf,
+  optionsIn,
+  standInOf,
+  statusOf,
+  withPlan,
+  type FleetView,
+  type HostProgram,
+  type HostRecord,
+} from '../../../src/tools/supervisor/fleet/view.js';
 
 /** Three programs on three hosts, of which c is away. b/db has to run version 2, and reports `facts`. */
 function viewWith(facts: Partial<HostProgram>): FleetView {
@@ -38,4 +47,35 @@ it('a program that its host does not report is missing, but only those of an abs
   const view = viewWith({ name: 'other', version: '2' });
   expect(statusOf(view).missing).toEqual(['c/web', 'b/db', 'c/db', 'c/mail']);
   expect(membersOf(view).flatMap(({ name, isAway }) => (isAway ? name : []))).toEqual(['c/web', 'c/db', 'c/mail']);
+});
+
+it('a member keeps its old options until its turn, and is then ready only with the new ones', () => {
+  const planned = (cwd: string, planRevision: bigint, before: FleetView): FleetView => {
+    const plan = { programs: { web: { command: ['run'], cwd, hosts: ['a', 'b'] } }, version: '1' };
+    const view = { ...before, plan, planRevision };
+    return { ...view, record: withPlan(view) };
+  };
+  const view = planned('/new', 2n, planned('/old', 1n, viewWith({})));
+  Object.assign(view.record.change!.versions, { 'a/web': '1' });
+  expect(['a', 'b'].map((host) => optionsIn(view, host, 'web').cwd)).toEqual(['/new', '/old']);
+  const readiness = ['0', '1'].map((change) => {
+    Object.assign(view.hosts.get('a')!.programs[0]!, { change });
+    return membersOf(view)[0]!.isReady;
+  });
+  expect(readiness).toEqual([false, true]);
+});
+
+it('without a version in the plan, a member has the one that its agent reports', () => {
+  const view = viewWith({});
+  const members = membersOf({ ...view, plan: { programs: view.plan.programs } });
+  expect(members.slice(0, 3).map(({ version }) => version)).toEqual(['1', '1', '']);
+});
+
+it.each([
+  [{ waitsFor: null, stuck: false }, 'b'],
+  [null, undefined],
+])('the stand-in for an old agent that controls %j is %s', (controls, host) => {
+  const current: HostRecord = { programs: [], controls: null, changes: null };
+  const hosts = new Map(Object.entries({ c: current, a: { programs: [], controls }, b: current }));
+  expect(standInOf({ ...viewWith({}), hosts })).toBe(host);
 });

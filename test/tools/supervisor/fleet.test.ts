@@ -117,8 +117,60 @@ describe('a fleet', () => {
   it.each([
     [{ programs: { web: { command: ['x'] } } }, 'programs.web.hosts is undefined'],
     [{ programs: { web: { command: ['x'], hosts: ['a/b'] } } }, 'programs.web.hosts is "a/b"'],
+    [{ programs: {}, version: '..' }, 'version is'],
+    [{ programs: { a: { command: ['x'], hosts: [] }, b: { command: ['x'], hosts: [1] } } }, 'programs.b.hosts is 1'],
     [{ programs: { web: { hosts: [] } } }, 'programs.web.command'],
   ])('refuses the plan %j', async (plan, message) => {
     await expect(new Fleet(memoryStore(), 'shop').set(plan as never)).rejects.toThrow(message);
   });
+});
+
+it('a fleet refuses an upgrade while a program has no version to go back to', async () => {
+  const scene = new Scene();
+  scene.join('a');
+  await scene.settled(scene.fleet.set({ programs: { web: { command: ['web'], hosts: ['a'] } } }));
+  await scene.clock.run(500);
+  expect(scene.running).toEqual({ a: {} });
+  expect(await scene.rejection(scene.fleet.deploy('2'))).toMatchObject({ code: 'no-versions' });
+});
+
+it('a fleet accepts another version during a rollback once that is stuck', async () => {
+  const scene = new Scene();
+  await scene.plan('a');
+  await scene.deploy('2');
+  await scene.settled(scene.fleet.abort());
+  await scene.settled(
+    scene.store.put('fleets/shop/hosts/a', JSON.stringify({ programs: [], controls: { stuck: true } })),
+  );
+  await scene.deploy('3');
+  expect((await scene.settled(scene.fleet.status())).rollout).toMatchObject({ to: '3', phase: 'forward' });
+});
+
+it('a fleet does not replace a plan that it could not read', async () => {
+  const scene = new Scene();
+  vi.spyOn(scene.store, 'list').mockRejectedValueOnce(new Error('away'));
+  expect(await scene.rejection(scene.fleet.set({ programs: {} }))).toMatchObject({ message: 'away' });
+});
+
+it('a member whose sessions end reports again, and leaves control to the next one', async () => {
+  const scene = new Scene();
+  const opened = vi.spyOn(scene.store, 'openSession');
+  scene.join('a');
+  await scene.plan('a');
+  const sessions = await Promise.all(opened.mock.results.map(({ value }) => value));
+  scene.join('b');
+  await scene.clock.run(500);
+  for (const session of sessions) await scene.settled(session.close());
+  await scene.clock.run(2000);
+  expect(await scene.settled(scene.fleet.status())).toMatchObject({ controller: 'b', missing: [] });
+});
+
+it('a member reports which jobs have finished, and which programs lead', async () => {
+  const scene = new Scene();
+  const facts = { name: 'job', state: 'exited', version: '1', leader: true, ends: 2 };
+  const programs = [0, 1].map((code) => ({ ...facts, lastEnd: { code } }));
+  const member = scene.fleet.join({ status: () => ({ programs }) } as never, 'a');
+  onTestFinished(() => scene.settled(member.close()));
+  await scene.clock.run(500);
+  expect(member.status()?.hosts[0]?.programs).toEqual([{ ...facts, finished: true }, facts]);
 });

@@ -248,3 +248,28 @@ describe('a supervisor that follows another one', () => {
     }
   });
 });
+
+it('a crash just before a planned restart is not counted', () => {
+  const trial = new Trial();
+  trial.settle();
+  trial.supervision.restart('a', 0);
+  expect([trial.stateOf('a'), trial.crash('a'), trial.supervision.endsOf('a')]).toEqual(['stopping', '+a', 0]);
+});
+
+it('a job that is done does not hold up the programs after it', () => {
+  const trial = new Trial({ strategy: 'rest' }, 'transient');
+  trial.supervision.next(0);
+  expect(trial.crash('a', { code: 0, signal: null })).toBe('+b +c');
+});
+
+it('a planned restart does not cancel temporary programs that have yet to start', () => {
+  const trial = new Trial({ strategy: 'rest' }, 'temporary');
+  trial.supervision.restart('a', 0);
+  expect(trial.settle()).toBe('+a +b +c');
+});
+
+it('a program does not start while one that it needs has yet to restart', () => {
+  const trial = new Trial({ strategy: 'all', waits: () => 0 });
+  trial.settle();
+  expect(trial.crash('c')).toBe('-b -a +a +b +c');
+});

@@ -54,3 +54,19 @@ it('each member goes back to the version that it had', () => {
 it('good measures do not make up for a bad one', () => {
   expect(judge(['bad', 'good', 'good'])).toBe('back');
 });
+
+it.each([
+  ['is stuck', 'bc', 'back', true],
+  ['ends', '', 'reverted', false],
+])('a rollback %s after readyMs if a member stays unready and %j are left', (_, left, phase, isStuck) => {
+  const rollout = begin();
+  rollout.goBack('aborted', 1000);
+  const states = [1299, 1300].map((now) => {
+    rollout.next(members(left, 'a'), now);
+    return [rollout.record.phase, rollout.isStuckAt(now)];
+  });
+  expect(states).toEqual([
+    ['back', false],
+    [phase, isStuck],
+  ]);
+});

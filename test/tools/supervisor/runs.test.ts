@@ -65,3 +65,14 @@ it('a program is the first executable file of its name on the PATH', () => {
   expect(findProgram('web', root, 'a:b:c:d')).toBe(join(root, 'c/web'));
   expect(() => findProgram('web', root, 'b:none')).toThrow('not executable');
 });
+
+it('a run gets variables whose names a shell would drop', async () => {
+  const directory = agents.folder();
+  const env = { 'db.url': 'a b', "it's": '$HOME', PLAIN: 'c' };
+  await Run.start(
+    { directory, cwd: directory, command: ['printenv', ...Object.keys(env)], env },
+    systemClock,
+    0,
+  ).ended();
+  expect(outputOf(directory)).toBe('a b\n$HOME\nc\n');
+});

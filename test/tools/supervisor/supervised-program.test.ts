@@ -1,4 +1,4 @@
-import { statSync, writeFileSync } from 'node:fs';
+import { rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, expect, it, vi } from 'vitest';
 import type { ProgramOptions } from '../../../src/entries/supervisor.js';
@@ -99,4 +99,35 @@ it('a program needs a restart only for another key, and gets its stopMs at once'
   const { program } = started();
   const restarts = [...'aabb'].map((key) => program.assign({ key, version: '7', program: programOf({ stopMs: 13 }) }));
   expect([restarts, program.run!.stopMs]).toEqual([[false, false, true, false], 13]);
+});
+
+it.each([
+  ['none', null],
+  ['ended', { code: null, stopped: false }],
+] as const)('a run that the next agent finds as %s has the end %j', async (found, end) => {
+  const next = started().open();
+  vi.spyOn(Run, 'adopt').mockResolvedValue(found);
+  expect([await next.adopt('7'), next.run, next.lastEnd]).toMatchObject([found, null, end]);
+});
+
+it.each([
+  ['does not answer within 5000 ms', () => new Promise<never>(() => {})],
+  ['does not answer: ECONNREFUSED', () => Promise.reject(new Error('failed', { cause: { code: 'ECONNREFUSED' } }))],
+  ['must not have a user or a password', () => Promise.reject(new Error('hunter2'))],
+])('a program is asked once at a time, and is not ready if its URL %s', async (problem, answer) => {
+  const fetch = vi.spyOn(globalThis, 'fetch').mockImplementation(answer);
+  const { program, clock } = started({ ready: 'http://mock.invalid' });
+  program.look(100);
+  program.look(100);
+  await clock.run(5000);
+  expect(fetch.mock.calls).toMatchObject([['http://mock.invalid', { redirect: 'manual' }]]);
+  expect([program.look(100), program.says]).toEqual([false, `its ready URL ${problem}`]);
+});
+
+it('a program is not ready before it has a process, and ends even if its folder is gone', async () => {
+  const { program } = started();
+  Object.assign(program.run!, { id: null });
+  expect(program.look(100)).toBe(false);
+  rmSync(program.run!.directory, { recursive: true });
+  expect(await program.ended()).toMatchObject({ code: 3 });
 });

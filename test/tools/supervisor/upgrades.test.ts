@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import type { Measure } from '../../../src/entries/supervisor.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { checkRollout, type RolloutMember } from '../../../src/tools/supervisor/rollout/rollout.js';
@@ -116,4 +116,19 @@ it('a way back gives way to another version only when it is stuck, and keeps the
   expect(withAbort(back)).toBe(back);
   for (const to of ['2', '3']) expect(() => withRollout(back, to, { a: '2' }, false)).toThrow('is still running');
   expect(withRollout(back, '3', { a: '2', b: '2' }, true).rollout).toMatchObject({ to: '3', from: { a: '1', b: '2' } });
+});
+
+it.each([
+  [{ isFinished: true }, 0],
+  [{ isAway: true }, 0],
+  [{}, 1],
+])('the gate is asked about an upgraded member with %j %i times', async (facts, times) => {
+  const clock = new VirtualClock();
+  const gate = vi.fn((): Measure => 'good');
+  const record = withRollout({ versions: {}, rollout: null }, '2', { a: '1' }, false);
+  const usual = { isReady: true, isLeader: false, isFinished: false, isAway: false, ends: 0, group: '' };
+  const upgrades = new Upgrades(record, { rollout: checkRollout(), gate, gateMs: 1 }, clock, () => {});
+  upgrades.next([{ ...usual, name: 'a', version: '2', ...facts }]);
+  await clock.run(0);
+  expect(gate).toHaveBeenCalledTimes(times);
 });

@@ -31,3 +31,7 @@ it('compares dates by their time', () => {
   const differences = [4, 5, 6].map((ms) => findDifference(new Date(5), new Date(ms)));
   expect(differences).toEqual(['at .time: expected 5, saw 4', null, 'at .time: expected 5, saw 6']);
 });
+
+it('takes -0 for 0, and an undefined field for a missing one', () => {
+  expect(findDifference({ a: 0, b: undefined }, { a: -0 })).toBeNull();
+});

@@ -34,3 +34,20 @@ it('a heartbeat that was overtaken delays the detection of a crash', () => {
     detectionTimeMs: { value: (14 + 30 + 20 + 14) / 4 },
   });
 });
+
+it('all overtaken heartbeats that were sent before a crash delay its detection', () => {
+  expect(measured([1, 35, 38, 31], 0).detectionTimeMs.value).toBe((14 + 38 + 31 + 21) / 4);
+});
+
+it('a heartbeat at the deadline is no mistake', () => {
+  expect(measured([0, 13, 26, 30], 0)).toMatchObject({ mistakes: 0, mistakeDurationMs: { value: 0 } });
+});
+
+it('a suspicion begins no earlier than its heartbeat, and lasts while deadlines are in the past', () => {
+  const sentAt = Float64Array.of(0, 10, 20, 30);
+  const trace = { intervalMs: 10, sentAt, arrivedAt: sentAt.map((at) => at + 4) };
+  const measure = (deadline: number) =>
+    measureDetector({ heartbeat() {}, deadline: () => deadline } as never, trace, { warmUpHeartbeats: 0 });
+  expect(measure(1)).toMatchObject({ mistakes: 1, mistakeDurationMs: { value: 26 }, detectionTimeMs: { value: 1 } });
+  expect(() => measure(NaN)).toThrow('returns a time');
+});
