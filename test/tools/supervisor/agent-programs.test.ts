@@ -1,4 +1,5 @@
-import { existsSync, mkdirSync, readdirSync, statSync, writeFileSync } from 'node:fs';
+import fs, { existsSync, mkdirSync, readdirSync, statSync, writeFileSync } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { systemClock } from '../../../src/entries/core.js';
@@ -46,7 +47,12 @@ class Host {
       return run;
     });
     agents.onEnd(async () => this.#agent?.leave());
-    onTestFinished(() => void vi.restoreAllMocks());
+    vi.spyOn(fs, 'fsyncSync').mockReturnValue(); // it would take most of the time
+    syncBuiltinESMExports();
+    onTestFinished(() => {
+      vi.restoreAllMocks();
+      syncBuiltinESMExports();
+    });
   }
 
   async open(options: Partial<AgentOptions> = {}): Promise<Agent> {
