@@ -16,8 +16,12 @@ async function mockProcess() {
   const { stopOnSignals } = (await import(url.href)) as typeof Shutdown;
   const clock = new VirtualClock();
   const events = new EventEmitter();
-  for (const name of ['on', 'once', 'off', 'prependListener', 'listenerCount', 'rawListeners'] as const)
-    vi.spyOn(process, name).mockImplementation(events[name].bind(events) as never);
+  for (const name of ['on', 'once', 'off', 'prependListener', 'listenerCount', 'rawListeners'] as const) {
+    const real = process[name].bind(process);
+    // Node.js holds back the test runner's messages while it counts no listener for them.
+    const route = (...args: unknown[]) => Reflect.apply(args[0] === 'message' ? real : events[name], events, args);
+    vi.spyOn(process, name).mockImplementation(route as never);
+  }
   vi.spyOn(systemClock, 'after').mockImplementation((ms, callback) => clock.after(ms, callback));
   vi.spyOn(systemClock, 'now').mockImplementation(() => clock.now());
   vi.spyOn(systemClock, 'soon').mockImplementation(queueMicrotask);
