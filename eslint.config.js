@@ -175,7 +175,7 @@ export default defineConfig(
   {
     // Nodes say by a merged interface what `Emitter` has besides the class that it is by its type.
     files: [
-      'src/replication/{raft/node,consensus/leader-log/node,paxos/*/node,broadcast/causal-broadcast,merge/replica/replica,membership/membership}.ts',
+      'src/replication/{raft/node,consensus/leader-log/node/node,paxos/*/node,broadcast/causal-broadcast,merge/replica/replica,membership/membership}.ts',
       'src/services/transaction/commit/node.ts',
       'src/traffic/detector/heartbeats/heartbeats.ts',
     ],

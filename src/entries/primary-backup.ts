@@ -7,7 +7,7 @@
  */
 export type { Position } from '../replication/consensus/joining.js';
 export { configurationOf } from '../replication/consensus/leader-log/configuration.js';
-export type { Leadership } from '../replication/consensus/leader-log/node-leadership.js';
+export type { Leadership } from '../replication/consensus/leader-log/node/leadership.js';
 export { replay, replaySnapshot } from '../replication/consensus/leader-log/state.js';
 export { NotLeaderError } from '../replication/log/log-errors.js';
 export { AsyncPrimaryBackupNode } from '../services/primary-backup/async-node.js';

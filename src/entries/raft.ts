@@ -13,11 +13,11 @@ export { RaftNode, type RaftNodeEvents } from '../replication/raft/node.js';
 export type { LastSnapshot, SnapshotFailure } from '../replication/log/snapshot-taking.js';
 export type { RaftNodeStatus, RaftPeerStatus, RaftQueues } from '../replication/raft/node.js';
 export type { RaftNodeOptions } from '../replication/raft/node-options.js';
-export type { Leadership } from '../replication/consensus/leader-log/node-leadership.js';
-export type { LeaderLogEvents } from '../replication/consensus/leader-log/node.js';
-export type { LeaderLogNodeOptions } from '../replication/consensus/leader-log/node-options.js';
+export type { Leadership } from '../replication/consensus/leader-log/node/leadership.js';
+export type { LeaderLogEvents } from '../replication/consensus/leader-log/node/node.js';
+export type { LeaderLogNodeOptions } from '../replication/consensus/leader-log/node/options.js';
 export type {
   FollowerStatus,
   LeaderLogQueues,
   LeaderLogStatus,
-} from '../replication/consensus/leader-log/node-status.js';
+} from '../replication/consensus/leader-log/node/status.js';

@@ -6,7 +6,7 @@
  * @module zab
  */
 export { configurationOf } from '../replication/consensus/leader-log/configuration.js';
-export type { Leadership } from '../replication/consensus/leader-log/node-leadership.js';
+export type { Leadership } from '../replication/consensus/leader-log/node/leadership.js';
 export { replay, replaySnapshot } from '../replication/consensus/leader-log/state.js';
 export { NotLeaderError } from '../replication/log/log-errors.js';
 export { create, ZabMachine, type ZabOutput } from '../replication/zab/machine.js';

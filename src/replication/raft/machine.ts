@@ -1,3 +1,16 @@
+/*
+ * Where Raft is. This folder has the election, in `election.ts`. Raft shares all else with Zab and primary-backup, in
+ * `../consensus/leader-log`:
+ *
+ *   rules.ts               which rule handles each input; start here
+ *   replication.ts         the leader's side of AppendEntries, and the commit rule
+ *   following.ts           the follower's side of AppendEntries
+ *   snapshot-sending.ts    InstallSnapshot, with snapshot-receiving.ts
+ *   membership.ts          changes of members, by joint consensus
+ *   node/                  what runs the machine on a transport and a journal
+ *
+ * `docs/architecture.md` names the function for each rule of the paper.
+ */
 import type { LeaderLogCommand, LeaderLogOutput } from '../consensus/leader-log/commands.js';
 import type { LeaderLogRecord } from '../consensus/leader-log/entry.js';
 import { LeaderLogMachine } from '../consensus/leader-log/machine.js';

@@ -4,7 +4,7 @@ import {
   resolveLeaderLogNodeOptions,
   type LeaderLogNodeOptions,
   type ResolvedNodeOptions,
-} from '../consensus/leader-log/node-options.js';
+} from '../consensus/leader-log/node/options.js';
 import { LOG_NODE_KEYS, LOG_TUNING_KEYS } from '../log/log-options.js';
 import { resolveOptions, type RaftOptions, type ResolvedRaftOptions } from './options.js';
 

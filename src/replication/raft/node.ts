@@ -1,7 +1,7 @@
 import type { Emitter } from '../../io/driver/emitter.js';
-import type { ResolvedNodeOptions } from '../consensus/leader-log/node-options.js';
-import type { FollowerStatus, LeaderLogQueues, LeaderLogStatus } from '../consensus/leader-log/node-status.js';
-import { LeaderLogNode, type LeaderLogEvents, type NodeProtocol } from '../consensus/leader-log/node.js';
+import type { ResolvedNodeOptions } from '../consensus/leader-log/node/options.js';
+import type { FollowerStatus, LeaderLogQueues, LeaderLogStatus } from '../consensus/leader-log/node/status.js';
+import { LeaderLogNode, type LeaderLogEvents, type NodeProtocol } from '../consensus/leader-log/node/node.js';
 import { recover } from '../consensus/leader-log/recovery.js';
 import { RaftMachine } from './machine.js';
 import { resolveNodeOptions, type RaftNodeOptions } from './node-options.js';

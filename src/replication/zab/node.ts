@@ -4,9 +4,9 @@ import {
   resolveLeaderLogNodeOptions,
   type LeaderLogNodeOptions,
   type ResolvedNodeOptions,
-} from '../consensus/leader-log/node-options.js';
-import type { LeaderLogStatus } from '../consensus/leader-log/node-status.js';
-import { LeaderLogNode, type LeaderLogEvents } from '../consensus/leader-log/node.js';
+} from '../consensus/leader-log/node/options.js';
+import type { LeaderLogStatus } from '../consensus/leader-log/node/status.js';
+import { LeaderLogNode, type LeaderLogEvents } from '../consensus/leader-log/node/node.js';
 import { recover } from '../consensus/leader-log/recovery.js';
 import { LOG_NODE_KEYS, LOG_TUNING_KEYS } from '../log/log-options.js';
 import { ZabMachine } from './machine.js';

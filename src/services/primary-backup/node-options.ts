@@ -6,7 +6,7 @@ import {
   resolveLeaderLogNodeOptions,
   type LeaderLogNodeOptions,
   type ResolvedNodeOptions,
-} from '../../replication/consensus/leader-log/node-options.js';
+} from '../../replication/consensus/leader-log/node/options.js';
 import { LOG_NODE_KEYS } from '../../replication/log/log-options.js';
 import { checkKey } from '../coordination/checks.js';
 import type { CoordinationStore } from '../coordination/store.js';

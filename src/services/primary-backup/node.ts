@@ -9,8 +9,8 @@ import { checkCallOptions, type CallOptions } from '../../io/requests/call-optio
 import type { Position } from '../../replication/consensus/joining.js';
 import type { LeaderLogCommand } from '../../replication/consensus/leader-log/commands.js';
 import { termAt } from '../../replication/consensus/leader-log/log.js';
-import type { LeaderLogStatus } from '../../replication/consensus/leader-log/node-status.js';
-import { LeaderLogNode, type LeaderLogEvents } from '../../replication/consensus/leader-log/node.js';
+import type { LeaderLogStatus } from '../../replication/consensus/leader-log/node/status.js';
+import { LeaderLogNode, type LeaderLogEvents } from '../../replication/consensus/leader-log/node/node.js';
 import { recover } from '../../replication/consensus/leader-log/recovery.js';
 import type { ChangeMembersOptions, MembershipRequest } from '../../replication/log/replicated-log.js';
 import { quorumBy } from './in-sync.js';

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { VirtualClock } from '../../../src/entries/testing.js';
-import { Leaderships } from '../../../src/replication/consensus/leader-log/node-leadership.js';
+import { Leaderships } from '../../../src/replication/consensus/leader-log/node/leadership.js';
 
 function setUp(settle = () => Promise.resolve()) {
   const state = { role: 'leader', currentTerm: 3 };

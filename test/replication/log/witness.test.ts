@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import { initialState } from '../../../src/entries/raft.js';
 import { Witness } from '../../../src/replication/log/witness.js';
-import { evidenceOf } from '../../../src/replication/consensus/leader-log/node-evidence.js';
+import { evidenceOf } from '../../../src/replication/consensus/leader-log/node/evidence.js';
 import { replaySnapshot } from '../../../src/replication/consensus/leader-log/state.js';
 import { configurationOf } from '../../../src/replication/consensus/leader-log/configuration.js';
 import { Server } from '../raft/script.js';

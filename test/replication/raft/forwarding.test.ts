@@ -5,8 +5,8 @@ import type { Channel, ChannelListener } from '../../../src/entries/core.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import { Forwarding } from '../../../src/replication/consensus/leader-log/forwarding.js';
-import { HeldCallers } from '../../../src/replication/consensus/leader-log/node-held-callers.js';
-import type { ResolvedNodeOptions } from '../../../src/replication/consensus/leader-log/node-options.js';
+import { HeldCallers } from '../../../src/replication/consensus/leader-log/node/held-callers.js';
+import type { ResolvedNodeOptions } from '../../../src/replication/consensus/leader-log/node/options.js';
 import { NotLeaderError } from '../../../src/replication/log/log-errors.js';
 
 it('a proposal that comes again is known among the last 16384, and forgotten in the end', () => {

@@ -177,7 +177,7 @@ export const lineMutants: readonly Mutant[] = [
   {
     name: 'a node whose journal is over goes on when that shows at a snapshot of the leader',
     suite: 'test/replication/raft/snapshot-transfers.test.ts',
-    file: 'replication/consensus/leader-log/node-snapshots.ts',
+    file: 'replication/consensus/leader-log/node/snapshots.ts',
     find: '        this.#host.installFailed(error);\n',
     replace: '',
   },

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { Channel, NodeId, Transport } from '../../../src/entries/core.js';
 import type { RaftCommand } from '../../../src/entries/raft.js';
 import type { LeaderLogMessage } from '../../../src/replication/consensus/leader-log/messages.js';
-import { DroppedMessages } from '../../../src/replication/consensus/leader-log/node-drops.js';
+import { DroppedMessages } from '../../../src/replication/consensus/leader-log/node/drops.js';
 import { intercept } from '../../io/requests/intercept.js';
 import { line, many, startCluster, write } from './node-cluster.js';
 

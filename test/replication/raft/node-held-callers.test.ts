@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { VirtualClock } from '../../../src/entries/testing.js';
-import { HeldCallers } from '../../../src/replication/consensus/leader-log/node-held-callers.js';
+import { HeldCallers } from '../../../src/replication/consensus/leader-log/node/held-callers.js';
 import { CountingClock } from '../../io/driver/counting-clock.js';
 
 function stage() {

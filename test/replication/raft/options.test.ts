@@ -4,7 +4,7 @@ import { create, initialState, type RaftNodeOptions, type RaftOptions } from '..
 import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import { resolveNodeOptions } from '../../../src/replication/raft/node-options.js';
-import type { ResolvedNodeOptions } from '../../../src/replication/consensus/leader-log/node-options.js';
+import type { ResolvedNodeOptions } from '../../../src/replication/consensus/leader-log/node/options.js';
 import { resolveOptions } from '../../../src/replication/raft/options.js';
 import { Notebook } from './node-cluster.js';
 

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import { CheckpointReader, withHeader } from '../../../src/replication/consensus/leader-log/checkpoints.js';
-import type { ResolvedNodeOptions } from '../../../src/replication/consensus/leader-log/node-options.js';
-import { SnapshotTransfers } from '../../../src/replication/consensus/leader-log/node-snapshots.js';
+import type { ResolvedNodeOptions } from '../../../src/replication/consensus/leader-log/node/options.js';
+import { SnapshotTransfers } from '../../../src/replication/consensus/leader-log/node/snapshots.js';
 import { snapshotHeader } from '../../../src/replication/consensus/leader-log/record-codec.js';
 import { configurationOf } from './script.js';
 

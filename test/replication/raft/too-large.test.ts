@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { NodeId } from '../../../src/entries/core.js';
-import { machineStatus } from '../../../src/replication/consensus/leader-log/node-status.js';
+import { machineStatus } from '../../../src/replication/consensus/leader-log/node/status.js';
 import { Group, Server, type ServerOptions, type Taken } from './script.js';
 
 /** What the host says after a message of the leader did not fit. */

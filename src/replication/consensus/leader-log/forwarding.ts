@@ -5,8 +5,8 @@ import type { CallOptions } from '../../../io/requests/call-options.js';
 import { openRequests, RequestError, type Requests } from '../../../io/requests/request.js';
 import type { RequestContext } from '../../../io/requests/serve.js';
 import { NotLeaderError } from '../../log/log-errors.js';
-import type { HeldCallers } from './node-held-callers.js';
-import type { ResolvedNodeOptions } from './node-options.js';
+import type { HeldCallers } from './node/held-callers.js';
+import type { ResolvedNodeOptions } from './node/options.js';
 
 /** What {@link Forwarding} needs of its node, on behalf of other servers. */
 export interface ForwardingHost {

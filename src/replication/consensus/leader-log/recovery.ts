@@ -6,7 +6,7 @@ import { introductionsNeeded } from './admission.js';
 import { configurationOf } from './configuration.js';
 import type { Identity, LeaderLogRecord } from './entry.js';
 import { jump } from './jump.js';
-import type { ResolvedNodeOptions } from './node-options.js';
+import type { ResolvedNodeOptions } from './node/options.js';
 import type { ProtocolName } from './protocol.js';
 import { decodeRecord, encodeRecords, protocolOf, snapshotHeader } from './record-codec.js';
 import { inconsistent, replay, replaySnapshot, type LeaderLogState } from './state.js';

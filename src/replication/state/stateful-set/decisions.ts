@@ -1,5 +1,5 @@
 import type { NodeId } from '../../../base/core/node-id.js';
-import type { FollowerStatus } from '../../consensus/leader-log/node-status.js';
+import type { FollowerStatus } from '../../consensus/leader-log/node/status.js';
 import { firstPods, isFounder, isMeantToVote, ordinalOf, type PodSet } from './set.js';
 import { clusterOf, type Founding, type Volume } from './volume.js';
 

@@ -1,5 +1,5 @@
 import { isQuorateError } from '../../../base/core/errors.js';
-import type { LeaderLogNode } from '../../consensus/leader-log/node.js';
+import type { LeaderLogNode } from '../../consensus/leader-log/node/node.js';
 import type { Step } from './decisions.js';
 import { addressOf, type PodSet } from './set.js';
 

@@ -1,6 +1,6 @@
 import type { HistogramStatus } from '../../../base/core/histogram.js';
 import type { PeerStatus, Transport } from '../../../base/core/transport.js';
-import type { LeaderLogStatus } from '../../../replication/consensus/leader-log/node-status.js';
+import type { LeaderLogStatus } from '../../../replication/consensus/leader-log/node/status.js';
 import type { MultiPaxosNodeStatus } from '../../../replication/paxos/multi-paxos/node-status.js';
 import type { RaftNodeStatus } from '../../../replication/raft/node.js';
 import type { SessionMachineStatus } from '../../../replication/sessions/with-sessions.js';

@@ -1,7 +1,7 @@
-import { CheckpointReader, IncomingSnapshot } from './checkpoints.js';
-import type { LeaderLogCommand, LeaderLogOutput } from './commands.js';
-import type { Configuration } from './entry.js';
-import type { ResolvedNodeOptions } from './node-options.js';
+import { CheckpointReader, IncomingSnapshot } from '../checkpoints.js';
+import type { LeaderLogCommand, LeaderLogOutput } from '../commands.js';
+import type { Configuration } from '../entry.js';
+import type { ResolvedNodeOptions } from './options.js';
 
 /** What {@link SnapshotTransfers} need of their node. */
 export interface SnapshotHost {

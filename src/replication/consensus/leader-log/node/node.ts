@@ -1,40 +1,40 @@
-import { copyBytes } from '../../../base/core/bytes.js';
-import { ClosedError } from '../../../base/core/errors.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { checkSignal, watchLimit, whileHeld } from '../../../base/waiting/index.js';
-import { Emitter, type NodeEmitter } from '../../../io/driver/emitter.js';
-import { tell } from '../../../io/driver/node-events.js';
-import { checkCallOptions, type CallOptions } from '../../../io/requests/call-options.js';
-import { precedesJoining, type Position } from '../joining.js';
-import { silentSuccessorError } from '../../log/log-errors.js';
-import { LogHost } from '../../log/log-host.js';
-import { NewVoters } from '../../log/new-voters.js';
-import type { ProtocolMembers } from '../../log/member-changes.js';
-import type { ProtocolStanding } from '../../log/problems.js';
-import type { ReadyOptions } from '../../log/ready.js';
+import { copyBytes } from '../../../../base/core/bytes.js';
+import { ClosedError } from '../../../../base/core/errors.js';
+import type { NodeId } from '../../../../base/core/node-id.js';
+import { checkSignal, watchLimit, whileHeld } from '../../../../base/waiting/index.js';
+import { Emitter, type NodeEmitter } from '../../../../io/driver/emitter.js';
+import { tell } from '../../../../io/driver/node-events.js';
+import { checkCallOptions, type CallOptions } from '../../../../io/requests/call-options.js';
+import { precedesJoining, type Position } from '../../joining.js';
+import { silentSuccessorError } from '../../../log/log-errors.js';
+import { LogHost } from '../../../log/log-host.js';
+import { NewVoters } from '../../../log/new-voters.js';
+import type { ProtocolMembers } from '../../../log/member-changes.js';
+import type { ProtocolStanding } from '../../../log/problems.js';
+import type { ReadyOptions } from '../../../log/ready.js';
 import type {
   ChangeMembersOptions,
   LogNodeEvents,
   MembershipRequest,
   ReplicatedLog,
-} from '../../log/replicated-log.js';
-import type { Steward } from '../../log/steward.js';
-import type { LeaderLogCommand, LeaderLogOutput } from './commands.js';
-import { memberIdsIn, membersIn } from './configuration.js';
-import type { Configuration, Entry, Member } from './entry.js';
-import { Forwarding } from './forwarding.js';
-import { termAt } from './log.js';
-import type { LeaderLogMachine } from './machine.js';
-import { DroppedMessages } from './node-drops.js';
-import { handOver } from './node-handover.js';
-import { hostOptionsOf, type Host, type HostOptions } from './node-host.js';
-import { Leaderships, type Leadership } from './node-leadership.js';
-import { HeldCallers } from './node-held-callers.js';
-import type { ResolvedNodeOptions } from './node-options.js';
-import { SnapshotTransfers } from './node-snapshots.js';
-import { machineStatus, standing, type LeaderLogStatus } from './node-status.js';
-import { snapshotHeader } from './record-codec.js';
-import { configurationAt, currentConfiguration, type ConfigurationAt, type LeaderLogState } from './state.js';
+} from '../../../log/replicated-log.js';
+import type { Steward } from '../../../log/steward.js';
+import type { LeaderLogCommand, LeaderLogOutput } from '../commands.js';
+import { memberIdsIn, membersIn } from '../configuration.js';
+import type { Configuration, Entry, Member } from '../entry.js';
+import { Forwarding } from '../forwarding.js';
+import { termAt } from '../log.js';
+import type { LeaderLogMachine } from '../machine.js';
+import { DroppedMessages } from './drops.js';
+import { handOver } from './handover.js';
+import { hostOptionsOf, type Host, type HostOptions } from './host.js';
+import { Leaderships, type Leadership } from './leadership.js';
+import { HeldCallers } from './held-callers.js';
+import type { ResolvedNodeOptions } from './options.js';
+import { SnapshotTransfers } from './snapshots.js';
+import { machineStatus, standing, type LeaderLogStatus } from './status.js';
+import { snapshotHeader } from '../record-codec.js';
+import { configurationAt, currentConfiguration, type ConfigurationAt, type LeaderLogState } from '../state.js';
 
 /** The events of a node, with the arguments of their listeners. */
 export interface LeaderLogEvents<Role extends string = string> extends LogNodeEvents {

@@ -1,8 +1,8 @@
-import type { Confirmed, Evidence } from '../../log/witness.js';
-import { memberIdsIn } from './configuration.js';
-import { termAt } from './log.js';
-import type { LeaderLogMessage } from './messages.js';
-import { configurationIndex, currentConfiguration, type LeaderLogState } from './state.js';
+import type { Confirmed, Evidence } from '../../../log/witness.js';
+import { memberIdsIn } from '../configuration.js';
+import { termAt } from '../log.js';
+import type { LeaderLogMessage } from '../messages.js';
+import { configurationIndex, currentConfiguration, type LeaderLogState } from '../state.js';
 
 /** What the messages of a log prove of journals that have lost entries. */
 export function evidenceOf(state: LeaderLogState): Evidence<LeaderLogMessage> {

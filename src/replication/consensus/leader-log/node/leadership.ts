@@ -1,11 +1,11 @@
-import type { Clock } from '../../../base/core/clock.js';
-import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
-import { checkSignal, withAnySignal } from '../../../base/waiting/index.js';
-import { isRoutine } from '../../../io/driver/node-events.js';
-import type { CallOptions } from '../../../io/requests/call-options.js';
-import { openCall, type OpenCall } from '../../../io/requests/open-calls.js';
-import type { LeaderLogCommand } from './commands.js';
-import type { LeaderLogState } from './state.js';
+import type { Clock } from '../../../../base/core/clock.js';
+import { isQuorateError, QuorateError } from '../../../../base/core/errors.js';
+import { checkSignal, withAnySignal } from '../../../../base/waiting/index.js';
+import { isRoutine } from '../../../../io/driver/node-events.js';
+import type { CallOptions } from '../../../../io/requests/call-options.js';
+import { openCall, type OpenCall } from '../../../../io/requests/open-calls.js';
+import type { LeaderLogCommand } from '../commands.js';
+import type { LeaderLogState } from '../state.js';
 
 /**
  * One turn of a node as the primary, returned by `lead`. The log gets a prefix of the updates sent in this turn, in

@@ -1,8 +1,8 @@
-import { isQuorateError } from '../../../base/core/errors.js';
-import type { CallOptions } from '../../../io/requests/call-options.js';
-import type { Host } from './node-host.js';
-import type { ResolvedLeaderLogOptions } from './options.js';
-import type { LeaderLogState } from './state.js';
+import { isQuorateError } from '../../../../base/core/errors.js';
+import type { CallOptions } from '../../../../io/requests/call-options.js';
+import type { Host } from './host.js';
+import type { ResolvedLeaderLogOptions } from '../options.js';
+import type { LeaderLogState } from '../state.js';
 
 /** A leader that is being stopped. */
 export interface Stopping<Result> {

@@ -1,8 +1,8 @@
-import type { NodeId } from '../../../base/core/node-id.js';
-import type { Channel } from '../../../base/core/transport.js';
-import { maxPayloadBytes } from '../../../io/driver/group.js';
-import type { LeaderLogCommand } from './commands.js';
-import type { LeaderLogMessage } from './messages.js';
+import type { NodeId } from '../../../../base/core/node-id.js';
+import type { Channel } from '../../../../base/core/transport.js';
+import { maxPayloadBytes } from '../../../../io/driver/group.js';
+import type { LeaderLogCommand } from '../commands.js';
+import type { LeaderLogMessage } from '../messages.js';
 
 type Report = 'unreachable' | 'snapshotFailed';
 

@@ -1,11 +1,11 @@
-import { checkBoolean } from '../../../base/core/options.js';
-import { systemSeed } from '../../../base/core/system.js';
-import type { Channel } from '../../../base/core/transport.js';
-import { checkFits, maxPayloadBytes } from '../../../io/driver/group.js';
-import { resolveLogNodeOptions, type LogNodeOptions, type ResolvedLogNodeOptions } from '../../log/log-options.js';
-import { leaderLogCodec } from './message-codec.js';
-import type { ProtocolName } from './protocol.js';
-import type { LeaderLogOptions, ResolvedLeaderLogOptions } from './options.js';
+import { checkBoolean } from '../../../../base/core/options.js';
+import { systemSeed } from '../../../../base/core/system.js';
+import type { Channel } from '../../../../base/core/transport.js';
+import { checkFits, maxPayloadBytes } from '../../../../io/driver/group.js';
+import { resolveLogNodeOptions, type LogNodeOptions, type ResolvedLogNodeOptions } from '../../../log/log-options.js';
+import { leaderLogCodec } from '../message-codec.js';
+import type { ProtocolName } from '../protocol.js';
+import type { LeaderLogOptions, ResolvedLeaderLogOptions } from '../options.js';
 
 /** The options that the nodes of Raft, Zab and primary-backup share, besides those of their machines. */
 export interface LeaderLogNodeOptions<Result = unknown> extends LogNodeOptions<Result> {

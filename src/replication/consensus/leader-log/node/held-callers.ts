@@ -1,7 +1,7 @@
-import type { Cancel, Clock } from '../../../base/core/clock.js';
-import { checkSignal } from '../../../base/waiting/index.js';
-import type { CallOptions } from '../../../io/requests/call-options.js';
-import { openCall, type OpenCall } from '../../../io/requests/open-calls.js';
+import type { Cancel, Clock } from '../../../../base/core/clock.js';
+import { checkSignal } from '../../../../base/waiting/index.js';
+import type { CallOptions } from '../../../../io/requests/call-options.js';
+import { openCall, type OpenCall } from '../../../../io/requests/open-calls.js';
 
 /** What {@link HeldCallers} are made with. */
 export interface HeldCallersOptions {

@@ -1,12 +1,12 @@
-import type { NodeId } from '../../../base/core/node-id.js';
-import { isQuorum } from '../../../base/quorum/decide.js';
-import type { HostStatus } from '../../log/log-host.js';
-import type { ProtocolStanding } from '../../log/problems.js';
-import type { LogNodeStatus } from '../../log/replicated-log.js';
-import { introductionsNeeded } from './admission.js';
-import { isJoint, memberIdsIn, membersIn, quorumIn, voterIdsIn } from './configuration.js';
-import { currentConfiguration, type PeerState, type LeaderLogState } from './state.js';
-import { lackedBy } from './too-large.js';
+import type { NodeId } from '../../../../base/core/node-id.js';
+import { isQuorum } from '../../../../base/quorum/decide.js';
+import type { HostStatus } from '../../../log/log-host.js';
+import type { ProtocolStanding } from '../../../log/problems.js';
+import type { LogNodeStatus } from '../../../log/replicated-log.js';
+import { introductionsNeeded } from '../admission.js';
+import { isJoint, memberIdsIn, membersIn, quorumIn, voterIdsIn } from '../configuration.js';
+import { currentConfiguration, type PeerState, type LeaderLogState } from '../state.js';
+import { lackedBy } from '../too-large.js';
 
 /** The status of a node at the time of the call. Plain data, suitable for a status page or metrics. */
 export interface LeaderLogStatus<Role extends string = string> extends LogNodeStatus {

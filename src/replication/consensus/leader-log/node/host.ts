@@ -1,18 +1,18 @@
-import type { LogHost, LogHostOptions } from '../../log/log-host.js';
-import { commitRoleOf } from '../../log/commit-notices.js';
-import { roundNumber } from '../../log/round-trips.js';
-import { payloadBytes } from '../entry-size.js';
-import type { LeaderLogCommand, LeaderLogOutput } from './commands.js';
-import { membersIn } from './configuration.js';
-import type { Entry, LeaderLogRecord } from './entry.js';
-import { isNew } from './log.js';
-import { canReach } from './membership.js';
-import type { LeaderLogMessage } from './messages.js';
-import { evidenceOf } from './node-evidence.js';
-import type { ResolvedNodeOptions } from './node-options.js';
-import { decodeEntry, encodeRecords } from './record-codec.js';
-import { isSendingSnapshot } from './snapshot-sending.js';
-import { currentConfiguration, type LeaderLogState } from './state.js';
+import type { LogHost, LogHostOptions } from '../../../log/log-host.js';
+import { commitRoleOf } from '../../../log/commit-notices.js';
+import { roundNumber } from '../../../log/round-trips.js';
+import { payloadBytes } from '../../entry-size.js';
+import type { LeaderLogCommand, LeaderLogOutput } from '../commands.js';
+import { membersIn } from '../configuration.js';
+import type { Entry, LeaderLogRecord } from '../entry.js';
+import { isNew } from '../log.js';
+import { canReach } from '../membership.js';
+import type { LeaderLogMessage } from '../messages.js';
+import { evidenceOf } from './evidence.js';
+import type { ResolvedNodeOptions } from './options.js';
+import { decodeEntry, encodeRecords } from '../record-codec.js';
+import { isSendingSnapshot } from '../snapshot-sending.js';
+import { currentConfiguration, type LeaderLogState } from '../state.js';
 
 /** The {@link LogHost} of a node. */
 export type Host<Result> = LogHost<
