@@ -12,7 +12,7 @@ export default {
         'examples/seats/{serve,page/page}.ts',
         'test/**/*.test.ts',
         'test/{orms,frameworks}/install.ts',
-        'test/house/tables/*.ts',
+        'test/house/{tables,mistakes}/*.ts',
         'test/commands/*.ts',
         'test/browser/page.ts',
         'test/loader/*.js',

@@ -1,4 +1,5 @@
 import { InvalidOptionError } from '../../base/core/errors.js';
+import { isPromise } from '../../base/core/returned.js';
 
 /** @throws InvalidOptionError */
 export function checkStateMachine(stateMachine: unknown): void {
@@ -10,11 +11,6 @@ export function checkStateMachine(stateMachine: unknown): void {
 export function checkMethods(option: string, value: unknown, methods: readonly string[], allowed: string): void {
   const given = Object(value) as Readonly<Record<string, unknown>>;
   if (methods.every((method) => typeof given[method] === 'function')) return;
-  const remedy = typeof given.then === 'function' ? '; this is a promise: await it' : '';
+  const remedy = isPromise(value) ? '; this is a promise: await it' : '';
   throw new InvalidOptionError(option, value, allowed + remedy);
-}
-
-/** Whether a value is a promise, also one of another library or realm, which `instanceof` does not recognise. */
-export function isPromise(value: unknown): value is PromiseLike<unknown> {
-  return typeof value === 'object' && value !== null && 'then' in value && typeof value.then === 'function';
 }

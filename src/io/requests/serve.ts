@@ -4,7 +4,7 @@ import type { NodeId } from '../../base/core/node-id.js';
 import { retryAfterOf } from '../../base/core/reason.js';
 import type { Report } from '../../base/core/report.js';
 import type { DropReason } from '../../base/core/transport.js';
-import { isPromise } from '../driver/check-methods.js';
+import { isPromise } from '../../base/core/returned.js';
 import type { Envelope, ErrorEnvelope, RequestEnvelope } from './request-envelope.js';
 import { ServedRequests, type Requester } from './served-requests.js';
 import { trace, traced, type TracedService } from './traced.js';

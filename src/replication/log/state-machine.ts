@@ -1,6 +1,6 @@
 import { isBytes } from '../../base/core/bytes.js';
 import { describeValue, QuorateError } from '../../base/core/errors.js';
-import { isPromise } from '../../io/driver/check-methods.js';
+import { isPromise } from '../../base/core/returned.js';
 
 /** A committed command, as a {@link StateMachine} gets it. */
 export interface CommittedCommand {

@@ -3,7 +3,7 @@ import { isQuorateError, QuorateError } from '../../base/core/errors.js';
 import type { Journal } from '../../base/core/journal.js';
 import type { Transport } from '../../base/core/transport.js';
 import { WakeablePause, whileHeld, withLimit } from '../../base/waiting/index.js';
-import { isPromise } from '../../io/driver/check-methods.js';
+import { isPromise } from '../../base/core/returned.js';
 import type { ChannelRequests, Requests } from '../../io/requests/request.js';
 import { NotReadyError, READY_TIMEOUT_MS, type ReadyOptions } from '../log/ready.js';
 import { LeaderNews } from '../sessions/leader-news.js';

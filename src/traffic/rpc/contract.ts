@@ -9,7 +9,7 @@ import {
   type SchemaResult,
   type StandardSchema,
 } from '../../base/core/standard-schema.js';
-import { isPromise } from '../../io/driver/check-methods.js';
+import { isPromise } from '../../base/core/returned.js';
 import { RequestError } from '../../io/requests/request.js';
 import type { CallCodec } from './codecs.js';
 

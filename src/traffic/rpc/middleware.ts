@@ -1,6 +1,6 @@
 import { tell } from '../../base/core/call-listener.js';
 import { isQuorateError } from '../../base/core/errors.js';
-import { isPromise } from '../../io/driver/check-methods.js';
+import { isPromise } from '../../base/core/returned.js';
 import type { Metadata } from './metadata.js';
 
 /** The part of a call that both client and server middleware can see. */

@@ -1,7 +1,7 @@
 import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
 import { checkOptions } from '../../base/core/options.js';
 import { onAbort } from '../../base/waiting/index.js';
-import { isPromise } from '../../io/driver/check-methods.js';
+import { isPromise } from '../../base/core/returned.js';
 import { RequestError } from '../../io/requests/request.js';
 import { ServedCall, type CallContext } from './call-context.js';
 import { COMMON_CODECS, JSON_TYPE, PROTOBUF_TYPE, type CallCodec, type MethodCodecs } from './codecs.js';

@@ -6,7 +6,7 @@ import { reporter, type LogOptions, type Report } from '../../base/core/report.j
 import { checkClock } from '../../base/core/system.js';
 import type { Transport } from '../../base/core/transport.js';
 import { deferred, waitAtMost, type Deferred } from '../../base/waiting/index.js';
-import { isPromise } from '../../io/driver/check-methods.js';
+import { isPromise } from '../../base/core/returned.js';
 import { RequestError } from '../../io/requests/request.js';
 import type { RequestContext } from '../../io/requests/serve.js';
 import { ServedCall, Signals, type ArrivedCall, type CallContext, type Deliver } from './call-context.js';

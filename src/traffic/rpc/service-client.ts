@@ -1,7 +1,7 @@
 import { ClosedError, InvalidOptionError } from '../../base/core/errors.js';
 import { checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { checkSignal, deferred, withAnySignal } from '../../base/waiting/index.js';
-import { isPromise } from '../../io/driver/check-methods.js';
+import { isPromise } from '../../base/core/returned.js';
 import {
   checkedItems,
   checkValue,

@@ -6,7 +6,7 @@ import { InvalidOptionError, isQuorateError, type QuorateError } from '../../../
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { reporter, type LogOptions } from '../../../base/core/report.js';
 import { deferred, Interruptible, withLimit } from '../../../base/waiting/index.js';
-import { isPromise } from '../../../io/driver/check-methods.js';
+import { isPromise } from '../../../base/core/returned.js';
 import { RequestError } from '../../../io/requests/request.js';
 import type { Deliver, ServedStreams } from '../call-context.js';
 import { COMMON_CODECS, decodeValue, JSON_TYPE, unsupported, type MethodCodecs } from '../codecs.js';

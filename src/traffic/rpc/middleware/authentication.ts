@@ -1,5 +1,5 @@
 import { isQuorateError } from '../../../base/core/errors.js';
-import { isPromise } from '../../../io/driver/check-methods.js';
+import { isPromise } from '../../../base/core/returned.js';
 import { RequestError } from '../../../io/requests/request.js';
 import type { CallContext } from '../call-context.js';
 import type { Handler } from '../middleware.js';
