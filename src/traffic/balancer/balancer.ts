@@ -1,4 +1,7 @@
-import { QuorateError } from '../../base/core/errors.js';
+import { describeValue, QuorateError } from '../../base/core/errors.js';
+import { isPlain } from '../../base/core/is-plain.js';
+import { warnOnce } from '../../base/core/report.js';
+import { isPromise } from '../../base/core/returned.js';
 import type { WaitOptions } from '../resilience/policy.js';
 
 /**
@@ -67,7 +70,7 @@ export interface Lease {
   readonly node: string;
   /**
    * Tells the balancer that the request has ended. Call it after success, failure or cancellation. Further calls do
-   * nothing.
+   * nothing. An error in place of the result counts as `failed`, and an `AbortError` as `aborted`.
    */
   readonly done: (result?: RequestResult) => void;
 }
@@ -112,14 +115,33 @@ export class NoNodeError extends QuorateError {
 /** A list of servers, each a name (weight 1) or a name with a weight: `['a', ['b', 2]]`. */
 export type Nodes = Iterable<string | readonly [node: string, weight: number]>;
 
-/** A lease whose end is heard of, once, after the balancer that gave it. */
+/**
+ * Reads what a program passed to `done`. It never throws, since `done` is called in `finally` blocks and listeners.
+ * An unclear value gets a warning and blames no server: `false` may mean "not ok" as well as "not failed".
+ */
+export function readResult(given: unknown): RequestResult | undefined {
+  if (given === undefined || given === null) return undefined;
+  if (typeof given === 'object') {
+    const { failed, aborted, name, stack } = given as Readonly<Record<string, unknown>>;
+    if (('failed' in given || 'aborted' in given) && !isPromise(failed))
+      return { failed: Boolean(failed), aborted: Boolean(aborted) };
+    const isError = given instanceof Error || typeof stack === 'string'; // the second is for other realms
+    if (isError) return name === 'AbortError' ? { aborted: true } : { failed: true };
+    if (isPlain(given) && Object.keys(given).length === 0) return undefined;
+  }
+  const remedy = 'call done() after a success, and done({ failed: true }) after a failure';
+  warnOnce('done', 'invalid-option', () => `done() got ${describeValue(given)} and counts no failure; ${remedy}`);
+  return undefined;
+}
+
+/** Wraps a lease. The first `done` goes to that lease, and then to `ended`, as {@link readResult} reads it. */
 export function heardLease(lease: Lease, ended: (result: RequestResult | undefined) => void): Lease {
   let open = true;
   const done = (result?: RequestResult): void => {
     if (!open) return;
     open = false;
     lease.done(result);
-    ended(result);
+    ended(readResult(result));
   };
   return { node: lease.node, done };
 }

@@ -1,6 +1,6 @@
 import { checkNumber, checkOptions } from '../../base/core/options.js';
 import { systemNow, systemRandom } from '../../base/core/system.js';
-import type { Lease, RequestResult } from './balancer.js';
+import { readResult, type Lease, type RequestResult } from './balancer.js';
 import { checkFunction } from './checks.js';
 import { CountedMember } from './members.js';
 import { TwoChoices } from './power-of-two-choices.js';
@@ -79,7 +79,7 @@ function timedLease(member: LatencyMember, learner: Learner): Lease {
     const ended = open;
     open = undefined;
     ended.ended();
-    if (ended.order === order) learner.requestEnded(ended, began, result); // else the node has come anew
+    if (ended.order === order) learner.requestEnded(ended, began, readResult(result)); // else it was added again
   };
   return { node: member.node, done };
 }
