@@ -1,3 +1,5 @@
+import { createDecoder, encoder } from '../core/utf8.js';
+
 /** From here on the decoder of the platform is faster than a loop. */
 const PLATFORM_BYTES = 24;
 
@@ -15,9 +17,7 @@ const SURROGATE_LEAD = 0xed;
 const KEY_SLOTS = 256;
 const MAX_KEY_BYTES = 24;
 
-const platform = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
-
-const encoder = new TextEncoder();
+const platform = /* @__PURE__ */ createDecoder({ fatal: true, ignoreBOM: true });
 
 /** Writes a text as UTF-8, which takes three bytes for each unit at most, and returns how many it took. */
 export function encodeText(text: string, bytes: Uint8Array, start: number): number {

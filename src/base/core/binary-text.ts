@@ -1,5 +1,4 @@
-const encoder = new TextEncoder();
-const decoder = new TextDecoder();
+import { decoder, encoder } from './utf8.js';
 
 /** How many arguments a call may have on all engines. */
 const CHUNK = 8192;

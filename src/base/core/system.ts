@@ -1,6 +1,7 @@
 import type { Clock } from './clock.js';
 import { InvalidOptionError } from './errors.js';
 import { parseWaitMs } from './reason.js';
+import { encoder } from './utf8.js';
 
 /**
  * The real clock. Works in Node.js, browsers and workers. Delays above 2^31 - 1 ms, which platforms treat as zero, are
@@ -55,7 +56,7 @@ export function systemLabel(): string {
 
 /** SHA-256 of a text, in base64, by the platform. */
 export async function sha256(text: string): Promise<string> {
-  const digest = await crypto.subtle.digest('SHA-256', new TextEncoder().encode(text));
+  const digest = await crypto.subtle.digest('SHA-256', encoder.encode(text));
   return btoa(String.fromCharCode(...new Uint8Array(digest)));
 }
 

@@ -2,6 +2,7 @@ import library from 'murmurhash3js-revisited';
 import { isBytes } from '../core/bytes.js';
 import { InvalidOptionError } from '../core/errors.js';
 import { checkFunction } from '../core/options.js';
+import { encoder } from '../core/utf8.js';
 
 const murmur = library as typeof library & { inputValidation: boolean };
 
@@ -35,7 +36,6 @@ export function bitsOf(hash: number): number {
 }
 
 const BUFFER_BYTES = 1024;
-const encoder = new TextEncoder();
 const buffer = new Uint8Array(BUFFER_BYTES);
 /** By length, the view of that many bytes of the buffer, made once: `subarray` allocates. */
 const views: Uint8Array[] = [];

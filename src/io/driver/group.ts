@@ -3,6 +3,7 @@ import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import { systemSeed } from '../../base/core/system.js';
 import type { Channel } from '../../base/core/transport.js';
+import { encoder } from '../../base/core/utf8.js';
 
 const GROUP_NAME = /^[\x21-\x7e]{1,64}$/;
 
@@ -43,7 +44,7 @@ export function notOwn(member: NodeId): QuorateError {
 }
 
 function checksumOf(member: NodeId): string {
-  return hex(crc32(new TextEncoder().encode(member)));
+  return hex(crc32(encoder.encode(member)));
 }
 
 function hex(word: number): string {

@@ -1,3 +1,4 @@
+import { createDecoder, encoder } from '../../base/core/utf8.js';
 import type { SqlDialect } from './database.js';
 import type { DriverQuery, Row } from './query.js';
 import { statement } from './statement.js';
@@ -50,9 +51,8 @@ export function inParts<Item>(items: readonly Item[]): (readonly Item[])[] {
   return Array.from({ length: Math.ceil(items.length / size) }, (_, at) => items.slice(at * size, (at + 1) * size));
 }
 
-const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
+const decoder = /* @__PURE__ */ createDecoder({ ignoreBOM: true });
 
-const encoder = new TextEncoder();
 const DIGITS = encoder.encode('0123456789abcdef');
 
 function hexOf(text: string): string {

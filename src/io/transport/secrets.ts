@@ -1,5 +1,6 @@
 import { isBytes } from '../../base/core/bytes.js';
 import { InvalidOptionError } from '../../base/core/errors.js';
+import { encoder } from '../../base/core/utf8.js';
 
 /** The shortest secret: 128 bits, beyond what can be tried out, if it is random. */
 const MIN_BYTES = 16;
@@ -38,7 +39,7 @@ export function checkSecrets(option: unknown, max = 4): [Uint8Array<ArrayBuffer>
 
 /** A copy of the bytes of one secret. @throws InvalidOptionError, which never repeats it */
 export function checkSecret(secret: unknown): Uint8Array<ArrayBuffer> {
-  const bytes = typeof secret === 'string' ? new TextEncoder().encode(secret) : secret;
+  const bytes = typeof secret === 'string' ? encoder.encode(secret) : secret;
   if (isBytes(bytes) && bytes.length >= MIN_BYTES) return new Uint8Array(bytes);
   const given = isBytes(bytes) ? `${bytes.length} bytes long` : `of type ${typeof secret}`;
   const allowed = `a string or bytes, at least ${MIN_BYTES} bytes long: use 32 random bytes`;

@@ -1,3 +1,5 @@
+import { createDecoder, encoder } from '../../base/core/utf8.js';
+
 /**
  * A key with its value and revision. `JSON.stringify` writes `key`, `text` and `revision`, the revision as a string.
  */
@@ -11,10 +13,8 @@ export interface Entry {
   readonly bytes: Uint8Array;
 }
 
-/** Texts as UTF-8. */
-export const encoder = new TextEncoder();
 /** Keeps a byte order mark: it belongs to the key or value. */
-export const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
+export const decoder = /* @__PURE__ */ createDecoder({ ignoreBOM: true });
 
 /**
  * The {@link Entry} that an engine returns. It does not copy the bytes, so do not change them afterwards.

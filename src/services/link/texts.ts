@@ -1,5 +1,6 @@
 import { isWellFormed } from '../../base/codec/utf8.js';
 import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
+import { encoder } from '../../base/core/utf8.js';
 import { toJsonText } from '../../traffic/rpc/json.js';
 
 /** The longest id or key that every engine holds. */
@@ -7,7 +8,7 @@ const MAX_NAME_BYTES = 255;
 
 /** The length of a text in UTF-8. */
 export function byteLength(text: string): number {
-  return /^[\0-\x7f]*$/.test(text) ? text.length : new TextEncoder().encode(text).length;
+  return /^[\0-\x7f]*$/.test(text) ? text.length : encoder.encode(text).length;
 }
 
 /** @throws InvalidOptionError */

@@ -1,4 +1,5 @@
 import type { Clock } from '../../base/core/clock.js';
+import { encoder } from '../../base/core/utf8.js';
 import { onAbort } from '../../base/waiting/index.js';
 import type { EventLog, InspectedEvent } from './events.js';
 
@@ -45,7 +46,6 @@ export class EventStreams {
 
   /** Returns what ends the stream. */
   #write(controller: ReadableStreamDefaultController<Uint8Array>, lastId: number, signal: AbortSignal): () => void {
-    const encoder = new TextEncoder();
     const write = (text: string): void => {
       controller.enqueue(encoder.encode(text));
       if (controller.desiredSize! <= 0) end();

@@ -1,6 +1,7 @@
 import { readBody } from '../../base/core/body.js';
 import { meaningOf } from '../../base/core/error-meaning.js';
 import { isQuorateError, QuorateError } from '../../base/core/errors.js';
+import { decoder } from '../../base/core/utf8.js';
 import { checkSite, hostOf } from '../../traffic/http/other-sites.js';
 import type { Api } from './api.js';
 import type { EventStreams } from './event-streams.js';
@@ -138,7 +139,7 @@ async function readWrite(request: Request): Promise<string> {
   if (!/^application\/json\s*(;|$)/i.test(headers.get('content-type') ?? '')) {
     throw new QuorateError('not-json', 'send the arguments as JSON, with Content-Type: application/json');
   }
-  return new TextDecoder().decode(await readBody(body, MAX_BODY_BYTES, 'send only the arguments of the command'));
+  return decoder.decode(await readBody(body, MAX_BODY_BYTES, 'send only the arguments of the command'));
 }
 
 function isProbe(path: string): boolean {

@@ -1,4 +1,5 @@
 import { InvalidOptionError } from '../../base/core/errors.js';
+import { encoder } from '../../base/core/utf8.js';
 
 /**
  * The bearer tokens that grant access: one token that everyone shares, or an object that maps the names of people and
@@ -49,7 +50,7 @@ export class Tokens {
   async #isSame(token: string, given: string): Promise<boolean> {
     const { subtle } = crypto;
     const key = await (this.#key ??= newKey());
-    const bytes = (text: string): Uint8Array<ArrayBuffer> => new TextEncoder().encode(text);
+    const bytes = (text: string): Uint8Array<ArrayBuffer> => encoder.encode(text);
     return subtle.verify('HMAC', key, await subtle.sign('HMAC', key, bytes(token)), bytes(given));
   }
 }

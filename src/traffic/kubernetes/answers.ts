@@ -1,5 +1,6 @@
 import { Gathered } from '../../base/core/body.js';
 import { MalformedError, QuorateError } from '../../base/core/errors.js';
+import { decoder } from '../../base/core/utf8.js';
 import { describeCall, type ApiCall } from './calls.js';
 
 /** A JSON object from the server, of which nothing is checked yet. */
@@ -44,7 +45,7 @@ function gather(call: ApiCall, gathered: Gathered, piece: Uint8Array, maxBytes: 
 }
 
 function takeText(gathered: Gathered): string {
-  return new TextDecoder().decode(gathered.take());
+  return decoder.decode(gathered.take());
 }
 
 /** `undefined` if the text is not JSON. */

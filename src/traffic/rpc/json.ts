@@ -3,16 +3,17 @@ import { isBytes } from '../../base/core/bytes.js';
 import type { Codec } from '../../base/core/codec.js';
 import { MalformedError } from '../../base/core/errors.js';
 import { warnOnce } from '../../base/core/report.js';
+import { createDecoder, decoder, encoder } from '../../base/core/utf8.js';
 
 /**
  * The JSON of calls. It refuses bytes, maps, sets and bigints. Other values that JSON lacks, such as `NaN`, are written as
  * `JSON.stringify` does, with a warning. Objects go through their `toJSON`, and lose their methods.
  */
 export const json: Codec = {
-  encode: (value) => new TextEncoder().encode(stringify(value, warnOfChange)),
+  encode: (value) => encoder.encode(stringify(value, warnOfChange)),
   decode(bytes) {
     try {
-      return JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(bytes)) as unknown;
+      return JSON.parse(createDecoder({ fatal: true }).decode(bytes)) as unknown;
     } catch (cause) {
       throw new MalformedError('the value is not JSON', { cause });
     }
@@ -26,7 +27,7 @@ const TOKENS = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 export const exactJson: Codec = {
   encode: (value) => json.encode(value),
   decode(bytes) {
-    const [value, text] = [json.decode(bytes), new TextDecoder().decode(bytes)];
+    const [value, text] = [json.decode(bytes), decoder.decode(bytes)];
     if (!/\d{16}/.test(text)) return value;
     for (const [token] of text.matchAll(TOKENS)) {
       const isRounded = /^-?\d{16,20}$/.test(token) && BigInt(Number(token)) !== BigInt(token);

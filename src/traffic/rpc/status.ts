@@ -2,6 +2,7 @@ import { isBytes } from '../../base/core/bytes.js';
 import { meaningOf } from '../../base/core/error-meaning.js';
 import type { QuorateError } from '../../base/core/errors.js';
 import { parseWaitMs, retryAfterOf } from '../../base/core/reason.js';
+import { decoder } from '../../base/core/utf8.js';
 import { RequestError } from '../../io/requests/request.js';
 import { json } from './json.js';
 import { messageCodec } from './protobuf/messages.js';
@@ -127,7 +128,7 @@ function writeDetails(details: unknown, maxBytes: number): WrittenDetails {
   }
   const bytes = unlessThrown(() => json.encode(details));
   if (bytes === undefined || bytes.length > maxBytes) return { messages: [], isLeftOut: true };
-  return { text: new TextDecoder().decode(bytes), messages: [] };
+  return { text: decoder.decode(bytes), messages: [] };
 }
 
 function isDetail(detail: unknown): detail is StatusDetail {

@@ -1,4 +1,5 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
+import { encoder } from '../../../base/core/utf8.js';
 import { checkSecrets, otherForms } from '../secrets.js';
 
 /** The side of a connection that a proof is for. A proof for one side is not valid for the other. */
@@ -59,7 +60,7 @@ export function createProver(option: Secret | readonly Secret[] | undefined): Pr
 
 /** The label, then each hello behind its length: no two transcripts have the same bytes. */
 function signedBytes(role: Role, { dialer, acceptor }: Transcript): Uint8Array<ArrayBuffer> {
-  const label = new TextEncoder().encode(`quorate handshake 1 ${role}\0`);
+  const label = encoder.encode(`quorate handshake 1 ${role}\0`);
   const bytes = new Uint8Array(label.length + 8 + dialer.length + acceptor.length);
   const view = new DataView(bytes.buffer);
   bytes.set(label);

@@ -1,6 +1,7 @@
 import { FEATURES } from '../../../base/core/features.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { DropReason, PeerStatus } from '../../../base/core/transport.js';
+import { encoder } from '../../../base/core/utf8.js';
 import { ConnectionRefusedError, type RefusalReason } from '../stream/refusal.js';
 import { encodeHello, findMismatch, parseHello, PROTOCOL_VERSION, type Hello } from './hello.js';
 import { openPort, type MessagePortLike, type OpenPort } from './message-port.js';
@@ -98,7 +99,7 @@ export class PortConnection {
   /** Gives the port up because of what came out of it, and tells the other side why. */
   refuse(reason: RefusalReason, detail: string, cause?: unknown): void {
     if (this.#ended) return;
-    this.#port.post(packetOf(PacketKind.refused, new TextEncoder().encode(reason)));
+    this.#port.post(packetOf(PacketKind.refused, encoder.encode(reason)));
     this.#end(new ConnectionRefusedError(reason, this.peer, detail, cause));
   }
 

@@ -1,4 +1,5 @@
-import { decoder, encoder } from '../entry.js';
+import { encoder } from '../../../base/core/utf8.js';
+import { decoder } from '../entry.js';
 
 const SLASH = 0x2f;
 const PLAIN = /[\w-]/;

@@ -1,8 +1,8 @@
 import { readBody } from '../../../base/core/body.js';
 import { isQuorateError } from '../../../base/core/errors.js';
 import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { decoder, encoder } from '../../../base/core/utf8.js';
 import { linkAbort } from '../../../base/waiting/index.js';
-import { encoder } from '../entry.js';
 import type { CoordinationStore } from '../store.js';
 import type { Answer } from './answers.js';
 import { EtcdCalls, type UnaryCall } from './calls.js';
@@ -56,7 +56,7 @@ async function answer(calls: EtcdCalls, request: Request, stopping: AbortSignal 
   if (request.method !== 'POST') return Response.json({ error: 'Method Not Allowed', code: 12 }, { status: 501 });
   const call = paths[path];
   if (call === undefined && !STREAMS.includes(path)) return notFound('POST', path);
-  const text = new TextDecoder().decode(await readBody(request.body, MAX_BODY_BYTES, 'send less at once'));
+  const text = decoder.decode(await readBody(request.body, MAX_BODY_BYTES, 'send less at once'));
   const objects = parseObjects(text);
   const { signal } = request;
   if (call !== undefined) return Response.json(toJson(await calls[call](objects[0] ?? new JsonFields({}), signal)));

@@ -1,5 +1,6 @@
 import { fromBase64, toBase64 } from '../../../base/core/binary-text.js';
-import { decoder, encoder, StoredEntry } from '../entry.js';
+import { encoder } from '../../../base/core/utf8.js';
+import { decoder, StoredEntry } from '../entry.js';
 import type { KeyValue } from './answers.js';
 
 /** Some keys, as etcd says it: from the first one to the one after the last. */

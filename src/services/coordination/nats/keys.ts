@@ -1,4 +1,5 @@
-import { decoder, encoder } from '../entry.js';
+import { encoder } from '../../../base/core/utf8.js';
+import { decoder } from '../entry.js';
 /** What a part of a subject may have without being encoded. */
 const PLAIN = /^[\w-]$/;
 

@@ -1,7 +1,8 @@
 import type * as Transport from '@nats-io/transport-node';
 import { isBytes } from '../../../base/core/bytes.js';
 import { InvalidOptionError } from '../../../base/core/errors.js';
-import { decoder, encoder } from '../entry.js';
+import { encoder } from '../../../base/core/utf8.js';
+import { decoder } from '../entry.js';
 import type { NatsOptions } from './connect.js';
 
 /** Who connects, as the client takes it. */

@@ -1,6 +1,7 @@
 import type { Clock } from '../../../base/core/clock.js';
+import { encoder } from '../../../base/core/utf8.js';
 import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../engine.js';
-import { encoder, StoredEntry, type Entry } from '../entry.js';
+import { StoredEntry, type Entry } from '../entry.js';
 import { requireWritten } from '../errors.js';
 import { rangeOf, type KeyRange } from '../key-range.js';
 import { Lookout } from '../lookout.js';

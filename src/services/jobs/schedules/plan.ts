@@ -1,6 +1,7 @@
 /** What becomes of a stored schedule. Pure: the same for a queue and for a store. */
 import { crc32 } from '../../../base/core/crc32.js';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
+import { encoder } from '../../../base/core/utf8.js';
 import { whenOf, type Definition } from './definition.js';
 import { FORMAT, readRecord, type ScheduleRecord } from './record.js';
 import { timingOf, type Timing } from './timing.js';
@@ -68,7 +69,7 @@ function dueAfter(slot: number, { definition, since }: ScheduleRecord, now: numb
 }
 
 function checksumOf(definition: Definition): number {
-  return crc32(new TextEncoder().encode(JSON.stringify(definition)));
+  return crc32(encoder.encode(JSON.stringify(definition)));
 }
 
 function firstOf(definition: Definition, now: number): number {

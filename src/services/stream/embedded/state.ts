@@ -1,4 +1,5 @@
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
+import { decoder } from '../../../base/core/utf8.js';
 import { bytesOf, hashKey32 } from '../../../base/hashing/key.js';
 import * as Seam from '../engine.js';
 import type { Disk } from './disk.js';
@@ -190,7 +191,7 @@ export class StreamsState {
 
   #refusal(info: Seam.StreamInfo, part: Part, { maxKeys }: Stamp): QuorateError | undefined {
     const { partition, expected, bytes } = part;
-    const textOf = ({ key, keyEnd }: SentRecord): string => new TextDecoder().decode(bytes.subarray(key, keyEnd));
+    const textOf = ({ key, keyEnd }: SentRecord): string => decoder.decode(bytes.subarray(key, keyEnd));
     const newKeys = new Set<string>();
     let counted = 0;
     for (const record of part.records) {

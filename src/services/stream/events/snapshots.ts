@@ -2,6 +2,7 @@ import { crc32 } from '../../../base/core/crc32.js';
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { reporter, type Report } from '../../../base/core/report.js';
+import { encoder } from '../../../base/core/utf8.js';
 import { withAnySignal, withLimit } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import type { CoordinationStore } from '../../coordination/store.js';
@@ -202,7 +203,7 @@ export class Snapshots {
 }
 
 function checksumOf(text: string): number {
-  return crc32(new TextEncoder().encode(text));
+  return crc32(encoder.encode(text));
 }
 
 function checkSnapshotOptions(options: SnapshotOptions): Required<SnapshotOptions> {

@@ -1,4 +1,5 @@
 import { toBase64 } from '../../../base/core/binary-text.js';
+import { createDecoder } from '../../../base/core/utf8.js';
 import { bytesOf, hashKey128 } from '../../../base/hashing/key.js';
 import type { NewRecord, StoredRecord, StreamInfo } from '../engine.js';
 import type { KafkaMessage, KafkaProducer } from './client.js';
@@ -8,7 +9,7 @@ type OutgoingMessage = Parameters<KafkaProducer['send']>[0]['messages'][number];
 const ID_HEADER = 'quorate-id';
 const MAX_LABEL_BYTES = 255;
 
-const decoder = /* @__PURE__ */ new TextDecoder('utf-8', { ignoreBOM: true });
+const decoder = /* @__PURE__ */ createDecoder({ ignoreBOM: true });
 
 /** MurmurHash2 with the seed of Kafka's Java client, as a signed integer. */
 export function murmur2(bytes: Uint8Array): number {

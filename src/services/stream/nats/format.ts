@@ -1,4 +1,5 @@
-import { decoder, encoder } from '../../coordination/entry.js';
+import { encoder } from '../../../base/core/utf8.js';
+import { decoder } from '../../coordination/entry.js';
 import { decodeKey } from '../../coordination/nats/keys.js';
 import { MAX_RECORDS, type NewRecord, type StoredRecord } from '../engine.js';
 

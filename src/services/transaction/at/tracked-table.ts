@@ -1,4 +1,5 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
+import { encoder } from '../../../base/core/utf8.js';
 import type { Query } from '../../../io/sql/query.js';
 import type { CatalogColumn, Column, Dialect, TrackedTable } from './dialect.js';
 import { quoted, type TableName } from './names.js';
@@ -28,7 +29,7 @@ export async function describeTable(dialect: Dialect, query: Query, name: TableN
     .filter(({ isGenerated, isKey }) => isKey || !isGenerated)
     .map((column): Column => {
       const { label } = column;
-      const length = dialect.name === 'postgres' ? new TextEncoder().encode(label).length : label.length;
+      const length = dialect.name === 'postgres' ? encoder.encode(label).length : label.length;
       if (length > MAX_COLUMN_LENGTH) {
         const allowed = `a table whose columns have names of at most ${MAX_COLUMN_LENGTH} characters; ${label} is longer`;
         throw new InvalidOptionError('table', name.text, allowed);

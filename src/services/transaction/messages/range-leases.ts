@@ -1,4 +1,5 @@
 import { crc32 } from '../../../base/core/crc32.js';
+import { encoder } from '../../../base/core/utf8.js';
 import { writeAlone } from '../../../io/sql/autocommit.js';
 import type { Database } from '../../../io/sql/database.js';
 import type { Query, Row } from '../../../io/sql/query.js';
@@ -204,8 +205,6 @@ const RANGES = 16;
 
 /** The names of the ranges in the table. */
 const NAMES = /* @__PURE__ */ Array.from({ length: RANGES }, (_, range) => `range ${range}`);
-
-const encoder = new TextEncoder();
 
 /** The range of a key: the same in all processes and versions. */
 export function rangeOf(key: string): number {

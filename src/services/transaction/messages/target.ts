@@ -1,6 +1,7 @@
 import { crc32 } from '../../../base/core/crc32.js';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { warn, type LogOptions } from '../../../base/core/report.js';
+import { encoder } from '../../../base/core/utf8.js';
 import type { Database } from '../../../io/sql/database.js';
 import type { MessageTable } from './message-table.js';
 
@@ -52,7 +53,7 @@ function fitted(name: string): string {
 }
 
 function checksumOf(text: string): string {
-  return crc32(new TextEncoder().encode(text)).toString(16);
+  return crc32(encoder.encode(text)).toString(16);
 }
 
 const REMEDY =

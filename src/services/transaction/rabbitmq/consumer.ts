@@ -10,6 +10,7 @@ import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../..
 import { causesOf, reasonOf } from '../../../base/core/reason.js';
 import { reporter, type LogOptions, type Report } from '../../../base/core/report.js';
 import { systemClock } from '../../../base/core/system.js';
+import { createDecoder } from '../../../base/core/utf8.js';
 import {
   backOffMs,
   holdProcess,
@@ -298,7 +299,7 @@ function read({ content, properties: { messageId, headers } }: AmqpMessage): Rec
     return {
       id: checkName('messageId', messageId as string),
       key: textOf(headers?.[KEY_HEADER]) ?? null,
-      body: JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(content)),
+      body: JSON.parse(createDecoder({ fatal: true }).decode(content)),
       traceparent: textOf(headers?.['traceparent']),
     };
   } catch (cause) {

@@ -1,6 +1,7 @@
 import type { Clock } from '../../../base/core/clock.js';
 import { ClosedError, InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { reasonOf } from '../../../base/core/reason.js';
+import { encoder } from '../../../base/core/utf8.js';
 import { onAbort, waitAtMost, withLimit } from '../../../base/waiting/index.js';
 import type { AmqpChannel, AmqpConnection, ConnectAmqp } from './amqp.js';
 
@@ -15,7 +16,7 @@ const CLOSE_MS = 2000;
 
 /** Checks the name of a queue or an exchange, or a routing key. @throws InvalidOptionError */
 export function checkAmqpName(option: string, name: unknown, minBytes = 1): string {
-  const bytes = typeof name === 'string' ? new TextEncoder().encode(name).length : -1;
+  const bytes = typeof name === 'string' ? encoder.encode(name).length : -1;
   if (bytes >= minBytes && bytes <= 255) return name as string;
   throw new InvalidOptionError(option, name, `a text of ${minBytes} to 255 bytes`);
 }

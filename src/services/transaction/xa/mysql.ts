@@ -1,6 +1,7 @@
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { causesOf } from '../../../base/core/reason.js';
 import { warn } from '../../../base/core/report.js';
+import { decoder } from '../../../base/core/utf8.js';
 import { withAutocommit } from '../../../io/sql/autocommit.js';
 import { fullReasonOf, preparedFaultOf } from '../../../io/sql/errors.js';
 import type { Query, Row } from '../../../io/sql/query.js';
@@ -132,7 +133,7 @@ async function ageOf(query: Query, table: string, { transaction, branch }: Branc
 
 function parse({ formatID, gtrid_length, data }: Row): BranchId | null {
   if (![OWN_FORMAT, DEFAULT_FORMAT].includes(Number(formatID))) return null;
-  const text = data instanceof Uint8Array ? new TextDecoder().decode(data) : String(data);
+  const text = data instanceof Uint8Array ? decoder.decode(data) : String(data);
   const [, coordinator, branch] = /^([\w-]{16,36}):([^:]+)$/.exec(text.slice(Number(gtrid_length))) ?? [];
   if (coordinator === undefined) return null; // other programs use the default format too
   return { coordinator, transaction: decode(text.slice(0, Number(gtrid_length))), branch: decode(branch!) };

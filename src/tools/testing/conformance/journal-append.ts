@@ -1,4 +1,5 @@
 import type { JournalRecord } from '../../../base/core/journal.js';
+import { encoder } from '../../../base/core/utf8.js';
 import { holds, rejects, same, type ConformanceCase } from './case.js';
 import { entries, entry, loose, replayed, shown, source, text, type JournalTest } from './journal-bench.js';
 
@@ -61,7 +62,7 @@ function content(test: JournalTest): ConformanceCase[] {
       same('the data', [read[0]?.data, read[1]?.data.length], [data, 0]);
     }),
     test('takes views of larger memory for what they show', async (journal, bench) => {
-      const memory = new TextEncoder().encode('before-inside-behind');
+      const memory = encoder.encode('before-inside-behind');
       await journal.append([{ group: 'g', index: 1, data: memory.subarray(7, 13) }]);
       same('the entries read', shown(await (await bench.reopen()).read('g', 1, 1)), ['g1:inside']);
     }),

@@ -1,4 +1,5 @@
 import type { Journal, JournalRecord, ReplayItem } from '../../../base/core/journal.js';
+import { decoder, encoder } from '../../../base/core/utf8.js';
 import { holds, type ConformanceCase } from './case.js';
 
 /** How {@link journalCases} makes journals. */
@@ -84,7 +85,7 @@ export type JournalTest = (
 
 /** An entry; its data says what it is unless given. */
 export function entry(group: string, index: number, data = `${group}${index}`): JournalRecord {
-  return { group, index, data: new TextEncoder().encode(data) };
+  return { group, index, data: encoder.encode(data) };
 }
 
 /** Entries with these indexes. */
@@ -94,12 +95,12 @@ export function entries(group: string, from: number, to: number, data?: string):
 
 /** A record that is no entry. */
 export function loose(group: string, data: string): JournalRecord {
-  return { group, index: 0, data: new TextEncoder().encode(data) };
+  return { group, index: 0, data: encoder.encode(data) };
 }
 
 /** A source of chunks. */
 export async function* source(...chunks: readonly string[]): AsyncIterable<Uint8Array> {
-  for (const chunk of chunks) yield new TextEncoder().encode(chunk);
+  for (const chunk of chunks) yield encoder.encode(chunk);
 }
 
 /** A source that gives some chunks and then throws. */
@@ -141,5 +142,5 @@ export function shown(records: readonly JournalRecord[]): string[] {
 
 /** Bytes as a text. */
 export function text(data: Uint8Array = new Uint8Array()): string {
-  return new TextDecoder().decode(data);
+  return decoder.decode(data);
 }

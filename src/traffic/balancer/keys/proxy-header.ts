@@ -1,4 +1,5 @@
 import { MalformedError } from '../../../base/core/errors.js';
+import { decoder } from '../../../base/core/utf8.js';
 import { canonicalIp } from '../../../base/id/ip.js';
 
 /** One end of a connection: an address in canonical form and a port, or the path of a UNIX socket. */
@@ -117,7 +118,7 @@ function groups(bytes: Uint8Array): string {
 function unixEndpoint(bytes: Uint8Array): ProxyEndpoint {
   const zero = bytes.indexOf(0, 1);
   const used = bytes.subarray(0, zero === -1 ? bytes.length : zero);
-  return { path: used[0] === 0 && used.length === 1 ? '' : new TextDecoder().decode(used) };
+  return { path: used[0] === 0 && used.length === 1 ? '' : decoder.decode(used) };
 }
 
 function malformed(what: string): MalformedError {

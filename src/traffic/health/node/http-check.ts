@@ -11,6 +11,7 @@ import {
   checkTlsKeys,
 } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
+import { decoder } from '../../../base/core/utf8.js';
 import { isOfBackground } from '../../../base/waiting/index.js';
 import type { HealthCheck } from '../health-checks.js';
 import { HealthCheckError, targetOf } from './checks.js';
@@ -171,5 +172,5 @@ async function beginningOf(response: IncomingMessage, maxBytes: number): Promise
     length += chunk.length;
     if (length >= maxBytes) break;
   }
-  return new TextDecoder().decode(Buffer.concat(chunks).subarray(0, maxBytes)); // without a byte-order mark
+  return decoder.decode(Buffer.concat(chunks).subarray(0, maxBytes)); // without a byte-order mark
 }

@@ -3,6 +3,7 @@ import { describeValue, InvalidOptionError } from '../../../base/core/errors.js'
 import { checkNumber } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { warn } from '../../../base/core/report.js';
+import { encoder } from '../../../base/core/utf8.js';
 import type { RateRule } from '../limits/algorithm.js';
 import { escaped, isValidName, prefixOf, VALID_NAME, type Charge, type LimitStore } from './limit-store.js';
 import type { RedisRateLimiterOptions } from './redis-rate-limiter.js';
@@ -95,7 +96,7 @@ export class RedisStore implements LimitStore {
       throw new InvalidOptionError('redis', redis, 'a Redis client with eval, such as an ioredis client');
     if (typeof keyPrefix !== 'string') throw new InvalidOptionError('keyPrefix', keyPrefix, 'a string');
     this.#redis = redis;
-    this.#checksum = crc32(new TextEncoder().encode(prefixOf(rule)));
+    this.#checksum = crc32(encoder.encode(prefixOf(rule)));
     this.#isVerbatim = options.keyPrefix !== undefined && name === undefined;
     this.#layout = options.keyPrefix === undefined && name === undefined ? 'both' : 'own';
     this.#isSplit = options.batchSize === 1;

@@ -1,4 +1,5 @@
 import type { Codec } from '../../../base/core/codec.js';
+import { encoder } from '../../../base/core/utf8.js';
 import { DELIMITED, malformed, VARINT, WireReader } from './wire-reader.js';
 
 /** The types that the library's own messages need. An enum is an `int32`. */
@@ -31,8 +32,6 @@ export function messageCodec<Value extends object>(fields: Fields): MessageCodec
     decode: (bytes) => read(fields, new WireReader(bytes)) as Value,
   };
 }
-
-const encoder = /* @__PURE__ */ new TextEncoder();
 
 type Values = Record<string, unknown>;
 

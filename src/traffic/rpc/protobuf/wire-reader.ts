@@ -1,4 +1,5 @@
 import { MalformedError } from '../../../base/core/errors.js';
+import { createDecoder } from '../../../base/core/utf8.js';
 
 /** The wire types of Protobuf. */
 export const [VARINT, FIXED_64, DELIMITED, GROUP, FIXED_32] = [0, 1, 2, 3, 5];
@@ -7,7 +8,7 @@ const END_OF_GROUP = 4;
 /** As deep as the parsers of Google go. */
 export const MAX_DEPTH = 100;
 
-const decoder = /* @__PURE__ */ new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
+const decoder = /* @__PURE__ */ createDecoder({ fatal: true, ignoreBOM: true });
 
 /** Reads the parts of a Protobuf message, one after another. Each method throws a `MalformedError` if its part is not there. */
 export class WireReader {

@@ -1,5 +1,6 @@
 import { QuorateError } from '../../../../base/core/errors.js';
 import { systemRandom } from '../../../../base/core/system.js';
+import { encoder } from '../../../../base/core/utf8.js';
 import { retryTemporary } from '../../../../base/waiting/index.js';
 import { TRANSACTIONAL_ENGINE } from '../../../../io/sql/create.js';
 import { faultOf, LOCKED_BY_BRANCH } from '../../../../io/sql/errors.js';
@@ -30,7 +31,7 @@ const ask = (query: Query, text: string, ...values: unknown[]) =>
 
 /** A text that means the same in each `sql_mode` and character set. */
 function literal(text: string): string {
-  const bytes = Array.from(new TextEncoder().encode(text), (byte) => byte.toString(16).padStart(2, '0'));
+  const bytes = Array.from(encoder.encode(text), (byte) => byte.toString(16).padStart(2, '0'));
   return `_utf8mb4 x'${bytes.join('')}'`;
 }
 

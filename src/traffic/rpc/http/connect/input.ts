@@ -1,6 +1,7 @@
 import { fromBase64 } from '../../../../base/core/binary-text.js';
 import { readBody } from '../../../../base/core/body.js';
 import { isQuorateError, MalformedError } from '../../../../base/core/errors.js';
+import { encoder } from '../../../../base/core/utf8.js';
 import { COMPRESSED, EnvelopeReader, tooLarge, type Envelope } from '../../envelopes.js';
 import { isGzip } from '../../standard-calls.js';
 import { bodyIsGone, bodyOf, BodyReader, hasLength } from '../bodies.js';
@@ -33,7 +34,7 @@ function messageIn(query: URLSearchParams): Uint8Array {
   if (query.get('base64') !== '1') {
     // It stands for each byte that is not UTF-8.
     if (text.includes('\uFFFD')) throw new MalformedError('the parameter message is not text; send it with base64=1');
-    return new TextEncoder().encode(text);
+    return encoder.encode(text);
   }
   try {
     return fromBase64(text.replaceAll('-', '+').replaceAll('_', '/'));

@@ -1,0 +1,60 @@
+/**
+ * Text to UTF-8 and back. Uses `TextEncoder` and `TextDecoder`. Where these are missing, as in jsdom, it uses the
+ * percent-encoding of URIs, which is UTF-8 too: slow, but little code in every bundle.
+ */
+
+/** The part of `TextEncoder` that we use. A lone surrogate becomes U+FFFD. */
+interface Utf8Encoder {
+  encode(text: string): Uint8Array<ArrayBuffer>;
+  /** `target` must have room for the whole text. */
+  encodeInto(text: string, target: Uint8Array): { readonly written: number };
+}
+
+/** The part of `TextDecoder` that we use. */
+interface Utf8Decoder {
+  decode(bytes?: Uint8Array): string;
+}
+
+/** Encodes text. */
+export const encoder: Utf8Encoder = /* @__PURE__ */ createEncoder();
+
+/** Decodes documents: drops a byte-order mark, and replaces invalid bytes with U+FFFD. */
+export const decoder: Utf8Decoder = /* @__PURE__ */ createDecoder({});
+
+function createEncoder(): Utf8Encoder {
+  if (typeof TextEncoder === 'function') return new TextEncoder();
+  return {
+    encode(text) {
+      const parts = encodeURIComponent(text.replace(/\p{Cs}/gu, '\uFFFD')).match(/%..|./g) ?? [];
+      return Uint8Array.from(parts, (part) => (part.length > 1 ? parseInt(part.slice(1), 16) : part.charCodeAt(0)));
+    },
+    encodeInto(text, target) {
+      const bytes = this.encode(text);
+      target.set(bytes);
+      return { written: bytes.length };
+    },
+  };
+}
+
+/** The two, three or four percent-encoded bytes of a character, or any single byte. */
+const CHARACTER = /%[cd].%[89ab].|%e.(?:%[89ab].){1,2}|%f.(?:%[89ab].){1,3}|%../g;
+
+/** With `fatal`, the decoder throws for invalid bytes. With `ignoreBOM`, it keeps a byte-order mark as text. */
+export function createDecoder({ fatal = false, ignoreBOM = false }): Utf8Decoder {
+  if (typeof TextDecoder === 'function') return new TextDecoder('utf-8', { fatal, ignoreBOM });
+  return {
+    decode(bytes = new Uint8Array()) {
+      const escaped = Array.from(bytes, (byte) => `%${byte.toString(16).padStart(2, '0')}`).join('');
+      const text = fatal ? decodeURIComponent(escaped) : escaped.replace(CHARACTER, decodeOrReplace);
+      return ignoreBOM ? text : text.replace(/^\uFEFF/, '');
+    },
+  };
+}
+
+function decodeOrReplace(escaped: string): string {
+  try {
+    return decodeURIComponent(escaped);
+  } catch {
+    return '\uFFFD';
+  }
+}
