@@ -302,3 +302,15 @@ it('a state with a negative bucket is refused', () => {
   const state = { algorithm: 'anchor', buckets: 3, nodes: ['a', 'b'], removed: [-1] };
   expect(() => checkBucketState(state, 'anchor')).toThrow('a removed bucket does not exist');
 });
+
+it.each([
+  ['MementoHash', (nodes: string[]) => new MementoHash(nodes)],
+  ['AnchorHash', (nodes: string[]) => new AnchorHash(nodes, { capacity: 8 })],
+])('a saved state of %s does not change with the hash', (_, make) => {
+  const hash = make(['a', 'b', 'c', 'd']);
+  hash.remove('b');
+  const state = hash.toJSON();
+  const copy = structuredClone(state);
+  hash.remove('a');
+  expect(state).toEqual(copy);
+});

@@ -184,4 +184,11 @@ export const hashingMutants: readonly Mutant[] = [
     find: 'this.#L[this.#W[count]!] = count;',
     replace: 'this.#L[this.#W[count]!] = bucket;',
   },
+  {
+    name: 'a saved state of MementoHash changes with the hash',
+    suite: 'test/base/hashing/buckets.test.ts',
+    file: 'base/hashing/memento.ts',
+    find: 'const removed = [...this.#removed];',
+    replace: 'const removed = this.#removed;',
+  },
 ];

@@ -165,4 +165,11 @@ export const replicasMutants: readonly Mutant[] = [
     find: 'isOrdered || first === 1',
     replace: 'true',
   },
+  {
+    name: 'a slow primary of an old timeline is chosen',
+    suite: 'test/services/replicas/primary.test.ts',
+    file: 'services/replicas/primary.ts',
+    find: 'answering : newest.filter(isSlow)',
+    replace: 'answering : writable.filter(isSlow)',
+  },
 ];

@@ -107,4 +107,11 @@ export const testingMutants: readonly Mutant[] = [
     find: "byte.toString(16).padStart(2, '0')",
     replace: 'byte.toString(16)',
   },
+  {
+    name: 'the kit demands an exact maxJobs of the wrong engines',
+    suite: 'test/tools/testing/conformance/job-races.test.ts',
+    file: 'tools/testing/conformance/job-races.ts',
+    find: 'waiting === 3 : waiting >= 3',
+    replace: 'waiting >= 3 : waiting === 3',
+  },
 ];

@@ -1,0 +1,29 @@
+import { expect, it } from 'vitest';
+import { QuorateError } from '../../../src/entries/core.js';
+import { findPrimary, type KnownServer } from '../../../src/services/replicas/primary.js';
+
+const SLOW = new QuorateError('timeout', 'no answer');
+
+function writable(name: string, timeline: number, failure: Error): KnownServer {
+  const sample = {
+    isWritable: true,
+    writer: String(timeline),
+    timeline,
+    position: [],
+    history: [],
+    serverTimeMs: 0,
+    sentAt: 0,
+    answeredAt: 0,
+  };
+  return { name, isReplicaOnly: false, sample, failure, steadySince: 0, writableSince: 0 };
+}
+
+it('a slow former primary is not chosen when the new one fails', () => {
+  const servers = [writable('old', 1, SLOW), writable('new', 2, new Error('down'))];
+  expect(findPrimary(servers)).toEqual(expect.stringContaining('no reachable server takes writes'));
+});
+
+it('of slow servers, the one on the newest timeline is the primary', () => {
+  const servers = [writable('a', 1, SLOW), writable('b', 3, SLOW), writable('c', 2, SLOW)];
+  expect(findPrimary(servers)).toBe(servers[1]);
+});

@@ -1,0 +1,28 @@
+import { expect, it } from 'vitest';
+import { memoryJobs } from '../../../../src/entries/jobs/embedded.js';
+import { jobEngineCases, type ConformanceCase } from '../../../../src/entries/testing.js';
+import type { JobEngine } from '../../../../src/services/jobs/engine.js';
+import { failureOf } from './run-cases.js';
+
+const NAME = 'holds maxJobs against adds at the same time, if it promises so';
+
+/** The cases for an engine that takes one job too many. */
+function casesWith(exactMaxJobs: boolean): readonly ConformanceCase[] {
+  const { engine } = memoryJobs();
+  const exactAdd = engine.add.bind(engine);
+  const add: JobEngine['add'] = (jobs) => exactAdd(jobs.map((job) => ({ ...job, maxJobs: 4 })));
+  Object.assign(engine, { add, caps: { ...engine.caps, exactMaxJobs } });
+  return jobEngineCases({ place: () => ({ open: () => engine }) });
+}
+
+it('an engine that exceeds maxJobs fails if it promises exactMaxJobs', async () => {
+  expect(await failureOf(casesWith(true), NAME)).toMatch('3 jobs');
+});
+
+it('an engine may exceed maxJobs without that promise', async () => {
+  await expect(
+    casesWith(false)
+      .find(({ name }) => name === NAME)!
+      .run(),
+  ).resolves.toBeUndefined();
+});
