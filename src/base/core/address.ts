@@ -33,3 +33,14 @@ export function parseAddress(option: string, address: unknown): HostPort {
 export function formatAddress(host: string, port: number): string {
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
 }
+
+/** `localhost`, and its aliases in the usual hosts files. */
+const LOOPBACK_NAME = /^localhost[46]?(\.localdomain[46]?)?\.?$/;
+
+/** Also short forms such as `127.1`. With a number above 255 it would be looked up as a name. */
+const LOOPBACK_IPV4 = /^127(\.(25[0-5]|2[0-4]\d|1\d\d|[1-9]\d|0*[0-7]|[89])){1,3}$/;
+
+/** Whether only this machine can reach a server that listens on `host`. Resolves no name. */
+export function isLoopback(host: string): boolean {
+  return host === '::1' || LOOPBACK_NAME.test(host) || LOOPBACK_IPV4.test(host);
+}

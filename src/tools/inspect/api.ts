@@ -111,10 +111,20 @@ export class Api {
 
   async #passOn(member: NodeId, request: PeerRequest): Promise<Answer> {
     const peers = this.#given.peers();
+    if (peers === null) await this.#requireOwnId(member);
     const passed = { ...request, path: request.path.replace(/^\/members\/[^/]*/, '') };
     const isHere = peers === null || peers.id === member;
     const { status, body } = isHere ? await this.answer(passed, true) : await peers.ask(member, passed);
     return { status, json: JSON.parse(body) };
+  }
+
+  /** Without a transport, only the status of a part says which member this is. @throws QuorateError */
+  async #requireOwnId(member: NodeId): Promise<void> {
+    const statuses = Array.from(this.#given.parts.values(), (part) => this.#statusOf(part).catch(() => null));
+    const ids = (await Promise.all(statuses)).map((status) => (Object(status) as { readonly id?: Json }).id);
+    if (ids.includes(member)) return;
+    const problem = `no part here has the id ${member}, and this inspection cannot reach other members`;
+    throw new QuorateError('not-found', `${problem}; set the option transport, or ask that member directly`);
   }
 
   /** Parts, by default all, with what operators can have them do. */

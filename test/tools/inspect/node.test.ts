@@ -130,3 +130,16 @@ it('shows the space that this process may use on the disk of each journal', asyn
   await Promise.resolve();
   expect(await disks.status()).toEqual([...'abc'].map((directory) => ({ directory, bytes: 90, freeBytes: 30 })));
 });
+
+/** The invalid transport ends the call after the check of the host, so that no name is resolved. */
+const checkHost = (host: string) => openInspection({ part }, { host, transport: 5 as never });
+
+it.each(['localhost.example.com', 'localhost-2', '127.example.com', '127.0.0.1.example.com', '127.0.0.256'])(
+  'wants a token for %s, which only begins like loopback',
+  (host) => expect(checkHost(host)).rejects.toMatchObject({ option: 'token' }),
+);
+
+it.each(['localhost', 'localhost.', 'localhost.localdomain', 'localhost6', '127.0.0.255', '127.1', '::1'])(
+  'wants no token for %s',
+  (host) => expect(checkHost(host)).rejects.toMatchObject({ option: 'transport' }),
+);

@@ -106,3 +106,16 @@ it('uses the transport of the first part that has one', async () => {
   await using inspection = inspect({ first: partOn('a'), second: partOn('b') });
   expect((await ask(inspection, '/status')).json.member).toBe('a');
 });
+
+it.each([
+  ['a', 200, 1],
+  ['b', 404, 0],
+])('member a without a transport answers for /members/%s with status %i', async (member, status, runs) => {
+  const run = vi.fn();
+  const log = { status: () => ({ id: 'a' }), commands: { act: { description: 'Acts.', run } } };
+  const inspection = inspect({ other: { status: () => null }, log }, { token: TOKEN, clock: new VirtualClock() });
+  onTestFinished(() => inspection.close());
+  expect((await ask(inspection, `/members/${member}/commands/log/act`, POST)).status).toBe(status);
+  expect((await ask(inspection, `/members/${member}/status`, { headers: bearer })).status).toBe(status);
+  expect(run).toHaveBeenCalledTimes(runs);
+});

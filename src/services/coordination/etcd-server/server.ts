@@ -1,5 +1,4 @@
-import { isIP } from 'node:net';
-import type { HostPort } from '../../../base/core/address.js';
+import { isLoopback, type HostPort } from '../../../base/core/address.js';
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkNodeId } from '../../../base/core/node-id.js';
 import { checkOptions, checkProtectedKeys, pickOptions } from '../../../base/core/options.js';
@@ -113,8 +112,4 @@ function checkGuarded({ listen: given, token, tls }: EtcdServerOptions): HostPor
   if (token !== undefined || tls?.ca !== undefined || isLoopback(listen.host)) return listen;
   const allowed = 'a loopback address, unless token or tls.ca is given: other machines could read and write all keys';
   throw new InvalidOptionError('listen.host', listen.host, allowed);
-}
-
-function isLoopback(host: string): boolean {
-  return host === 'localhost' || host === '::1' || (isIP(host) === 4 && host.startsWith('127.'));
 }

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { createServer, type RequestListener, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { formatAddress } from '../../../base/core/address.js';
+import { formatAddress, isLoopback } from '../../../base/core/address.js';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptions, checkProtectedKeys, pickOptions } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
@@ -58,7 +58,7 @@ export async function openInspection(
   checkProtectedKeys('openInspection', checkOptions<OpenInspectionOptions & InspectOptions>('options', options), KEYS);
   const { host = '127.0.0.1', token } = options;
   const port = checkNumber('port', options.port ?? 0, { min: 0, max: 65_535 });
-  if (token === undefined && !/^(localhost|127\.|::1$)/.test(host)) {
+  if (token === undefined && !isLoopback(host)) {
     throw new InvalidOptionError('token', token, `set, because other machines can reach the inspection at ${host}`);
   }
   const { process = processPart(), disks = disksPart(parts) } = parts; // the program may have parts of these names
