@@ -273,3 +273,51 @@ it('a program does not start while one that it needs has yet to restart', () => 
   trial.settle();
   expect(trial.crash('c')).toBe('-b -a +a +b +c');
 });
+
+describe.each(['all', 'rest'] as const)('after the strategy %s has given up', (strategy) => {
+  function givenUp(last: 'permanent' | 'temporary' = 'permanent'): Trial {
+    const trial = new Trial({
+      strategy,
+      waits: () => 0,
+      giveUp: { restarts: last === 'permanent' ? 1 : 0, withinMs: 1000 },
+    });
+    trial.supervision.set(
+      ['a', 'b', 'c'].map((name) => ({ name, restart: name === 'c' ? last : 'permanent' })),
+      0,
+    );
+    trial.settle();
+    if (last === 'permanent') trial.crash('b');
+    trial.supervision.exited('b', CRASH, 0);
+    return trial;
+  }
+
+  function restarted(trial: Trial, name: string): string {
+    trial.settle();
+    trial.supervision.restart(name, 0);
+    return trial.settle();
+  }
+
+  it('a restart of the failed program starts the others too', () => {
+    expect(restarted(givenUp(), 'b')).toBe('+a +b +c');
+  });
+
+  it('programs that have not stopped yet stop first', () => {
+    const trial = givenUp();
+    trial.supervision.restart('b', 0);
+    expect(trial.settle()).toBe('-c -a +a +b +c');
+  });
+
+  it('a temporary program does not run again', () => {
+    expect(restarted(givenUp('temporary'), 'b')).toBe('+a +b');
+  });
+
+  it('a restart of another program does not start the failed one', () => {
+    expect(restarted(givenUp(), 'a')).toBe('+a');
+  });
+
+  it('a restart resets the count of crashes', () => {
+    const trial = givenUp();
+    restarted(trial, 'b');
+    expect(trial.crash('b')).toContain('+b');
+  });
+});

@@ -50,6 +50,8 @@ interface Program {
   isWanted: boolean;
   /** Whether it is forgotten as soon as it has stopped. */
   isLeaving: boolean;
+  /** Whether it was wanted until the supervision gave up. */
+  isGivenUp: boolean;
   process: 'none' | 'running' | 'stopping';
   isReady: boolean;
   /** Whether it must stop before it may go on. */
@@ -84,7 +86,7 @@ export class Supervision {
       return program;
     });
     const leaving = [...kept.values()].filter(({ process }) => process !== 'none');
-    for (const program of leaving) Object.assign(program, { isLeaving: true, isWanted: false });
+    for (const program of leaving) Object.assign(program, { isLeaving: true, isWanted: false, isGivenUp: false });
     this.#programs = [...listed, ...leaving];
   }
 
@@ -112,16 +114,28 @@ export class Supervision {
       program.intensity.reset();
     }
     program.isWanted = isWanted;
+    program.isGivenUp = false;
     program.outcome = 'stopped';
   }
 
   /** Restarts a program on purpose, which counts as no failure. Those that need it start again, too. */
   restart(name: string, now: number): void {
     const program = this.#find(name);
+    if (program.outcome === 'failed' && this.#rules.strategy !== 'one') this.#resume(now);
     this.want(name, true, now);
     Object.assign(program, { mustStop: program.process === 'running', startAt: now, ends: 0 });
     if (this.#rules.strategy === 'one') return;
     this.#takeAlong(this.#after(program).filter(({ process }) => process === 'running'));
+  }
+
+  /** Starts the programs that were given up together, with a new count of restarts. */
+  #resume(now: number): void {
+    this.#intensity.reset();
+    for (const program of this.#programs) {
+      if (!program.isGivenUp || program.restart === 'temporary') continue;
+      this.want(program.name, true, now);
+      if (program.process === 'running') this.#takeAlong([program, ...this.#after(program)]);
+    }
   }
 
   /** A process has ended, and nothing is left of it. */
@@ -140,7 +154,10 @@ export class Supervision {
     const { strategy, resetMs, waits } = this.#rules;
     const isAlone = strategy === 'one';
     if ((isAlone ? program.intensity : this.#intensity).isExceededAt(now)) {
-      for (const other of isAlone ? [program] : this.#programs) other.isWanted = false;
+      for (const other of isAlone ? [program] : this.#programs) {
+        other.isGivenUp ||= other.isWanted;
+        other.isWanted = false;
+      }
       program.outcome = 'failed';
       return;
     }
@@ -233,6 +250,7 @@ function newProgram(name: string, restart: RestartKind, { giveUp }: SupervisionR
     intensity: new Intensity(giveUp),
     isWanted: true,
     isLeaving: false,
+    isGivenUp: false,
     process: 'none',
     isReady: false,
     mustStop: false,
