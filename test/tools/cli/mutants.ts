@@ -19,7 +19,7 @@ export const cliMutants: readonly Mutant[] = [
     name: 'a transaction is ended by hand at one node only',
     suite: 'test/tools/cli/transaction-nodes.test.ts',
     file: 'tools/cli/transactions/nodes.ts',
-    find: 'for (const node of inDoubt) {',
-    replace: 'for (const node of inDoubt.slice(0, 1)) {',
+    find: '{ inDoubt }] of found) {',
+    replace: '{ inDoubt }] of [...found].slice(0, 1)) {',
   },
 ];

@@ -14,11 +14,11 @@ const calls: string[] = [];
 const listen = (id: string): Promise<TcpTransport> =>
   openTcpTransport({ id, cluster: 'orders', listen: { host: '127.0.0.1', port: 0 } });
 
-/** A node with two transactions in doubt, whose coordinator is gone. */
-async function openInDoubt(on: TcpTransport, told: string[]): Promise<CommitNode> {
+/** A node with transactions in doubt, whose coordinator is gone. */
+async function openInDoubt(on: TcpTransport, told: string[], count = 2): Promise<CommitNode> {
   const journal = new MemoryJournal();
   const prepared = { type: 'prepared', attempt: 1, coordinator: 'shop', participants: [on.id, 'shop'] };
-  const records = ['order-1', 'order-2'].map((transaction) => ({
+  const records = Array.from({ length: count }, (_, i) => `order-${i + 1}`).map((transaction) => ({
     ...{ group: 'two-phase-commit', index: 0 },
     data: messagePackCodec().encode({ ...prepared, transaction }),
   }));
@@ -127,4 +127,29 @@ it('names a silent node in JSON, and when a transaction may be in doubt only the
   onTestFinished(() => report.mockRestore());
   expect(JSON.parse((await quorate(...at, '--json')).out)).toEqual({ type: 'silent', node: 'bank', reason: 'away' });
   expect((await quorate('abort', 't1', ...at, '--reason', 'test')).error).toContain('bank did not answer');
+});
+
+it('ends a transaction that does not fit into the report of a node', async () => {
+  const told: string[] = [];
+  await using a = await listen('a');
+  await using node = await openInDoubt(a, told, 501);
+  const last = node.status().inDoubt.at(-1)!;
+  const args = [...at, '--node', `a=${a.address!}`, '--reason', 'test'];
+  expect((await quorate('commit', last, ...args)).code).toBe(0);
+  expect((await quorate('commit', 'unknown', ...args)).error).toMatch(/not in doubt at (a, bank|bank, a)/);
+  expect(told).toEqual([`commit ${last}`]);
+});
+
+it.each([
+  [[], 'other does not answer'],
+  [['--json'], '{"type":"silent","node":"other"'],
+])('names a silent node after it has ended a transaction, with %j', async (flags, text) => {
+  await using a = await listen('a');
+  await using _node = await openInDoubt(a, []);
+  await using other = await listen('other');
+  await using _noNode = new CommitOperator(other);
+  const nodes = ['--cluster', 'orders', '--node', `a=${a.address!}`, '--node', `other=${other.address!}`];
+  const { code, out } = await quorate('abort', 'order-1', ...nodes, '--reason', 'test', ...flags);
+  expect(out).toContain(text);
+  expect(code).toBe(1);
 });

@@ -33,7 +33,7 @@ export interface CommitOperatorOptions {
 }
 
 /** How many entries of each list are sent: they must fit into a message. */
-const MAX_SHOWN = 500;
+export const MAX_SHOWN = 500;
 
 /** The pauses before a node is asked again that is not connected yet. */
 const BACK_OFF = { backoffMs: 50, maxBackoffMs: 200 };

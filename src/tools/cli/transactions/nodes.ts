@@ -1,8 +1,8 @@
 import { hostname, userInfo } from 'node:os';
-import { QuorateError } from '../../../base/core/errors.js';
+import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { openTcpTransport } from '../../../io/transport/tcp.js';
-import { CommitOperator, type CommitNodeReport } from '../../../services/transaction/commit/operator.js';
+import { CommitOperator, MAX_SHOWN, type CommitNodeReport } from '../../../services/transaction/commit/operator.js';
 import { secretOf } from '../store/connect.js';
 import { table } from '../text.js';
 import type { NodeCommand } from './arguments.js';
@@ -49,19 +49,28 @@ async function end(
   { found, silent }: Reports,
   print: (text: string) => void,
 ): Promise<void> {
-  const inDoubt = [...found.keys()].filter((node) => found.get(node)!.inDoubt.includes(id));
-  if (inDoubt.length === 0) {
+  let hasSettled = false;
+  for (const [node, { inDoubt }] of found) {
+    const isComplete = inDoubt.length < MAX_SHOWN;
+    if (isComplete && !inDoubt.includes(id)) continue;
+    try {
+      await operator.settle(node, id, decision, `${userInfo().username}@${hostname()}: ${reason}`);
+    } catch (error) {
+      // If it was listed, the real decision has arrived since, and may differ: settle no further node.
+      if (isQuorateError(error, 'not-in-doubt') && !inDoubt.includes(id)) continue;
+      throw error;
+    }
+    hasSettled = true;
+    print(json ? `${JSON.stringify({ node, id, settled: decision })}\n` : `${id} is ${decision} by hand at ${node}\n`);
+  }
+  if (!hasSettled) {
     const others = silent.size === 0 ? '' : `; ${[...silent.keys()].join(', ')} did not answer`;
     throw new QuorateError(
       'not-in-doubt',
       `${id} is not in doubt at ${[...found.keys()].join(', ') || 'any node'}${others}`,
     );
   }
-  const by = `${userInfo().username}@${hostname()}: ${reason}`;
-  for (const node of inDoubt) {
-    await operator.settle(node, id, decision, by);
-    print(json ? `${JSON.stringify({ node, id, settled: decision })}\n` : `${id} is ${decision} by hand at ${node}\n`);
-  }
+  for (const entry of silent) print(json ? `${JSON.stringify(silentLine(entry))}\n` : silentText(entry));
 }
 
 function linesOf({ found, silent }: Reports): object[] {
@@ -70,7 +79,7 @@ function linesOf({ found, silent }: Reports): object[] {
     ...all.flatMap(([node, { waiting }]) => waiting.map((one) => ({ type: 'waiting', node, ...one }))),
     ...all.flatMap(([node, { stuck }]) => stuck.map((one) => ({ type: 'stuck', node, ...one }))),
     ...all.flatMap(([node, { settlements }]) => settlements.map((one) => ({ type: 'settlement', node, ...one }))),
-    ...Array.from(silent, ([node, reason]) => ({ type: 'silent', node, reason })),
+    ...Array.from(silent, silentLine),
   ];
 }
 
@@ -93,6 +102,14 @@ function textOf({ found, silent }: Reports): string {
     ...part(['transaction', 'node', 'role', 'waits for'], waiting),
     ...part(['transaction', 'node', 'cannot be', 'attempts', 'reason'], stuck),
     ...part(['transaction', 'node', 'by hand', 'decision', 'time', 'by whom and why'], settled),
-    ...Array.from(silent, ([node, reason]) => `${node} does not answer: ${oneLine(reason)}\n`),
+    ...Array.from(silent, silentText),
   ].join('\n');
+}
+
+function silentLine([node, reason]: readonly [string, string]): object {
+  return { type: 'silent', node, reason };
+}
+
+function silentText([node, reason]: readonly [string, string]): string {
+  return `${node} does not answer: ${oneLine(reason)}\n`;
 }
