@@ -37,7 +37,8 @@ export function replicatedTransactions(calls: Calls<typeof transactionState>): T
     count: () => calls.count(),
     list(options = {}) {
       const { stuck = false, limit = 100 } = checkOptionKeys('list', options, LIST_OPTIONS);
-      return calls.list(stuck, limit);
+      const count = limit > 0 ? Math.floor(limit) : limit;
+      return count === 0 ? Promise.resolve([]) : calls.list(stuck, count);
     },
     clean: async (olderThanMs, limit = 1000) =>
       calls.clean(checkNumber('olderThanMs', olderThanMs, { min: 0 }), checkNumber('limit', limit, { min: 1 })),

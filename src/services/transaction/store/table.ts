@@ -294,7 +294,7 @@ export class TransactionTable implements TransactionStore {
   async list(options: ListOptions = {}): Promise<readonly TransactionRecord[]> {
     const { stuck = false, limit = 100 } = checkOptionKeys('list', options, LIST_OPTIONS);
     const which = `due > 0 ${stuck ? 'AND problem IS NOT NULL' : ''}`;
-    const select = `SELECT ${this.#columns} FROM ${this.#table.name} WHERE ${which} ORDER BY began, id LIMIT ${checkNumber('limit', limit, { min: 1 })}`;
+    const select = `SELECT ${this.#columns} FROM ${this.#table.name} WHERE ${which} ORDER BY began, id LIMIT ${checkNumber('limit', limit, { min: 0 })}`;
     return (await this.database.connection((query) => this.#run(query, select, []))).map(recordOf);
   }
 

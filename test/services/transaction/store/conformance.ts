@@ -233,6 +233,7 @@ export function storeConformance(title: string, open: () => StoreScene | Promise
       expect(await listed({})).toEqual([`${id}-stuck`, `${id}-waiting`]);
       expect(await listed({ stuck: true })).toEqual([`${id}-stuck`]);
       expect(await store.list({ limit: 1 })).toHaveLength(1);
+      expect(await store.list({ limit: 0 })).toEqual([]);
     });
 
     it('deletes old transactions that have ended, a limited number at once', async () => {

@@ -38,3 +38,10 @@ it('a replicated store passes arguments and refusals on', async () => {
     [90, 5],
   ]);
 });
+
+it('a replicated store lists no more than a limit of 0 or a fraction', async () => {
+  const list = vi.fn(async () => ['a', 'b']);
+  expect(await over({ list }).list({ limit: 0 })).toEqual([]);
+  await over({ list }).list({ limit: 2.5 });
+  expect(list.mock.calls).toEqual([[false, 2]]);
+});
