@@ -87,6 +87,8 @@ export class RedisStore implements LimitStore {
   #layout: Layout;
   /** Whether each key needs a script of its own, since keys may be on different servers. */
   #isSplit: boolean;
+  /** Whether the Redis user is known to have access to both a copy and its count. */
+  #mayWriteBoth = false;
 
   constructor(options: RedisRateLimiterOptions, rule: RateRule) {
     const name = nameIn(options);
@@ -141,7 +143,14 @@ export class RedisStore implements LimitStore {
         this.batchSize = 1;
       }
     }
+    if (!this.#mayWriteBoth && groups.some((keys) => keys.length > 1)) await this.#checkRights(groups.flat(), capacity);
     return Promise.all(groups.map((keys) => this.#runInTurn(keys, capacity)));
+  }
+
+  /** Tries keys without a charge. If one were refused after another was charged, the next layout would charge again. */
+  async #checkRights(keys: readonly KeyCharge[], capacity: number): Promise<void> {
+    await Promise.all(keys.map((key) => this.#run([{ ...key, times: 0 }], capacity, 0)));
+    this.#mayWriteBoth = true;
   }
 
   async #runInTurn(keys: readonly KeyCharge[], capacity: number): Promise<number> {

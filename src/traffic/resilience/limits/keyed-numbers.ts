@@ -60,12 +60,6 @@ export class KeyedNumbers {
     return this.numbers[at]!;
   }
 
-  /** Sets the first number of a key. */
-  set(key: string, value: number, now: number): void {
-    const at = this.placeOf(key, now);
-    this.numbers[at] = value;
-  }
-
   /** A copy of the numbers of a key. Changes nothing. */
   copyOf(key: string): Float64Array {
     for (const { places, numbers } of [this.#newer, this.#older]) {

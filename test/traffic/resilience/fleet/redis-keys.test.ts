@@ -4,7 +4,7 @@ import { RedisRateLimiter } from 'quorate/resilience';
 const SHORT = 'quorate:limit:ann';
 const LONG = 'quorate:limit:default:3/900/3:ann';
 
-/** The keys of each script that Redis ran for calls in one turn. */
+/** The keys of each script that charged something for calls in one turn. */
 async function scriptsFor(calls: string[], options = {}, refusalOf = (_: unknown[]): string | false => false) {
   const scripts: unknown[][] = [];
   const redis = {
@@ -12,7 +12,8 @@ async function scriptsFor(calls: string[], options = {}, refusalOf = (_: unknown
       const keys = values.slice(0, count);
       const refusal = refusalOf(keys);
       if (refusal) throw new Error(refusal);
-      scripts.push(keys);
+      const times = values.at(-2);
+      if (times !== '0') scripts.push(keys);
       return keys.map(() => 0);
     },
   };
@@ -59,3 +60,13 @@ it('a user who may only write the keys of version 0.1 counts there', async () =>
 it('no copy is written over the count of another limiter', async () => {
   expect(await scriptsFor(['logins:5/60/5:ann'])).toEqual([['quorate:limit:default:3/900/3:logins:5/60/5:ann']]);
 });
+
+it.each([{}, { batchSize: 1 }, { batchSize: 3 }])(
+  'a user of a cluster who may only write short keys is charged once, with %j',
+  async (options) => {
+    const refusalOf = (keys: unknown[]) =>
+      keys.length > 1 ? 'CROSSSLOT' : keys.join().includes('default') && 'NOPERM a key';
+    const scripts = await scriptsFor(['a', 'b', 'c'], options, refusalOf);
+    expect(scripts).toEqual([['quorate:limit:a'], ['quorate:limit:b'], ['quorate:limit:c']]);
+  },
+);

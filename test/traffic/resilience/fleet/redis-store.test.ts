@@ -32,15 +32,21 @@ describe('limits on Redis', () => {
   });
 
   it('pass the debt of the copy on to the count', async () => {
-    const { scripts, charge } = setUp({ batchSize: 1 }, [31, [45]]);
+    const { scripts, charge } = setUp({ batchSize: 1 }, [0, [0], 31, [45]]);
     expect(await charge('a')).toEqual([45]);
-    expect(scripts.map(({ values }) => values)).toEqual(['100,0,7,1,2', '100,31,7,1,0']);
+    expect(scripts.slice(2).map(({ values }) => values)).toEqual(['100,0,7,1,2', '100,31,7,1,0']);
   });
 
   it.each(['CROSSSLOT', 'NOPERM no access to a key'])('remember the refusal %s', async (refusal) => {
-    const { scripts, charge } = setUp({}, [new Error(refusal), 0, 0, 0, 0]);
+    const { scripts, charge } = setUp({}, [new Error(refusal), 0, 0, 0, 0, 0, 0]);
     for (const key of ['a', 'b']) await charge(key);
     expect(scripts.filter(({ keys }) => keys.length > 1)).toHaveLength(1);
+  });
+
+  it('check the rights for split scripts only once', async () => {
+    const { scripts, charge } = setUp({ batchSize: 1 }, Array<number>(12).fill(0));
+    for (const key of ['a', 'b', 'c']) await charge(key);
+    expect(scripts).toHaveLength(2 + 3 * 2);
   });
 
   it('do not charge again after another error', async () => {
