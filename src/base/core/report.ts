@@ -1,6 +1,5 @@
 import { tell } from './call-listener.js';
 import type { Clock } from './clock.js';
-import { InvalidOptionError } from './errors.js';
 import { isLogger, LOGGERS, toLog, type Log, type Logger } from './log.js';
 import { reasonOf } from './reason.js';
 import { systemClock } from './system.js';
@@ -32,7 +31,6 @@ const [AGAIN_MS, MAX_KINDS] = [60_000, 100];
  *
  * @param event - what failed, the same text each time
  * @param fieldsOf - what the log shows of the further arguments of `onError`; no secrets
- * @throws InvalidOptionError
  */
 export function reporter<Details extends readonly unknown[] = []>(
   options: LogOptions & {
@@ -42,12 +40,10 @@ export function reporter<Details extends readonly unknown[] = []>(
   event: string,
   fieldsOf?: (...details: Details) => Readonly<Record<string, unknown>>,
 ): Report<Details> {
-  const { onError, clock = systemClock } = options;
+  const { clock = systemClock } = options;
+  const onError = onErrorIn(options);
   const log = logIn(options);
-  if (onError) {
-    if (typeof onError !== 'function') throw new InvalidOptionError('onError', onError, 'a function');
-    return (error, ...details) => tell(() => onError(error as never, ...details));
-  }
+  if (onError) return (error, ...details) => tell(() => onError(error as never, ...details));
   if (log !== undefined)
     return (error, ...details) => tell(() => log('error', event, { ...fieldsOf?.(...details), error }));
   const isDue = onceInAWhile(AGAIN_MS);
@@ -97,6 +93,13 @@ export function logIn({ log }: LogOptions): Log | undefined {
   if (log === undefined) return undefined;
   if (isLogger(log)) return toLog(log);
   warn({}, 'invalid-option', `the option log is ignored; it must be ${LOGGERS}`);
+  return undefined;
+}
+
+/** The option `onError`, if it is a function. Another value only gets a warning, as in {@link logIn}. */
+export function onErrorIn<Listener>({ onError }: { readonly onError?: Listener | undefined }): Listener | undefined {
+  if (typeof onError === 'function') return onError;
+  if (onError) warn({}, 'invalid-option', 'the option onError is ignored; it must be a function');
   return undefined;
 }
 

@@ -1,8 +1,8 @@
 import type { Clock } from '../../base/core/clock.js';
 import type { Journal } from '../../base/core/journal.js';
 import type { NodeId } from '../../base/core/node-id.js';
-import { checkFunction, checkOptions } from '../../base/core/options.js';
-import { logIn, type ReportOptions } from '../../base/core/report.js';
+import { checkOptions } from '../../base/core/options.js';
+import { logIn, onErrorIn, type ReportOptions } from '../../base/core/report.js';
 import { checkClock } from '../../base/core/system.js';
 import type { Transport } from '../../base/core/transport.js';
 import { checkMethods } from './check-methods.js';
@@ -48,8 +48,7 @@ export function resolveNodeOptions(
   };
 }
 
-/** Those of `onError` and `log` that are given, checked before anything is opened. @throws InvalidOptionError */
+/** Those of `onError` and `log` that are given and valid. Warns of the others. */
 export function checkReporting({ onError, log }: ReportOptions): ReportOptions {
-  if (onError) checkFunction('onError', onError);
-  return { ...(onError && { onError }), ...(logIn({ log }) && { log }) };
+  return { ...(onErrorIn({ onError }) && { onError }), ...(logIn({ log }) && { log }) };
 }

@@ -5,7 +5,7 @@ import { ClosedError, InvalidOptionError, OverloadedError, QuorateError } from '
 import { checkNodeId, type NodeId } from '../../base/core/node-id.js';
 import { checkNumber, checkOptionKeys, checkOptions, checkRecord } from '../../base/core/options.js';
 import { reasonOf } from '../../base/core/reason.js';
-import { reporter, type Report, type ReportOptions } from '../../base/core/report.js';
+import { onErrorIn, reporter, type Report, type ReportOptions } from '../../base/core/report.js';
 import { checkClock, systemSeed } from '../../base/core/system.js';
 import type { Channel, Transport } from '../../base/core/transport.js';
 import { checkSignal, deferred, soon, waitAtMost, whileHeld, type Deferred } from '../../base/waiting/index.js';
@@ -155,7 +155,7 @@ export class Membership extends Emitter<MembershipEvents> {
     } = checkOptions('options', options, 'an object with a gpid and a transport');
     checkOptionKeys('Membership', options, `transport gpid ${MEMBERSHIP_KEYS}`);
     this.#report = reporter(options, 'membership has a problem');
-    this.#hasOnError = Boolean(options.onError);
+    this.#hasOnError = Boolean(onErrorIn(options));
     if (typeof (transport as Partial<Transport> | undefined)?.channel !== 'function')
       throw new InvalidOptionError('transport', transport, 'a transport');
     this.#clock = checkClock(options.clock);

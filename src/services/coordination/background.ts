@@ -2,7 +2,7 @@ import type { Clock } from '../../base/core/clock.js';
 import { isTemporary } from '../../base/core/error-meaning.js';
 import { isQuorateError } from '../../base/core/errors.js';
 import { checkFunction } from '../../base/core/options.js';
-import { reporter, type Report, type ReportOptions } from '../../base/core/report.js';
+import { onErrorIn, reporter, type Report, type ReportOptions } from '../../base/core/report.js';
 import type { CoordinationStore } from './store.js';
 
 /** Options of {@link createStore}, shared by all stores. They set where background failures are reported. */
@@ -61,7 +61,7 @@ export function reporterOf<Details extends readonly unknown[] = []>(
 ): Report<Details> {
   const make = (to: ReportOptions): Report<Details> =>
     reporter<Details>({ onError: to.onError as never, log: to.log, clock: store.clock }, event, fieldsOf);
-  if (onError || log !== undefined) return make({ onError, log });
+  if (onErrorIn({ onError }) || log !== undefined) return make({ onError, log });
   const background: Background = backgrounds.get(store) ?? { reporters: new Map<string, Report<never>>() };
   const { reporters } = background;
   if (!reporters.has(event)) {

@@ -2,7 +2,7 @@ import { ClosedError, isQuorateError, QuorateError } from '../../base/core/error
 import { Histogram, type HistogramStatus } from '../../base/core/histogram.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { causesOf, retryAfterOf } from '../../base/core/reason.js';
-import { reporter, type LogOptions, type Report } from '../../base/core/report.js';
+import { onErrorIn, reporter, type LogOptions, type Report } from '../../base/core/report.js';
 import {
   after,
   backOffMs,
@@ -118,7 +118,7 @@ export class Worker implements AsyncDisposable {
     const { concurrency = 1, ttlMs = 15_000, drainMs = 8000 } = options;
     const { clock, engine } = link;
     const { name: queue } = rules;
-    const reporting = { clock, ...((options.onError ?? options.log) === undefined ? link.reporting : options) };
+    const reporting = { clock, ...((onErrorIn(options) ?? options.log) === undefined ? link.reporting : options) };
     this.#link = link;
     this.#rules = rules;
     this.#handler = handler;

@@ -1,9 +1,10 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { toLog } from '../../../src/base/core/log.js';
-import { reporter, warn } from '../../../src/base/core/report.js';
+import { forgetWarnings, reporter, warn } from '../../../src/base/core/report.js';
 import { TimeoutError } from '../../../src/entries/core.js';
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
 import { catchWarnings } from '../../warnings.js';
+import { checkReporting } from '../../../src/io/driver/node-options.js';
 
 const error = new Error('disk 1 is full');
 
@@ -69,8 +70,13 @@ describe('reporter', () => {
     expect(log.mock.calls).toEqual([['error', 'it failed', { error }]]);
   });
 
-  it.each([{ onError: 'print' }, { onError: true }])('refuses %j at once', (options) => {
-    expect(() => reporter(options as never, 'it failed')).toThrow(`${Object.keys(options)[0]!} is `);
+  it.each(['ignore', true])('warns of the onError %j, and reports to the log', (onError) => {
+    const warnings = catchWarnings();
+    const log = vi.fn();
+    forgetWarnings();
+    reporter({ onError, log } as never, 'it failed')(error);
+    expect(log.mock.calls).toEqual([['error', 'it failed', { error }]]);
+    expect(warnings).toMatchObject([{ message: 'the option onError is ignored; it must be a function' }]);
   });
 });
 
@@ -102,4 +108,9 @@ describe('the option log', () => {
     for (const level of ['trace', 'info', 'fatal'] as const) toLog(output)(level, 'it failed', { error });
     expect(output.error.mock.calls).toEqual([['it failed', { error }]]);
   });
+});
+
+it('an onError that is not a function does not reach a node', () => {
+  catchWarnings();
+  expect(checkReporting({ onError: 'ignore' as never })).toEqual({});
 });

@@ -85,7 +85,6 @@ describe.each([
   });
 
   it.each([
-    [{ onError: 'print' }, 'onError'],
     [{ stateMachine: Object.assign(new Notebook(), { firstCommand: () => 'text' }) }, 'firstCommand'],
     [
       { transport: new MemoryNetwork({ codec: messagePackCodec() }).transport('a', { maxMessageBytes: 10_000 }) },

@@ -160,8 +160,10 @@ it('a registration whose key was deleted is reported, each time', async () => {
   expect(codes).toEqual(['not-found', 'not-found']);
 });
 
-it('an onError that is not a function is refused at once', () => {
-  expect(() => createStore(new Owners().client(), { onError: 5 as never })).toThrow(/onError is 5/);
+it('an onError that is not a function gets a warning at once', async () => {
+  const warnings = catchWarnings();
+  await createStore(new Owners().client(), { onError: 5 as never }).close();
+  expect(warnings).toMatchObject([{ code: 'invalid-option' }]);
 });
 
 describe('a task', () => {

@@ -188,12 +188,9 @@ describe('Metrics refuses', () => {
     ).toThrow(/name is/);
   });
 
-  it.each([{ maxSeries: 0 }, { maxSeries: NaN }, { onError: 1 as never }, { labels: [] as never }])(
-    'the options %j',
-    (options) => {
-      expect(() => new Metrics(options)).toThrow(/must be/);
-    },
-  );
+  it.each([{ maxSeries: 0 }, { maxSeries: NaN }, { labels: [] as never }])('the options %j', (options) => {
+    expect(() => new Metrics(options)).toThrow(/must be/);
+  });
 });
 
 it('a name has one type, and a label stands once', () => {

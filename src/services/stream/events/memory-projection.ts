@@ -1,6 +1,6 @@
 import { ClosedError } from '../../../base/core/errors.js';
 import { checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
+import { onErrorIn, reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
 import type { StandardSchema } from '../../../base/core/standard-schema.js';
 import { checkSignal, deferred, unlessAborted, withAnySignal } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
@@ -79,7 +79,7 @@ export class MemoryProjection<State> implements AsyncDisposable {
   constructor(parts: StreamParts, opened: Opened, start: Offsets, options: MemoryProjectionOptions<State, unknown>) {
     const { log } = parts.appender;
     const { clock, reporting } = log.link;
-    const own = (options.onError ?? options.log) === undefined ? reporting : options;
+    const own = (onErrorIn(options) ?? options.log) === undefined ? reporting : options;
     const report = reporter({ ...own, clock }, `a projection of the stream ${log.name} has trouble`);
     this.#log = log;
     this.#opened = opened;

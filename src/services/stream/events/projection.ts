@@ -1,6 +1,6 @@
 import { ClosedError, InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { reporter } from '../../../base/core/report.js';
+import { onErrorIn, reporter } from '../../../base/core/report.js';
 import { checkSignal, retryForever } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import type { Database } from '../../../io/sql/database.js';
@@ -118,7 +118,7 @@ export class Projection<Written = unknown, Event = Written> {
     checkFunction('handler', handler);
     const { link } = this.#log;
     const { clock, random } = link;
-    const reporting = { clock, ...((options.onError ?? options.log) === undefined ? link.reporting : options) };
+    const reporting = { clock, ...((onErrorIn(options) ?? options.log) === undefined ? link.reporting : options) };
     const report = reporter(reporting, `the projection ${group} could not be marked as ready; retrying`);
     this.#requireUsable(await this.#marks(checkSignal(signal)), version);
     const rules = { ...rest, from: 'start', whenTrimmed: 'stop' } as const;

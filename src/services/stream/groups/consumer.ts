@@ -1,6 +1,6 @@
 import { ClosedError, isQuorateError } from '../../../base/core/errors.js';
 import { reasonOf } from '../../../base/core/reason.js';
-import { reporter, type Report } from '../../../base/core/report.js';
+import { onErrorIn, reporter, type Report } from '../../../base/core/report.js';
 import { holdProcess, linkAbort, pauseInBackground, retryForever, withAnySignal } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { signalOf } from '../../coordination/waits.js';
@@ -70,7 +70,7 @@ export class Consumer implements AsyncDisposable {
     const { link, name: stream } = parts.appender.log;
     const { clock } = link;
     const rules = { ...rulesOf(options, link.newId()), mayGiveUp };
-    const reporting = { clock, ...((options.onError ?? options.log) === undefined ? link.reporting : options) };
+    const reporting = { clock, ...((onErrorIn(options) ?? options.log) === undefined ? link.reporting : options) };
     const report = reporter<[FailedRecord]>(reporting, 'a record failed', (record) => ({ ...record }));
     this.group = new Group(parts, group);
     this.#parts = parts;

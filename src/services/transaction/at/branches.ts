@@ -1,6 +1,6 @@
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
-import { checkBoolean, checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { logIn, type LogOptions } from '../../../base/core/report.js';
+import { checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { logIn, warn, type LogOptions } from '../../../base/core/report.js';
 import type { Database, SqlDialect } from '../../../io/sql/database.js';
 import { fullReasonOf, isLockedByBranch } from '../../../io/sql/errors.js';
 import type { Query } from '../../../io/sql/query.js';
@@ -54,12 +54,13 @@ export class AtBranches {
   /** @throws InvalidOptionError */
   constructor(database: Database, options: AtOptions = {}) {
     checkOptionKeys('AtBranches', checkOptions('options', options), 'table strict log');
-    const { table = 'quorate_fence', strict = false, log: logger } = options;
+    const { table = 'quorate_fence', log: logger } = options;
+    const strict = strictIn(options);
     logIn(options);
     this.#database = database;
     this.#fence = new BranchFence(database, { table });
     this.#dialect = dialects[database.dialect];
-    this.#installer = new Installer(database, this.#dialect, { strict: checkBoolean('strict', strict), log: logger });
+    this.#installer = new Installer(database, this.#dialect, { strict, log: logger });
     this.#watch = new SchemaWatch(database, this.#dialect, this.#installer, strict);
     const names = (name: string): string[] => [`transaction_id ${name} NOT NULL`, `branch ${name} NOT NULL`];
     const log = new SqlTable(
@@ -222,4 +223,12 @@ export class AtBranches {
       for (const text of end) await query(text).catch(() => statementsOf(query)?.discardConnection());
     }
   }
+}
+
+/** An invalid value only gets a warning, since version 0.1 ignored the option. */
+function strictIn(options: AtOptions): boolean {
+  const { strict = false } = options;
+  if (typeof strict === 'boolean') return strict;
+  warn(options, 'invalid-option', 'the option strict is ignored; it must be true or false');
+  return false;
 }

@@ -8,7 +8,7 @@ import {
   checkOptions,
   checkRecord,
 } from '../../../base/core/options.js';
-import { reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
+import { onErrorIn, reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
 import { growingWaits, type GrowingWaitsOptions } from '../restarts/growing-waits.js';
 import { checkIntensity, type IntensityOptions } from '../restarts/intensity.js';
 import type { RestartKind, RestartStrategy, SupervisionRules } from '../restarts/supervision.js';
@@ -146,7 +146,7 @@ export function checkAgent(options: AgentOptions, given: Readonly<Record<string,
     gateMs: checkNumber('gateMs', gateMs, { min: 1 }),
     outputBytes: checkNumber('outputBytes', outputBytes, { min: 1 }),
     keepRuns: checkNumber('keepRuns', keepRuns, { min: 1, max: 1000 }),
-    ...((options.onError ?? options.log) !== undefined && { report: reporter(options, AGENT_PROBLEM) }),
+    ...((onErrorIn(options) ?? options.log) !== undefined && { report: reporter(options, AGENT_PROBLEM) }),
   };
 }
 

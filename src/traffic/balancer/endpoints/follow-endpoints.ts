@@ -1,7 +1,7 @@
 import { describeValue, isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
-import { reporter, type LogOptions, type Report, type ReportOptions } from '../../../base/core/report.js';
+import { onErrorIn, reporter, type LogOptions, type Report, type ReportOptions } from '../../../base/core/report.js';
 import { checkSignal, unlessAborted } from '../../../base/waiting/index.js';
 import type { Endpoint } from '../../health/endpoint.js';
 import type { Balancer } from '../balancer.js';
@@ -62,7 +62,7 @@ export async function followEndpoints(
   checkOptionKeys('followEndpoints', options, 'signal onEndpoints onError log allowEmpty maxNodes');
   checkBalancer('balancer', balancer);
   const { signal, onEndpoints, allowEmpty = false } = options;
-  const onError = options.onError ?? sourceReporter(options, source);
+  const onError = onErrorIn(options) ?? sourceReporter(options, source);
   const maxNodes = checkNumber('maxNodes', options.maxNodes ?? 65_536, { min: 1 });
   for await (const list of untilAborted(source, signal)) {
     const errors: unknown[] = [];
@@ -90,7 +90,7 @@ export async function followEndpoints(
  */
 export function sourceReporter(options: ReportOptions, source: object): Report {
   const report = reporter(options, 'the list of servers was not updated');
-  if (options.onError) return report;
+  if (onErrorIn(options)) return report;
   return (error) => {
     const isOver = isQuorateError(error, 'closed') || (Object(error) as Partial<Error>).name === 'AbortError';
     if (!isOver && !(skipsInvalid(source) && reasonForNone(error) === undefined)) report(error);

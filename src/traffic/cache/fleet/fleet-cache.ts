@@ -9,7 +9,7 @@ import {
   checkOptions,
   pickOptions,
 } from '../../../base/core/options.js';
-import { reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
+import { onErrorIn, reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
 import { checkClock } from '../../../base/core/system.js';
 import type { Transport } from '../../../base/core/transport.js';
 import { HashRing } from '../../../base/hashing/ring.js';
@@ -124,7 +124,7 @@ export class FleetCache<Value> implements AsyncDisposable {
     this.#id = transport.id;
     this.#onError = onError;
     this.#clock = clock;
-    this.#warnsOnly = !options.onError && options.log === undefined;
+    this.#warnsOnly = !onErrorIn(options) && options.log === undefined;
     this.#own = new Cache({ ...pickOptions(options, CACHE_KEYS), onError });
     this.#hot = this.#makeHot(options, timeoutMs);
     if (!isSource(members)) for (const id of checkList('members', members, 'ids')) this.#ring.add(id);

@@ -4,7 +4,7 @@ import type { Log } from '../../../base/core/log.js';
 import { checkNodeId, type NodeId } from '../../../base/core/node-id.js';
 import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
-import { logIn, reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
+import { logIn, onErrorIn, reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
 import { checkClock } from '../../../base/core/system.js';
 import type { Channel, Transport } from '../../../base/core/transport.js';
 import { deferred, whileHeld } from '../../../base/waiting/index.js';
@@ -146,7 +146,7 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
       },
       store: async () => {}, // it writes nothing
       deliver: (output) => this.#deliver(output),
-      failed: (error) => this.#fail(error, options.onError),
+      failed: (error) => this.#fail(error, onErrorIn(options)),
     });
     this.#stopListening = this.#channel.listen({
       message: (from, message) => this.#receive(from, message),

@@ -14,7 +14,7 @@ import {
   checkTlsKeys,
   pickOptions,
 } from '../../../base/core/options.js';
-import { reporter } from '../../../base/core/report.js';
+import { onErrorIn, reporter } from '../../../base/core/report.js';
 import { canonicalIp } from '../../../base/id/ip.js';
 import { Deadlines, deferred, onAbort, waitAtMost } from '../../../base/waiting/index.js';
 import { trustedProxies } from '../../balancer/keys/client-address.js';
@@ -80,7 +80,7 @@ export class ProxyHost {
     this.#trusted = trustedProxies(trusted);
     this.#page = checkFunction('errorPage', page);
     this.report = reporter(options, 'the reverse proxy could not answer a request');
-    this.#hearsAll = Boolean(options.onError);
+    this.#hearsAll = Boolean(onErrorIn(options));
     this.pool = new ServerPool(others, {
       name: NAME,
       check: (path) => checkServers(path, tls),
