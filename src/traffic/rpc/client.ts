@@ -6,7 +6,7 @@ import type { Transport } from '../../base/core/transport.js';
 import type { RetryBudget } from '../resilience/retry-budget.js';
 import { Attempts, type AnyBalancer } from './attempts.js';
 import { checkClientOptions } from './client-options.js';
-import type { CallCodec } from './codecs.js';
+import { preferredCodecs, type CallCodec } from './codecs.js';
 import type { Methods, ServiceDefinition } from './contract.js';
 import { Endpoint } from './endpoint.js';
 import type { Middleware } from './middleware.js';
@@ -97,7 +97,8 @@ export class RpcClient implements AsyncDisposable {
     this.#endpoint.addClient(this);
     const common = new TransportSender(this.#endpoint, codecs, clock);
     this.#settingsWith = (own) => {
-      const sender = own === undefined ? common : new TransportSender(this.#endpoint, [own, ...codecs], clock);
+      const sender =
+        own === undefined ? common : new TransportSender(this.#endpoint, preferredCodecs(own, codecs), clock);
       const shared = { ...rules, sender, onNoServer: this.#servers.takeAll };
       const send: ClientSettings['send'] = (input, call) => new Attempts(shared, input, call).send();
       return { middleware, timeoutMs, send: this.#servers.explaining(send) };

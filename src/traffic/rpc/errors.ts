@@ -1,4 +1,4 @@
-import { isQuorateError } from '../../base/core/errors.js';
+import { isQuorateError, type QuorateError } from '../../base/core/errors.js';
 import { reasonOf, retryAfterOf } from '../../base/core/reason.js';
 import { RequestError } from '../../io/requests/request.js';
 
@@ -20,7 +20,7 @@ export function isCallError(error: unknown, code: string): boolean {
  * happened. One that came of a further call does not: the handler may have done other things before. Callers do not repeat it either,
  * since that call was repeated already: three layers with three attempts each would make 27 calls.
  */
-export function errorOfHandler(error: unknown): unknown {
+function errorOfHandler(error: unknown): unknown {
   if (!isQuorateError(error)) return error; // told as `internal`
   if (ofCalls.has(error)) {
     // Through any number of services it is the code with which the trouble began.
@@ -32,6 +32,14 @@ export function errorOfHandler(error: unknown): unknown {
     return new RequestError('dependency-failed', message, { outcome: 'unknown', cause: error, details, retryAfterMs });
   }
   return error.name === 'RequestError' ? error : afterEffect(error);
+}
+
+/** The error that a caller gets for what middleware or a handler threw. @param hasBegun - whether the handler was called */
+export function errorForCaller(error: unknown, hasBegun: boolean): QuorateError {
+  const told = hasBegun ? errorOfHandler(error) : error;
+  if (isQuorateError(told) && told.code !== 'internal') return told;
+  const message = 'the call failed on the server; the option onError of rpcServer gets the reason';
+  return new RequestError('internal', message, { outcome: hasBegun ? 'unknown' : 'failed' });
 }
 
 /** An error of a call that may have had an effect before: it no longer says `failed`. */

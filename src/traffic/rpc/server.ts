@@ -1,8 +1,8 @@
 import type { Clock } from '../../base/core/clock.js';
-import { ClosedError, isQuorateError, type QuorateError } from '../../base/core/errors.js';
+import { ClosedError, type QuorateError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import { checkList, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import { reporter, type LogOptions, type Report } from '../../base/core/report.js';
+import { onErrorIn, reporter, type LogOptions, type Report } from '../../base/core/report.js';
 import { checkClock } from '../../base/core/system.js';
 import type { Transport } from '../../base/core/transport.js';
 import { deferred, waitAtMost, type Deferred } from '../../base/waiting/index.js';
@@ -13,7 +13,7 @@ import { ServedCall, Signals, type ArrivedCall, type CallContext, type Deliver }
 import { checkCodecs, decodeValue, encodeOutput, unsupported, type CallCodec, type MethodCodecs } from './codecs.js';
 import { streamsOutput } from './contract.js';
 import { Endpoint, LEAVING } from './endpoint.js';
-import { errorOfHandler } from './errors.js';
+import { errorForCaller } from './errors.js';
 import type { Middleware } from './middleware.js';
 import { routesOf, type Implementation, type Route } from './routes.js';
 import { parseCall, type ParsedCall } from './wire.js';
@@ -106,7 +106,7 @@ export class RpcServer implements AsyncDisposable {
     this.clock = checkClock(options.clock);
     const named = ({ service, method }: CallContext): Record<string, string> => ({ service, method });
     this.#report = reporter<[CallContext]>(options, 'a call failed on the server', named);
-    this.#warns = !options.onError && options.log === undefined;
+    this.#warns = !onErrorIn(options) && options.log === undefined;
     this.middleware = checkList('middleware', options.middleware ?? [], 'functions');
     this.routes = routesOf(services, this.middleware, checkCodecs(options.codecs));
     this.#signals = new Signals(this.clock);
@@ -222,11 +222,8 @@ export class RpcServer implements AsyncDisposable {
   }
 
   #handlerFailed(context: ServedCall, error: unknown): never {
-    const told = context.hasBegun ? errorOfHandler(context.causeOf(error)) : error;
-    if (isQuorateError(told) && told.code !== 'internal') return this.#fail(context, error, told);
-    const message = 'the call failed on the server; the option onError of rpcServer gets the reason';
-    const outcome = context.hasBegun ? 'unknown' : 'failed';
-    return this.#fail(context, error, new RequestError('internal', message, { outcome }));
+    const cause = context.hasBegun ? context.causeOf(error) : error;
+    return this.#fail(context, error, errorForCaller(cause, context.hasBegun));
   }
 
   /** @param told - what the caller gets for the error */

@@ -1,7 +1,15 @@
 import { describe, expect, it } from 'vitest';
 import { pauseInBackground } from '../../../src/base/waiting/index.js';
 import { RequestError } from '../../../src/entries/host.js';
-import { defineService, idempotencyKeys, implement, method, type } from '../../../src/entries/rpc.js';
+import {
+  defineService,
+  idempotencyKeys,
+  implement,
+  method,
+  type,
+  type CallContext,
+  type Middleware,
+} from '../../../src/entries/rpc.js';
 import { Scene } from './scene.js';
 
 const bank = defineService('bank', { pay: method({ input: type<number>(), output: type<number>() }) });
@@ -144,3 +152,25 @@ it('an idempotency key tells inputs apart by their bytes', async () => {
   for (const other of [Uint8Array.of(2), { 0: 1 }])
     await expect(call('k', other)).rejects.toMatchObject({ code: 'key-reused' });
 });
+
+it.each([
+  ['before', 'failed', 2],
+  ['after', 'unknown', 1],
+])(
+  'a plain error of middleware %s the handler is %s, and two calls reach it %i times',
+  async (when, outcome, count) => {
+    const time = new Scene();
+    let calls = 0;
+    const failing: Middleware<CallContext> = (next) => async (input, context) => {
+      calls++;
+      if (when === 'after') await next(input, context);
+      throw new Error('no database');
+    };
+    const middleware = [idempotencyKeys({ clock: time.clock }), failing];
+    await time.server('server', implement(bank, { pay: () => 1 }), { middleware, onError: () => {} });
+    const client = (await time.client(['server'])).service(bank);
+    const pay = () => time.rejection(client.pay(5, { metadata: { 'idempotency-key': 'k' } }));
+    expect([await pay(), await pay()]).toMatchObject([{ outcome }, { outcome }]);
+    expect(calls).toBe(count);
+  },
+);

@@ -113,7 +113,7 @@ const bugs: Readonly<Record<string, readonly (readonly [string, string, string, 
       '[context.service, context.method, owner',
       '[context.method, owner',
     ],
-    ['what may have happened runs again', 'middleware/idempotency.ts', " && told.outcome === 'failed'", ''],
+    ['what may have happened runs again', 'middleware/idempotency.ts', "told.outcome === 'failed' && ", ''],
   ],
   'closing-notice': [
     [

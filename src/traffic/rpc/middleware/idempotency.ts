@@ -9,7 +9,7 @@ import { checkClock } from '../../../base/core/system.js';
 import { RequestError } from '../../../io/requests/request.js';
 import type { CallContext, ServedCall } from '../call-context.js';
 import { streamsOutput } from '../contract.js';
-import { errorOfHandler } from '../errors.js';
+import { errorForCaller } from '../errors.js';
 import type { Middleware } from '../middleware.js';
 
 /** Options of {@link idempotencyKeys}. */
@@ -111,9 +111,10 @@ export function idempotencyKeys(options: IdempotencyKeysOptions = {}): Middlewar
       () => (kept.isOver = true),
       (error: unknown) => {
         kept.isOver = true;
-        kept.hasBegun = (context as ServedCall).hasBegun;
-        const told = kept.hasBegun ? errorOfHandler(error) : error;
-        if (isQuorateError(told) && told.outcome === 'failed' && calls.get(name) === kept) calls.delete(name);
+        // Outside a server, the context cannot say whether a plain error came before the handler.
+        kept.hasBegun = (context as Partial<ServedCall>).hasBegun ?? !isQuorateError(error);
+        const told = errorForCaller(error, kept.hasBegun);
+        if (told.outcome === 'failed' && calls.get(name) === kept) calls.delete(name);
       },
     );
     return answer;
