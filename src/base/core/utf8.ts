@@ -11,7 +11,7 @@ interface Utf8Encoder {
 }
 
 /** The part of `TextDecoder` that we use. */
-interface Utf8Decoder {
+export interface Utf8Decoder {
   decode(bytes?: Uint8Array): string;
 }
 

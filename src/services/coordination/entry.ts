@@ -1,4 +1,4 @@
-import { createDecoder, encoder } from '../../base/core/utf8.js';
+import { createDecoder, encoder, type Utf8Decoder } from '../../base/core/utf8.js';
 
 /**
  * A key with its value and revision. `JSON.stringify` writes `key`, `text` and `revision`, the revision as a string.
@@ -14,7 +14,7 @@ export interface Entry {
 }
 
 /** Keeps a byte order mark: it belongs to the key or value. */
-export const decoder = /* @__PURE__ */ createDecoder({ ignoreBOM: true });
+export const decoder: Utf8Decoder = /* @__PURE__ */ createDecoder({ ignoreBOM: true });
 
 /**
  * The {@link Entry} that an engine returns. It does not copy the bytes, so do not change them afterwards.
