@@ -1,14 +1,21 @@
 import { entries } from './scripts/entries.js';
 
-/** @param {string} source */
-const isCore = (source) => /(raft|paxos)\/core\.ts$/.test(source);
+/**
+ * A name that two entries export is described in the first. So machines are in `raft/core`, which leaves `raft` with what
+ * programs need, and the root has only links.
+ *
+ * @param {string} source
+ */
+function rankOf(source) {
+  if (source === 'src/index.ts') return 2;
+  return /(raft|paxos)\/core\.ts$/.test(source) ? 0 : 1;
+}
 
 /** @type {Partial<import('typedoc').TypeDocOptions>} */
 export default {
   name: 'quorate',
   tsconfig: 'tsconfig.build.json',
-  // What two entries export is described in the first: machines in `raft/core`, so that `raft` has what programs need.
-  entryPoints: entries.map(({ source }) => source).sort((a, b) => Number(isCore(b)) - Number(isCore(a))),
+  entryPoints: entries.map(({ source }) => source).sort((a, b) => rankOf(a) - rankOf(b)),
   skipErrorChecking: true, // `npm run types` checks them
   out: 'docs/api',
   readme: 'none',

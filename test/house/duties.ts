@@ -16,7 +16,7 @@ const PROTECTING = ['secret', 'tls', 'token', 'keys', 'password', 'encryption'];
 
 /** Asks the compiler for all exports. Takes some seconds. */
 export function readExports(): Export[] {
-  const subpaths = entries.filter(({ subpath }) => subpath !== '.'); // the root has only namespaces of the others
+  const subpaths = entries.filter(({ subpath }) => subpath !== '.'); // the root only repeats names of the others
   const { options } = ts.getParsedCommandLineOfConfigFile(`${root}tsconfig.json`, {}, ts.sys as never)!;
   const program = ts.createProgram(
     subpaths.map(({ source }) => root + source),
