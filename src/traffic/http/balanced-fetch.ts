@@ -11,7 +11,7 @@ import { Attempts, isRepeatable } from './attempts.js';
 import { ERROR_FIELD, isFailure } from './failed-calls.js';
 import { checkRequest, hasBrokenBody, readRequest, type BalancedRequest } from './request.js';
 import { checkSticky, parseOrigin, SERVERS_KEYS, type HttpServer, type ServersOptions } from './server-options.js';
-import { ServerPool } from './server-pool.js';
+import { pathChecks, ServerPool } from './server-pool.js';
 import type { ServerStatus, Turn } from './server.js';
 
 /** A function that sends requests: the global `fetch`, or one with the same signature. */
@@ -71,7 +71,7 @@ export class BalancedFetch implements AsyncDisposable {
     this.#needsHeaders = sticky !== undefined || options.balancer !== undefined;
     this.#pool = new ServerPool(options, {
       name: 'this balancedFetch',
-      check: (path) => checkBy(fetch, path),
+      checks: pathChecks(options.checks, (path) => checkBy(fetch, path)),
       stickyKey: sticky && stickyKey(sticky),
     });
     const { clock } = this.#pool;

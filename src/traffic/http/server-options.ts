@@ -24,6 +24,9 @@ export type HttpServer =
     }
   | Endpoint;
 
+/** Checks the name of a server, and returns its canonical form. @throws InvalidOptionError */
+export type ParseName = (option: string, server: unknown) => string;
+
 /**
  * The servers of a list, as URLs without a path, each with its weight.
  *
@@ -32,11 +35,12 @@ export type HttpServer =
  */
 export function parseServers(
   list: Iterable<HttpServer>,
+  parseName: ParseName,
   skip?: (error: unknown) => void,
 ): [url: string, weight: number][] {
   return Array.from(checkList('servers', list, 'URLs')).flatMap((server, i) => {
     try {
-      return [parseServer(`servers[${i}]`, server)];
+      return [parseServer(`servers[${i}]`, server, parseName)];
     } catch (error) {
       if (skip === undefined) throw error;
       skip(error);
@@ -45,9 +49,9 @@ export function parseServers(
   });
 }
 
-function parseServer(option: string, server: HttpServer): [url: string, weight: number] {
+function parseServer(option: string, server: HttpServer, parseName: ParseName): [url: string, weight: number] {
   const { url, node, weight = 1 } = Object(server) as Partial<{ url: string; node: string; weight: number }>;
-  const origin = parseOrigin(option, url ?? node ?? server);
+  const origin = parseName(option, url ?? node ?? server);
   return [origin, checkNumber(`weight of ${origin}`, weight, { min: 0, max: Number.MAX_VALUE, integer: false })];
 }
 

@@ -25,36 +25,49 @@ import { HealthChecks, type HealthCheck, type HealthChecksOptions } from '../hea
 import type { RetryBudget } from '../resilience/retry-budget.js';
 import { isRepeatable, type Repeatable } from './attempts.js';
 import { innermost, NoServerError } from './errors.js';
-import { parseServers, rotate, type HttpServer, type ServersOptions } from './server-options.js';
+import {
+  parseOrigin,
+  parseServers,
+  rotate,
+  type HttpServer,
+  type ParseName,
+  type ServersOptions,
+} from './server-options.js';
 import { Servers, Turn, type Server, type ServerStatus } from './server.js';
 
+interface PoolOptions<Context> extends Omit<ServersOptions, 'balancer' | 'checks'> {
+  readonly balancer?: Balancer<Context> | Balancer | undefined;
+}
+
 /** What a pool is made with besides the options. */
-export interface PoolParts {
+export interface PoolParts<Context> {
   /** What it belongs to, for errors. */
   readonly name: string;
-  /** Asks servers for a path. */
-  readonly check: (path: string) => HealthCheck;
+  readonly checks: HealthChecksOptions | undefined;
+  /** @defaultValue `parseOrigin` */
+  readonly parseName?: ParseName;
   /** By what of a request it stays with its server; undefined when none does. */
-  readonly stickyKey: ((request: HttpRequest) => string | undefined) | undefined;
+  readonly stickyKey: ((request: Context) => string | undefined) | undefined;
 }
 
 /**
- * The servers of a balanced `fetch` or of a reverse proxy, and all that chooses among them: a balancer with ejection, checks and
+ * The servers of a balanced `fetch` or of a proxy, and all that chooses among them: a balancer with ejection, checks and
  * sessions around it, draining, and a source that says which servers there are.
  */
-export class ServerPool {
+export class ServerPool<Context = HttpRequest> {
   readonly clock: Clock;
   readonly maxAttempts: number;
   readonly timeoutMs: number;
   readonly #attemptTimeoutMs: number;
   readonly budget: RetryBudget;
   /** With all its layers. */
-  readonly balancer: Balancer<HttpRequest>;
+  readonly balancer: Balancer<Context>;
   readonly #name: string;
+  readonly #parseName: ParseName;
   readonly #random: () => number;
-  readonly #ejection: OutlierEjection<HttpRequest> | undefined;
+  readonly #ejection: OutlierEjection<Context> | undefined;
   readonly #checks: HealthChecks | undefined;
-  readonly #gate: HealthGate<HttpRequest> | undefined;
+  readonly #gate: HealthGate<Context> | undefined;
   readonly #servers: Servers;
   readonly #closing = new AbortController();
   readonly #unwatch: Cancel | undefined;
@@ -65,7 +78,7 @@ export class ServerPool {
   #sourceError: unknown;
 
   /** @throws InvalidOptionError */
-  constructor(options: ServersOptions, { name, check, stickyKey }: PoolParts) {
+  constructor(options: PoolOptions<Context>, { name, checks, stickyKey, parseName = parseOrigin }: PoolParts<Context>) {
     const { servers, ejection = { maxEjected: 0.5 }, signal, random = systemRandom } = options;
     const clock = (this.clock = checkClock(options.clock));
     this.maxAttempts = checkNumber('maxAttempts', options.maxAttempts ?? 3, { min: 1 });
@@ -74,12 +87,14 @@ export class ServerPool {
     const now = (): number => clock.now();
     this.budget = budgetOf(this, clock, options.budget ?? options.retryBudget);
     this.#name = name;
-    this.#random = random;
-    let balancer = (options.balancer ?? new NginxLeastConnections()) as Balancer<HttpRequest>;
+    this.#parseName = parseName;
+    // A hash may depend on the order of the servers, so its list is not rotated.
+    this.#random = options.balancer?.weighting === 'placed' ? () => 0 : random;
+    let balancer = (options.balancer ?? new NginxLeastConnections()) as Balancer<Context>;
     if (ejection !== false) balancer = this.#ejection = new OutlierEjection(balancer, { now, ...ejection });
-    if (options.checks !== undefined) {
+    if (checks !== undefined) {
       const { onError, log } = options;
-      this.#checks = new HealthChecks({ clock, random, onError, log, ...checksOptions(options.checks, check) });
+      this.#checks = new HealthChecks({ clock, random, onError, log, ...checks });
       balancer = this.#gate = new HealthGate(balancer, { source: this.#checks });
     }
     if (stickyKey !== undefined) balancer = new SessionTable(balancer, { key: stickyKey, now });
@@ -121,7 +136,7 @@ export class ServerPool {
       const errors: unknown[] = [];
       let parsed: ReturnType<typeof parseServers> = [];
       try {
-        parsed = parseServers(list, skipsInvalid(source) ? (error) => errors.push(error) : undefined);
+        parsed = parseServers(list, this.#parseName, skipsInvalid(source) ? (error) => errors.push(error) : undefined);
       } catch (error) {
         errors.push(error);
       }
@@ -142,7 +157,7 @@ export class ServerPool {
   }
 
   /** A server for the first attempt of a request. @throws NoServerError, ClosedError, and what else a balancer throws */
-  pick(request: HttpRequest, picker: { pick(request: HttpRequest): Lease } = this.balancer): Turn {
+  pick(request: Context, picker: { pick(request: Context): Lease } = this.balancer): Turn {
     if (this.#closed !== undefined) throw new ClosedError(this.#name);
     try {
       return this.turnOf(picker.pick(request));
@@ -159,7 +174,7 @@ export class ServerPool {
   /** Replaces the list of servers. @throws InvalidOptionError, ClosedError */
   setServers(servers: Iterable<HttpServer>): void {
     if (this.#closed !== undefined) throw new ClosedError(this.#name);
-    const list = parseServers(servers);
+    const list = parseServers(servers, this.#parseName);
     replaceNodes(this.#servers, rotate(list, this.#random));
     this.#servers.arrange(list);
   }
@@ -192,7 +207,7 @@ export class ServerPool {
 
   /** Gives a server no further requests. Resolves when it has none in flight. @throws InvalidOptionError */
   async drain(url: string): Promise<void> {
-    const server = this.#servers.find(url);
+    const server = this.#servers.find(this.#parseName('server', url));
     server.isDraining = true;
     this.balancer.setAvailable(server.url, false);
     await whileHeld(this.clock, idle(server));
@@ -200,7 +215,7 @@ export class ServerPool {
 
   /** Gives a server requests again. @throws InvalidOptionError */
   resume(url: string): void {
-    const server = this.#servers.find(url);
+    const server = this.#servers.find(this.#parseName('server', url));
     server.isDraining = false;
     this.balancer.setAvailable(server.url, true);
   }
@@ -222,7 +237,12 @@ export class ServerPool {
   }
 }
 
-function checksOptions(checks: NonNullable<ServersOptions['checks']>, check: PoolParts['check']): HealthChecksOptions {
+/** Reads the option `checks` of HTTP servers. @throws InvalidOptionError */
+export function pathChecks(
+  checks: ServersOptions['checks'],
+  check: (path: string) => HealthCheck,
+): HealthChecksOptions | undefined {
+  if (checks === undefined) return undefined;
   const given = typeof checks === 'string' ? { path: checks } : checks;
   const { path, ...options } = checkOptions('checks', given, "a path such as '/health', or an object with a path");
   if (typeof path !== 'string' || !/^\/[\x21-\x7e]*$/.test(path))
@@ -230,7 +250,8 @@ function checksOptions(checks: NonNullable<ServersOptions['checks']>, check: Poo
   return { check: check(path), ...options };
 }
 
-async function idle(server: Server): Promise<void> {
+/** Resolves when a server has nothing in flight. */
+export async function idle(server: Server): Promise<void> {
   if (server.inFlight > 0) await (server.idle ??= deferred()).promise;
 }
 

@@ -1,9 +1,7 @@
 import { InvalidOptionError } from '../../base/core/errors.js';
 import type { Deferred } from '../../base/waiting/index.js';
 import type { Balancer, Lease, RequestResult } from '../balancer/balancer.js';
-import type { HttpRequest } from '../balancer/keys/http-request.js';
 import type { HealthChecks } from '../health/health-checks.js';
-import { parseOrigin } from './server-options.js';
 
 /** The state and counters of one server. */
 export interface ServerStatus {
@@ -40,7 +38,7 @@ export class Server {
 
   constructor(url: string, weight: number) {
     this.url = url;
-    this.host = url.slice(url.indexOf('//') + 2);
+    this.host = url.replace(/^https?:\/\//, '');
     this.weight = weight;
   }
 }
@@ -75,10 +73,10 @@ export class Turn {
 /** The servers that there are, by their URLs. What is added or removed here is so in the balancer and the checks as well. */
 export class Servers {
   readonly #servers = new Map<string, Server>();
-  readonly #balancer: Balancer<HttpRequest>;
+  readonly #balancer: Balancer<never>;
   readonly #checks: HealthChecks | undefined;
 
-  constructor(balancer: Balancer<HttpRequest>, checks: HealthChecks | undefined) {
+  constructor(balancer: Balancer<never>, checks: HealthChecks | undefined) {
     this.#balancer = balancer;
     this.#checks = checks;
   }
@@ -123,7 +121,7 @@ export class Servers {
 
   /** The server that a program names. @throws InvalidOptionError when there is none */
   find(url: string): Server {
-    const server = this.#servers.get(parseOrigin('server', url));
+    const server = this.#servers.get(url);
     if (server !== undefined) return server;
     throw new InvalidOptionError('server', url, `one of ${this.nodes.join(', ')}`);
   }

@@ -7,7 +7,11 @@ const GET = { url: '/', method: 'GET', headers: {}, canRepeat: true };
 
 function setUp(servers = ['a.test', 'b.test', 'c.test']) {
   const options = { servers, clock: new VirtualClock(), timeoutMs: 900, attemptTimeoutMs: 70, random: () => 0 };
-  const pool = new ServerPool(options, { name: 'the pool', check: () => () => {}, stickyKey: undefined });
+  const pool = new ServerPool(options, {
+    name: 'the pool',
+    checks: undefined,
+    stickyKey: undefined,
+  });
   return { pool, turn: pool.pick(GET) };
 }
 

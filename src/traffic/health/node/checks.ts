@@ -65,6 +65,11 @@ export interface TcpCheckOptions {
 export function tcpCheck(options: TcpCheckOptions = {}): HealthCheck {
   const target = targetOf(checkOptions('options', options).address);
   checkOptionKeys('tcpCheck', options, 'address');
+  return connectCheck(target);
+}
+
+/** A check that connects, sends `greeting` if there is one, and disconnects. */
+export function connectCheck(target: (node: string) => Target, greeting?: Uint8Array): HealthCheck {
   return (node, { signal }) =>
     new Promise<void>((resolve, reject) => {
       signal.throwIfAborted();
@@ -81,7 +86,8 @@ export function tcpCheck(options: TcpCheckOptions = {}): HealthCheck {
       );
       socket.on('connect', () => {
         resolve();
-        socket.destroy();
+        if (greeting === undefined) socket.destroy();
+        else socket.write(greeting, () => socket.destroy());
       });
     });
 }

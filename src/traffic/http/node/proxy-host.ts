@@ -25,7 +25,7 @@ import { hmacSigner } from '../../balancer/node.js';
 import type { HealthCheck } from '../../health/health-checks.js';
 import { httpCheck } from '../../health/node/http-check.js';
 import { checkSticky, SERVERS_KEYS } from '../server-options.js';
-import { ServerPool } from '../server-pool.js';
+import { pathChecks, ServerPool } from '../server-pool.js';
 import { addressOf, Agents, type AgentSettings } from './agents.js';
 import { checkPage, errorPage, type ErrorPage, type ProxyFailure } from './error-page.js';
 import { Exchange } from './exchange.js';
@@ -83,7 +83,7 @@ export class ProxyHost {
     this.#hearsAll = Boolean(onErrorIn(options));
     this.pool = new ServerPool(others, {
       name: NAME,
-      check: (path) => checkServers(path, tls),
+      checks: pathChecks(options.checks, (path) => checkServers(path, tls)),
       stickyKey: stickyHeader(sticky),
     });
     const { clock } = this.pool;
