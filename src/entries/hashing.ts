@@ -4,8 +4,8 @@
  *
  * @module hashing
  */
-export type { ConsistentHash, Nodes, WeightedNode } from '../base/hashing/consistent-hash.js';
-export { hashKey128, hashKey32, type Key, type KeyHash } from '../base/hashing/key.js';
+export type { ConsistentHash, Nodes, NodesLike, WeightedNode } from '../base/hashing/consistent-hash.js';
+export { hashKey128, hashKey32, type Key, type KeyHash, type KeyLike } from '../base/hashing/key.js';
 export { jump } from '../base/hashing/jump.js';
 export { JumpHash, type JumpHashOptions } from '../base/hashing/jump-hash.js';
 export { KetamaRing, type KetamaRingOptions, type Md5 } from '../base/hashing/ketama.js';

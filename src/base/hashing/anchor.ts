@@ -1,7 +1,7 @@
 import { InvalidOptionError } from '../core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../core/options.js';
 import { BucketHash, checkBucketState, type BucketState } from './bucket-hash.js';
-import type { Nodes } from './consistent-hash.js';
+import type { NodesLike } from './consistent-hash.js';
 import { hashKey32, type KeyHash } from './key.js';
 import { derive32, mix32 } from './mix.js';
 
@@ -46,7 +46,7 @@ export class AnchorHash extends BucketHash {
   #used: number;
 
   /** @throws InvalidOptionError for a wrong option, or more nodes than the capacity */
-  constructor(nodes: Nodes, options: AnchorHashOptions) {
+  constructor(nodes: NodesLike, options: AnchorHashOptions) {
     super('AnchorHash', checkOptions('options', options, 'an object with a capacity').hash ?? hashKey32);
     checkOptionKeys('AnchorHash', options, 'capacity hash');
     this.capacity = checkNumber('capacity', options.capacity, { min: 1, max: MAX_CAPACITY });

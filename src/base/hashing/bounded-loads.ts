@@ -1,7 +1,8 @@
 import { InvalidOptionError } from '../core/errors.js';
-import { checkNumber, checkOptionKeys, checkOptions } from '../core/options.js';
-import { checkNodes, sortedNames, type ConsistentHash, type Nodes } from './consistent-hash.js';
-import type { Key } from './key.js';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../core/options.js';
+import { checkSync } from '../core/returned.js';
+import { checkNodes, sortedNames, type ConsistentHash, type Nodes, type NodesLike } from './consistent-hash.js';
+import { toKey, type KeyLike } from './key.js';
 import { HashRing } from './ring.js';
 
 /** One unit of load on a node. It counts until you call `done`. */
@@ -47,20 +48,21 @@ interface Member {
 export class BoundedLoads {
   readonly #epsilon: number;
   readonly #placement: ConsistentHash;
-  readonly #members = new Map<string, Member>();
+  /** An ordinary property, so that `console.log` shows the nodes and their loads. @internal */
+  private readonly membersByNode = new Map<string, Member>();
   #totalLoad = 0;
   /** Null when nodes or weights have changed since it was added up. */
   #totalWeight: number | null = null;
 
   /** @throws InvalidOptionError */
-  constructor(nodes: Nodes = [], options: BoundedLoadsOptions = {}) {
+  constructor(nodes: NodesLike = [], options: BoundedLoadsOptions = {}) {
     const { epsilon = 0.25, placement = (initial: Nodes) => new HashRing(initial) } = checkOptions('options', options);
     checkOptionKeys('BoundedLoads', options, 'epsilon placement');
     this.#epsilon = checkNumber('epsilon', epsilon, { min: 0, max: 1000, integer: false });
     const list = checkNodes(nodes);
-    this.#placement = placement(list);
-    for (const [node, weight] of list) this.#members.set(node, { weight, load: 0 });
-    if (this.#placement.nodes.join() === sortedNames(this.#members.keys()).join()) return;
+    this.#placement = checkSync('placement', checkFunction('placement', placement)(list));
+    for (const [node, weight] of list) this.membersByNode.set(node, { weight, load: 0 });
+    if (this.#placement?.nodes?.join() === sortedNames(this.membersByNode.keys()).join()) return;
     const allowed = 'a function that returns a ConsistentHash with the given nodes';
     throw new InvalidOptionError('placement', placement, allowed);
   }
@@ -72,15 +74,15 @@ export class BoundedLoads {
 
   /** The current number of open leases on each node, sorted by node name. */
   get loads(): ReadonlyMap<string, number> {
-    return new Map(sortedNames(this.#members.keys()).map((node) => [node, this.#members.get(node)!.load]));
+    return new Map(sortedNames(this.membersByNode.keys()).map((node) => [node, this.membersByNode.get(node)!.load]));
   }
 
   /** Adds a node, or changes its weight. An existing node keeps its load. @throws InvalidOptionError */
   add(node: string, weight = 1): void {
     this.#placement.add(node, weight);
-    const member = this.#members.get(node);
+    const member = this.membersByNode.get(node);
     // Leases have the member in hand, so it stays the same one.
-    if (member === undefined) this.#members.set(node, { weight, load: 0 });
+    if (member === undefined) this.membersByNode.set(node, { weight, load: 0 });
     else member.weight = weight;
     this.#totalWeight = null;
   }
@@ -88,19 +90,19 @@ export class BoundedLoads {
   /** Removes a node and forgets its load. Returns whether it was there. */
   remove(node: string): boolean {
     if (!this.#placement.remove(node)) return false;
-    this.#totalLoad -= this.#members.get(node)!.load;
-    this.#members.delete(node);
+    this.#totalLoad -= this.membersByNode.get(node)!.load;
+    this.membersByNode.delete(node);
     this.#totalWeight = null;
     return true;
   }
 
   /** The node that {@link BoundedLoads.acquire} would choose; undefined if no node has a weight above 0. */
-  peek(key: Key): string | undefined {
-    const first = this.#placement.get(key);
+  peek(key: KeyLike): string | undefined {
+    const first = this.#placement.get(toKey(key));
     if (first === undefined || this.#hasRoom(first)) return first;
     // Twice as many at a time, since fewer preferences are the beginning of more.
     for (let seen = 1, count = 2; ; seen = count, count *= 2) {
-      const preferred = this.#placement.getN(key, count);
+      const preferred = this.#placement.getN(toKey(key), count);
       const found = preferred.slice(seen).find((node) => this.#hasRoom(node));
       if (found !== undefined) return found;
       // The room left is on nodes that the placement gives no keys to, such as one too light for a point of a ring.
@@ -111,10 +113,10 @@ export class BoundedLoads {
   /**
    * Takes a lease on the key's most preferred node that has room. Returns undefined if no node has a weight above 0.
    */
-  acquire(key: Key): Lease | undefined {
+  acquire(key: KeyLike): Lease | undefined {
     const node = this.peek(key);
     if (node === undefined) return undefined;
-    const member = this.#members.get(node)!;
+    const member = this.membersByNode.get(node)!;
     member.load++;
     this.#totalLoad++;
     let over = false;
@@ -122,7 +124,7 @@ export class BoundedLoads {
       if (over) return;
       over = true;
       // Of a node that was removed, or removed and added again, nothing is left to give back.
-      if (this.#members.get(node) !== member) return;
+      if (this.membersByNode.get(node) !== member) return;
       member.load--;
       this.#totalLoad--;
     };
@@ -130,13 +132,13 @@ export class BoundedLoads {
   }
 
   #hasRoom(node: string): boolean {
-    const { weight, load } = this.#members.get(node)!;
+    const { weight, load } = this.membersByNode.get(node)!;
     this.#totalWeight ??= this.#addUp();
     return load < Math.ceil((1 + this.#epsilon) * (this.#totalLoad + 1) * (weight / this.#totalWeight));
   }
 
   /** In order of name, so that rounding cannot depend on the order of changes. */
   #addUp(): number {
-    return sortedNames(this.#members.keys()).reduce((sum, node) => sum + this.#members.get(node)!.weight, 0);
+    return sortedNames(this.membersByNode.keys()).reduce((sum, node) => sum + this.membersByNode.get(node)!.weight, 0);
   }
 }

@@ -6,9 +6,9 @@ import {
   checkNodes,
   sortedNames,
   type ConsistentHash,
-  type Nodes,
+  type NodesLike,
 } from './consistent-hash.js';
-import { bitsOf, checkHash, type Key, type KeyHash } from './key.js';
+import { bitsOf, checkHash, toKey, type KeyHash, type KeyLike } from './key.js';
 import { rehashed } from './mix.js';
 
 /** The state of an {@link AnchorHash} or a {@link MementoHash}, as plain data. */
@@ -57,7 +57,8 @@ export function checkBucketState(state: unknown, algorithm: BucketState['algorit
 export abstract class BucketHash implements ConsistentHash {
   /** By bucket; undefined where there is no node. */
   readonly #nodes: (string | undefined)[] = [];
-  readonly #buckets = new Map<string, number>();
+  /** An ordinary property, so that `console.log` shows the nodes. @internal */
+  private readonly bucketsByNode = new Map<string, number>();
   readonly #hash: KeyHash;
   readonly #name: string;
 
@@ -74,40 +75,40 @@ export abstract class BucketHash implements ConsistentHash {
   protected abstract bucketOf(hash: number): number;
 
   get nodes(): readonly string[] {
-    return sortedNames(this.#buckets.keys());
+    return sortedNames(this.bucketsByNode.keys());
   }
 
   add(node: string, weight = 1): void {
     checkNode([node, weight]);
     checkEqualWeight(node, weight, this.#name);
-    if (!this.#buckets.has(node)) this.name(this.addBucket(), node);
+    if (!this.bucketsByNode.has(node)) this.name(this.addBucket(), node);
   }
 
   remove(node: string): boolean {
-    const bucket = this.#buckets.get(node);
+    const bucket = this.bucketsByNode.get(node);
     if (bucket === undefined) return false;
     this.removeBucket(bucket);
-    this.#buckets.delete(node);
+    this.bucketsByNode.delete(node);
     this.#nodes[bucket] = undefined;
     return true;
   }
 
-  get(key: Key): string | undefined {
-    if (this.#buckets.size === 0) return undefined;
-    return this.#nodes[this.bucketOf(bitsOf(this.#hash(key)))];
+  get(key: KeyLike): string | undefined {
+    if (this.bucketsByNode.size === 0) return undefined;
+    return this.#nodes[this.bucketOf(bitsOf(this.#hash(toKey(key))))];
   }
 
-  getN(key: Key, count: number): string[] {
+  getN(key: KeyLike, count: number): string[] {
     checkNumber('count', count, { min: 0 });
-    const { size } = this.#buckets;
+    const { size } = this.bucketsByNode;
     const wanted = Math.min(count, size);
     if (wanted === 0) return [];
     const place = (hash: number): string => this.#nodes[this.bucketOf(hash)]!;
-    return [...rehashed(bitsOf(this.#hash(key)), wanted, size, place, () => this.nodes)];
+    return [...rehashed(bitsOf(this.#hash(toKey(key))), wanted, size, place, () => this.nodes)];
   }
 
   /** The nodes that a constructor was given, checked, each once and in order of name. @internal */
-  protected checked(nodes: Nodes): string[] {
+  protected checked(nodes: NodesLike): string[] {
     const checked = checkNodes(nodes);
     for (const [node, weight] of checked) checkEqualWeight(node, weight, this.#name);
     return sortedNames(new Set(checked.map(([node]) => node)));
@@ -116,7 +117,7 @@ export abstract class BucketHash implements ConsistentHash {
   /** Gives a bucket to a node. @internal */
   protected name(bucket: number, node: string): void {
     this.#nodes[bucket] = node;
-    this.#buckets.set(node, bucket);
+    this.bucketsByNode.set(node, bucket);
   }
 
   /** Gives the buckets that are not removed to the nodes of a state, in order. @internal */

@@ -33,7 +33,10 @@ export type WeightedNode = readonly [node: string, weight: number];
 /** Names, or pairs of a name and a weight: `['a', ['b', 2]]`. */
 export type Nodes = Iterable<string | WeightedNode>;
 
-/** The name and the weight of what was given, checked. @throws InvalidOptionError */
+/** The nodes that a constructor takes: {@link Nodes}, or an object of weights by name, such as `{ a: 1, b: 2 }`. */
+export type NodesLike = Nodes | Readonly<Record<string, number>>;
+
+/** Checks a node, and returns its name and weight. @throws InvalidOptionError */
 export function checkNode(node: string | WeightedNode): WeightedNode {
   const [name, weight]: readonly unknown[] = Array.isArray(node) ? node : [node, 1];
   if (typeof name !== 'string' || name === '')
@@ -41,9 +44,16 @@ export function checkNode(node: string | WeightedNode): WeightedNode {
   return [name, checkNumber(`weight of ${name}`, weight, { min: 0, integer: false })];
 }
 
-/** What constructors were given, each with its weight. @throws InvalidOptionError */
-export function checkNodes(nodes: Nodes): WeightedNode[] {
-  return Array.from(checkList('nodes', nodes, 'names, or of pairs of a name and a weight'), (node) => checkNode(node));
+/** Checks nodes, and returns each with its weight. @throws InvalidOptionError */
+export function checkNodes(nodes: NodesLike): WeightedNode[] {
+  const list = isWeights(nodes) ? Object.entries(nodes) : nodes;
+  return Array.from(checkList('nodes', list, 'names, or of pairs of a name and a weight'), (node) => checkNode(node));
+}
+
+/** Only a plain object counts: a promise or an instance of another class would look like an empty set of nodes. */
+function isWeights(nodes: unknown): nodes is Readonly<Record<string, number>> {
+  if (typeof nodes !== 'object' || nodes === null || Symbol.iterator in nodes) return false;
+  return Object.getPrototypeOf(Object.getPrototypeOf(nodes) ?? nodes) === null;
 }
 
 /** In the order of the units of UTF-16, which is the same everywhere, unlike that of a locale. */

@@ -1,5 +1,5 @@
 import { checkOptionKeys, checkOptions } from '../core/options.js';
-import { checkEqualWeight, type Nodes } from './consistent-hash.js';
+import { checkEqualWeight, type NodesLike } from './consistent-hash.js';
 import { jumpOfHash } from './jump.js';
 import { hashKey32, type KeyHash } from './key.js';
 import { LaidOut, type Layout } from './laid-out.js';
@@ -24,7 +24,7 @@ export interface JumpHashOptions {
  * @throws InvalidOptionError
  */
 export class JumpHash extends LaidOut {
-  constructor(nodes: Nodes = [], options: JumpHashOptions = {}) {
+  constructor(nodes: NodesLike = [], options: JumpHashOptions = {}) {
     super(checkOptions('options', options).hash ?? hashKey32);
     checkOptionKeys('JumpHash', options, 'hash');
     this.addAll(nodes);

@@ -1,7 +1,7 @@
 import { isBytes } from '../core/bytes.js';
 import { InvalidOptionError } from '../core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../core/options.js';
-import type { Nodes } from './consistent-hash.js';
+import type { NodesLike } from './consistent-hash.js';
 import { bytesOf, type Key } from './key.js';
 import { wordAt } from './mix.js';
 import type { PointList } from './points.js';
@@ -37,7 +37,7 @@ const EMPTY = 'd41d8cd98f00b204e9800998ecf8427e';
 export class KetamaRing extends Ring {
   readonly #md5: Md5;
 
-  constructor(nodes: Nodes, options: KetamaRingOptions) {
+  constructor(nodes: NodesLike, options: KetamaRingOptions) {
     checkOptionKeys('KetamaRing', options, 'md5');
     checkOptions('options', options, 'an object with md5, such as that of quorate/hashing/node');
     const md5 = checkMd5(options.md5);

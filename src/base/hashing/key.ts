@@ -2,12 +2,22 @@ import library from 'murmurhash3js-revisited';
 import { isBytes } from '../core/bytes.js';
 import { InvalidOptionError } from '../core/errors.js';
 import { checkFunction } from '../core/options.js';
+import { warnOnce } from '../core/report.js';
 import { encoder } from '../core/utf8.js';
 
 const murmur = library as typeof library & { inputValidation: boolean };
 
 /** A key: a string, hashed as UTF-8, or bytes. */
 export type Key = string | Uint8Array;
+
+/** What a lookup takes: a {@link Key}, or a finite number or a bigint. `42`, `42n` and `'42'` are the same key. */
+export type KeyLike = Key | number | bigint;
+
+/** Turns a number into its text, so that hash functions see only strings and bytes. `bytesOf` refuses other values. */
+export function toKey(key: KeyLike): Key {
+  if (typeof key === 'string') return key;
+  return typeof key === 'bigint' || Number.isFinite(key) ? String(key) : (key as Key);
+}
 
 /**
  * A hash function for keys. It returns an integer from 0 to 2^32 - 1, which must be the same everywhere for the same
@@ -21,18 +31,26 @@ export function checkHash(hash: KeyHash): KeyHash {
 }
 
 /**
- * The 32 bits of a hash.
+ * The low 32 bits of a hash or a seed. A number that is lost on the way, such as NaN or 0.5, only gets a warning, since
+ * stored data may have been placed with it.
  *
  * @throws InvalidOptionError for anything but a number: a hash without `return` would place all keys on one node
  */
-export function bitsOf(hash: number): number {
-  const bits = hash >>> 0;
-  if (bits !== 0 || typeof hash === 'number' || !Number.isNaN(Number(hash))) return bits;
-  throw new InvalidOptionError(
-    'the result of hash',
-    hash,
-    'a whole number from 0 to 2^32 - 1, like the result of hashKey32',
-  );
+export function bitsOf(value: number, name = 'the result of hash', remedy = ''): number {
+  const bits = value >>> 0;
+  if (bits === 0) checkZero(value, name, remedy);
+  return bits;
+}
+
+function checkZero(value: number, name: string, remedy: string): void {
+  if (String(value) === '0') return;
+  const allowed = `a whole number from 0 to 2^32 - 1${remedy}`;
+  if (typeof value !== 'number' && Number.isNaN(Number(value))) throw new InvalidOptionError(name, value, allowed);
+  warnOnce(name, 'invalid-option', () => `${name} is ${value}, which counts as 0; it must be ${allowed}`);
+}
+
+function checkSeed(seed: number): number {
+  return seed === 0 ? 0 : bitsOf(seed, 'seed', '; use 0 to keep stored hashes');
 }
 
 const BUFFER_BYTES = 1024;
@@ -46,14 +64,15 @@ const views: Uint8Array[] = [];
  * Not for secrets, nor for keys that an attacker chooses: collisions are easy to make. Among 77,000 random keys two collide
  * with a probability of one half; {@link hashKey128} avoids that. Lone surrogates hash as U+FFFD. O(length).
  *
- * @param seed - each seed gives a different hash function. @defaultValue 0
- * @throws InvalidOptionError for anything but a string or bytes
+ * @param seed - a whole number of 32 bits; each gives a different hash function. @defaultValue 0
+ * @throws InvalidOptionError for an invalid key, or a seed that is not a number
  */
-export function hashKey32(key: Key, seed = 0): number {
-  const bytes = bytesOf(key);
+export function hashKey32(key: KeyLike, seed = 0): number {
+  const bytes = bytesOf(toKey(key));
+  const bits = checkSeed(seed);
   const { inputValidation } = murmur;
   murmur.inputValidation = false; // it would look at each byte; other users of the package keep their setting
-  const hash = murmur.x86.hash32(bytes, seed >>> 0);
+  const hash = murmur.x86.hash32(bytes, bits);
   murmur.inputValidation = inputValidation;
   return hash;
 }
@@ -62,10 +81,10 @@ export function hashKey32(key: Key, seed = 0): number {
  * A 128-bit hash of a key: MurmurHash3 x64_128 of its UTF-8, as 32 hexadecimal digits. Has no accidental collisions, and
  * takes about twenty times as long as {@link hashKey32}.
  *
- * @param seed - each seed gives a different hash function. @defaultValue 0
+ * @param seed - a whole number of 32 bits; each gives a different hash function. @defaultValue 0
  */
-export function hashKey128(key: Key, seed = 0): string {
-  return murmur.x64.hash128(bytesOf(key), seed >>> 0);
+export function hashKey128(key: KeyLike, seed = 0): string {
+  return murmur.x64.hash128(bytesOf(toKey(key)), checkSeed(seed));
 }
 
 /** Up to this length characters are copied one by one; beyond it the call of the encoder costs less. */
@@ -85,7 +104,7 @@ export function bytesOf(key: Key): Uint8Array {
 
 function checkKey(key: Uint8Array): Uint8Array {
   if (isBytes(key)) return key;
-  throw new InvalidOptionError('key', key, 'a string or bytes');
+  throw new InvalidOptionError('key', key, 'a string or bytes, or a finite number');
 }
 
 function encoded(key: string): Uint8Array {

@@ -1,6 +1,6 @@
 import { checkNumber } from '../core/options.js';
-import { checkNode, checkNodes, sortedNames, type ConsistentHash, type Nodes } from './consistent-hash.js';
-import { bitsOf, checkHash, type Key, type KeyHash } from './key.js';
+import { checkNode, checkNodes, sortedNames, type ConsistentHash, type NodesLike } from './consistent-hash.js';
+import { bitsOf, checkHash, toKey, type KeyHash, type KeyLike } from './key.js';
 
 /** Where keys belong, by their hash, among at least one node. Nodes are numbered in order of name. */
 export interface Layout {
@@ -18,7 +18,8 @@ const EMPTY: Layout = { first: () => 0, preferred: () => [] };
  * changes cost no more than one. Nodes of weight 0 take no part.
  */
 export abstract class LaidOut implements ConsistentHash {
-  readonly #weights = new Map<string, number>();
+  /** An ordinary property, so that `console.log` shows the nodes. @internal */
+  private readonly weightsByNode = new Map<string, number>();
   readonly #hash: KeyHash;
   /** Of the layout: those that have a weight, in order. */
   #names: readonly string[] = [];
@@ -41,26 +42,26 @@ export abstract class LaidOut implements ConsistentHash {
   protected admit(_node: string, _weight: number): void {}
 
   /** Adds the nodes that the constructor was given; after the options are set, which `admit` may need. @internal */
-  protected addAll(nodes: Nodes): void {
+  protected addAll(nodes: NodesLike): void {
     for (const [node, weight] of checkNodes(nodes)) this.add(node, weight);
   }
 
   get nodes(): readonly string[] {
-    return sortedNames(this.#weights.keys());
+    return sortedNames(this.weightsByNode.keys());
   }
 
   add(node: string, weight = 1): void {
-    if (this.#weights.get(node) === weight) return; // lists of a discovery say the same again and again
+    if (this.weightsByNode.get(node) === weight) return; // lists of a discovery say the same again and again
     checkNode([node, weight]);
     this.admit(node, weight);
     this.#taken = this.takenWith(node, weight);
-    this.#weights.set(node, weight);
+    this.weightsByNode.set(node, weight);
     this.#layout = null;
   }
 
   remove(node: string): boolean {
     this.#taken = this.takenWith(node, 0);
-    if (!this.#weights.delete(node)) return false;
+    if (!this.weightsByNode.delete(node)) return false;
     this.#layout = null;
     return true;
   }
@@ -72,25 +73,25 @@ export abstract class LaidOut implements ConsistentHash {
 
   /** How much of it all nodes would take if this one had that weight. @internal */
   protected takenWith(node: string, weight: number): number {
-    return this.#taken - this.room(this.#weights.get(node) ?? 0) + this.room(weight);
+    return this.#taken - this.room(this.weightsByNode.get(node) ?? 0) + this.room(weight);
   }
 
-  get(key: Key): string | undefined {
+  get(key: KeyLike): string | undefined {
     const layout = this.#layout ?? this.#laidOut();
-    return this.#names[layout.first(bitsOf(this.#hash(key)))];
+    return this.#names[layout.first(bitsOf(this.#hash(toKey(key))))];
   }
 
-  getN(key: Key, count: number): string[] {
+  getN(key: KeyLike, count: number): string[] {
     checkNumber('count', count, { min: 0 });
     const layout = this.#layout ?? this.#laidOut();
     const wanted = Math.min(count, this.#names.length);
     if (wanted === 0) return [];
-    return Array.from(layout.preferred(bitsOf(this.#hash(key)), wanted), (node) => this.#names[node]!);
+    return Array.from(layout.preferred(bitsOf(this.#hash(toKey(key))), wanted), (node) => this.#names[node]!);
   }
 
   #laidOut(): Layout {
-    const names = this.nodes.filter((node) => this.#weights.get(node)! > 0);
-    const weights = names.map((node) => this.#weights.get(node)!);
+    const names = this.nodes.filter((node) => this.weightsByNode.get(node)! > 0);
+    const weights = names.map((node) => this.weightsByNode.get(node)!);
     this.#layout = names.length === 0 ? EMPTY : this.layOut(names, weights);
     this.#names = names;
     return this.#layout;

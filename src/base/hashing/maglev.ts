@@ -1,6 +1,7 @@
 import { InvalidOptionError } from '../core/errors.js';
-import { checkNumber, checkOptionKeys, checkOptions } from '../core/options.js';
-import type { Nodes } from './consistent-hash.js';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../core/options.js';
+import { checkSync } from '../core/returned.js';
+import type { NodesLike } from './consistent-hash.js';
 import { hashKey32, type KeyHash } from './key.js';
 import { LaidOut, type Layout } from './laid-out.js';
 import { mix32 } from './mix.js';
@@ -53,13 +54,13 @@ export class Maglev extends LaidOut {
   readonly tableSize: number;
   readonly #permutation: (node: string, tableSize: number) => MaglevPermutation;
 
-  constructor(nodes: Nodes = [], options: MaglevOptions = {}) {
+  constructor(nodes: NodesLike = [], options: MaglevOptions = {}) {
     checkOptions('options', options);
     const { tableSize = 65_537, hash = hashKey32, permutation = permutationBy(hash) } = options;
     checkOptionKeys('Maglev', options, 'tableSize hash permutation');
     super(hash);
     this.tableSize = checkPrime('tableSize', tableSize, MAX_TABLE_SIZE);
-    this.#permutation = permutation;
+    this.#permutation = checkFunction('permutation', permutation);
     this.addAll(nodes);
   }
 
@@ -81,6 +82,7 @@ export class Maglev extends LaidOut {
 
   #permutationOf(node: string): MaglevPermutation {
     const permutation = this.#permutation(node, this.tableSize);
+    checkOptions('the result of permutation', checkSync('permutation', permutation), 'an object with offset and skip');
     checkNumber(`offset of ${node}`, permutation.offset, { min: 0, max: this.tableSize - 1 });
     checkNumber(`skip of ${node}`, permutation.skip, { min: 1, max: this.tableSize - 1 });
     return permutation;

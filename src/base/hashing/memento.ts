@@ -1,6 +1,6 @@
 import { checkOptionKeys, checkOptions } from '../core/options.js';
 import { BucketHash, checkBucketState, type BucketState } from './bucket-hash.js';
-import type { Nodes } from './consistent-hash.js';
+import type { NodesLike } from './consistent-hash.js';
 import { jumpOfHash } from './jump.js';
 import { hashKey32, type KeyHash } from './key.js';
 import { derive32, mix32 } from './mix.js';
@@ -33,7 +33,7 @@ export class MementoHash extends BucketHash {
   readonly #removed: number[] = [];
 
   /** @throws InvalidOptionError */
-  constructor(nodes: Nodes = [], options: MementoHashOptions = {}) {
+  constructor(nodes: NodesLike = [], options: MementoHashOptions = {}) {
     super('MementoHash', checkOptions('options', options).hash ?? hashKey32);
     checkOptionKeys('MementoHash', options, 'hash');
     for (const node of this.checked(nodes)) this.name(this.addBucket(), node);

@@ -1,5 +1,5 @@
 import { checkNumber, checkOptionKeys, checkOptions } from '../core/options.js';
-import { checkEqualWeight, type Nodes } from './consistent-hash.js';
+import { checkEqualWeight, type NodesLike } from './consistent-hash.js';
 import { hashKey32, type KeyHash } from './key.js';
 import { LaidOut, type Layout } from './laid-out.js';
 import { derive32 } from './mix.js';
@@ -34,7 +34,7 @@ export class MultiProbe extends LaidOut {
   readonly #nodeHash: KeyHash;
   readonly #kept = new KeptPoints();
 
-  constructor(nodes: Nodes = [], options: MultiProbeOptions = {}) {
+  constructor(nodes: NodesLike = [], options: MultiProbeOptions = {}) {
     const { probes = 21, hash = hashKey32 } = checkOptions('options', options);
     checkOptionKeys('MultiProbe', options, 'probes hash');
     super(hash);

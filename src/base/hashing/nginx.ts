@@ -1,7 +1,7 @@
 import { crc32, crc32Word } from '../core/crc32.js';
 import { InvalidOptionError } from '../core/errors.js';
 import { checkNumber } from '../core/options.js';
-import type { Nodes } from './consistent-hash.js';
+import type { NodesLike } from './consistent-hash.js';
 import { bytesOf } from './key.js';
 import type { PointList } from './points.js';
 import { Ring } from './ring.js';
@@ -25,12 +25,14 @@ const MAX_TOTAL_WEIGHT = 104_857;
  * @throws InvalidOptionError for an invalid argument, including a weight that is not a whole number
  */
 export class NginxRing extends Ring {
-  constructor(nodes: Nodes = []) {
+  constructor(nodes: NodesLike = []) {
     super(nodes, (key) => crc32(bytesOf(key)));
   }
 
   /** nginx keeps one of equal points, which shows when it walks on from a server that failed. @internal */
-  protected override readonly isDistinct = true;
+  protected override countsEqualPointsOnce(): boolean {
+    return true;
+  }
 
   /** @internal */
   protected override room(weight: number): number {

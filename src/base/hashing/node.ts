@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import type { Nodes } from './consistent-hash.js';
+import type { NodesLike } from './consistent-hash.js';
 import { KetamaRing } from './ketama.js';
 
 /**
@@ -11,6 +11,6 @@ export function md5(bytes: Uint8Array): Uint8Array {
 }
 
 /** A {@link KetamaRing} with the MD5 of Node.js. @throws InvalidOptionError */
-export function ketamaRing(nodes: Nodes = []): KetamaRing {
+export function ketamaRing(nodes: NodesLike = []): KetamaRing {
   return new KetamaRing(nodes, { md5 });
 }

@@ -1,5 +1,5 @@
 import { checkOptionKeys, checkOptions } from '../core/options.js';
-import type { Nodes } from './consistent-hash.js';
+import type { NodesLike } from './consistent-hash.js';
 import { hashKey32, type KeyHash } from './key.js';
 import { LaidOut, type Layout } from './laid-out.js';
 import { mix32 } from './mix.js';
@@ -25,7 +25,7 @@ export interface RendezvousHashOptions {
 export class RendezvousHash extends LaidOut {
   readonly #nodeHash: KeyHash;
 
-  constructor(nodes: Nodes = [], options: RendezvousHashOptions = {}) {
+  constructor(nodes: NodesLike = [], options: RendezvousHashOptions = {}) {
     const { hash = hashKey32 } = checkOptions('options', options);
     checkOptionKeys('RendezvousHash', options, 'hash');
     super(hash);

@@ -1,6 +1,6 @@
 import { InvalidOptionError } from '../core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../core/options.js';
-import type { Nodes } from './consistent-hash.js';
+import type { NodesLike } from './consistent-hash.js';
 import { hashKey32, type KeyHash } from './key.js';
 import { LaidOut, type Layout } from './laid-out.js';
 import { hashNumbered } from './numbered.js';
@@ -16,12 +16,10 @@ export const MAX_POINTS = 2 ** 26;
  * @group Inner
  */
 export abstract class Ring extends LaidOut {
-  /** Whether points with equal hashes count once, for the name that comes first. @internal */
-  protected readonly isDistinct: boolean = false;
   readonly #kept = new KeptPoints();
   #circle: Circle | null = null;
 
-  constructor(nodes: Nodes, hash: KeyHash) {
+  constructor(nodes: NodesLike, hash: KeyHash) {
     super(hash);
     this.addAll(nodes);
   }
@@ -39,6 +37,11 @@ export abstract class Ring extends LaidOut {
     return null;
   }
 
+  /** Whether points with equal hashes count once, for the name that comes first. @internal */
+  protected countsEqualPointsOnce(): boolean {
+    return false;
+  }
+
   /** The number of points on the ring. */
   get points(): number {
     return this.get('') === undefined ? 0 : this.#circle!.count(); // a lookup lays them out
@@ -49,7 +52,7 @@ export abstract class Ring extends LaidOut {
     const sizes = this.sizes(weights);
     const kept = sizes === null ? new KeptPoints() : this.#kept;
     const points = kept.update(nodes, sizes ?? weights, (...changed) => this.addPoints(...changed));
-    return (this.#circle = new Circle(points, this.isDistinct));
+    return (this.#circle = new Circle(points, this.countsEqualPointsOnce()));
   }
 }
 
@@ -125,7 +128,7 @@ export class HashRing extends Ring {
   readonly #pointsPerNode: number;
   readonly #pointHash: KeyHash;
 
-  constructor(nodes: Nodes = [], options: HashRingOptions = {}) {
+  constructor(nodes: NodesLike = [], options: HashRingOptions = {}) {
     const { pointsPerNode = 160, hash = hashKey32 } = checkOptions('options', options);
     checkOptionKeys('HashRing', options, 'pointsPerNode hash');
     super([], hash);

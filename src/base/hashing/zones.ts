@@ -1,7 +1,7 @@
 import { InvalidOptionError } from '../core/errors.js';
-import { checkNumber } from '../core/options.js';
+import { checkFunction, checkNumber } from '../core/options.js';
 import type { ConsistentHash } from './consistent-hash.js';
-import type { Key } from './key.js';
+import { toKey, type KeyLike } from './key.js';
 
 /**
  * A function that returns the zone of a node, or its zones from the widest to the narrowest, such as region, zone and
@@ -19,10 +19,10 @@ export type ZoneOf = (node: string) => string | readonly string[];
  * @param count - how many nodes to pick
  * @throws InvalidOptionError
  */
-export function spreadOverZones(hash: ConsistentHash, key: Key, count: number, zoneOf: ZoneOf): string[] {
+export function spreadOverZones(hash: ConsistentHash, key: KeyLike, count: number, zoneOf: ZoneOf): string[] {
   checkNumber('count', count, { min: 0 });
-  const nodes = hash.getN(key, hash.nodes.length).map((name, position) => {
-    const zone = zoneOf(name);
+  const nodes = hash.getN(toKey(key), hash.nodes.length).map((name, position) => {
+    const zone = checkFunction('zoneOf', zoneOf)(name);
     if (typeof zone === 'string') return { name, position, path: [zone] };
     if (Array.isArray(zone)) return { name, position, path: zone as readonly string[] };
     throw new InvalidOptionError(`zoneOf(${JSON.stringify(name)})`, zone, 'the name of a zone, or an array of names');

@@ -22,8 +22,8 @@ describe('hashKey32', () => {
     expect(hashKey32(key, seed)).toBe(hash);
   });
 
-  it('refuses what is neither a string nor bytes', () => {
-    for (const key of [42, null, undefined, ['a'], new Uint16Array(1)]) {
+  it('refuses what is not a key', () => {
+    for (const key of [NaN, null, undefined, ['a'], new Uint16Array(1)]) {
       expect(() => hashKey32(key as never)).toThrow('it must be a string or bytes');
     }
   });

@@ -14,7 +14,7 @@ export const hashingMutants: readonly Mutant[] = [
     suite: 'test/base/hashing/maglev.test.ts',
     file: 'base/hashing/laid-out.ts',
     find: 'const names = this.nodes.filter(',
-    replace: 'const names = [...this.#weights.keys()].filter(',
+    replace: 'const names = [...this.weightsByNode.keys()].filter(',
   },
   {
     name: 'a ring ends at its last point',
@@ -27,7 +27,7 @@ export const hashingMutants: readonly Mutant[] = [
     name: 'ignores the seed',
     suite: 'test/base/hashing/key.test.ts',
     file: 'base/hashing/key.ts',
-    find: 'hash32(bytes, seed >>> 0)',
+    find: 'hash32(bytes, bits)',
     replace: 'hash32(bytes, 0)',
   },
   {
@@ -41,8 +41,8 @@ export const hashingMutants: readonly Mutant[] = [
     name: 'takes a negative hash as it is',
     suite: 'test/base/hashing/buckets.test.ts',
     file: 'base/hashing/bucket-hash.ts',
-    find: 'return this.#nodes[this.bucketOf(bitsOf(this.#hash(key)))];',
-    replace: 'return this.#nodes[this.bucketOf(this.#hash(key))];',
+    find: 'const bits = value >>> 0;',
+    replace: 'const bits = value | 0;',
   },
   {
     name: 'takes the weights of libketama for numbers of points and not for shares',
@@ -153,8 +153,8 @@ export const hashingMutants: readonly Mutant[] = [
     name: 'a hash that gives no number places all keys on one node',
     suite: 'test/base/hashing/wrong-functions.test.ts',
     file: 'base/hashing/key.ts',
-    find: 'if (bits !== 0 || typeof hash',
-    replace: 'if (bits === 0 || typeof hash',
+    find: 'if (bits === 0) checkZero(value, name, remedy);',
+    replace: '',
   },
   {
     name: 'maps with other seeds have the same shards',
@@ -190,5 +190,19 @@ export const hashingMutants: readonly Mutant[] = [
     file: 'base/hashing/memento.ts',
     find: 'const removed = [...this.#removed];',
     replace: 'const removed = this.#removed;',
+  },
+  {
+    name: 'passes a number to a hash of text',
+    suite: 'test/house/mistakes.test.ts',
+    file: 'base/hashing/laid-out.ts',
+    find: 'first(bitsOf(this.#hash(toKey(key))))',
+    replace: 'first(bitsOf(this.#hash(key as never)))',
+  },
+  {
+    name: 'takes a promise of nodes for an empty object of weights',
+    suite: 'test/house/mistakes.test.ts',
+    file: 'base/hashing/consistent-hash.ts',
+    find: 'Object.getPrototypeOf(Object.getPrototypeOf(nodes) ?? nodes) === null',
+    replace: 'true',
   },
 ];

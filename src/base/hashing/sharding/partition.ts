@@ -1,5 +1,5 @@
 import { InvalidOptionError } from '../../core/errors.js';
-import { bytesOf, hashKey32, type Key } from '../key.js';
+import { bytesOf, hashKey32, type KeyLike } from '../key.js';
 
 /** A range of keys from `start` (inclusive) to `end` (exclusive). If `end` is null, the range has no upper bound. */
 export interface KeyRange {
@@ -24,7 +24,7 @@ export class HashPartition {
     readonly seed: number,
   ) {}
 
-  indexOfKey(key: Key): number {
+  indexOfKey(key: KeyLike): number {
     return Math.floor((hashKey32(key, this.seed) / 2 ** 32) * this.count);
   }
 
@@ -86,7 +86,13 @@ export class RangePartition {
   }
 
   /** The last shard that starts at the key or before it. */
-  indexOfKey(key: Key): number {
+  indexOfKey(key: KeyLike): number {
+    if (typeof key === 'number' || typeof key === 'bigint')
+      throw new InvalidOptionError(
+        'key',
+        key,
+        'a string or bytes in a map by range; pad numbers, since "10" sorts before "9"',
+      );
     const bytes = bytesOf(key);
     let low = 0;
     let high = this.count - 1;

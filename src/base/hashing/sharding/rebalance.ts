@@ -1,6 +1,6 @@
 import { InvalidOptionError } from '../../core/errors.js';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../core/options.js';
-import { checkNodes, type Nodes } from '../consistent-hash.js';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../core/options.js';
+import { checkNodes, type NodesLike } from '../consistent-hash.js';
 import { grouped } from '../zones.js';
 import { FlowNetwork } from './flow.js';
 import { movesBetween, type Move } from './move.js';
@@ -52,7 +52,7 @@ export function planMoves(from: ShardMap, to: ShardMap): Move[] {
  * has replicas
  * @throws InvalidOptionError
  */
-export function rebalance(map: ShardMap, nodes: Nodes, options: RebalanceOptions = {}): Move[] {
+export function rebalance(map: ShardMap, nodes: NodesLike, options: RebalanceOptions = {}): Move[] {
   checkOptions('options', options);
   checkOptionKeys('rebalance', options, 'replicas zoneOf');
   const present = checkMap('map', map).shards.reduce((most, shard) => Math.max(most, shard.nodes.length), 1);
@@ -75,7 +75,8 @@ interface Place {
 }
 
 /** The nodes that are to hold something, in ascending order. Without zones all are in one. */
-function placesOf(nodes: Nodes, zoneOf: (node: string) => string = () => ''): Place[] {
+function placesOf(nodes: NodesLike, zoneOf: (node: string) => string = () => ''): Place[] {
+  checkFunction('zoneOf', zoneOf);
   const weights = new Map(checkNodes(nodes));
   const names = [...weights.keys()].filter((name) => weights.get(name)! > 0).sort();
   return names.map((node) => ({ node, weight: weights.get(node)!, zone: checkZone(node, zoneOf(node)) }));

@@ -1,6 +1,6 @@
 import { InvalidOptionError } from '../../core/errors.js';
-import { checkList, checkNumber, checkOptionKeys } from '../../core/options.js';
-import type { Key } from '../key.js';
+import { checkFunction, checkList, checkNumber, checkOptionKeys } from '../../core/options.js';
+import type { KeyLike } from '../key.js';
 import { afterMove, type Move } from './move.js';
 import {
   checkSplitKey,
@@ -117,8 +117,12 @@ export class ShardMap {
     return [...new Set(this.shards.flatMap(({ nodes }) => nodes))].sort();
   }
 
-  /** Returns the shard of a key. O(key length) in a map by hash, and O(log shards) in a map by range. */
-  locate(key: Key): Shard {
+  /**
+   * Returns the shard of a key. O(key length) in a map by hash, and O(log shards) in a map by range.
+   *
+   * @throws InvalidOptionError for a number in a map by range, which sorts keys as text
+   */
+  locate(key: KeyLike): Shard {
     return this.shards[this.#partition.indexOfKey(key)]!;
   }
 
@@ -140,9 +144,10 @@ export class ShardMap {
 
   /**
    * Returns a new map, with the next epoch, in which `nodesOf` chooses the nodes of every shard:
-   * `map.assignEach(({ id }) => ring.getN(String(id), 3))`.
+   * `map.assignEach(({ id }) => ring.getN(id, 3))`.
    */
   assignEach(nodesOf: (shard: Shard) => readonly string[]): ShardMap {
+    checkFunction('nodesOf', nodesOf);
     return this.#withNodes(new Map(this.shards.map((shard, index) => [index, nodesOf(shard)])));
   }
 

@@ -1,0 +1,128 @@
+import { inspect } from 'node:util';
+import * as hashing from 'quorate/hashing';
+import type { KeyHash, KeyLike, NodesLike } from 'quorate/hashing';
+import { ketamaRing } from 'quorate/hashing/node';
+import { checkEpoch, newerMap, planMoves, rebalance, Rebalancer, ShardMap } from 'quorate/hashing/sharding';
+import { untyped, type Mistake, type Mistakes } from '../mistake.js';
+
+const { BoundedLoads, hashKey128, hashKey32, HashRing, jump, KetamaRing, Maglev, spreadOverZones } = hashing;
+const nodes = ['a', 'b', 'c'];
+const ring = new HashRing(nodes);
+const map = ShardMap.byHash(12);
+
+type Make = (nodes: NodesLike, options?: { hash: KeyHash }) => Pick<hashing.HashRing, keyof hashing.ConsistentHash>;
+
+function keyMistakes(place: (key: KeyLike) => unknown): Mistake[] {
+  const misplaced = (keys: KeyLike[]) => keys.filter((key) => inspect(place(key)) !== inspect(place(String(key))));
+  return [
+    ['numbers as keys', () => misplaced([0, -0, 7, 42, -1, 1.5, 2 ** 40]), { gives: [] }],
+    ['bigints as keys', () => misplaced([0n, 42n, 2n ** 70n + 1n]), { gives: [] }],
+    ...[undefined, null, NaN, Promise.resolve('k')].map((key): Mistake => [
+      `${inspect(key, { depth: -1 })} as a key`,
+      () => place(untyped(key)),
+      { refused: 'key is' },
+    ]),
+  ];
+}
+
+function functionMistakes(use: (given: never) => unknown, refused: string): Mistake[] {
+  return [
+    ['a text for the function', () => use(untyped('x')), { refused }],
+    ['a function without return', () => use(untyped(() => {})), { refused }],
+    ['an async function', () => use(untyped(async () => 1)), { refused }],
+  ];
+}
+
+function placementMistakes(make: Make): Mistake[] {
+  return [
+    ...keyMistakes((key) => [make(nodes).get(key), make(nodes).getN(key, 3)]),
+    ['an object of weights', () => make({ c: 1, a: 1, b: 1 }).nodes, { gives: nodes }],
+    ['a text for a weight', () => make({ a: untyped('1') }), { refused: 'weight of a' }],
+    ['NaN for a weight', () => make(nodes).add('d', NaN), { refused: 'weight of d' }],
+    ['options for nodes', () => make(untyped({ nodes })), { refused: 'weight of nodes' }],
+    ['a promise of nodes', () => make(untyped(Promise.resolve(nodes))), { refused: 'nodes is' }],
+    ['a text for nodes', () => make('abc'), { refused: 'nodes is' }],
+    ['no name', () => make(nodes).add(untyped(undefined)), { refused: 'node is' }],
+    ['no count', () => make(nodes).getN('k', untyped(undefined)), { refused: 'count is' }],
+    ['no nodes', () => make({}).getN('k', 3), { gives: [] }],
+    ['logged as it is', () => nodes.filter((node) => inspect(make(nodes)).includes(`'${node}'`)), { gives: nodes }],
+  ];
+}
+
+function withOwnHash(make: Make): Mistake[] {
+  const ofText: KeyHash = (key, seed) => hashKey32(key.slice(), seed);
+  return [
+    ...placementMistakes(make),
+    ...functionMistakes((hash) => make(nodes, { hash }).get('k'), 'hash is'),
+    ['a number for a hash of text', () => make(nodes, { hash: ofText }).get(42), { gives: make(nodes).get('42') }],
+    ['a hash that gives NaN', () => make(nodes, { hash: () => NaN }).get('k'), { warns: 'hash is NaN' }],
+    ['a hash that gives a fraction', () => make(nodes, { hash: () => 0.3 }).get('k'), { warns: 'hash is 0.3' }],
+  ];
+}
+
+function hashMistakes(hash: (key: KeyLike, seed?: number) => unknown): Mistake[] {
+  return [
+    ...keyMistakes(hash),
+    ['a word for a seed', () => hash('k', untyped('x')), { refused: 'seed is "x"' }],
+    ['a promise of a seed', () => hash('k', untyped(Promise.resolve(1))), { refused: 'seed is' }],
+    ['digits for a seed', () => hash('k', untyped('7')), { gives: hash('k', 7) }],
+    ['a negative seed', () => hash('k', -1), { gives: hash('k', 2 ** 32 - 1) }],
+    ...[NaN, 0.5, 2 ** 32].flatMap((seed): Mistake[] => [
+      [`the seed ${seed} is reported`, () => hash('k', seed), { warns: `seed is ${seed}` }],
+      [`the seed ${seed} moves no key`, () => hash('k', seed), { gives: hash('k') }],
+    ]),
+  ];
+}
+
+export default {
+  hashKey32: hashMistakes(hashKey32),
+  hashKey128: hashMistakes(hashKey128),
+  HashRing: withOwnHash((...given) => new HashRing(...given)),
+  Maglev: withOwnHash((given, options) => new Maglev(given, { ...options, tableSize: 101 })),
+  RendezvousHash: withOwnHash((...given) => new hashing.RendezvousHash(...given)),
+  JumpHash: withOwnHash((...given) => new hashing.JumpHash(...given)),
+  MementoHash: withOwnHash((...given) => new hashing.MementoHash(...given)),
+  AnchorHash: withOwnHash((given, options) => new hashing.AnchorHash(given, { ...options, capacity: 9 })),
+  MultiProbe: withOwnHash((...given) => new hashing.MultiProbe(...given)),
+  KetamaRing: placementMistakes(ketamaRing),
+  NginxRing: placementMistakes((given) => new hashing.NginxRing(given)),
+  weights: [
+    ['an object', () => new HashRing({ a: 1, b: 2, c: 4 }).points, { gives: 7 * 160 }],
+    ['a Map', () => new HashRing(new Map(Object.entries({ a: 1, b: 2, c: 4 }))).points, { gives: 7 * 160 }],
+  ],
+  md5: functionMistakes((md5) => new KetamaRing(nodes, { md5 }), 'md5'),
+  permutation: functionMistakes((permutation) => new Maglev(nodes, { permutation }), 'permutation'),
+  BoundedLoads: [
+    ...keyMistakes((key) => new BoundedLoads({ a: 1, b: 2, c: 3 }).acquire(key)!.node),
+    ...functionMistakes((placement) => new BoundedLoads(nodes, { placement }), 'placement'),
+    ['no nodes', () => new BoundedLoads().acquire('k'), { gives: undefined }],
+  ],
+  spreadOverZones: [
+    ...keyMistakes((key) => spreadOverZones(ring, key, 3, String)),
+    ...functionMistakes((zoneOf) => spreadOverZones(ring, 'k', 3, zoneOf), 'zoneOf'),
+  ],
+  jump: [
+    ['a text for a key', () => jump(untyped('7'), 3), { refused: 'key is' }],
+    ['no buckets', () => jump(7, 0), { refused: 'buckets is' }],
+  ],
+  ShardMap: [
+    ...keyMistakes((key) => map.locate(key).id),
+    ...functionMistakes((nodesOf) => map.assignEach(nodesOf), 'nodes'),
+    ['a number in a map by range', () => ShardMap.byRange(['5']).locate(10), { refused: 'pad numbers' }],
+    ['a text for a count', () => ShardMap.byHash(untyped('3')), { refused: 'count is' }],
+    ['a text for an id', () => map.assign(untyped('3'), nodes), { refused: 'id is' }],
+  ],
+  rebalance: [
+    ...functionMistakes((zoneOf) => rebalance(map, nodes, { zoneOf }), 'zoneOf'),
+    [
+      'an object of weights',
+      () => rebalance(map, { a: 1, b: 2, c: 3 }).filter(({ to }) => to === 'c').length,
+      { gives: 6 },
+    ],
+    ['no nodes', () => rebalance(map, []), { refused: 'number of nodes' }],
+  ],
+  checkEpoch: [['no epoch', () => checkEpoch(undefined, 3), { refused: 'epoch' }]],
+  newerMap: [['a promise', () => newerMap(map, untyped(Promise.resolve(map))), { refused: 'theirs is' }]],
+  planMoves: [['no map', () => planMoves(map, untyped(undefined)), { refused: 'to is' }]],
+  Rebalancer: [['no moves', () => new Rebalancer(map, untyped(undefined)), { refused: 'moves is' }]],
+} satisfies Mistakes;
