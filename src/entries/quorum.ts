@@ -27,6 +27,7 @@ export type {
   MemberRequest,
   QuorumOptions,
   QuorumRequestOptions,
+  WithAsyncAccepts,
 } from '../base/quorum/gather.js';
 export { readRepair, type ReadRepaired, type ReadRepairOptions } from '../base/quorum/read-repair.js';
 export { sloppyQuorum, type Held, type SloppyQuorumOptions } from '../base/quorum/sloppy.js';

@@ -1,7 +1,8 @@
 import { InvalidOptionError } from '../core/errors.js';
 import type { NodeId } from '../core/node-id.js';
 import { checkList, checkRecord } from '../core/options.js';
-import { hasReached, reached } from './reached.js';
+import { isPromise } from '../core/returned.js';
+import { hasReached, highestReached } from './reached.js';
 import { checkSystem, type QuorumSystem } from './system.js';
 
 /** The result of a vote. `won`: a quorum said yes. `lost`: no quorum can say yes any more. `pending`: still open. */
@@ -34,7 +35,11 @@ export function tally(system: QuorumSystem, votes: Readonly<Record<NodeId, boole
 /** Whether a set of members contains a quorum. @throws InvalidOptionError */
 export function isQuorum(system: QuorumSystem, set: Iterable<NodeId>): boolean {
   const votes: Record<NodeId, boolean> = {};
-  for (const member of checkList('set', set, 'members')) votes[member] = true;
+  for (const member of checkList('set', set, 'members')) {
+    if (Array.isArray(member) || isPromise(member))
+      throw new InvalidOptionError('a member of set', member, 'an id; for a Map, pass map.keys()');
+    votes[member] = true;
+  }
   return tally(system, votes) === 'won';
 }
 
@@ -42,12 +47,13 @@ export function isQuorum(system: QuorumSystem, set: Iterable<NodeId>): boolean {
  * Returns the commit index: the highest log index that a quorum has reached. `Infinity` for a system without members.
  * Allocates nothing.
  *
- * @param indexes - one for each of `system.members`, in that order; 0 for a member that reported none
+ * @param indexes - one for each of `system.members`, in that order; `undefined`, `null` and NaN count as 0
+ * @throws InvalidOptionError for an index that cannot be compared, such as a promise
  * @throws RangeError when there are fewer indexes than members
  */
 export function committedIndex(system: QuorumSystem, indexes: ArrayLike<number>): number {
-  const { length } = system.members;
+  const { length } = checkSystem('system', system).members;
   if (!(indexes.length >= length))
     throw new RangeError(`indexes has length ${indexes.length}; pass one index for each of the ${length} members`);
-  return reached(system, indexes);
+  return highestReached(system, indexes, 0);
 }

@@ -1,10 +1,13 @@
 import type { Cancel, Clock } from '../core/clock.js';
-import { InvalidOptionError, isQuorateError, QuorateError, TimeoutError } from '../core/errors.js';
+import { describeValue, InvalidOptionError, isQuorateError, QuorateError, TimeoutError } from '../core/errors.js';
 import type { NodeId } from '../core/node-id.js';
-import { checkList, checkNumber, checkOptionKeys, checkOptions } from '../core/options.js';
+import { checkFunction, checkList, checkNumber, checkOptionKeys, checkOptions } from '../core/options.js';
 import { reasonOf } from '../core/reason.js';
+import { warnOnce } from '../core/report.js';
+import { isPromise } from '../core/returned.js';
 import { checkClock } from '../core/system.js';
 import { checkSignal, deferred, holdProcess, onAbort, onDeadline, type Deferred } from '../waiting/index.js';
+import { checkResponse, expectPromise } from './answers.js';
 import { hasReached } from './reached.js';
 import { checkSystem, formatSystem, type QuorumSystem } from './system.js';
 
@@ -44,9 +47,11 @@ export interface QuorumRequestOptions extends QuorumOptions {
 /** Options of {@link gather}. */
 export interface GatherOptions<Answer> extends QuorumOptions {
   /**
-   * Whether an answer counts as a yes. If it throws, the error counts as that member's error.
+   * Whether an answer counts as a yes: a truthy result is a yes, and a falsy one is a no. `gather` awaits a promise. If
+   * it throws, the error counts as that member's error.
    *
-   * @defaultValue every answer is a yes
+   * @defaultValue every answer is a yes, except a `Response` of `fetch` with an error status other than 404, 409, 410
+   * and 412
    */
   readonly accepts?: (answer: Answer, member: NodeId) => boolean;
   /**
@@ -68,6 +73,16 @@ export interface GatherOptions<Answer> extends QuorumOptions {
    */
   readonly stopRest?: boolean;
 }
+
+/**
+ * Options whose `accepts` may also be async.
+ *
+ * @typeParam Options - the options of {@link gather} or of `sloppyQuorum`
+ */
+export type WithAsyncAccepts<Options, Answer> = Omit<Options, 'accepts'> & {
+  /** See {@link GatherOptions.accepts}. */
+  readonly accepts?: (answer: Answer, member: NodeId) => boolean | PromiseLike<boolean>;
+};
 
 /** The answers of members so far. */
 export interface Gathered<Answer> {
@@ -94,14 +109,14 @@ export interface Gathered<Answer> {
  *
  * @param request - sends the request to one member, usually with `request` of `quorate/host`
  * @throws QuorumNotReachedError if no quorum says yes, with outcome `failed` or `unknown`. After a timeout, its `cause`
- * is a TimeoutError
+ * is a TimeoutError. Also if the system needs no member, such as `majority([])`
  * @throws `signal.reason` if the signal aborts
  * @throws InvalidOptionError
  */
 export async function gather<Answer>(
   request: MemberRequest<Answer>,
   system: QuorumSystem,
-  options: GatherOptions<Answer> = {},
+  options: WithAsyncAccepts<GatherOptions<Answer>, Answer> = {},
 ): Promise<Gathered<Answer>> {
   checkOptionKeys('gather', options, `${QUORUM_KEYS} accepts first mayAsk stopRest`);
   const decision = deferred<Gathered<Answer>>();
@@ -125,7 +140,7 @@ const NOT_YES = -2;
 class Gathering<Answer> {
   readonly #request: MemberRequest<Answer>;
   readonly #system: QuorumSystem;
-  readonly #options: GatherOptions<Answer>;
+  readonly #options: WithAsyncAccepts<GatherOptions<Answer>, Answer>;
   readonly #caller: Deferred<Gathered<Answer>>;
   readonly #yes = new Map<NodeId, Answer>();
   readonly #no = new Map<NodeId, unknown>();
@@ -145,7 +160,7 @@ class Gathering<Answer> {
   constructor(
     request: MemberRequest<Answer>,
     system: QuorumSystem,
-    options: GatherOptions<Answer>,
+    options: WithAsyncAccepts<GatherOptions<Answer>, Answer>,
     caller: Deferred<Gathered<Answer>>,
   ) {
     const { members } = checkSystem('system', system);
@@ -157,12 +172,18 @@ class Gathering<Answer> {
     const positions = new Map(members.map((member, place) => [member, place]));
     const places = checkList('first', first ?? members, 'members').map((member) => positions.get(member) ?? -1);
     if (places.includes(-1)) throw new InvalidOptionError('first', first!.join(), 'members of the system');
+    if (options.accepts) checkFunction('accepts', options.accepts);
+    if (options.mayAsk) checkFunction('mayAsk', options.mayAsk);
     checkSignal(signal);
-    this.#request = request;
+    this.#request = checkFunction('request', request);
     this.#system = system;
     this.#options = options;
     this.#caller = caller;
     this.#states = members.map(() => NOT_ASKED);
+    if (needsNobody(system)) {
+      this.#settled.resolve(this.#gathered());
+      throw this.#notReached();
+    }
     this.#releaseProcess = holdProcess(clock);
     const timeOut = (error: TimeoutError): void => this.#giveUp(error, () => this.#notReached(error));
     const askOneMore = (): boolean => members.some((_, place) => this.#ask(place));
@@ -190,17 +211,28 @@ class Gathering<Answer> {
       states[place] = result === this.#yes ? YES : NOT_YES;
       this.#advance();
     };
+    const judge = (answer: Answer): void | PromiseLike<void> => {
+      const count = (isYes: boolean): void => take(isYes ? this.#yes : this.#no, answer);
+      const verdict = this.#accepts(answer, member);
+      return isPromise(verdict) ? verdict.then(count) : count(verdict);
+    };
     const request = this.#request;
-    new Promise<Answer>((answer) => answer(request(member, this.#stopping.signal)))
-      .then((answer) => take(this.#options.accepts?.(answer, member) === false ? this.#no : this.#yes, answer))
+    new Promise<Answer>((answer) => answer(expectPromise('request', request(member, this.#stopping.signal))))
+      .then(judge)
       .catch((error: unknown) => take(isRefusal(error) ? this.#no : this.#unknown, error));
     return !this.#isDecided;
+  }
+
+  #accepts(answer: Answer, member: NodeId): boolean | PromiseLike<boolean> {
+    if (this.#options.accepts) return this.#options.accepts(answer, member);
+    checkResponse('request', answer);
+    return true;
   }
 
   #mayAsk(member: NodeId): boolean {
     const { mayAsk } = this.#options;
     try {
-      return mayAsk?.(member) !== false;
+      return !mayAsk || allowsAsking(mayAsk(member));
     } catch (error) {
       this.#giveUp(error); // nobody would catch it in the callback of a timer
       return false;
@@ -249,6 +281,28 @@ class Gathering<Answer> {
   #notReached(cause?: unknown): QuorumNotReachedError {
     return new QuorumNotReachedError(this.#system, this.#gathered(), cause);
   }
+}
+
+/** Whether even the empty set is a quorum. */
+function needsNobody(system: QuorumSystem): boolean {
+  return hasReached(
+    system,
+    system.members.map(() => NOT_ASKED),
+    YES,
+  );
+}
+
+/** Only `false` skips a member: asking one too many does not make a decision wrong. */
+function allowsAsking(verdict: unknown): boolean {
+  if (verdict === false) return false;
+  if (verdict && !isPromise(verdict)) return true;
+  const remedy = 'return true or false, without async';
+  warnOnce(
+    'mayAsk',
+    'invalid-option',
+    () => `mayAsk returned ${describeValue(verdict)}, so the member is asked; ${remedy}`,
+  );
+  return true;
 }
 
 /** Whether an error says that nothing has happened. */
@@ -300,7 +354,10 @@ export class QuorumNotReachedError extends QuorateError implements Gathered<unkn
     const said = `${yes.size} agreed, ${no.size} refused or could not be reached, ${unknown.size} unknown, ${pending.length} pending`;
     const reasons = Array.from(unknown, ([id, error]) => `; ${id}: ${reasonOf(error)}`).slice(0, MOST_REASONS);
     const outcome = yes.size + unknown.size + pending.length > 0 ? 'unknown' : 'failed';
-    super('quorum-not-reached', `${formatNeed(system)} must agree: ${said}${reasons.join('')}`, { cause, outcome });
+    const message = needsNobody(system)
+      ? 'a quorum without members cannot agree to anything; wait until the list of members is filled'
+      : `${formatNeed(system)} must agree: ${said}${reasons.join('')}`;
+    super('quorum-not-reached', message, { cause, outcome });
     Object.assign(this, gathered);
   }
 }

@@ -3,15 +3,16 @@ import type { NodeId } from '../core/node-id.js';
 import { checkList } from '../core/options.js';
 import { makeSystem, type QuorumSystem } from './system.js';
 
-/** The size of a majority of `size` members: more than half. Returns 0 for 0 members. */
+/** The size of a majority of `size` members: more than half. Returns 0 for 0 members. @throws InvalidOptionError */
 export function majoritySize(size: number): number {
+  if (typeof size === 'object' || !(size >= 0)) throw new InvalidOptionError('size', size, 'the number of members');
   return size && (size >> 1) + 1;
 }
 
 /**
  * A quorum is more than half of the members. **Begin with this one**: no system of equal members survives more
  * failures. Choose another system if members differ in weight or location, or if they cannot each handle more than half
- * of the requests. Without members, every set is a quorum.
+ * of the requests. Without members, every set is a quorum, but `gather` rejects.
  *
  * @throws InvalidOptionError for invalid ids, or a member that is named twice
  */

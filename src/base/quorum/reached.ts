@@ -1,4 +1,6 @@
-import { MAX_QUORUM_PARTS, type QuorumSystem } from './system.js';
+import { describeValue, InvalidOptionError } from '../core/errors.js';
+import { warnOnce } from '../core/report.js';
+import { checkSystem, MAX_QUORUM_PARTS, type QuorumSystem } from './system.js';
 
 // Not typed arrays: out of those, engines bring whole numbers back as fractions, and these go on into logs and messages.
 const values = Array.from({ length: MAX_QUORUM_PARTS }, () => 0);
@@ -34,9 +36,16 @@ export function hasReached({ program }: QuorumSystem, of: ArrayLike<number>, lea
  *
  * Exact for every system. `Infinity` if every set is a quorum. Allocates nothing. O(n²) in the parts of a threshold.
  *
- * @param of - one value for each of `system.members`, in that order
+ * @param of - one value for each of `system.members`, in that order. `undefined`, `null` and NaN count as `-Infinity`
+ * @throws InvalidOptionError for a value that cannot be compared, such as a promise
  */
-export function reached({ program }: QuorumSystem, of: ArrayLike<number>): number {
+export function reached(system: QuorumSystem, of: ArrayLike<number>): number {
+  if (of?.length === undefined) throw new InvalidOptionError('values', of, 'an array in the order of system.members');
+  return highestReached(checkSystem('system', system), of, -Infinity);
+}
+
+/** {@link reached}, where a member without a value counts as `missing`. */
+export function highestReached({ program, members }: QuorumSystem, of: ArrayLike<number>, missing: number): number {
   let top = 0;
   for (let at = 0; at < program.length;) {
     const threshold = program[at++]!;
@@ -45,7 +54,9 @@ export function reached({ program }: QuorumSystem, of: ArrayLike<number>): numbe
     const weighed = program[at++]!;
     top -= inner; // the values of the inner systems are here
     for (let i = 0; i < parts; i++) {
-      const value = i < inner ? values[top + i]! : of[program[at + i]!]!;
+      let value = i < inner ? values[top + i]! : of[program[at + i]!]!;
+      if (typeof value !== 'number' || Number.isNaN(value))
+        value = comparable(members[program[at + i]!]!, value, missing);
       let place = top + i;
       for (; place > top && values[place - 1]! < value; place--) {
         values[place] = values[place - 1]!;
@@ -61,4 +72,17 @@ export function reached({ program }: QuorumSystem, of: ArrayLike<number>): numbe
     at += parts + weighed;
   }
   return values[0]!;
+}
+
+/** Makes a value that is not a number sort correctly. Bigints and dates already do, but as text '10' is less than '9'. */
+function comparable(member: string, value: unknown, missing: number): number {
+  if (value === undefined || value === null || Number.isNaN(value)) return missing;
+  const number = Number(value);
+  if (typeof value === 'string') {
+    if (Math.abs(number) <= Number.MAX_SAFE_INTEGER) return number;
+    const describe = (): string =>
+      `the value of ${member} is ${describeValue(value)}, which sorts as text; pass a number`;
+    warnOnce('reached', 'invalid-option', describe);
+  } else if (Number.isNaN(number)) throw new InvalidOptionError(`the value of ${member}`, value, 'a number');
+  return value as number;
 }

@@ -1,9 +1,11 @@
 import type { NodeId } from '../core/node-id.js';
-import { checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../core/options.js';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../core/options.js';
 import { checkClock } from '../core/system.js';
+import { checkResponse, expectPromise } from './answers.js';
 import { isQuorum } from './decide.js';
 import { DEFAULT_TIMEOUT_MS, gather, QUORUM_KEYS, type MemberRequest, type QuorumOptions } from './gather.js';
 import type { ReadWriteSystem } from './pairs.js';
+import { checkSystem } from './system.js';
 
 const ANY_ORDER = { min: -Infinity, max: Infinity, integer: false };
 
@@ -52,10 +54,12 @@ export interface ReadRepaired<Answer> {
 export async function readRepair<Answer>(options: ReadRepairOptions<Answer>): Promise<ReadRepaired<Answer>> {
   const { systems, read, write, compare, timeoutMs = DEFAULT_TIMEOUT_MS } = checkOptions('options', options);
   checkOptionKeys('readRepair', options, `${QUORUM_KEYS} systems read write compare first`);
+  checkSystem('systems.read', checkOptions('systems', systems, 'a pair of systems from readWrite').read);
+  checkSystem('systems.write', systems.write);
   const shared = pickOptions(options, `${QUORUM_KEYS} first`);
   const clock = checkClock(options.clock);
   const deadline = clock.now() + timeoutMs;
-  const { yes } = await gather(read, systems.read, { ...shared, stopRest: true });
+  const { yes } = await gather(checkFunction('read', read), systems.read, { ...shared, stopRest: true });
   const order = (a: Answer, b: Answer): number => checkNumber('compare(a, b)', compare(a, b), ANY_ORDER);
   const value = [...yes.values()].sort(order).at(-1)!;
   const { members } = systems.write;
@@ -63,7 +67,7 @@ export async function readRepair<Answer>(options: ReadRepairOptions<Answer>): Pr
   if (isQuorum(systems.write, holders)) return { value, repaired: [] };
 
   const store = async (member: NodeId, signal: AbortSignal): Promise<void> => {
-    if (!holders.includes(member)) await write(member, value, signal);
+    if (!holders.includes(member)) checkResponse('write', await expectPromise('write', write(member, value, signal)));
   };
   const written = await gather(store, systems.write, {
     ...shared,

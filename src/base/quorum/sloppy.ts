@@ -1,6 +1,6 @@
 import type { NodeId } from '../core/node-id.js';
-import { checkList, checkOptionKeys, checkOptions, pickOptions } from '../core/options.js';
-import { gather, QUORUM_KEYS, type Gathered, type GatherOptions } from './gather.js';
+import { checkFunction, checkList, checkOptionKeys, checkOptions, pickOptions } from '../core/options.js';
+import { gather, QUORUM_KEYS, type Gathered, type GatherOptions, type WithAsyncAccepts } from './gather.js';
 import { checkMembers } from './majority.js';
 import { checkSystem, or, type QuorumSystem } from './system.js';
 
@@ -46,10 +46,11 @@ export interface Held<Answer> {
 export async function sloppyQuorum<Answer>(
   request: (member: NodeId, signal: AbortSignal, hintFor: NodeId | null) => PromiseLike<Answer>,
   homes: QuorumSystem,
-  options: SloppyQuorumOptions<Answer>,
+  options: WithAsyncAccepts<SloppyQuorumOptions<Answer>, Answer>,
 ): Promise<Gathered<Held<Answer>>> {
   checkOptions('options', options, 'an object with fallbacks');
   checkOptionKeys('sloppyQuorum', options, `${QUORUM_KEYS} accepts stopRest fallbacks`);
+  checkFunction('request', request);
   const fallbacks = checkList('fallbacks', options.fallbacks, 'members');
   checkMembers('fallbacks', [...checkSystem('homes', homes).members, ...fallbacks]);
   const taken = new Set<NodeId>();

@@ -135,10 +135,10 @@ describe('gather', () => {
     expect([...watched.value!.yes.keys()]).toEqual(['a', 'b']);
   });
 
-  it('asks nobody where everything is a quorum', async () => {
-    const { value, at, members } = await run('', and());
-    expect([at, value!.yes.size, members.asked.length, members.clock.armed]).toEqual([0, 0, 0, 0]);
-    await expect(value!.settled).resolves.toMatchObject({ pending: [] });
+  it('rejects at once where everything is a quorum', async () => {
+    const { error, at, members } = await run('', and());
+    expect(error).toMatchObject({ code: 'quorum-not-reached', outcome: 'failed' });
+    expect([at, members.asked.length]).toEqual([0, 0]);
   });
 });
 

@@ -107,4 +107,25 @@ export const quorumMutants: readonly Mutant[] = [
     find: '    ...shared,\n',
     replace: '    ...shared,\n    signal: undefined,\n',
   },
+  {
+    name: 'only false is a refusal',
+    suite: 'test/house/mistakes.test.ts',
+    file: 'base/quorum/gather.ts',
+    find: 'take(isYes ?',
+    replace: 'take(isYes !== false ?',
+  },
+  {
+    name: 'a write to nobody succeeds',
+    suite: 'test/house/mistakes.test.ts',
+    file: 'base/quorum/gather.ts',
+    find: 'if (needsNobody(system))',
+    replace: 'if (false)',
+  },
+  {
+    name: 'HTTP status 500 proves that nothing was written',
+    suite: 'test/house/mistakes.test.ts',
+    file: 'base/quorum/answers.ts',
+    find: 'status < 500',
+    replace: 'status <= 500',
+  },
 ];

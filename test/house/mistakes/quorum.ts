@@ -1,6 +1,188 @@
-import { majority } from 'quorate/quorum';
-import { untyped, type Mistakes } from '../mistake.js';
+import * as quorum from 'quorate/quorum';
+import * as analysis from 'quorate/quorum/analysis';
+import { untyped, type Mistake, type Mistakes } from '../mistake.js';
+
+const { committedIndex, gather, Hints, majority, reached, readRepair, sloppyQuorum } = quorum;
+const members = ['a', 'b', 'c'];
+const system = majority(members);
+const nothing = untyped(undefined);
+const promise = untyped(Promise.resolve(1));
+const noReturn = untyped(() => {});
+const stored = async () => 'stored';
+const http = (status: number) => async () => new Response(null, { status });
+
+/** How many members count as yes, no and unknown in the end. */
+async function counts(call: Promise<quorum.Gathered<unknown>>): Promise<number[]> {
+  const { settled } = await call.catch((error: quorum.QuorumNotReachedError) => error);
+  const { yes, no, unknown } = await settled;
+  return [yes.size, no.size, unknown.size];
+}
+
+function requestMistakes(
+  ask: (...given: Parameters<typeof gather<unknown>>) => Promise<quorum.Gathered<unknown>>,
+): Mistake[] {
+  const judged = (accepts: () => unknown) => counts(ask(stored, system, { accepts: untyped(accepts) }));
+  return [
+    ...[undefined, null, 0, '', NaN, false, true, 1, 'OK'].flatMap((verdict): Mistake[] => {
+      const gives = verdict ? [3, 0, 0] : [0, 3, 0];
+      return [
+        [`accepts returns "${String(verdict)}"`, () => judged(() => verdict), { gives }],
+        [`accepts resolves with "${String(verdict)}"`, () => judged(async () => verdict), { gives }],
+      ];
+    }),
+    ['accepts rejects', () => judged(() => Promise.reject(new Error('no JSON'))), { gives: [0, 0, 3] }],
+    [
+      'accepts never settles',
+      () => counts(ask(stored, system, { accepts: () => new Promise(() => {}), timeoutMs: 1 })),
+      { gives: [0, 0, 3] },
+    ],
+    ['status 204', () => counts(ask(http(204), system)), { gives: [3, 0, 0] }],
+    ['status 400', () => counts(ask(http(400), system)), { gives: [0, 3, 0] }],
+    ['status 404', () => ask(http(404), system), { warns: 'status 404' }],
+    ['status 500', () => counts(ask(http(500), system)), { gives: [0, 0, 3] }],
+    [
+      'status 500 that accepts takes',
+      () => counts(ask(http(500), system, { accepts: () => true })),
+      { gives: [3, 0, 0] },
+    ],
+    ['a request without return', () => ask(noReturn, system), { warns: 'request returned no promise' }],
+    ['a promise for the request', () => ask(promise, system), { refused: 'request is' }],
+    ['no members', () => ask(stored, majority([])), { refused: 'without members' }],
+    ['an empty group as one choice', () => counts(ask(stored, quorum.or(system, majority([])))), { gives: [0, 0, 0] }],
+    [
+      'an empty group in a joint system',
+      () => counts(ask(stored, quorum.joint(system, majority([])))),
+      { gives: [3, 0, 0] },
+    ],
+    ['a text for a time', () => ask(stored, system, { timeoutMs: untyped('5') }), { refused: 'timeoutMs is' }],
+  ];
+}
+
+function valueMistakes(highest: typeof reached, missing: number): Mistake[] {
+  const of = (...values: unknown[]) => highest(system, untyped(values));
+  return [
+    ...[undefined, null, NaN].flatMap((none): Mistake[] => [
+      [`${String(none)} for two members`, () => of(none, 9, none), { gives: missing }],
+      [`${String(none)} for one member`, () => of(7, none, 9), { gives: 7 }],
+    ]),
+    ['digits', () => of('9', '10', '100'), { gives: 10 }],
+    ['bigints', () => of(9n, 10n, 100n), { gives: 10n }],
+    ['a word', () => of(1, 'x', 3), { warns: 'value of b' }],
+    ['a promise', () => of(1, 2, promise), { refused: 'value of c' }],
+    ['a list for the system', () => highest(untyped(members), [1, 2, 3]), { refused: 'system is' }],
+  ];
+}
+
+function repair(options: Partial<quorum.ReadRepairOptions<number>>) {
+  const read = async (member: string) => members.indexOf(member);
+  return readRepair({
+    systems: { read: system, write: system },
+    read,
+    write: stored,
+    compare: (a, b) => a - b,
+    ...options,
+  });
+}
+
+async function hintsLeft(deliver: () => Promise<unknown>): Promise<number> {
+  const hints = new Hints({ entries: [1, 2, 3].map((value) => ['a', value] as const) });
+  await hints.handOff('a', deliver).catch(() => {});
+  return hints.status().hints;
+}
+
+function sample(write: analysis.Distribution): analysis.Staleness {
+  const delays = { ...analysis.yammer(), write };
+  return analysis.sampleStaleness({ members: 3, read: 1, write: 1, trials: 3, random: () => 0.5, delays });
+}
 
 export default {
-  'the members of majority': [['a text for a list', () => majority(untyped('abc')), { refused: 'members' }]],
+  gather: requestMistakes(gather),
+  sloppyQuorum: requestMistakes((request, homes, options) =>
+    sloppyQuorum(request, homes, { ...options, fallbacks: ['x'] }),
+  ),
+  mayAsk: [
+    ['no return', () => gather(stored, system, { mayAsk: noReturn }), { warns: 'mayAsk returned undefined' }],
+    ['async', () => gather(stored, system, { mayAsk: () => promise }), { warns: 'without async' }],
+  ],
+  readRepair: [
+    ['a write with status 500', () => repair({ write: http(500) }), { refused: 'write was answered' }],
+    ['a write without return', () => repair({ write: noReturn }), { warns: 'write returned no promise' }],
+    ['no read', () => repair({ read: nothing }), { refused: 'read is' }],
+    ['an async compare', () => repair({ compare: () => promise }), { refused: 'compare' }],
+    ['a compare that gives NaN', () => repair({ compare: () => NaN }), { refused: 'compare' }],
+    ['one system for the pair', () => repair({ systems: untyped(system) }), { refused: 'systems.read is' }],
+  ],
+  Hints: [
+    ['a delivery with status 500', () => hintsLeft(http(500)), { gives: 3 }],
+    ['a delivery without return', () => hintsLeft(noReturn), { warns: 'deliver returned no promise' }],
+    ['no home', () => new Hints().add(untyped(null), 1), { warns: 'no home' }],
+  ],
+  committedIndex: valueMistakes(committedIndex, 0),
+  reached: [
+    ...valueMistakes(reached, -Infinity),
+    ['values by name', () => reached(system, untyped({ a: 1 })), { refused: 'values is' }],
+  ],
+  tally: [
+    ['a promise for a vote', () => quorum.tally(system, { a: promise }), { refused: 'vote of a' }],
+    ['a promise of votes', () => quorum.tally(system, promise), { refused: 'votes is' }],
+    ['no votes', () => quorum.tally(system, { a: nothing, b: nothing }), { gives: 'pending' }],
+  ],
+  isQuorum: [
+    ['a Map', () => quorum.isQuorum(system, untyped(new Map([['a', 1]]))), { refused: 'map.keys()' }],
+    ['promises', () => quorum.isQuorum(system, [promise]), { refused: 'member of set' }],
+  ],
+  majoritySize: [
+    ['a list', () => quorum.majoritySize(untyped(members)), { refused: 'size is' }],
+    ['undefined', () => quorum.majoritySize(nothing), { refused: 'size is' }],
+    ['digits', () => quorum.majoritySize(untyped('5')), { gives: 3 }],
+  ],
+  systems: [
+    ['majority of a text', () => majority(untyped('abc')), { refused: 'members' }],
+    ['choose with a text', () => quorum.choose(untyped('2'), ...members), { refused: 'threshold is' }],
+    ['and of undefined', () => quorum.and('a', nothing), { refused: 'member is' }],
+    ['joint of a promise', () => quorum.joint(system, promise), { refused: 'member is' }],
+    ['or of nobody', () => quorum.or(), { refused: 'parts is' }],
+    ['dual of nobody', () => quorum.dual(majority([])), { refused: 'system is' }],
+    ['weighted with a text', () => quorum.weighted({ a: untyped('2') }), { refused: 'weight of a' }],
+    [
+      'hierarchical with NaN',
+      () => quorum.hierarchical([{ a: 1 }, { b: NaN }, { c: NaN }]),
+      { refused: 'weight of b' },
+    ],
+    ...(['grid', 'wall', 'readWriteGrid', 'tree', 'hierarchical', 'fastPaxos'] as const).map((name): Mistake => [
+      `${name} of nobody`,
+      () => quorum[name]([]),
+      { refused: 'at least' },
+    ]),
+    ['masking without faults', () => quorum.masking(members, nothing), { refused: 'faults is' }],
+    ['dissemination with NaN', () => quorum.dissemination(members, NaN), { refused: 'faults is' }],
+    ['readWrite of a promise', () => quorum.readWrite({ read: promise }), { refused: 'read is' }],
+    ['flexible of a promise', () => quorum.flexible({ phase1: promise }), { refused: 'phase 1 is' }],
+    [
+      'readWriteCounts with NaN',
+      () => quorum.readWriteCounts(members, { read: NaN, write: 2 }),
+      { refused: 'read is' },
+    ],
+    ['disjointQuorums of one', () => quorum.disjointQuorums(system, nothing), { refused: 'second is' }],
+  ],
+  analysis: [
+    ['resilience of a promise', () => analysis.resilience(promise), { refused: 'system is' }],
+    ['minimalQuorums of undefined', () => analysis.minimalQuorums(nothing), { refused: 'system is' }],
+    [
+      'a text for a probability',
+      () => analysis.failureProbability(system, untyped('0.1')),
+      { refused: 'probability is' },
+    ],
+    ['no set for a latency', () => analysis.quorumLatencyMs(system, nothing, {}), { refused: 'set is' }],
+    [
+      'random without return',
+      () => analysis.uniformStrategy({ system }).pickRead(noReturn),
+      { refused: 'result of random' },
+    ],
+    ['an async delay', () => sample(() => promise), { refused: 'delays.write' }],
+    ['no time for visibility', () => sample(() => 1).visibleProbability(nothing), { refused: 'afterMs is' }],
+    ['exponential of NaN', () => analysis.exponential(NaN), { refused: 'rate is' }],
+    ['pareto without a shape', () => analysis.pareto(1, nothing), { refused: 'shape is' }],
+    ['an empty mixture', () => analysis.mixture([]), { refused: 'parts is' }],
+  ],
 } satisfies Mistakes;

@@ -1,5 +1,5 @@
 import type { NodeId } from '../../core/node-id.js';
-import { checkNumber } from '../../core/options.js';
+import { checkList, checkNumber } from '../../core/options.js';
 import { reached } from '../reached.js';
 import type { QuorumSystem } from '../system.js';
 
@@ -50,7 +50,8 @@ export function quorumLatencyMs(
   set: Iterable<NodeId>,
   latenciesMs: Readonly<Record<NodeId, number>>,
 ): number {
-  const asked = new Set(set);
+  const isLetters = typeof set === 'string' && [...set].every((letter) => system.members.includes(letter));
+  const asked = new Set(checkList('set', isLetters ? [...set] : set, 'members'));
   const negated = system.members.map((member) =>
     asked.has(member)
       ? -checkNumber(`latency of ${member}`, latenciesMs[member], { min: 0, integer: false })

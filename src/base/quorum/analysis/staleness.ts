@@ -148,7 +148,7 @@ export function sampleStaleness(options: StalenessOptions): Staleness {
   checkNumber('trials times members', trials * options.members, { min: 1, max: MAX_DRAWN });
   const sorted = Float64Array.from({ length: trials }, () => visibleFrom(options)).sort();
   return {
-    visibleProbability: (afterMs) => countUpTo(sorted, afterMs) / trials,
+    visibleProbability: (afterMs) => countUpTo(sorted, checkMs('afterMs', afterMs)) / trials,
     visibleAfterMs: (probability) => {
       checkNumber('probability', probability, { min: 0, max: 1, integer: false });
       return Math.max(0, sorted[Math.max(0, Math.ceil(probability * trials) - 1)]!);
@@ -163,16 +163,24 @@ export function sampleStaleness(options: StalenessOptions): Staleness {
 function visibleFrom({ members, read, write, delays, random }: StalenessOptions): number {
   const acknowledged: number[] = [];
   const reads: { readonly answered: number; readonly from: number }[] = [];
+  const draw = (kind: keyof MessageDelays): number => checkMs(`the result of delays.${kind}`, delays[kind](random));
   for (let i = 0; i < members; i++) {
-    const arrival = delays.write(random);
-    acknowledged.push(arrival + delays.acknowledge(random));
-    const asked = delays.read(random);
-    reads.push({ answered: asked + delays.respond(random), from: arrival - asked });
+    const arrival = draw('write');
+    acknowledged.push(arrival + draw('acknowledge'));
+    const asked = draw('read');
+    reads.push({ answered: asked + draw('respond'), from: arrival - asked });
   }
   const done = acknowledged.sort((a, b) => a - b)[write - 1]!;
   // Who answers first does not depend on when the read begins.
   const first = reads.sort((a, b) => a.answered - b.answered).slice(0, read);
   return Math.min(...first.map(({ from }) => from)) - done;
+}
+
+/** Returns a duration as a number: as text, it would be joined instead of added. @throws InvalidOptionError */
+function checkMs(name: string, value: unknown): number {
+  const ms = Number(value);
+  if (Number.isNaN(ms)) throw new InvalidOptionError(name, value, 'a number of milliseconds');
+  return ms;
 }
 
 /** How many of the ascending numbers are at most `limit`. */

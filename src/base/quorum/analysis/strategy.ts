@@ -210,7 +210,7 @@ function shareOf(member: NodeId, picked: readonly PickedQuorum[]): number {
 }
 
 function pick(picked: readonly PickedQuorum[], draw: number): readonly NodeId[] {
-  let left = draw;
+  let left = checkNumber('the result of random', draw, { min: 0, max: 1, integer: false });
   for (const { quorum, probability } of picked) {
     left -= probability;
     if (left < 0) return quorum;
