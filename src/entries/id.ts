@@ -7,4 +7,4 @@
 export { compareGpids, formatGpid, isRestartOf, parseGpid, type Gpid } from '../base/id/gpid.js';
 export { canonicalIp } from '../base/id/ip.js';
 export { compareMessageIds, formatMessageId, messageIds, parseMessageId } from '../base/id/message-id.js';
-export type { MessageId, MessageIds, MessageIdsOptions } from '../base/id/message-id.js';
+export type { MessageId, MessageIdLike, MessageIds, MessageIdsOptions } from '../base/id/message-id.js';

@@ -1,11 +1,15 @@
-import { InvalidOptionError, MalformedError } from '../core/errors.js';
+import { describeValue, InvalidOptionError, MalformedError } from '../core/errors.js';
 import { checkNumber, checkOptions } from '../core/options.js';
+import { warnOnce } from '../core/report.js';
 import { canonicalIp } from './ip.js';
 
 /**
  * A global process id, which identifies one run of one process. Plain data. Two runs can share a gpid only if the
  * machine's clock is set back across a restart and the process gets the same pid again; `nonce` covers that case. From
  * Chen Shuo, "Multithreaded server programming in Linux with C++", section 9.4.
+ *
+ * A gpid from this library prints as `ip:port:start_time:pid` in a template or `String()`. For a copy, use
+ * {@link formatGpid}.
  *
  * A gpid changes with every restart. For the name of a member, which stays the same, see `NodeId`.
  */
@@ -37,9 +41,10 @@ const COLON = ':'.charCodeAt(0);
  * Formats a gpid as `ip:port:start_time:pid` or `ip:port:start_time:pid-nonce`, with decimal numbers. Equal gpids give
  * equal strings, however the address was spelled, so you can compare the strings and use them as keys.
  *
- * @throws InvalidOptionError naming the field that is wrong
+ * @throws InvalidOptionError naming the field that is wrong; MalformedError for a string that is not a gpid
  */
-export function formatGpid(gpid: Gpid): string {
+export function formatGpid(gpid: Gpid | string): string {
+  if (typeof gpid === 'string') return formatGpid(parseFields(gpid));
   const ip = canonicalIp(checkOptions('gpid', gpid, 'a Gpid').ip);
   if (ip === null) throw new InvalidOptionError('ip', gpid.ip, 'an IPv4 or IPv6 address without a zone');
   const port = checkNumber('port', gpid.port, { min: 0, max: 65535 });
@@ -57,6 +62,19 @@ export function formatGpid(gpid: Gpid): string {
  * @throws MalformedError naming the field that is wrong
  */
 export function parseGpid(text: string): Gpid {
+  return Object.defineProperty(parseFields(text), 'toString', TO_STRING);
+}
+
+/** Not enumerable and not on a prototype, so that a gpid is still compared, copied and encoded as a plain object. */
+const TO_STRING: PropertyDescriptor = {
+  value(this: Gpid): string {
+    return formatGpid(this);
+  },
+  writable: true,
+  configurable: true,
+};
+
+function parseFields(text: string): Gpid {
   if (typeof text !== 'string' || text.length > MAX_LENGTH)
     throw new MalformedError(`a gpid must be a string of at most ${MAX_LENGTH} characters`);
   const pidAt = fieldBefore(text, text.length + 1);
@@ -79,8 +97,12 @@ export function parseGpid(text: string): Gpid {
  * Compares canonical gpids, as {@link parseGpid} returns them: by address (as a string), port, start time, pid and
  * nonce (no nonce first). Returns 0 only if their strings are equal. Runs at one address sort from old to new. Between
  * addresses, the order says nothing about time.
+ *
+ * @throws MalformedError for a string that is not a gpid
  */
-export function compareGpids(a: Gpid, b: Gpid): number {
+export function compareGpids(a: Gpid | string, b: Gpid | string): number {
+  a = fieldsOf('the first gpid', a);
+  b = fieldsOf('the second gpid', b);
   if (a.ip !== b.ip) return a.ip < b.ip ? -1 : 1;
   return a.port - b.port || a.startTimeUs - b.startTimeUs || a.pid - b.pid || (a.nonce ?? -1) - (b.nonce ?? -1) || 0;
 }
@@ -89,9 +111,30 @@ export function compareGpids(a: Gpid, b: Gpid): number {
  * Whether `newer` is a restart of `older`: it has the same ip and port, and a later start time. If so, `newer` replaces
  * `older`, whose in-memory state is lost; do not count it as an additional member. Returns `false` for the same run, a
  * different address, or equal start times.
+ *
+ * @throws MalformedError for a string that is not a gpid
  */
-export function isRestartOf(newer: Gpid, older: Gpid): boolean {
+export function isRestartOf(newer: Gpid | string, older: Gpid | string): boolean {
+  newer = fieldsOf('newer', newer);
+  older = fieldsOf('older', older);
   return newer.ip === older.ip && newer.port === older.port && newer.startTimeUs > older.startTimeUs;
+}
+
+/** The fields of a gpid in either form. `''` and `{}` only get a warning: they may stand for "no run is known". */
+function fieldsOf(name: string, gpid: Gpid | string): Gpid {
+  if (typeof gpid === 'string' && gpid !== '') return parseFields(gpid);
+  if (gpid === undefined || gpid === null) throw new InvalidOptionError(name, gpid, 'a gpid or its text');
+  const fields = gpid as Gpid;
+  if (!(fields.startTimeUs >= 0)) warnOfMissingStart(name, gpid);
+  return fields;
+}
+
+function warnOfMissingStart(name: string, gpid: unknown): void {
+  warnOnce(
+    'gpid',
+    'invalid-option',
+    () => `${name} is ${describeValue(gpid)} without startTimeUs; pass a gpid or its text`,
+  );
 }
 
 /** Where the field begins that stands before the one at `next`; 0 when no colon is before it. */

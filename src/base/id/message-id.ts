@@ -10,6 +10,16 @@ export interface MessageId {
   readonly counter: number;
 }
 
+/** A message id as text or as parts, whose gpid may be text too. Invalid text throws `MalformedError`. */
+export type MessageIdLike =
+  | string
+  | {
+      /** The gpid of the sender. */
+      readonly gpid: Gpid | string;
+      /** The sequence number, from 1. */
+      readonly counter: number;
+    };
+
 /** Makes the message ids of one run of a process. See {@link messageIds}. */
 export interface MessageIds {
   /**
@@ -38,7 +48,7 @@ export interface MessageIdsOptions {
  *
  * @throws InvalidOptionError when a field of the gpid or an option is wrong
  */
-export function messageIds(gpid: Gpid, options: MessageIdsOptions = {}): MessageIds {
+export function messageIds(gpid: Gpid | string, options: MessageIdsOptions = {}): MessageIds {
   checkOptionKeys('messageIds', options, 'first');
   const prefix = `${formatGpid(gpid)}/`;
   let next = checkNumber('first', checkOptions('options', options).first ?? 1, { min: 1 });
@@ -56,8 +66,8 @@ export function messageIds(gpid: Gpid, options: MessageIdsOptions = {}): Message
  *
  * @throws InvalidOptionError naming the field that is wrong
  */
-export function formatMessageId(id: MessageId): string {
-  checkOptions('id', id, 'a MessageId');
+export function formatMessageId(id: MessageIdLike): string {
+  id = partsOf(id);
   return `${formatGpid(id.gpid)}/${checkNumber('counter', id.counter, { min: 1 })}`;
 }
 
@@ -78,9 +88,15 @@ export function parseMessageId(text: string): MessageId {
 
 /**
  * A total order of message ids: by {@link compareGpids}, then by counter. Ids of one sender come in the order in which
- * they were made; the order between senders is arbitrary but the same everywhere. The strings do not sort this way:
+ * they were made; the order between senders is arbitrary but the same everywhere. Plain string order differs:
  * `/10` comes before `/9`.
  */
-export function compareMessageIds(a: MessageId, b: MessageId): number {
+export function compareMessageIds(a: MessageIdLike, b: MessageIdLike): number {
+  a = partsOf(a);
+  b = partsOf(b);
   return compareGpids(a.gpid, b.gpid) || a.counter - b.counter;
+}
+
+function partsOf(id: MessageIdLike): Exclude<MessageIdLike, string> {
+  return typeof id === 'string' ? parseMessageId(id) : checkOptions('id', id, 'a MessageId or its text');
 }

@@ -1,7 +1,9 @@
 import { randomBytes } from 'node:crypto';
+import { networkInterfaces } from 'node:os';
 import { performance } from 'node:perf_hooks';
 import { InvalidOptionError } from '../core/errors.js';
 import { checkOptionKeys, checkOptions } from '../core/options.js';
+import { isPromise } from '../core/returned.js';
 import { formatGpid, parseGpid, type Gpid } from './gpid.js';
 
 /** Options of {@link localGpid}. */
@@ -9,6 +11,9 @@ export interface LocalGpidOptions {
   /**
    * The IP address at which other machines reach this one, in any spelling. This is not the bind address: `0.0.0.0` and
    * `::` are rejected.
+   *
+   * @defaultValue the machine's first external IPv4 address, else its first IPv6 one, else `127.0.0.1`. Link-local
+   * addresses are skipped
    */
   readonly ip: string;
   /** The port that the process listens on. @defaultValue 0, for no port */
@@ -27,6 +32,8 @@ export interface LocalGpidOptions {
 const LEAST_USUAL_PID = 300;
 
 let drawn: number | undefined;
+/** Kept, so that the gpid stays the same when the network changes. */
+let foundIp: string | undefined;
 
 /**
  * Returns the gpid of this process. Equal options give the same gpid until the process ends, even if the clock changes.
@@ -34,10 +41,11 @@ let drawn: number | undefined;
  *
  * @throws InvalidOptionError naming the option, its value and what is allowed
  */
-export function localGpid(options: LocalGpidOptions): Gpid {
+export function localGpid(options: Partial<LocalGpidOptions> = {}): Gpid {
   checkOptionKeys('localGpid', options, 'ip port nonce');
-  checkOptions('options', options, 'an object with an ip');
-  const { ip, port = 0, nonce = process.pid < LEAST_USUAL_PID } = options;
+  if (isPromise(options)) throw new InvalidOptionError('options', options, 'awaited first');
+  checkOptions('options', options, 'an object, such as { port: 4100 }');
+  const { ip = (foundIp ??= findIp()), port = 0, nonce = process.pid < LEAST_USUAL_PID } = options;
   const chosen = nonce === true ? (drawn ??= randomBytes(4).readUInt32BE()) : nonce;
   const startTimeUs = Math.round(performance.timeOrigin * 1000);
   const fields: Gpid = { ip, port, startTimeUs, pid: process.pid };
@@ -45,4 +53,10 @@ export function localGpid(options: LocalGpidOptions): Gpid {
   if (gpid.ip === '0.0.0.0' || gpid.ip === '::')
     throw new InvalidOptionError('ip', ip, 'the address at which other machines reach this one');
   return gpid;
+}
+
+function findIp(): string {
+  const all = Object.values(networkInterfaces()).flatMap((addresses = []) => addresses);
+  const external = all.filter(({ internal, address }) => !internal && !/^(fe80:|169\.254\.)/.test(address));
+  return (external.find(({ family }) => family === 'IPv4') ?? external[0])?.address ?? '127.0.0.1';
 }

@@ -1,3 +1,5 @@
+import { syncBuiltinESMExports } from 'node:module';
+import os from 'node:os';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { InvalidOptionError } from 'quorate/core';
 import { localGpid } from 'quorate/id/node';
@@ -20,6 +22,25 @@ describe('localGpid', () => {
     const first = localGpid({ ...address, nonce: true });
     vi.useFakeTimers({ now: 0 });
     expect(localGpid({ ...address, nonce: true })).toEqual(first);
+  });
+
+  it.each([
+    ['10.0.0.7', ['169.254.3.4', '2001:db8::1', '10.0.0.7', '172.17.0.1']],
+    ['2001:db8::1', ['fe80::1', '2001:db8::1']],
+    ['127.0.0.1', ['fe80::1']],
+  ])('finds %s among %j, and keeps it when the network changes', async (ip, addresses) => {
+    const eth0 = addresses.map((address) => ({ address, family: address.includes(':') ? 'IPv6' : 'IPv4' }));
+    const lo = [{ address: '127.0.0.1', family: 'IPv4', internal: true }];
+    const interfaces = vi.spyOn(os, 'networkInterfaces').mockReturnValue({ lo, eth0 } as never);
+    syncBuiltinESMExports();
+    onTestFinished(() => {
+      interfaces.mockRestore();
+      syncBuiltinESMExports();
+    });
+    const fresh = await import(`../../../src/base/id/node.ts?${ip}`);
+    expect(fresh.localGpid().ip).toBe(ip);
+    eth0.unshift({ address: '10.9.9.9', family: 'IPv4' });
+    expect(fresh.localGpid().ip).toBe(ip);
   });
 
   it('writes the address in canonical form', () => {

@@ -1,0 +1,66 @@
+import { isDeepStrictEqual } from 'node:util';
+import { messagePackCodec } from 'quorate/codec';
+import * as id from 'quorate/id';
+import { localGpid } from 'quorate/id/node';
+import { untyped, type Mistake, type Mistakes } from '../mistake.js';
+
+const early = '10.0.0.1:80:900:7';
+const later = '10.0.0.1:80:1000:7';
+const last = '10.0.0.1:80:1000:7-1';
+const promise = untyped(Promise.resolve(early));
+
+function printedAndCopied(gpid: id.Gpid): Mistake[] {
+  const plain = { ...gpid };
+  return [
+    ['used as text', () => String(untyped(gpid)), { gives: id.formatGpid(plain) }],
+    ['compared with its JSON', () => isDeepStrictEqual(gpid, JSON.parse(JSON.stringify(gpid))), { gives: true }],
+    ['cloned', () => structuredClone(gpid), { gives: plain }],
+    ['encoded', () => messagePackCodec().decode(messagePackCodec().encode(gpid)), { gives: plain }],
+  ];
+}
+
+function notIds(use: (value: never) => unknown): Mistake[] {
+  return [
+    ['undefined', () => use(untyped(undefined)), { refused: 'is undefined' }],
+    ['null', () => use(untyped(null)), { refused: 'is null' }],
+    ['an address', () => use(untyped('10.0.0.1:80')), { refused: 'gpid' }],
+  ];
+}
+
+export default {
+  parseGpid: [...printedAndCopied(id.parseGpid(last)), ['a promise', () => id.parseGpid(promise), { refused: 'gpid' }]],
+  parseMessageId: printedAndCopied(id.parseMessageId(`${early}/3`).gpid),
+  localGpid: [
+    ...printedAndCopied(localGpid()),
+    ['a bare port', () => localGpid(untyped(80)), { refused: 'options is' }],
+    ['a promise of options', () => localGpid(promise), { refused: 'options is' }],
+    ['a promise of an address', () => localGpid({ ip: promise }), { refused: 'ip is' }],
+    ['a text for the port', () => localGpid({ port: untyped('80') }), { refused: 'port is' }],
+  ],
+  isRestartOf: [
+    ...notIds((value) => id.isRestartOf(later, value)),
+    ['texts', () => [early, later, last].map((run) => id.isRestartOf(later, run)), { gives: [true, false, false] }],
+    ['an object and a text', () => id.isRestartOf(id.parseGpid(later), early), { gives: true }],
+    ['an empty text', () => id.isRestartOf(later, ''), { gives: false }],
+    ['a promise', () => id.isRestartOf(later, promise), { warns: 'older is' }],
+  ],
+  compareGpids: [
+    ...notIds((value) => id.compareGpids(value, early)),
+    ['texts', () => [last, early, later].sort(id.compareGpids), { gives: [early, later, last] }],
+  ],
+  formatGpid: [...notIds(id.formatGpid), ['a text', () => id.formatGpid(last), { gives: last }]],
+  messageIds: [...notIds(id.messageIds), ['a text', () => id.messageIds(early).next(), { gives: `${early}/1` }]],
+  formatMessageId: [
+    ...notIds(id.formatMessageId),
+    ['a text for the gpid', () => id.formatMessageId({ gpid: early, counter: 3 }), { gives: `${early}/3` }],
+  ],
+  compareMessageIds: [
+    ...notIds((value) => id.compareMessageIds(value, `${early}/1`)),
+    [
+      'texts',
+      () => [`${later}/1`, `${early}/10`, `${early}/9`].sort(id.compareMessageIds),
+      { gives: [`${early}/9`, `${early}/10`, `${later}/1`] },
+    ],
+  ],
+  canonicalIp: [['undefined', () => id.canonicalIp(untyped(undefined)), { gives: null }]],
+} satisfies Mistakes;
