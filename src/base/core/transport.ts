@@ -128,6 +128,12 @@ export interface TransportStatus {
   readonly peers: readonly PeerStatus[];
   /** How many incoming connections or messages were refused, by reason. */
   readonly refused: Readonly<Record<string, number>>;
+  /**
+   * Why incoming packets were dropped lately: they were damaged, too large, or from another cluster. A problem goes 3
+   * seconds after its last packet if an intact one has arrived since, and else after a minute. Absent if there is none.
+   * Of this library's transports, only that of `createTransport` sets it.
+   */
+  readonly problems?: readonly PeerProblem[];
 }
 
 /** Why a {@link Transport} has no connection with a peer. */
@@ -194,8 +200,8 @@ export interface PeerStatus {
    */
   readonly features?: readonly string[];
   /**
-   * The last problem between this node and the peer. Absent while they are connected (unless the reason is `same-id`),
-   * and on transports that do not track problems.
+   * The last problem between this node and the peer. Absent while they are connected (unless the reason is `same-id`,
+   * or only large packets fail), and on transports that do not track problems.
    */
   readonly problem?: PeerProblem;
   /** Messages accepted for sending, not counting those dropped locally. */

@@ -51,7 +51,7 @@ function hex(word: number): string {
   return word.toString(16).padStart(8, '0');
 }
 
-/** What a message needs besides what it carries. */
+/** The room that a message needs besides its payload. */
 const ENVELOPE_BYTES = 4096;
 
 /**
@@ -66,15 +66,36 @@ export function maxPayloadBytes(channel: Channel, to: readonly NodeId[] = []): n
   return most - ENVELOPE_BYTES;
 }
 
-/** What a payload of more than {@link maxPayloadBytes} does not fit into, and which option says so: for an error. */
+/** For an error: names the message that has the lowest size limit, and the option that sets this limit. */
 export function smallestMessage(channel: Channel, to: readonly NodeId[] = []): string {
   const most = maxPayloadBytes(channel, to);
   const member = most < maxPayloadBytes(channel) && to.find((id) => maxPayloadBytes(channel, [id]) === most);
   const place = member === false || member === undefined ? 'a message of this node' : `a message to ${member}`;
-  return `${place}, whose transport sets the limit (maxFrameBytes over TCP and WebSocket)`;
+  return `${place}, whose transport sets the limit (maxFrameBytes over TCP and WebSocket, else maxMessageBytes)`;
 }
 
-/** @throws InvalidOptionError when an option allows more bytes than a message can carry */
-export function checkFits(option: string, bytes: number, most: number): void {
-  if (bytes > most) throw new InvalidOptionError(option, bytes, `at most ${most}, so that it fits into one message`);
+/**
+ * The value of a size option: the given one, or else its default, lowered to what fits into a message.
+ *
+ * @param resolved - the checked options, with their usual defaults
+ * @param most - the room in a message
+ * @throws InvalidOptionError if the given value does not fit, or if a message has no room at all
+ */
+export function fittedSize<Option extends string>(
+  option: Option,
+  given: { readonly [Name in NoInfer<Option>]?: number },
+  resolved: Readonly<Record<NoInfer<Option>, number>>,
+  most: number,
+): number {
+  if (most < 1) {
+    const remedy = `raise maxMessageBytes of the transport (maxFrameBytes over TCP and WebSocket, maxDatagramBytes over UDP) by more than ${-most}`;
+    throw new InvalidOptionError(
+      option,
+      resolved[option],
+      `a size that fits into one message, but none does; ${remedy}`,
+    );
+  }
+  const bytes = given[option] ?? Math.min(resolved[option], most);
+  if (bytes <= most) return bytes;
+  throw new InvalidOptionError(option, bytes, `at most ${most}, so that it fits into one message`);
 }

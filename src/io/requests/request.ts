@@ -392,7 +392,7 @@ function notSent(channel: Channel, to: NodeId, reason: DropReason): QuorateError
     case 'too-large':
       return new QuorateError(
         'too-large',
-        `the request does not fit into a message to ${to}, which takes ${channel.maxBytesTo?.(to) ?? channel.supports.maxBytes} bytes; split the request, or raise the limit of the transports (maxFrameBytes over TCP)`,
+        `the request does not fit into a message to ${to}, which takes ${channel.maxBytesTo?.(to) ?? channel.supports.maxBytes} bytes; split the request, or raise the limit of the transports (maxFrameBytes over TCP, else maxMessageBytes)`,
       );
     case 'queue-full':
       return new QuorateError('overloaded', `the send queue to ${to} is full; try again later`);

@@ -2,7 +2,7 @@ import { InvalidOptionError } from '../../base/core/errors.js';
 import { decoder, encoder } from '../../base/core/utf8.js';
 
 /** The longest name of a cluster, in bytes as UTF-8: its length fits into one byte. */
-const MAX_CLUSTER_BYTES = 255;
+export const MAX_CLUSTER_BYTES = 255;
 
 /** Whether a value is a valid name of a cluster: well-formed Unicode of 1 to 255 bytes as UTF-8. */
 export function isClusterName(value: unknown): value is string {

@@ -45,7 +45,7 @@ export function tooLargeEntryError({
   readonly member: NodeId;
   readonly index: number;
 }): QuorateError {
-  const remedy = 'that member gets a snapshot instead; give all members the same maxFrameBytes';
+  const remedy = 'that member gets a snapshot instead; give all members the same maxFrameBytes or maxMessageBytes';
   return new QuorateError('too-large', `entry ${index} does not fit into a message to ${member}, so ${remedy}`);
 }
 

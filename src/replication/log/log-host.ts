@@ -21,13 +21,8 @@ import type { LogMachineCommand, LogMachineOutput } from './log-machine.js';
 import type { ResolvedLogNodeOptions } from './log-options.js';
 import { MemberChanges, type ProtocolMembers } from './member-changes.js';
 import { tellNodeFailure } from './node-failure.js';
-import {
-  failureProblem,
-  findProblems,
-  type Acquaintance,
-  type MemberProblem,
-  type ProtocolStanding,
-} from './problems.js';
+import { ProblemWatch } from './problem-watch.js';
+import { failureProblem, type Acquaintance, type MemberProblem, type ProtocolStanding } from './problems.js';
 import { NotReadyError, READY_TIMEOUT_MS, type ReadyOptions } from './ready.js';
 import type {
   ChangeMembersOptions,
@@ -153,6 +148,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
   readonly #over = new AbortController();
   readonly #limits: LogLimits;
   readonly #report: Report;
+  readonly #watch: ProblemWatch;
   /** Callers of `snapshot`, who learn of a failure themselves. */
   #snapshotCalls = 0;
 
@@ -162,6 +158,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     const state = machine.state();
     this.#options = options;
     this.#report = reporter(options, `a task of the log ${group} failed`);
+    this.#watch = new ProblemWatch(options, this.#report);
     this.#limits = { reads: options.maxPendingReads, proposedBytes: options.maxProposedBytes };
     const memberIds = (): NodeId[] => options.currentMembers().map(({ id }) => id);
     this.log = new AppliedLog<Command, Entry, Result>({
@@ -255,6 +252,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     this.#roundTrips.received(from, message);
     this.#rollCalls.received(from, message);
     this.witness.received(from, message);
+    if (this.#options.roundsOf.answered(message) > 0) this.#watch.heartbeatAnswered();
     this.#options.received?.(from, message);
   }
 
@@ -434,19 +432,10 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
   }
 
   #problems(): MemberProblem[] {
-    const { transport, machine, currentMembers, standing, stalledWriteMs, electionTimeoutMs } = this.#options;
-    const { id } = transport;
+    const { id } = this.#options.transport;
     if (this.driver.failed !== null) return [failureProblem(id, this.driver.failed)];
     if (this.driver.over !== null) return [];
-    const { diskSilentMs } = this.driver;
-    const found = findProblems({
-      ...standing(electionTimeoutMs),
-      id,
-      state: machine.state(),
-      members: currentMembers(),
-      diskSilentMs: diskSilentMs >= stalledWriteMs ? diskSilentMs : 0,
-      transport: transport.status(),
-    });
+    const found = this.#watch.find(this.driver.diskSilentMs);
     return [...(this.steward?.explain(found) ?? found), ...this.witness.problems];
   }
 

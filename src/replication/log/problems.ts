@@ -10,7 +10,8 @@ import { rejoinRemedy, seePage } from './log-errors.js';
  *
  * - `never-up`: the member has never been up since the cluster was founded;
  * - `no-address`, `invalid-address`: the member's address is unknown, or the transport cannot use it;
- * - `not-answering`: the transport reaches the member, and its node does not answer;
+ * - `not-answering`: the transport reaches the member, and its node does not answer. Or it answers heartbeats, but has
+ *   taken none of the entries that it lacks for five election timeouts, and at least 5 seconds;
  * - `no-majority`: too few members are reachable to decide anything;
  * - `no-leader`: enough members are reachable, but none of them is the leader yet;
  * - `not-a-member`: this node was removed, or waits to be added;
@@ -53,6 +54,8 @@ export interface MemberProblem {
   readonly message: string;
   /** How to fix the problem. */
   readonly remedy: string;
+  /** Set if the member runs although `reason` suggests otherwise: it does not advance, or it drops some packets. */
+  readonly isRunning?: boolean;
 }
 
 /** What the state of every machine of a replicated log says of members and their journals. */
@@ -66,6 +69,12 @@ export interface Acquaintance {
   readonly introductions: Readonly<Record<NodeId, boolean>>;
   /** Whose journals this node knows. */
   readonly acquaintances: Readonly<Record<NodeId, string>>;
+}
+
+/** A follower, and the last index that it has confirmed. */
+interface Position {
+  readonly id: NodeId;
+  readonly index: number;
 }
 
 /** What a node of a replicated log knows of itself and the others. */
@@ -84,6 +93,13 @@ export interface Standing {
   /** Members that have not answered a request from the leader, or from this node as a candidate. */
   readonly silent: readonly NodeId[];
   /**
+   * On a leader: the followers that lack entries. Those that have received a piece of a snapshot are left out, since
+   * sending and restoring it may take any time.
+   */
+  readonly behind?: readonly Position[];
+  /** Those of them that answer, but have not advanced for long. */
+  readonly stuck?: readonly Position[];
+  /**
    * The problems of the whole cluster, for protocols that do not work by majority. If set, they replace the result of
    * the majority check.
    */
@@ -96,13 +112,13 @@ export interface Standing {
 /** What only the protocol knows of it. */
 export type ProtocolStanding = Pick<
   Standing,
-  'isMember' | 'foundersNeeded' | 'isQuorum' | 'voters' | 'silent' | 'clusterProblems'
+  'isMember' | 'foundersNeeded' | 'isQuorum' | 'voters' | 'silent' | 'behind' | 'clusterProblems'
 >;
 
 /** What keeps a node from its work, and what it notices of the others: that of the whole cluster first. Empty when all is well. */
 export function findProblems(standing: Standing): MemberProblem[] {
   const { id, members, isMember, diskSilentMs } = standing;
-  if (!isMember) return [notAMember(id, members)];
+  if (!isMember) return [notAMember(id, members), ...packetProblems(standing)];
   const problems: MemberProblem[] = [];
   if (diskSilentMs > 0) {
     const message = `the disk of ${id} has finished no write for ${Math.round(diskSilentMs)} ms`;
@@ -113,7 +129,19 @@ export function findProblems(standing: Standing): MemberProblem[] {
   const reached = others.filter((member) => peerOf(standing, member.id)?.connected === true);
   const cluster =
     standing.clusterProblems ?? [clusterProblem(standing, [id, ...reached.map((member) => member.id)]) ?? []].flat();
-  return [...problems, ...cluster, ...others.flatMap((member) => memberProblem(standing, member) ?? [])];
+  return [
+    ...problems,
+    ...cluster,
+    ...packetProblems(standing),
+    ...others.flatMap((member) => memberProblem(standing, member) ?? []),
+  ];
+}
+
+/** Why this node drops packets. Those of another cluster do no harm while this cluster works. */
+function packetProblems({ id, state, transport }: Standing): MemberProblem[] {
+  return (transport.problems ?? [])
+    .filter(({ reason }) => reason !== 'other-cluster' || state.leader === null)
+    .map((problem) => ({ member: id, ...problem, isRunning: true }));
 }
 
 function notAMember(id: NodeId, members: readonly Member[]): MemberProblem {
@@ -150,7 +178,7 @@ function memberProblem(standing: Standing, { id, address }: Member): MemberProbl
   const hasAnswered = introductions[id] !== undefined;
   const peer = peerOf(standing, id);
   if (peer?.connected === true) {
-    return connectedProblem(id, peer, introduced ? standing.silent.includes(id) : !hasAnswered);
+    return connectedProblem(standing, peer, introduced ? standing.silent.includes(id) : !hasAnswered);
   }
   if (peer?.problem === undefined && isFollowing(standing)) return null;
   const cause = peer?.problem ?? addressProblem(standing, address, peer);
@@ -163,13 +191,34 @@ function memberProblem(standing: Standing, { id, address }: Member): MemberProbl
   return { member: id, reason: 'unreachable', message: `${id} is not connected`, remedy: 'check that it runs' };
 }
 
-function connectedProblem(member: NodeId, { problem }: PeerStatus, isSilent: boolean): MemberProblem | null {
+function connectedProblem(
+  { stuck, transport }: Standing,
+  { id: member, problem }: PeerStatus,
+  isSilent: boolean,
+): MemberProblem | null {
   if (problem !== undefined) return { member, ...problem, message: `${member}: ${problem.message}` };
-  if (!isSilent) return null;
+  if (!isSilent) {
+    const position = stuck?.find(({ id }) => id === member);
+    return position === undefined ? null : stuckProblem(position);
+  }
+  const dropped = transport.problems?.[0];
+  if (dropped !== undefined) {
+    const cause =
+      dropped.reason === 'other-cluster' ? 'it is down, or in another cluster' : 'its packets may be the dropped ones';
+    return { member, reason: 'not-answering', message: `${member} is not heard (${cause})`, remedy: dropped.remedy };
+  }
   const message = `${member} is connected, but its node does not answer`;
   const remedy =
     'look at its status: it may not be open yet, have failed, or have another option group or another protocol';
   return { member, reason: 'not-answering', message, remedy };
+}
+
+/** A follower answers, but does not advance. */
+export function stuckProblem({ id, index }: Position): MemberProblem {
+  const message = `${id} answers heartbeats, but does not advance beyond entry ${index}`;
+  const remedy =
+    'if large packets are lost on the way, set maxMessageBytes of the transport below their limit; else look at the status and the disk of that member';
+  return { member: id, reason: 'not-answering', message, remedy, isRunning: true };
 }
 
 /** What is wrong with the address of a member that the transport does not dial. */

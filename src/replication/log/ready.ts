@@ -32,9 +32,13 @@ export class NotReadyError extends QuorateError {
   }
 }
 
-/** Each remedy once, behind all that it is for. */
+const NO_CAUSE =
+  'no cause is known; try again. If this node stays behind the leader, large packets may be lost: ' +
+  'see status().problems on the leader, and maxMessageBytes of the transport';
+
+/** Lists the problems, grouped by remedy. */
 function explain(problems: readonly MemberProblem[]): string {
-  if (problems.length === 0) return 'no cause is known; try again';
+  if (problems.length === 0) return NO_CAUSE;
   const messages = new Map<string, string[]>();
   for (const { message, remedy } of problems) messages.set(remedy, [...(messages.get(remedy) ?? []), message]);
   return Array.from(messages, ([remedy, wrong]) => `${wrong.join(', ')}; ${remedy}`).join('. ');

@@ -167,8 +167,8 @@ const ofAll: readonly string[] = ['no-majority', 'no-leader'];
 const differences: readonly string[] = ['clock-differs', 'state-differs', 'version-differs', 'journal-reverted'];
 
 /** Whether a problem keeps its member from taking part. */
-export function stopsMember({ reason }: MemberProblem): boolean {
-  return !ofAll.includes(reason) && !differences.includes(reason);
+export function stopsMember({ reason, isRunning }: MemberProblem): boolean {
+  return !isRunning && !ofAll.includes(reason) && !differences.includes(reason);
 }
 
 function memberOf(id: NodeId, leader: NodeId | null, seen: LogStatus, all: readonly LogStatus[]): MemberView {

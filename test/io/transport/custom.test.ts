@@ -123,3 +123,42 @@ it('has room again after each packet that could not be sent', async () => {
 it.each(['a', 'not an id'])('a custom transport of the node a does not send to %j', (to) => {
   expect(createTransport({ id: 'a', send() {} }).channel('c').trySend!(to, 1)).toBe('unreachable');
 });
+
+describe('the cluster of a custom transport', () => {
+  type Cluster = CustomTransportOptions['cluster'];
+  const packetOf = (cluster: Cluster): Promise<Uint8Array> =>
+    new Promise((send) => createTransport({ id: 'b', cluster, send }).channel('c').send('a', 7));
+
+  it.each<[Cluster]>([[undefined], [[null, 'live']]])('%j sends the bytes of version 0.2', async (cluster) => {
+    expect([...(await packetOf(cluster))]).toEqual([1, 1, 98, 0, 1, 97, 1, 99, 0, 0, 0, 1, 7]);
+  });
+
+  it.each<[Cluster, Cluster, boolean]>([
+    ['живой', 'живой', true],
+    ['live', 'test', false],
+    ['live', undefined, false],
+    [undefined, [null, 'live'], true],
+    [[null, 'live'], ['live', null], true],
+    [['live', null], 'live', true],
+    [['live', null], 'test', false],
+  ])('%j and %j hear each other: %s', async (one, other, hears) => {
+    for (const [cluster, sender] of [
+      [one, other],
+      [other, one],
+    ]) {
+      const message = vi.fn();
+      const onError = vi.fn();
+      const transport = createTransport({ id: 'a', cluster, send() {}, onError });
+      transport.channel('c').listen({ message });
+      for (let i = 0; i < 3; i++) transport.receive(await packetOf(sender));
+      expect([message.mock.calls.length, onError.mock.calls.length]).toEqual(hears ? [3, 0] : [0, 1]);
+    }
+  });
+});
+
+it('releases the body of a refusal', async () => {
+  const cancel = vi.fn();
+  const send = () => new Response(new ReadableStream({ cancel }), { status: 503 });
+  createTransport({ id: 'a', send }).channel('c').send('b', 1);
+  await expect.poll(() => cancel, { interval: 1 }).toHaveBeenCalledOnce();
+});

@@ -3,6 +3,27 @@ import type { Mutant } from '../../mutants.js';
 /** Bugs that transports have had, or could easily get. Each must be found by its suite. */
 export const transportMutants: readonly Mutant[] = [
   {
+    name: 'lets a named cluster read packets without a name',
+    suite: 'test/io/transport/custom.test.ts',
+    file: 'io/transport/custom/transport.ts',
+    find: '!clusters.includes(packet.cluster ?? null)',
+    replace: 'packet.cluster && !clusters.includes(packet.cluster)',
+  },
+  {
+    name: 'keeps sending a size that was refused',
+    suite: 'test/replication/log/custom-transport.test.ts',
+    file: 'io/transport/custom/transport.ts',
+    find: ' || peer.refuses(body.length)',
+    replace: '',
+  },
+  {
+    name: 'shows damaged packets long after they are intact again',
+    suite: 'test/replication/log/custom-transport.test.ts',
+    file: 'io/transport/custom/transport.ts',
+    find: 'this.#dropped.accepted();',
+    replace: '',
+  },
+  {
     name: 'waits for TCP to find out that the network is back',
     suite: 'test/io/transport/silence.test.ts',
     file: 'io/transport/stream/liveness.ts',

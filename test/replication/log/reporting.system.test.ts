@@ -87,7 +87,7 @@ describe.each([
   it.each([
     [{ stateMachine: Object.assign(new Notebook(), { firstCommand: () => 'text' }) }, 'firstCommand'],
     [
-      { transport: new MemoryNetwork({ codec: messagePackCodec() }).transport('a', { maxMessageBytes: 10_000 }) },
+      { transport: new MemoryNetwork({ codec: messagePackCodec() }).transport('a', { maxMessageBytes: 1000 }) },
       'fits into one message',
     ],
   ])('frees all its channels when it cannot be opened: case %#', async (wrong, message) => {

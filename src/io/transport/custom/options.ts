@@ -3,6 +3,7 @@ import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkNodeId, type NodeId } from '../../../base/core/node-id.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import type { ReportOptions } from '../../../base/core/report.js';
+import { checkClusterName } from '../cluster-name.js';
 import type { Codecs } from '../codec-port.js';
 import { checkAddresses, checkCodecs, checkReports, type Reports } from '../options.js';
 
@@ -21,10 +22,24 @@ export interface CustomTransportOptions extends ReportOptions {
   /** The id of this node. */
   readonly id: NodeId;
   /**
+   * The name of the cluster. Each packet carries it, and packets with another name or with none are dropped and
+   * reported. So clusters that share a broker cannot mix their data. Give it to all nodes and clients.
+   *
+   * In a list, the first name is sent and all are accepted; `null` stands for no name. To name a running cluster,
+   * restart its servers one at a time, in three rounds: with `[null, 'live']`, with `['live', null]`, and with
+   * `'live'`. Version 0.2 reads only packets without a name, so it can take part until the second round begins.
+   *
+   * @defaultValue none: packets carry no name, and those with a name are dropped
+   */
+  readonly cluster?: string | readonly (string | null)[] | undefined;
+  /**
    * Delivers a packet to `receive` on another node. It may lose, duplicate or reorder packets, but must not change
-   * them. If it returns a promise, the packet counts as queued until that settles, so give it a timeout. Its errors
-   * show in `status()`. The first of several consecutive failures also goes to `onError` or `log`, unless it is a
-   * temporary network error.
+   * them. If it returns a promise, the packet counts as queued until that settles, so give it a timeout.
+   *
+   * It has failed if it throws, rejects, or gives an HTTP response with a status of 300 or more, whose body is then
+   * released. Other results are ignored. A failure shows in `dropped` and `problem` of the peer in `status()`. The
+   * first of a series also goes to `onError` or `log`, unless it is temporary: a network error, or the status 408, 429,
+   * 502, 503 or 504. After a 413, replicated logs send that peer smaller batches.
    */
   readonly send: (packet: Uint8Array<ArrayBuffer>, to: Destination) => unknown;
   /** Where others reach this node, in any form that `send` understands. @defaultValue none: `send` finds nodes by their ids */
@@ -37,7 +52,13 @@ export interface CustomTransportOptions extends ReportOptions {
   readonly addresses?: Readonly<Record<NodeId, string>>;
   /** Called when the transport closes, to release whatever carries the packets. @defaultValue none */
   readonly close?: () => unknown;
-  /** The largest message, in bytes; a packet is up to 600 bytes larger than its message. @defaultValue 8 MiB */
+  /**
+   * The largest message, in bytes. A packet is less than 1000 bytes larger than its message, so set this 1000 below the
+   * limit of whatever carries the packets, and the same on all nodes. Replicated logs then size their batches and
+   * snapshot pieces to fit. They keep 4096 bytes for their own fields, and refuse a larger command with `too-large`.
+   *
+   * @defaultValue 8 MiB
+   */
   readonly maxMessageBytes?: number;
   /** How much may be queued for each peer, in bytes; each packet counts as at least 4 KiB. @defaultValue 16 MiB */
   readonly maxQueuedBytes?: number;
@@ -51,7 +72,7 @@ export interface CustomTransportOptions extends ReportOptions {
   readonly codecs?: Readonly<Record<string, Codec>>;
 }
 
-const KEYS = 'id send address addresses close maxMessageBytes maxQueuedBytes codec codecs onError log';
+const KEYS = 'id cluster send address addresses close maxMessageBytes maxQueuedBytes codec codecs onError log';
 
 /** {@link CustomTransportOptions}, checked and complete. */
 export interface CheckedOptions
@@ -59,6 +80,8 @@ export interface CheckedOptions
     Codecs,
     Reports<unknown>,
     Required<Pick<CustomTransportOptions, 'id' | 'send' | 'close' | 'maxMessageBytes' | 'maxQueuedBytes'>> {
+  /** The accepted names. The first is sent. */
+  readonly clusters: readonly (string | null)[];
   readonly address: string | null;
   readonly addresses: ReadonlyMap<NodeId, string>;
 }
@@ -72,6 +95,7 @@ export function checkCustomOptions(options: CustomTransportOptions): CheckedOpti
     ...checkCodecs(options),
     ...checkReports(options),
     id,
+    clusters: checkClusters(options.cluster ?? null),
     send: checkFunction('send', send),
     close: checkFunction('close', close),
     address: address === undefined ? null : checkAddress('address', address),
@@ -79,6 +103,11 @@ export function checkCustomOptions(options: CustomTransportOptions): CheckedOpti
     maxMessageBytes: checkNumber('maxMessageBytes', options.maxMessageBytes ?? 8 << 20, { min: 1 }),
     maxQueuedBytes: checkNumber('maxQueuedBytes', options.maxQueuedBytes ?? 16 << 20, { min: 1 }),
   };
+}
+
+function checkClusters(cluster: unknown): (string | null)[] {
+  const names: unknown[] = Array.isArray(cluster) && cluster.length > 0 ? cluster : [cluster];
+  return names.map((name) => (name === null ? null : checkClusterName(name)));
 }
 
 /** @throws InvalidOptionError */

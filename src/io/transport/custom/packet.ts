@@ -1,8 +1,11 @@
 import { ByteReader, ByteWriter } from '../../../base/codec/bytes.js';
 import { isNodeId, type NodeId } from '../../../base/core/node-id.js';
+import { MAX_CLUSTER_BYTES } from '../cluster-name.js';
 
 /** A message with all that its receiver must know. */
 export interface Packet {
+  /** The name of the sender's cluster, if it has one. */
+  readonly cluster?: string | null;
   readonly from: NodeId;
   /** The address of the sender; empty when it has none. */
   readonly replyTo: string;
@@ -11,29 +14,52 @@ export interface Packet {
   readonly body: Uint8Array;
 }
 
-/** The first byte. */
-const FORMAT = 1;
+/** The first byte of a packet without a cluster name. */
+const UNNAMED = 1;
+
+/** The first byte of a packet with one. Version 0.2 drops these: it cannot check the name, so it must not read them. */
+const NAMED = 2;
 
 const writer = /* @__PURE__ */ new ByteWriter();
 
-/** In memory of its own, which may be transferred. */
-export function encodePacket({ from, replyTo, to, channel, body }: Packet): Uint8Array<ArrayBuffer> {
+/** Returns the packet in a buffer of its own, which `send` may transfer. */
+export function encodePacket({ cluster = null, from, replyTo, to, channel, body }: Packet): Uint8Array<ArrayBuffer> {
   writer.begin();
-  writer.byte(FORMAT);
+  writer.byte(cluster === null ? UNNAMED : NAMED);
+  if (cluster !== null) writer.text(cluster);
   for (const name of [from, replyTo, to, channel]) writer.ascii(name);
   writer.block(body);
   return writer.written().slice();
 }
 
-/** The packet in bytes from outside, whose body aliases them; `null` when they are none. */
+/** Whether a packet can begin with this byte. */
+export function isFormat(byte: number): boolean {
+  return byte === UNNAMED || byte === NAMED;
+}
+
+/** The bytes of a buffer or a view, also one of another realm; `null` for any other value. */
+export function bytesIn(value: unknown): Uint8Array | null {
+  if (value instanceof Uint8Array) return value;
+  if (ArrayBuffer.isView(value)) return new Uint8Array(value.buffer, value.byteOffset, value.byteLength);
+  return Object.prototype.toString.call(value).endsWith('ArrayBuffer]') ? new Uint8Array(value as ArrayBuffer) : null;
+}
+
+/** Parses untrusted bytes; `null` if they are not a packet. The body is a view of them. */
 export function parsePacket(bytes: Uint8Array): Packet | null {
   const reader = new ByteReader(bytes);
   try {
-    if (reader.byte() !== FORMAT) return null;
-    const [from, replyTo, to, channel] = [reader.ascii(), reader.ascii(), reader.ascii(), reader.ascii()];
-    const packet = { from, replyTo, to, channel, body: reader.block() };
+    const format = reader.byte();
+    if (!isFormat(format)) return null;
+    const packet = {
+      cluster: format === NAMED ? reader.text() : null,
+      from: reader.ascii(),
+      replyTo: reader.ascii(),
+      to: reader.ascii(),
+      channel: reader.ascii(),
+      body: reader.block(),
+    };
     reader.end();
-    return isNodeId(packet.from) ? packet : null;
+    return isNodeId(packet.from) && (packet.cluster ?? '').length <= MAX_CLUSTER_BYTES ? packet : null;
   } catch {
     return null;
   }

@@ -1,12 +1,11 @@
 import { LinkedMap } from '../../../base/collections/linked-map.js';
-import { checkBytes, copyBytes } from '../../../base/core/bytes.js';
-import { isTemporary } from '../../../base/core/error-meaning.js';
+import { copyBytes } from '../../../base/core/bytes.js';
 import { checkNodeId, isNodeId, type NodeId } from '../../../base/core/node-id.js';
-import { reasonOf } from '../../../base/core/reason.js';
 import type {
   Channel,
   ChannelOptions,
   DropReason,
+  PeerProblem,
   PeerStatus,
   Transport,
   TransportStatus,
@@ -15,34 +14,29 @@ import { Channels } from '../channels.js';
 import { CodecPort } from '../codec-port.js';
 import { Counters } from '../counters.js';
 import type { Port, PortHost } from '../port.js';
+import { damaged, DroppedPackets, foreign, oversized, unreadable, type DropKind } from './dropped-packets.js';
 import { checkAddress, type CheckedOptions } from './options.js';
-import { encodePacket, parsePacket } from './packet.js';
+import { bytesIn, encodePacket, parsePacket } from './packet.js';
+import { Peer } from './peer.js';
+import { failureOfError, failureOfResult, type SendFailure } from './send-failure.js';
 
 /** A transport whose packets your own code delivers, made by `createTransport`. */
 export interface CustomTransport extends Transport {
   /** The option `address`; `null` without it. */
   readonly address: string | null;
   /**
-   * Takes a packet that has arrived, and copies it. Damaged ones, and those for other nodes, are dropped and counted in `status().refused`.
-   *
-   * @throws InvalidOptionError if the packet is not a `Uint8Array`
+   * Takes a packet that has arrived, and copies it. Never throws: what it cannot use is dropped, and counted in
+   * `status().refused`. A packet that is damaged, too large or from another cluster, and a value that is not bytes, also
+   * show in `status().problems`, and the first of a series goes to `onError` or `log`. Packets for other nodes are only
+   * counted, so `send` may broadcast.
    */
-  receive(packet: Uint8Array): void;
+  receive(packet: ArrayBufferLike | ArrayBufferView): void;
 }
 
-/** What is counted of a peer, and why the last packet for it failed. */
-interface Peer {
-  readonly id: NodeId;
-  readonly counts: { sent: number; received: number; dropped: number; queuedBytes: number };
-  failure: string | null;
-  /** The address that its last packet named. */
-  replyTo: string;
-}
-
-/** Of so many peers there are counts. Packets can name any number of senders. */
+/** How many peers are remembered. Packets can name any number of senders. */
 const MOST_PEERS = 4096;
 
-/** What a packet counts for at least: each is a call that is under way. */
+/** The least that a queued packet counts for, since each holds a pending call of `send`. */
 const LEAST_BYTES = 4096;
 
 /** The channels of one node, and its peers. */
@@ -51,6 +45,7 @@ export class CustomNode implements CustomTransport, PortHost {
   readonly channels: Channels<CodecPort>;
   readonly #options: CheckedOptions;
   readonly #refused = new Counters();
+  readonly #dropped: DroppedPackets;
   readonly #addresses: Map<NodeId, string>;
   /** The one that was used last comes last. */
   readonly #peers = new LinkedMap<NodeId, Peer>();
@@ -59,6 +54,7 @@ export class CustomNode implements CustomTransport, PortHost {
   constructor(options: CheckedOptions) {
     this.id = options.id;
     this.#options = options;
+    this.#dropped = new DroppedPackets(options.report);
     this.#addresses = new Map(options.addresses);
     const supports = { ordered: false, maxBytes: options.maxMessageBytes };
     this.channels = new Channels(this.#refused, (name) => new CodecPort(name, supports, this, options));
@@ -81,39 +77,53 @@ export class CustomNode implements CustomTransport, PortHost {
     else this.#addresses.set(id, address);
   }
 
-  receive(bytes: Uint8Array): void {
-    const packet = parsePacket(copyBytes(checkBytes('packet', bytes)));
+  receive(value: ArrayBufferLike | ArrayBufferView): void {
     if (this.#closing !== null) return;
-    if (packet === null) return this.#refused.add('malformed');
+    const { clusters, maxMessageBytes } = this.#options;
+    const bytes = bytesIn(value);
+    const packet = bytes === null ? null : parsePacket(copyBytes(bytes));
+    if (packet === null) return this.#drop('malformed', damaged(this.id, value));
     if (packet.to !== this.id) return this.#refused.add('unexpected-id');
-    if (packet.body.length > this.#options.maxMessageBytes) return this.#refused.add('too-large');
+    if (!clusters.includes(packet.cluster ?? null)) return this.#drop('cluster', foreign(packet, clusters[0] ?? null));
+    if (packet.body.length > maxMessageBytes) return this.#drop('too-large', oversized(packet, maxMessageBytes));
     const port = this.channels.listening(packet.channel);
     if (port === null) return;
     let message: unknown;
     try {
       message = port.codec.decode(packet.body);
     } catch {
-      return this.#refused.add('malformed');
+      return this.#drop('malformed', unreadable(packet));
     }
+    this.#dropped.accepted();
     const peer = this.#peer(packet.from);
     peer.counts.received++;
     peer.replyTo = packet.replyTo;
     port.deliver(packet.from, message);
   }
 
-  status(): TransportStatus {
-    const ids = new Set([...this.#addresses.keys(), ...Array.from(this.#peers.values(), ({ id }) => id)]);
-    const peers = Array.from(ids, (id) => this.#statusOf(this.#peers.get(id) ?? newPeer(id)));
-    return { address: this.#closing === null ? this.#options.address : null, peers, refused: this.#refused.toRecord() };
+  #drop(kind: DropKind, problem: PeerProblem): void {
+    this.#refused.add(kind);
+    this.#dropped.dropped(kind, problem);
   }
 
-  #statusOf({ id, counts, failure }: Peer): PeerStatus {
-    const remedy = 'check that it runs and that its address is correct';
+  status(): TransportStatus {
+    const ids = new Set([...this.#addresses.keys(), ...Array.from(this.#peers.values(), ({ id }) => id)]);
+    const peers = Array.from(ids, (id) => this.#statusOf(this.#peers.get(id) ?? new Peer(id)));
+    const { problems } = this.#dropped;
+    return {
+      address: this.#closing === null ? this.#options.address : null,
+      peers,
+      refused: this.#refused.toRecord(),
+      ...(problems.length > 0 && { problems }),
+    };
+  }
+
+  #statusOf({ id, counts, isDown, problem }: Peer): PeerStatus {
     return {
       id,
       ...(this.#options.address !== null && { address: this.#addresses.get(id) ?? null }),
-      connected: this.#closing === null && failure === null && this.#addressOf(id) !== undefined,
-      ...(failure !== null && { problem: { reason: 'unreachable', message: failure, remedy } }),
+      connected: this.#closing === null && !isDown && this.#addressOf(id) !== undefined,
+      ...(problem !== undefined && { problem }),
       ...counts,
     };
   }
@@ -134,40 +144,45 @@ export class CustomNode implements CustomTransport, PortHost {
   }
 
   maxBytesTo(to: NodeId): number | undefined {
-    return this.#addressOf(to) === undefined ? undefined : this.#options.maxMessageBytes;
+    if (this.#addressOf(to) === undefined) return undefined;
+    return Math.min(this.#options.maxMessageBytes, this.#peers.get(to)?.advisedBytes ?? Infinity);
   }
 
   trySend(port: Port, to: NodeId, message: unknown): DropReason | null {
     if (this.#closing !== null) return 'closed';
     const address = this.#addressOf(to);
     if (address === undefined) return 'unreachable';
-    const { maxMessageBytes, maxQueuedBytes } = this.#options;
+    const { clusters, maxMessageBytes, maxQueuedBytes } = this.#options;
     const body = (port as CodecPort).encode(message);
     const peer = this.#peer(to);
     const { counts } = peer;
-    const isTooLarge = body.length > maxMessageBytes;
+    const isTooLarge = body.length > maxMessageBytes || peer.refuses(body.length);
     if (isTooLarge || counts.queuedBytes >= maxQueuedBytes) {
       counts.dropped++;
       return isTooLarge ? 'too-large' : 'queue-full';
     }
     const replyTo = this.#options.address ?? '';
-    void this.#carry(encodePacket({ from: this.id, replyTo, to, channel: port.name, body }), peer, address);
+    const packet = encodePacket({ cluster: clusters[0] ?? null, from: this.id, replyTo, to, channel: port.name, body });
+    void this.#carry(packet, body.length, peer, address);
     return null;
   }
 
-  async #carry(packet: Uint8Array<ArrayBuffer>, peer: Peer, address: string): Promise<void> {
-    const bytes = Math.max(packet.length, LEAST_BYTES);
+  async #carry(packet: Uint8Array<ArrayBuffer>, messageBytes: number, peer: Peer, address: string): Promise<void> {
+    const packetBytes = packet.length; // `send` may transfer the packet, which empties it
+    const queuedBytes = Math.max(packetBytes, LEAST_BYTES);
     peer.counts.sent++;
-    peer.counts.queuedBytes += bytes;
+    peer.counts.queuedBytes += queuedBytes;
     await Promise.resolve(); // it may deliver at once, and no listener may be called within `send`
+    let failure: SendFailure | null;
     try {
-      await this.#options.send(packet, { id: peer.id, address });
-      peer.failure = null;
+      failure = failureOfResult(await this.#options.send(packet, { id: peer.id, address }), peer.id, packetBytes);
     } catch (error) {
-      if (peer.failure === null && this.#closing === null) this.#options.reportProblem(error, isTemporary(error));
-      peer.failure = reasonOf(error);
+      failure = failureOfError(error);
     }
-    peer.counts.queuedBytes -= bytes;
+    peer.counts.queuedBytes -= queuedBytes;
+    if (failure === null) return peer.succeeded(messageBytes);
+    const isNews = peer.failed(messageBytes, failure);
+    if (isNews && this.#closing === null) this.#options.reportProblem(failure.error, failure.isExpected);
   }
 
   /** `undefined` for a node that cannot be reached. */
@@ -181,12 +196,8 @@ export class CustomNode implements CustomTransport, PortHost {
     const known = this.#peers.use(id);
     if (known !== undefined) return known;
     if (this.#peers.size === MOST_PEERS) this.#peers.delete(this.#peers.first!.id);
-    const peer = newPeer(id);
+    const peer = new Peer(id);
     this.#peers.set(id, peer);
     return peer;
   }
-}
-
-function newPeer(id: NodeId): Peer {
-  return { id, counts: { sent: 0, received: 0, dropped: 0, queuedBytes: 0 }, failure: null, replyTo: '' };
 }

@@ -26,7 +26,7 @@ export interface LeaderLogOptions extends LogMachineOptions {
    * The maximum bytes of entries in one append. A single entry may be larger.
    *
    * @defaultValue 256 KiB: large enough to use the network's bandwidth, and small enough not to delay the next
-   * heartbeat
+   * heartbeat. A node lowers it to what fits into a message of its transport
    */
   readonly maxAppendBytes?: number;
   /**
@@ -48,7 +48,7 @@ export interface LeaderLogOptions extends LogMachineOptions {
   readonly maxUncommittedBytes?: number;
   /**
    * The size of the pieces in which a snapshot is sent.
-   * @defaultValue 256 KiB
+   * @defaultValue 256 KiB. A node lowers it to what fits into a message of its transport
    */
   readonly snapshotChunkBytes?: number;
 }

@@ -12,12 +12,17 @@ import { encodeRecords, snapshotHeader } from './record-codec.js';
 /** How much of a checkpoint is asked for at a time, in bytes. */
 const PIECE_BYTES = 256 * 1024;
 
+/** Requests can name any number of senders. */
+const MOST_OFFSETS = 1024;
+
 /** The checkpoints that members get from each other: any has its own read, piece by piece, by one that is far behind. */
 export class CheckpointTransfers {
   readonly #options: ResolvedNodeOptions<unknown>;
   readonly #requests: Requests;
   /** When another member last asked for a piece. */
   #askedAt = -Infinity;
+  /** The offset that each member asked for last. */
+  readonly #offsets = new Map<NodeId, number>();
 
   constructor(options: ResolvedNodeOptions<unknown>) {
     this.#options = options;
@@ -32,9 +37,16 @@ export class CheckpointTransfers {
         if (!Number.isSafeInteger(offset))
           throw new MalformedError('a request for a piece of a checkpoint needs an offset');
         this.#askedAt = clock.now();
+        if (this.#offsets.size === MOST_OFFSETS) this.#offsets.clear();
+        this.#offsets.set(from, offset as number);
         return journal.readCheckpoint(group, offset as number, Math.min(most, maxPayloadBytes(channel, [from])));
       },
     });
+  }
+
+  /** Whether a member got beyond the first piece when it last fetched the checkpoint. */
+  hasFirstPiece(member: NodeId): boolean {
+    return (this.#offsets.get(member) ?? 0) > 0;
   }
 
   /** Whether another member is getting the checkpoint of this one. */

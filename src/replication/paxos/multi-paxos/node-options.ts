@@ -3,7 +3,7 @@ import { checkOptionKeys } from '../../../base/core/options.js';
 import { systemSeed } from '../../../base/core/system.js';
 import type { Channel } from '../../../base/core/transport.js';
 import { flexible } from '../../../base/quorum/pairs.js';
-import { checkFits, maxPayloadBytes } from '../../../io/driver/group.js';
+import { fittedSize, maxPayloadBytes } from '../../../io/driver/group.js';
 import {
   LOG_NODE_KEYS,
   LOG_TUNING_KEYS,
@@ -44,8 +44,8 @@ export function resolveNodeOptions<Result>(options: MultiPaxosNodeOptions<Result
     ...(options.quorums === undefined ? {} : { quorums: checkedQuorums(options.quorums) }),
   });
   const channel = options.transport.channel(node.group, { codec: multiPaxosCodec() });
-  checkFits('maxAcceptBytes', paxos.maxAcceptBytes, maxPayloadBytes(channel));
-  return { ...node, paxos, channel };
+  const maxAcceptBytes = fittedSize('maxAcceptBytes', options, paxos, maxPayloadBytes(channel));
+  return { ...node, paxos: { ...paxos, maxAcceptBytes }, channel };
 }
 
 type Quorums = ResolvedMultiPaxosOptions['quorums'];

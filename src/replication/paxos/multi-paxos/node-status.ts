@@ -93,6 +93,7 @@ export function standing(
   options: ResolvedMultiPaxosOptions,
   state: MultiPaxosState,
   silentSince: number,
+  hasFirstPiece: (member: NodeId) => boolean,
 ): ProtocolStanding {
   const membership = currentMembership(state).data;
   const quorums = quorumsOf(options, membership);
@@ -106,5 +107,9 @@ export function standing(
       role === 'leader'
         ? peers.filter((peer) => peer.heardAt < silentSince).map((peer) => peer.id)
         : promises.filter(({ next }) => next !== null).map(({ id }) => id),
+    behind: peers
+      .filter(({ acceptedIndex }) => acceptedIndex < state.acceptedIndex)
+      .filter(({ id, acceptedIndex }) => acceptedIndex >= state.log.snapshotIndex || !hasFirstPiece(id))
+      .map(({ id, acceptedIndex }) => ({ id, index: acceptedIndex })),
   };
 }

@@ -129,7 +129,8 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
       currentMembers: () => membersOf(currentMembership(state).data),
       membership: () => currentMembership(state).data,
       canReach: (target, alive) => canReach(paxos, currentMembership(state).data, target, alive),
-      standing: (silentMs) => standing(paxos, state, options.clock.now() - silentMs),
+      standing: (silentMs) =>
+        standing(paxos, state, options.clock.now() - silentMs, (id) => this.#transfers.hasFirstPiece(id)),
       isNew: () => state.hasCommands === false,
       isSending: () => this.#transfers.isSending(),
       events: this,

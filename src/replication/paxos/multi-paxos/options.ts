@@ -16,7 +16,7 @@ export interface MultiPaxosOptions extends LogMachineOptions {
    * The maximum bytes of entries in one message. A single entry may be larger.
    *
    * @defaultValue 256 KiB: large enough to use the network's bandwidth, and small enough not to delay the next
-   * heartbeat
+   * heartbeat. A node lowers it to what fits into a message of its transport
    */
   readonly maxAcceptBytes?: number;
   /**

@@ -6,7 +6,7 @@ import { systemSeed } from '../../../base/core/system.js';
 import type { Channel } from '../../../base/core/transport.js';
 import { ChannelDriver, type NodeStatus } from '../../../io/driver/channel-driver.js';
 import { Emitter, type NodeEmitter } from '../../../io/driver/emitter.js';
-import { checkFits, maxPayloadBytes } from '../../../io/driver/group.js';
+import { fittedSize, maxPayloadBytes } from '../../../io/driver/group.js';
 import { setAddresses } from '../../../io/driver/member-addresses.js';
 import { tell, tellFailure } from '../../../io/driver/node-events.js';
 import { checkReporting, resolveNodeOptions, type NodeOptions } from '../../../io/driver/node-options.js';
@@ -82,7 +82,7 @@ function resolveRegisterNodeOptions(options: RegisterNodeOptions): ResolvedRegis
   const { transport, members } = node;
   const { callTimeoutMs } = options;
   if (callTimeoutMs !== undefined) checkNumber('callTimeoutMs', callTimeoutMs, { min: 1, max: MAX_MS, integer: false });
-  const registers = resolveRegisterOptions({
+  const usual = resolveRegisterOptions({
     ...options,
     ...(callTimeoutMs !== undefined && { changeTimeoutMs: callTimeoutMs }),
     id: transport.id,
@@ -90,9 +90,12 @@ function resolveRegisterNodeOptions(options: RegisterNodeOptions): ResolvedRegis
     seed: options.seed ?? systemSeed(),
   });
   const channel = transport.channel(node.group);
-  const most = maxPayloadBytes(channel) - APPLIED_BYTES * (registers.maxClients + members.length);
-  checkFits('maxValueBytes', registers.maxValueBytes, most);
-  checkFits('maxMessageBytes', registers.maxMessageBytes, most);
+  const most = maxPayloadBytes(channel) - APPLIED_BYTES * (usual.maxClients + members.length);
+  const registers = {
+    ...usual,
+    maxValueBytes: fittedSize('maxValueBytes', options, usual, most),
+    maxMessageBytes: fittedSize('maxMessageBytes', options, usual, most),
+  };
   setAddresses(transport, members);
   const checkpointEveryBytes = options.checkpointEveryBytes ?? 16 * 1024 * 1024;
   checkNumber('checkpointEveryBytes', checkpointEveryBytes, { min: 1 });

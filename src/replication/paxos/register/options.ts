@@ -57,7 +57,7 @@ export interface RegisterOptions {
   readonly maxRegisters?: number;
   /**
    * The maximum size of a value, roughly as MessagePack encodes it.
-   * @defaultValue 64 KiB, because each change sends the whole value
+   * @defaultValue 64 KiB, because each change sends the whole value. A node lowers it to what fits into a message
    */
   readonly maxValueBytes?: number;
   /**
@@ -68,7 +68,10 @@ export interface RegisterOptions {
   readonly maxClients?: number;
   /** How many changes and reads may be under way on this node; more are refused. @defaultValue 10000 */
   readonly maxPendingChanges?: number;
-  /** The maximum size of a message, unless a single value is larger. @defaultValue 256 KiB */
+  /**
+   * The maximum size of a message, unless a single value is larger.
+   * @defaultValue 256 KiB. A node lowers it to what fits into a message of its transport
+   */
   readonly maxMessageBytes?: number;
   /**
    * The maximum bytes that wait to be written to this node's disk. Above the limit, the node does not accept requests;

@@ -306,7 +306,7 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
 
 function tooLargeError(bytes: number, limit: number): QuorateError {
   const remedy = 'store it elsewhere, and propose its name or hash';
-  const room = `at most ${limit} fit into a message (maxFrameBytes of the transport over TCP)`;
+  const room = `at most ${limit} fit into a message (maxFrameBytes of the transport over TCP, else maxMessageBytes)`;
   return new QuorateError('too-large', `the value has ${bytes} bytes; ${room}: ${remedy}`);
 }
 

@@ -70,7 +70,10 @@ async function isListedAsGone({ id, cluster, clock }: Returning): Promise<boolea
     const { members, problems } = await cluster.clusterStatus();
     const former = members.find((member) => member.id === id);
     if (former === undefined) return false;
-    if (problems.some(({ member, reason }) => member === id && !OF_THE_LIVING.includes(reason))) return true;
+    if (
+      problems.some(({ member, reason, isRunning }) => member === id && !isRunning && !OF_THE_LIVING.includes(reason))
+    )
+      return true;
     if (waitedMs >= GONE_WITHIN_MS) {
       const found = `member ${id} is still running at ${former.address ?? 'an unknown address'}`;
       throw new QuorateError('member-running', `${found}; stop it before another process rejoins as ${id}`);

@@ -1,7 +1,7 @@
 import { checkBoolean } from '../../../../base/core/options.js';
 import { systemSeed } from '../../../../base/core/system.js';
 import type { Channel } from '../../../../base/core/transport.js';
-import { checkFits, maxPayloadBytes } from '../../../../io/driver/group.js';
+import { fittedSize, maxPayloadBytes } from '../../../../io/driver/group.js';
 import { resolveLogNodeOptions, type LogNodeOptions, type ResolvedLogNodeOptions } from '../../../log/log-options.js';
 import { leaderLogCodec } from '../message-codec.js';
 import type { ProtocolName } from '../protocol.js';
@@ -49,7 +49,7 @@ export function resolveLeaderLogNodeOptions<
   resolve: (options: Options) => Tuning,
 ): ResolvedNodeOptions<Result, Tuning> {
   const node = resolveLogNodeOptions(options, protocol.toLowerCase());
-  const tuning = resolve({
+  const usual = resolve({
     trailingEntries: Math.floor(node.snapshotEveryEntries / 10),
     ...options,
     id: options.transport.id,
@@ -59,8 +59,11 @@ export function resolveLeaderLogNodeOptions<
   // A member of another protocol would follow the leader, and could never take its place: so they do not hear each other.
   const name = protocol === 'Raft' ? node.group : `${node.group}/${protocol.toLowerCase()}`;
   const channel = options.transport.channel(name, { codec: leaderLogCodec() });
-  checkFits('maxAppendBytes', tuning.maxAppendBytes, maxPayloadBytes(channel));
-  checkFits('snapshotChunkBytes', tuning.snapshotChunkBytes, maxPayloadBytes(channel));
+  const tuning = {
+    ...usual,
+    maxAppendBytes: fittedSize('maxAppendBytes', options, usual, maxPayloadBytes(channel)),
+    snapshotChunkBytes: fittedSize('snapshotChunkBytes', options, usual, maxPayloadBytes(channel)),
+  };
   const forwardProposals = checkBoolean('forwardProposals', options.forwardProposals ?? false);
   return { ...node, protocol, tuning, channel, forwardProposals };
 }

@@ -112,6 +112,9 @@ export function standing(id: NodeId, state: LeaderLogState, silentSince: number)
     isQuorum: (ids) => isQuorum(quorumIn(configuration), ids),
     voters,
     silent: silentMembers(state, voters, silentSince),
+    behind: state.peers
+      .filter(({ matchIndex, snapshot }) => matchIndex < state.log.lastIndex && (snapshot?.offset ?? 0) === 0)
+      .map((peer) => ({ id: peer.id, index: peer.matchIndex })),
   };
 }
 

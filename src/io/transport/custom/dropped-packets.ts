@@ -1,0 +1,95 @@
+import { QuorateError } from '../../../base/core/errors.js';
+import type { NodeId } from '../../../base/core/node-id.js';
+import type { Report } from '../../../base/core/report.js';
+import { isPromise } from '../../../base/core/returned.js';
+import type { PeerProblem } from '../../../base/core/transport.js';
+import { bytesIn, isFormat, type Packet } from './packet.js';
+
+/** How long a problem stays while other packets pass: longer than the pauses between elections. */
+export const RECENT_MS = 3000;
+
+/** How long a problem is remembered if nothing shows that it is over. */
+export const REMEMBERED_MS = 60_000;
+
+/** The kinds of dropped packets, with the codes of their errors. */
+const CODES = { malformed: 'malformed', 'too-large': 'too-large', cluster: 'connection-refused' } as const;
+
+export type DropKind = keyof typeof CODES;
+
+/** Remembers why incoming packets were dropped lately, and reports the first of each series. */
+export class DroppedPackets {
+  readonly #report: Report;
+  readonly #last = new Map<DropKind, { problem: PeerProblem; at: number; accepted: number }>();
+  #accepted = 0;
+
+  constructor(report: Report) {
+    this.#report = report;
+  }
+
+  get problems(): PeerProblem[] {
+    return [...this.#last.values()]
+      .filter(({ at, accepted }) => performance.now() - at < (this.#accepted > accepted ? RECENT_MS : REMEMBERED_MS))
+      .map(({ problem }) => problem);
+  }
+
+  accepted(): void {
+    this.#accepted++;
+  }
+
+  dropped(kind: DropKind, problem: PeerProblem): void {
+    const at = performance.now();
+    const isNews = at - (this.#last.get(kind)?.at ?? -Infinity) >= REMEMBERED_MS;
+    this.#last.set(kind, { problem, at, accepted: this.#accepted });
+    if (isNews) this.#report(new QuorateError(CODES[kind], `${problem.message}; ${problem.remedy}`));
+  }
+}
+
+/** `receive` got a value that is not a packet. The message never quotes the value, which may hold secrets. */
+export function damaged(id: NodeId, value: unknown): PeerProblem {
+  const [found, remedy] = damageOf(value);
+  return { reason: 'refused', message: `packets reach ${id} damaged: receive got ${found}`, remedy };
+}
+
+function damageOf(value: unknown): [found: string, remedy: string] {
+  const asBytes = 'send Buffer.from(packet) and receive bytes, or use base64 on both sides';
+  const readBody = 'pass it the raw bytes; in Express, use express.raw({ type: () => true })';
+  if (typeof value === 'string') return ['text instead of bytes', asBytes];
+  if (isPromise(value)) return ['a promise instead of bytes', 'await it first'];
+  const bytes = bytesIn(value);
+  if (bytes === null) {
+    const object = Object(value) as { readonly type?: unknown };
+    if ('arrayBuffer' in object) return ['a Blob or a request instead of bytes', 'await its arrayBuffer() first'];
+    return object.type === 'Buffer' || 0 in object
+      ? ['bytes that were turned into JSON', asBytes]
+      : ['no bytes', readBody];
+  }
+  if (bytes.length === 0) return ['no bytes', readBody];
+  if (!isFormat(bytes[0]!)) return ['bytes that are not a packet, perhaps its text or JSON', asBytes];
+  const remedy = 'pass each packet whole, alone and never as UTF-8 text; if large ones are cut, set maxMessageBytes';
+  return [`a packet of ${bytes.length} bytes that was cut or changed`, remedy];
+}
+
+/** The codec cannot read the message in a packet. */
+export function unreadable({ from, to, channel }: Packet): PeerProblem {
+  const message = `packets of ${from} on channel ${channel} reach ${to} damaged, or in another codec`;
+  return { reason: 'refused', message, remedy: 'carry packets unchanged, and give all nodes the same codecs' };
+}
+
+/** The sender has a higher size limit than this node. */
+export function oversized({ from, to, body }: Packet, maxBytes: number): PeerProblem {
+  const message = `${to} drops a message of ${body.length} bytes from ${from}, since its limit is ${maxBytes}`;
+  return { reason: 'refused', message, remedy: 'give all nodes the same maxMessageBytes' };
+}
+
+/** The sender is in another cluster than `own`. */
+export function foreign({ from, to, cluster = null }: Packet, own: string | null): PeerProblem {
+  const message = `${to} of ${describe(own)} drops packets from ${from} of ${describe(cluster)}`;
+  const remedy =
+    'give each cluster its own topics or addresses, and all its nodes the same option cluster; ' +
+    'to name a running cluster, deploy cluster: [null, name], then [name, null], then name';
+  return { reason: 'other-cluster', message, remedy };
+}
+
+function describe(cluster: string | null): string {
+  return cluster === null ? 'a cluster without a name' : `the cluster ${JSON.stringify(cluster)}`;
+}

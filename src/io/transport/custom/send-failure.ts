@@ -1,0 +1,76 @@
+import { isTemporary } from '../../../base/core/error-meaning.js';
+import { QuorateError } from '../../../base/core/errors.js';
+import type { NodeId } from '../../../base/core/node-id.js';
+import { reasonWithCauses } from '../../../base/core/reason.js';
+import type { PeerProblem } from '../../../base/core/transport.js';
+
+/** Why the user's `send` did not deliver a packet. */
+export interface SendFailure {
+  readonly error: unknown;
+  readonly problem: PeerProblem;
+  /** Whether a healthy program meets it too, as when the peer is down. */
+  readonly isExpected: boolean;
+  readonly isTooLarge: boolean;
+}
+
+/** A response of `fetch`, `node:http` or another HTTP client. */
+interface HttpResponse {
+  readonly status?: unknown;
+  readonly statusCode?: unknown;
+  readonly body?: { readonly cancel?: () => unknown; readonly dump?: () => unknown } | null;
+  readonly resume?: () => unknown;
+}
+
+const TOO_LARGE = 413;
+
+/** The statuses of a server that is busy, and of a proxy whose server is down. */
+const TEMPORARY = [408, 429, 502, 503, 504];
+
+const CHECK_PEER = 'check that it runs and that its address is correct';
+const CHECK_ROUTE = 'check its address, and that its route accepts this node and passes the raw body to receive';
+const DECLARE_LIMIT = 'set maxMessageBytes of createTransport 1000 bytes below the body limit, or raise that limit';
+
+/** The failure of a `send` that threw or rejected. Clients such as axios and got put the response into their error. */
+export function failureOfError(error: unknown): SendFailure {
+  const isTooLarge = statusOf((error as { readonly response?: unknown } | null)?.response) === TOO_LARGE;
+  const isExpected = isTemporary(error);
+  const usualRemedy = isExpected ? CHECK_PEER : `${CHECK_PEER}; if only large packets fail, set maxMessageBytes`;
+  const remedy = isTooLarge ? DECLARE_LIMIT : usualRemedy;
+  return {
+    error,
+    problem: { reason: 'unreachable', message: reasonWithCauses(error), remedy },
+    isExpected,
+    isTooLarge,
+  };
+}
+
+/** The failure of a `send` whose result is an HTTP error, whose body is then released; `null` for any other result. */
+export function failureOfResult(result: unknown, to: NodeId, packetBytes: number): SendFailure | null {
+  const status = statusOf(result);
+  if (!(status >= 300 && status < 600)) return null;
+  release(result as HttpResponse).catch(() => {}); // it fails if `send` has read the body
+  const isTooLarge = status === TOO_LARGE;
+  const isExpected = TEMPORARY.includes(status);
+  const message = `a packet of ${packetBytes} bytes for ${to} was refused with HTTP status ${status}`;
+  const usualRemedy = isExpected ? CHECK_PEER : CHECK_ROUTE;
+  const remedy = isTooLarge ? DECLARE_LIMIT : usualRemedy;
+  const error = new QuorateError(isTooLarge ? 'too-large' : 'unreachable', `${message}; ${remedy}`);
+  return {
+    error,
+    problem: { reason: isExpected ? 'unreachable' : 'refused', message, remedy },
+    isExpected,
+    isTooLarge,
+  };
+}
+
+/** 0 if the value is not a response. */
+function statusOf(value: unknown): number {
+  const response = value as HttpResponse | null | undefined;
+  const status = response?.status ?? response?.statusCode;
+  return typeof status === 'number' ? status : 0;
+}
+
+/** An unread body holds its connection. */
+async function release(response: HttpResponse): Promise<void> {
+  await (response.body?.cancel?.() ?? response.body?.dump?.() ?? response.resume?.());
+}

@@ -1,0 +1,80 @@
+import type { Clock } from '../../base/core/clock.js';
+import { QuorateError } from '../../base/core/errors.js';
+import type { NodeId } from '../../base/core/node-id.js';
+import type { Report } from '../../base/core/report.js';
+import type { Transport } from '../../base/core/transport.js';
+import type { Member } from '../../io/driver/members.js';
+import {
+  findProblems,
+  stuckProblem,
+  type Acquaintance,
+  type MemberProblem,
+  type ProtocolStanding,
+} from './problems.js';
+
+/** A follower is stuck if it answers, but has not advanced, at this many checks. */
+const STUCK_CHECKS = 5;
+
+/** Checks are an election timeout apart, and at least this long: a short timeout does not make disks faster. */
+const LEAST_INTERVAL_MS = 1000;
+
+interface WatchedNode {
+  readonly clock: Clock;
+  readonly transport: Transport;
+  readonly machine: { state(): Acquaintance };
+  readonly electionTimeoutMs: number;
+  readonly stalledWriteMs: number;
+  readonly currentMembers: () => readonly Member[];
+  readonly standing: (silentMs: number) => ProtocolStanding;
+}
+
+/** Finds the problems of a running node. On a leader, it also watches for followers that answer but do not advance. */
+export class ProblemWatch {
+  readonly #node: WatchedNode;
+  readonly #report: Report;
+  /** The last index of each follower that is behind, and at how many checks it has answered without advancing. */
+  #behind = new Map<NodeId, { readonly index: number; readonly checks: number }>();
+  #checkedAt = -Infinity;
+
+  constructor(node: WatchedNode, report: Report) {
+    this.#node = node;
+    this.#report = report;
+  }
+
+  /** Call it for each answer to a heartbeat. Reports a stuck follower once. */
+  heartbeatAnswered(): void {
+    const { clock, standing, electionTimeoutMs } = this.#node;
+    if (clock.now() - this.#checkedAt < Math.max(electionTimeoutMs, LEAST_INTERVAL_MS)) return;
+    this.#checkedAt = clock.now();
+    const { behind = [], silent } = standing(electionTimeoutMs);
+    const before = this.#behind;
+    this.#behind = new Map();
+    for (const { id, index } of behind) {
+      const known = before.get(id);
+      const answers = !silent.includes(id);
+      const checks = known?.index === index ? known.checks + Number(answers) : 0;
+      this.#behind.set(id, { index, checks });
+      if (!answers || checks !== STUCK_CHECKS) continue;
+      const { message, remedy } = stuckProblem({ id, index });
+      this.#report(new QuorateError('unavailable', `${message}; ${remedy}`));
+    }
+  }
+
+  find(diskSilentMs: number): MemberProblem[] {
+    const { transport, machine, currentMembers, stalledWriteMs, electionTimeoutMs } = this.#node;
+    const standing = this.#node.standing(electionTimeoutMs);
+    const stuck = (standing.behind ?? []).filter(({ id, index }) => {
+      const known = this.#behind.get(id);
+      return known?.index === index && known.checks >= STUCK_CHECKS;
+    });
+    return findProblems({
+      ...standing,
+      stuck,
+      id: transport.id,
+      state: machine.state(),
+      members: currentMembers(),
+      diskSilentMs: diskSilentMs >= stalledWriteMs ? diskSilentMs : 0,
+      transport: transport.status(),
+    });
+  }
+}

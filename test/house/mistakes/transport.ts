@@ -1,0 +1,75 @@
+import { createTransport, type CustomTransport } from 'quorate/transport/custom';
+import { MemoryNetwork } from 'quorate/transport/memory';
+import { untyped, type Mistakes } from '../mistake.js';
+
+const open = (options: object = {}): CustomTransport => createTransport({ id: 'a', send() {}, ...options });
+
+async function sendBy(send: (packet: Uint8Array) => unknown, options: object = {}): Promise<number> {
+  const transport = open({ id: 'b', send, ...options });
+  transport.channel('c').send('a', 'hello');
+  await new Promise((resolve) => setImmediate(resolve));
+  return transport.status().peers[0]!.dropped;
+}
+
+/** The messages that arrive if the packet is changed on its way. */
+const carried = (change: (packet: Uint8Array) => unknown) => async (): Promise<unknown[]> => {
+  const messages: unknown[] = [];
+  const transport = open();
+  transport.channel('c').listen({ message: (_, message) => messages.push(message) });
+  await sendBy((packet) => transport.receive(untyped(change(packet))));
+  return messages;
+};
+
+export default {
+  'the options of createTransport': [
+    ['no id', () => open({ id: undefined }), { refused: 'id' }],
+    ['no send', () => open({ send: undefined }), { refused: 'send' }],
+    ['a promise for close', () => open({ close: Promise.resolve() }), { refused: 'close' }],
+    ['an empty cluster', () => open({ cluster: '' }), { refused: 'cluster' }],
+    ['an empty list of clusters', () => open({ cluster: [] }), { refused: 'cluster' }],
+    ['undefined in that list', () => open({ cluster: ['live', undefined] }), { refused: 'cluster' }],
+    ['a text for a size', () => open({ maxMessageBytes: '100kb' }), { refused: 'maxMessageBytes' }],
+    ['NaN for a size', () => open({ maxQueuedBytes: NaN }), { refused: 'maxQueuedBytes' }],
+    ['a port for an address', () => open({ address: 80 }), { refused: 'address' }],
+    ['JSON for a codec', () => open({ codec: JSON }), { refused: 'codec' }],
+  ],
+  'the result of send': [
+    ['undefined', () => sendBy(() => undefined), { gives: 0 }],
+    ['false, as from a socket that buffers', () => sendBy(() => false), { gives: 0 }],
+    ['204', () => sendBy(() => ({ status: 204 })), { gives: 0 }],
+    ['503', () => sendBy(() => ({ status: 503 })), { gives: 1 }],
+    ['404', () => sendBy(async () => ({ status: 404 })), { warns: 'status 404' }],
+    ['500 of node:http', () => sendBy(() => ({ statusCode: 500 })), { warns: 'status 500' }],
+    ['413', () => sendBy(() => ({ status: 413 })), { warns: 'maxMessageBytes' }],
+    ['a rejection', () => sendBy(() => Promise.reject(new Error('no topic'))), { warns: 'no topic' }],
+  ],
+  'the result of encode': [
+    ['a text', () => sendBy(() => {}, { codec: { encode: String, decode: String } }), { refused: 'Uint8Array' }],
+  ],
+  'the packet of receive': [
+    ['an ArrayBuffer', carried((packet) => packet.buffer), { gives: ['hello'] }],
+    [
+      'a view',
+      carried((packet) => new DataView(Uint8Array.of(9, ...packet, 9).buffer, 1, packet.length)),
+      { gives: ['hello'] },
+    ],
+    ['a text', carried(String), { warns: 'receive got text' }],
+    ['the bytes of a text', carried((packet) => Buffer.from(String(packet))), { warns: 'Buffer.from(packet)' }],
+    ['the JSON of a Buffer', carried((packet) => Buffer.from(packet).toJSON()), { warns: 'into JSON' }],
+    ['a part', carried((packet) => packet.subarray(0, -1)), { warns: 'was cut' }],
+    ['undefined', carried(() => undefined), { warns: 'express.raw' }],
+    ['an empty object', carried(() => ({})), { warns: 'express.raw' }],
+    ['a promise', carried(async (packet) => packet), { warns: 'await it' }],
+    ['a Blob', carried(() => new Blob([])), { warns: 'arrayBuffer()' }],
+  ],
+  'the arguments of a transport': [
+    ['no name of a channel', () => open().channel(untyped(undefined)), { refused: 'name' }],
+    ['no address', () => open().setAddress('b', untyped(undefined)), { refused: 'address' }],
+    ['no receiver', () => open().channel('c').send(untyped(undefined), 1), { gives: false }],
+    ['a promise as a message', () => open().channel('c').send('b', Promise.resolve()), { refused: 'Promise' }],
+  ],
+  'a MemoryNetwork': [
+    ['a text for a time', () => new MemoryNetwork({ latencyMs: untyped('5') }), { refused: 'latencyMs' }],
+    ['no id', () => new MemoryNetwork().transport(untyped(undefined)), { refused: 'id' }],
+  ],
+} satisfies Mistakes;

@@ -1,0 +1,126 @@
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { pause } from '../../../src/base/waiting/index.js';
+import type { LogNodeOptions, ReplicatedLog } from '../../../src/entries/host.js';
+import { MultiPaxosNode } from '../../../src/entries/paxos.js';
+import { RaftNode } from '../../../src/entries/raft.js';
+import { createTransport, type CustomTransport } from '../../../src/entries/transport/custom.js';
+import { ZabNode } from '../../../src/entries/zab.js';
+import { openOnStore } from '../../services/primary-backup/node-store.js';
+import { line, LogCluster, many, write } from './log-cluster.js';
+
+type Options = LogNodeOptions<string> & {
+  electionTimeoutMs?: number;
+  heartbeatIntervalMs?: number;
+  trailingEntries?: number;
+};
+type Open = (options: Options) => Promise<ReplicatedLog<string>>;
+
+const LIMIT = 20_000;
+
+/** Three members, and a carrier that treats packets above its limit as `refuse` says. */
+async function start(open: Open, declared: { maxMessageBytes?: number } = {}) {
+  const errors: string[] = [];
+  const onError = (error: unknown): void => void errors.push((error as Error).message);
+  const carrier = { limit: LIMIT, refuse: (): unknown => undefined, change: (packet: Uint8Array) => packet };
+  const transports = new Map<string, CustomTransport>();
+  const openOnCarrier: Open = (options) => {
+    const transport = createTransport({
+      ...declared,
+      id: options.transport.id,
+      onError,
+      send: (packet, to) =>
+        packet.length > carrier.limit ? carrier.refuse() : transports.get(to.id)?.receive(carrier.change(packet)),
+    });
+    transports.set(transport.id, transport);
+    return open({ ...options, transport, onError });
+  };
+  const cluster = new LogCluster(openOnCarrier, ['a', 'b', 'c'], {
+    electionTimeoutMs: 500,
+    heartbeatIntervalMs: 200,
+    trailingEntries: 0,
+  });
+  const now = vi.spyOn(performance, 'now').mockImplementation(() => cluster.clock.now());
+  onTestFinished(async () => {
+    now.mockRestore();
+    for (const id of [...cluster.running.keys()]) await cluster.stop(id);
+  });
+  for (const id of ['a', 'b', 'c']) await cluster.start(id);
+  await cluster.run(2000);
+  const leader = await cluster.leader();
+  const late = cluster.others(leader.id)[0]!;
+  const fallBehind = async (lacks: string) => {
+    await cluster.stop(late);
+    await cluster.run(1000);
+    await write(cluster, leader, ...many(20, 'x'.repeat(3000)));
+    if (lacks === 'a snapshot') await cluster.settled(leader.node.snapshot());
+    return cluster.start(late);
+  };
+  return { cluster, leader, late, carrier, errors, fallBehind };
+}
+
+describe.each<[string, Open]>([
+  ['RaftNode', (options) => RaftNode.open(options)],
+  ['ZabNode', (options) => ZabNode.open(options)],
+  ['PrimaryBackupNode', (options) => openOnStore(options)],
+  ['MultiPaxosNode', (options) => MultiPaxosNode.open(options)],
+])('%s on a custom transport', (_, open) => {
+  describe.each(['entries', 'a snapshot'])('with a member that lacks %s', (lacks) => {
+    it('fits its messages to a declared limit', async () => {
+      const { cluster, errors, fallBehind } = await start(open, { maxMessageBytes: LIMIT - 1000 });
+      const { notebook } = await fallBehind(lacks);
+      await cluster.run(2000);
+      expect([notebook.lines.length, errors]).toEqual([20, []]);
+    });
+
+    it('sends smaller messages after a 413, which it reports once', async () => {
+      const { cluster, leader, carrier, errors, fallBehind } = await start(open);
+      carrier.refuse = () => ({ status: 413 });
+      const { notebook } = await fallBehind(lacks);
+      await cluster.run(25_000);
+      expect([notebook.lines.length, leader.node.status().problems]).toEqual([20, []]);
+      expect(errors.filter((error) => error.includes('status 413'))).toHaveLength(1);
+    });
+
+    it('shows that member while large packets vanish', async () => {
+      const { cluster, leader, late, carrier, errors, fallBehind } = await start(open);
+      await fallBehind(lacks);
+      await cluster.run(9000);
+      expect(leader.node.status().problems).toContainEqual(
+        expect.objectContaining({ member: late, isRunning: true, remedy: expect.stringContaining('maxMessageBytes') }),
+      );
+      carrier.limit = Infinity;
+      await cluster.run(12_000);
+      expect([leader.node.status().problems, errors]).toEqual([[], [expect.stringContaining('does not advance')]]);
+    });
+
+    it('raises no alarm if that member is only slow', async () => {
+      const { cluster, errors, fallBehind } = await start(open, { maxMessageBytes: LIMIT - 1000 });
+      const { notebook, journal } = await fallBehind(lacks);
+      const after = (ms: number) => pause(cluster.clock, ms);
+      const restore = notebook.restore.bind(notebook);
+      notebook.restore = (chunks) => after(10_000).then(() => restore(chunks));
+      journal.beforeAppend = () => after(2000);
+      await cluster.run(15_000);
+      expect([notebook.lines.length, errors]).toEqual([20, []]);
+    });
+  });
+
+  it('refuses a command that cannot fit, and goes on leading', async () => {
+    const { cluster, leader } = await start(open, { maxMessageBytes: LIMIT - 1000 });
+    const most = LIMIT - 1000 - 4096;
+    await expect(leader.node.propose(line('x'.repeat(most + 1)))).rejects.toThrow('maxMessageBytes');
+    await write(cluster, leader, 'x'.repeat(most));
+  });
+
+  it('names damaged packets until they are intact again', async () => {
+    const { cluster, carrier, errors } = await start(open);
+    carrier.change = (packet) => Buffer.from(String(packet));
+    await cluster.run(3000);
+    const [id, { node }] = [...cluster.running].find(([id, { node }]) => node.status().leader !== id)!;
+    expect(String(await cluster.failure(node.ready!({ timeoutMs: 10 })))).toContain('damaged');
+    carrier.change = (packet) => packet;
+    await cluster.run(5000);
+    expect(node.status().problems).toEqual([]);
+    expect(errors.filter((error) => error.includes(`reach ${id} damaged`))).toHaveLength(1);
+  });
+});
