@@ -41,8 +41,8 @@ export const hashingMutants: readonly Mutant[] = [
     name: 'takes a negative hash as it is',
     suite: 'test/base/hashing/buckets.test.ts',
     file: 'base/hashing/bucket-hash.ts',
-    find: 'const bits = value >>> 0;',
-    replace: 'const bits = value | 0;',
+    find: 'this.bucketOf(bitsOf(this.#hash(toKey(key))))',
+    replace: 'this.bucketOf(this.#hash(toKey(key)))',
   },
   {
     name: 'takes the weights of libketama for numbers of points and not for shares',

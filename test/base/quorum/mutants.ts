@@ -55,8 +55,8 @@ export const quorumMutants: readonly Mutant[] = [
     name: 'removes a hint before it was delivered',
     suite: 'test/base/quorum/hints.test.ts',
     file: 'base/quorum/hints.ts',
-    find: 'await deliver(values.first, signal);\n        values.removeFirst();',
-    replace: 'const { first } = values;\n        values.removeFirst();\n        await deliver(first, signal);',
+    find: "await expectPromise('deliver', deliver(values.first, signal))",
+    replace: 'deliver(values.first, signal).then(null, () => {})',
   },
   {
     name: 'leaves an older version with a write quorum',
