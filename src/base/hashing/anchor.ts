@@ -6,7 +6,7 @@ import { hashKey32, type KeyHash } from './key.js';
 import { derive32, mix32 } from './mix.js';
 
 const MAX_CAPACITY = 0x100_0000;
-/** Makes of the hash of a key the one that the next buckets come from. */
+/** Salt for the second hash of a key, which picks another bucket if the first was removed. */
 const NEXT = 0x3c6e_f372;
 
 /** Options of {@link AnchorHash}. */
@@ -70,7 +70,7 @@ export class AnchorHash extends BucketHash {
   static from(state: unknown, options: Omit<AnchorHashOptions, 'capacity'> = {}): AnchorHash {
     const checked = checkBucketState(state, 'anchor');
     const hash = new AnchorHash([], { ...options, capacity: checked.buckets });
-    // A new one has removed all, from the last to the first: put them back, then remove those of the state in its order.
+    // An empty instance has all buckets removed. Restore them, then repeat the state's removals in order.
     for (let bucket = 0; bucket < checked.buckets; bucket++) hash.addBucket();
     for (const bucket of checked.removed) hash.removeBucket(bucket);
     hash.nameAll(checked);
@@ -90,7 +90,7 @@ export class AnchorHash extends BucketHash {
     const count = this.#used++;
     const bucket = this.#R[count]!;
     this.#A[bucket] = 0;
-    // What had taken its place goes back to the end of the list.
+    // The bucket that replaced it goes back to the end of the list.
     this.#L[this.#W[count]!] = count;
     this.#W[this.#L[bucket]!] = bucket;
     this.#K[bucket] = bucket;
@@ -115,7 +115,7 @@ export class AnchorHash extends BucketHash {
     const other = mix32(hash ^ NEXT);
     for (let count = this.#A[bucket]!; count > 0; count = this.#A[bucket]!) {
       let next = derive32(other, bucket) % count;
-      // Who was at this place when `bucket` was removed: whoever had been removed by then has been replaced.
+      // Find the bucket that was at this position when `bucket` was removed, by following earlier replacements.
       while (this.#A[next]! >= count) next = this.#K[next]!;
       bucket = next;
     }

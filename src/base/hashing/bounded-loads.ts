@@ -81,7 +81,7 @@ export class BoundedLoads {
   add(node: string, weight = 1): void {
     this.#placement.add(node, weight);
     const member = this.membersByNode.get(node);
-    // Leases have the member in hand, so it stays the same one.
+    // Open leases refer to the member object, so it is changed in place.
     if (member === undefined) this.membersByNode.set(node, { weight, load: 0 });
     else member.weight = weight;
     this.#totalWeight = null;
@@ -100,12 +100,12 @@ export class BoundedLoads {
   peek(key: KeyLike): string | undefined {
     const first = this.#placement.get(toKey(key));
     if (first === undefined || this.#hasRoom(first)) return first;
-    // Twice as many at a time, since fewer preferences are the beginning of more.
+    // Double the count each round. A longer list of preferences begins with the shorter one.
     for (let seen = 1, count = 2; ; seen = count, count *= 2) {
       const preferred = this.#placement.getN(toKey(key), count);
       const found = preferred.slice(seen).find((node) => this.#hasRoom(node));
       if (found !== undefined) return found;
-      // The room left is on nodes that the placement gives no keys to, such as one too light for a point of a ring.
+      // Only nodes that get no keys have room, such as one whose weight is too small for a point on the ring.
       if (preferred.length < count) return first;
     }
   }
@@ -123,7 +123,7 @@ export class BoundedLoads {
     const done = (): void => {
       if (over) return;
       over = true;
-      // Of a node that was removed, or removed and added again, nothing is left to give back.
+      // Removing the node already dropped its load, even if it was added again since.
       if (this.membersByNode.get(node) !== member) return;
       member.load--;
       this.#totalLoad--;

@@ -27,8 +27,8 @@ export interface BucketState {
 }
 
 /**
- * What was given, when it is a state of that algorithm: each bucket is either removed or has a node of its own. Looks at
- * lists only as far as they are what they must be: those with holes may be longer than memory, and `every` skips holes.
+ * Validates a saved state: each bucket is either removed or has its own node. Uses `findIndex`, which stops at the
+ * first hole of a huge sparse array; `every` would skip holes.
  */
 export function checkBucketState(state: unknown, algorithm: BucketState['algorithm']): BucketState {
   const wrong = (what: string): MalformedError => new MalformedError(`invalid state of ${algorithm} hashing: ${what}`);
@@ -38,21 +38,21 @@ export function checkBucketState(state: unknown, algorithm: BucketState['algorit
   if (!Array.isArray(nodes) || nodes.findIndex((node) => typeof node !== 'string' || node === '') >= 0)
     throw wrong('nodes is not a list of names');
   if (!Array.isArray(removed)) throw wrong('removed is not a list of buckets');
-  // Before anything of this size is made.
+  // Checked before anything of this size is allocated.
   if (buckets !== nodes.length + removed.length) throw wrong('buckets is not the number of nodes and removed buckets');
   if (removed.findIndex((bucket) => !Number.isInteger(bucket) || bucket < 0 || bucket >= buckets) >= 0)
     throw wrong('a removed bucket does not exist');
   if (new Set(removed).size < removed.length) throw wrong('a bucket is removed twice');
   if (new Set(nodes).size < nodes.length) throw wrong('a node is listed twice');
   if (algorithm === 'anchor' && buckets === 0) throw wrong('it has no buckets');
-  // While no other is removed, MementoHash has one bucket less instead: a node that comes and goes would change the state.
+  // If the last bucket is removed first, MementoHash shrinks instead of recording the removal.
   if (algorithm === 'memento' && removed[0] === buckets - 1) throw wrong('removed must not begin with the last bucket');
   return { algorithm, buckets, nodes: nodes as string[], removed: removed as number[] };
 }
 
 /**
- * What algorithms have in common that place keys in numbered buckets of which any may be removed: who has which bucket.
- * The buckets of the first nodes are in order of name, so that equal lists agree.
+ * The base of algorithms with numbered, removable buckets. It maps buckets to nodes. The initial nodes get their
+ * buckets in order of name, so the order of the list does not matter.
  */
 export abstract class BucketHash implements ConsistentHash {
   /** By bucket; undefined where there is no node. */

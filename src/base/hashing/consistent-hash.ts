@@ -56,7 +56,7 @@ function isWeights(nodes: unknown): nodes is Readonly<Record<string, number>> {
   return Object.getPrototypeOf(Object.getPrototypeOf(nodes) ?? nodes) === null;
 }
 
-/** In the order of the units of UTF-16, which is the same everywhere, unlike that of a locale. */
+/** Sorts by UTF-16 code unit, which does not depend on the locale. */
 export function sortedNames(names: Iterable<string>): string[] {
   return [...names].sort();
 }

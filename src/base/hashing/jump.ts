@@ -5,13 +5,13 @@ import { mix32 } from './mix.js';
 /** Made once: a call allocates nothing. */
 const BUCKETS = { min: 1, max: 0x7fff_ffff };
 
-/** The multiplier of the generator, 2862933555777941757, in halves; of the lower half its halves. */
+/** The generator's multiplier, 2862933555777941757, in 32-bit halves, and its low half in 16-bit halves. */
 const MULTIPLIER_HIGH = 0x27bb_2ee6;
 const MULTIPLIER_LOW = 0x87b0_b0fd;
 const LOW_1 = 0x87b0;
 const LOW_0 = 0xb0fd;
 
-/** Makes of 32 bits the other half of the 64 that jump hashing takes. */
+/** Salt that derives the high half of a 64-bit key from a 32-bit hash. */
 const HIGH_HALF = 0x6a09_e667;
 
 /**
@@ -58,7 +58,7 @@ function jumpHalves(high: number, low: number, buckets: number): number {
     high = (upper + Math.imul(low, MULTIPLIER_HIGH) + Math.imul(high, MULTIPLIER_LOW)) | 0;
     low = (product + 1) | 0;
     if (low === 0) high = (high + 1) | 0;
-    // Up to 2^62, so only compared as long as it is not below `buckets`.
+    // May reach 2^62 and be inexact, but such a value only ends the loop.
     next = Math.floor((bucket + 1) * (2 ** 31 / ((high >>> 1) + 1)));
   }
   return bucket;

@@ -54,7 +54,7 @@ export class KetamaRing extends Ring {
   protected override sizes(weights: readonly number[]): readonly number[] {
     const total = Math.fround(weights.reduce((sum, weight) => sum + weight, 0));
     return weights.map((weight) => {
-      // A float times doubles, made a float before the floor: every rounding counts.
+      // Rounds to single precision exactly where libketama does.
       const share = Math.fround(Math.fround(weight) / total);
       return Math.floor(Math.fround(share * DIGESTS_PER_NODE * weights.length));
     });
@@ -73,7 +73,7 @@ export class KetamaRing extends Ring {
   }
 }
 
-/** What gives text in hexadecimal, or another hash, would place every key and agree with nobody. */
+/** Tests the function on empty input. Hex output or another hash would silently disagree with other clients. */
 function checkMd5(md5: Md5): Md5 {
   const digest: unknown = typeof md5 === 'function' ? md5(new Uint8Array(0)) : undefined;
   const hex = isBytes(digest) ? Array.from(digest, (byte) => byte.toString(16).padStart(2, '0')) : [];

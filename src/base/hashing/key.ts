@@ -55,7 +55,7 @@ function checkSeed(seed: number): number {
 
 const BUFFER_BYTES = 1024;
 const buffer = new Uint8Array(BUFFER_BYTES);
-/** By length, the view of that many bytes of the buffer, made once: `subarray` allocates. */
+/** Cached views of the buffer, by length, since `subarray` allocates. */
 const views: Uint8Array[] = [];
 
 /**

@@ -13,15 +13,14 @@ export interface Layout {
 const EMPTY: Layout = { first: () => 0, preferred: () => [] };
 
 /**
- * What algorithms have in common whose placement follows from the names and weights alone: it is computed at the first
- * lookup after a change, from the nodes in order of name, so that the order in which they came cannot matter, and many
- * changes cost no more than one. Nodes of weight 0 take no part.
+ * The base of algorithms whose placement depends only on names and weights. The layout is computed from the sorted
+ * nodes at the first lookup after a change, so consecutive changes share one rebuild. Nodes of weight 0 are left out.
  */
 export abstract class LaidOut implements ConsistentHash {
   /** An ordinary property, so that `console.log` shows the nodes. @internal */
   private readonly weightsByNode = new Map<string, number>();
   readonly #hash: KeyHash;
-  /** Of the layout: those that have a weight, in order. */
+  /** The sorted names of the nodes in the layout. */
   #names: readonly string[] = [];
   #layout: Layout | null = null;
   /** The {@link LaidOut.room} of all nodes. */
@@ -34,11 +33,7 @@ export abstract class LaidOut implements ConsistentHash {
   /** Computes the placement on nodes in order of name, at least one, all with weights above 0. @internal */
   protected abstract layOut(names: readonly string[], weights: readonly number[]): Layout;
 
-  /**
-   * Refuses what this algorithm cannot place, before anything changes. A name and a weight that are none are refused first.
-   *
-   * @internal
-   */
+  /** Throws if this algorithm cannot take the node. Runs after `checkNode`, before any change. @internal */
   protected admit(_node: string, _weight: number): void {}
 
   /** Adds the nodes that the constructor was given; after the options are set, which `admit` may need. @internal */
@@ -66,12 +61,12 @@ export abstract class LaidOut implements ConsistentHash {
     return true;
   }
 
-  /** How much a node of this weight takes of what is limited: a place, if it has a weight. A whole number. @internal */
+  /** How much a node of this weight counts towards the algorithm's size limit. A whole number. @internal */
   protected room(weight: number): number {
     return weight > 0 ? 1 : 0;
   }
 
-  /** How much of it all nodes would take if this one had that weight. @internal */
+  /** The total `room` of all nodes if this node had this weight. @internal */
   protected takenWith(node: string, weight: number): number {
     return this.#taken - this.room(this.weightsByNode.get(node) ?? 0) + this.room(weight);
   }

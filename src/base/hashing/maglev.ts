@@ -7,7 +7,7 @@ import { LaidOut, type Layout } from './laid-out.js';
 import { mix32 } from './mix.js';
 
 const MAX_TABLE_SIZE = 0x100_0000;
-/** Makes of the hash of a name the one that its skip comes from. */
+/** Salt that derives a node's skip from the hash of its name. */
 const SKIP = 0xbb67_ae85;
 const FREE = -1;
 
@@ -153,17 +153,17 @@ export function isPrime(number: number): boolean {
   return number >= 2;
 }
 
-/** Who takes a slot at which turn. Looks at a node only when it takes one, however seldom that is. */
+/** Schedules the turns in which each node takes a slot. A node costs nothing in the turns that it skips. */
 export class Turns {
   readonly #weights: readonly number[];
   readonly #highest: number;
   /** There are no more turns than slots: the highest weight takes one each time. */
   readonly #last: number;
-  /** What each has taken, in units of the highest weight: a node waits until its own weight, times the turns, is as much. */
+  /** Each node's slots times the highest weight. It is due again when turn * weight reaches this. */
   readonly #taken: Float64Array;
-  /** By turn: who waits for it. */
+  /** The nodes that are due in each turn. */
   readonly #waiting = new Map<number, number[]>();
-  /** While all weights are equal, everybody takes one at each turn. */
+  /** All nodes. With equal weights, each takes a slot in every turn. */
   readonly #all: readonly number[];
   readonly #areEqual: boolean;
 
@@ -176,7 +176,7 @@ export class Turns {
     this.#areEqual = weights.every((weight) => weight === this.#highest);
   }
 
-  /** In order of their numbers. To be called for turn 1, 2 ... */
+  /** The nodes that take a slot in this turn, ascending. Call it for turns 1, 2, 3 and so on. */
   nodesAt(turn: number): readonly number[] {
     if (this.#areEqual) return this.#all;
     const nodes = turn === 1 ? this.#all : this.#waiting.get(turn)!.sort((a, b) => a - b);

@@ -5,7 +5,7 @@ import { jumpOfHash } from './jump.js';
 import { hashKey32, type KeyHash } from './key.js';
 import { derive32, mix32 } from './mix.js';
 
-/** Makes of the hash of a key the one that the next buckets come from. */
+/** Salt for the second hash of a key, which picks another bucket if the first was removed. */
 const NEXT = 0x510e_527f;
 
 /** Options of {@link MementoHash}. */
@@ -80,8 +80,8 @@ export class MementoHash extends BucketHash {
     const other = mix32(hash ^ NEXT);
     for (let count = this.#left.get(bucket); count !== undefined; count = this.#left.get(bucket)) {
       let next = derive32(other, bucket) % count;
-      // Who was at this place when `bucket` was removed: whoever had been removed by then was replaced by the bucket
-      // that was last in the list then, whose place has the number of those that were left.
+      // Find the bucket that was at this position when `bucket` was removed. Each earlier removal was filled from the
+      // last position, whose index is the number of buckets that remained.
       for (let left = this.#left.get(next); left !== undefined && left >= count; left = this.#left.get(next))
         next = left;
       bucket = next;

@@ -31,16 +31,15 @@ export function withWord(state: number, word: number): number {
   return (Math.imul((mixed << 13) | (mixed >>> 19), 5) + 0xe654_6b64) | 0;
 }
 
-/** The four bytes from a place on, the lowest first. */
+/** Reads a little-endian 32-bit word. */
 export function wordAt(bytes: Uint8Array, at: number): number {
   return bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24);
 }
 
 /**
- * Different places of a key, in order of preference, for algorithms that know only the first: the place of its hash, then
- * those of hashes derived from it. A bounded number of attempts, which depends on how many places there are and not on
- * how many are wanted, so that fewer are the beginning of more; what is then missing follows in the order of `all`,
- * beginning at a place of the key's.
+ * Distinct places for a key in order of preference, for algorithms that compute only the first. It rehashes the key a
+ * limited number of times, then fills up from `all`. The limit does not depend on `wanted`, so a longer result begins
+ * with the shorter one.
  *
  * @param wanted - at least 1, at most `count`
  * @param count - how many places there are

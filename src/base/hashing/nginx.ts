@@ -29,7 +29,7 @@ export class NginxRing extends Ring {
     super(nodes, (key) => crc32(bytesOf(key)));
   }
 
-  /** nginx keeps one of equal points, which shows when it walks on from a server that failed. @internal */
+  /** nginx drops duplicate points, which affects the choice after a failed server. @internal */
   protected override countsEqualPointsOnce(): boolean {
     return true;
   }

@@ -3,7 +3,7 @@ import { mix32, scrambled, withWord, wordAt } from './mix.js';
 
 const ZERO = 0x30;
 const NINE = 0x39;
-/** More than the digits of a count, and than a word may reach beyond them. */
+/** Spare bytes for the digits, and for reading a whole word past their end. */
 const ROOM = 24;
 
 /**

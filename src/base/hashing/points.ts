@@ -76,7 +76,7 @@ function sortedBy(keys: Uint32Array, values: Uint32Array): [Uint32Array, Uint32A
 /** The number of a node that has gone, for {@link Points.changed}. */
 const GONE = 0xffff_ffff;
 
-/** Hashes and numbers of nodes that share a float64 each. */
+/** Splits values of the form `hash * 2^20 + node` into hashes and node numbers. */
 function unpacked(packed: ArrayLike<number>): [Uint32Array, Uint32Array] {
   const [hashes, nodes] = [new Uint32Array(packed.length), new Uint32Array(packed.length)];
   for (let point = 0; point < packed.length; point++) {
@@ -172,10 +172,7 @@ export class Points {
 /** Adds the points of these nodes, each under the index of its node here, as many as its size says. */
 type AddPoints = (nodes: readonly string[], sizes: readonly number[], points: PointList) => void;
 
-/**
- * The points of nodes, kept from one change to the next: only those of nodes that came, or whose size is another, are made
- * anew.
- */
+/** Caches points between changes. Only new or resized nodes are hashed. */
 export class KeptPoints {
   #nodes: readonly string[] = [];
   #sizes: readonly number[] = [];

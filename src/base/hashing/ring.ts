@@ -6,7 +6,7 @@ import { LaidOut, type Layout } from './laid-out.js';
 import { hashNumbered } from './numbered.js';
 import { KeptPoints, type PointList, type Points } from './points.js';
 
-/** What fits into memory, half a gigabyte and as much again while it is sorted. */
+/** Limits a ring to half a gigabyte, or twice that while it is sorted. */
 export const MAX_POINTS = 2 ** 26;
 
 /**
@@ -56,7 +56,7 @@ export abstract class Ring extends LaidOut {
   }
 }
 
-/** There may be no points although there are nodes: of weights too small for one. Then no node is found. */
+/** If all weights are too small for a point, the circle is empty and finds no node. */
 class Circle implements Layout {
   readonly #points: Points;
   readonly #isDistinct: boolean;
@@ -105,9 +105,9 @@ export interface HashRingOptions {
   readonly hash?: KeyHash;
 }
 
-/** Up to so many points weights are what they say. As many as the largest ring of Envoy has. */
+/** Above this total, points are scaled down. It equals Envoy's largest ring. */
 const MAX_WEIGHED_POINTS = 2 ** 23;
-/** From so many points of one node on it is worth hashing them together. */
+/** From this many points per node, `hashNumbered` is faster. */
 const MANY_POINTS = 1024;
 
 /**

@@ -137,7 +137,7 @@ function warnOfMissingStart(name: string, gpid: unknown): void {
   );
 }
 
-/** Where the field begins that stands before the one at `next`; 0 when no colon is before it. */
+/** The start of the field before the one at `next`; 0 if no colon precedes it. */
 function fieldBefore(text: string, next: number): number {
   let at = Math.max(0, next - 1);
   while (at > 0 && text.charCodeAt(at - 1) !== COLON) at--;

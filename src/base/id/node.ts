@@ -28,7 +28,7 @@ export interface LocalGpidOptions {
   readonly nonce?: number | boolean;
 }
 
-/** Linux gives lower ones only to the first processes after a start, of a machine or of a container. */
+/** Linux gives lower pids only to the first processes of a machine or container. */
 const LEAST_USUAL_PID = 300;
 
 let drawn: number | undefined;

@@ -126,11 +126,11 @@ export async function gather<Answer>(
 
 /** How long to wait unless the caller says otherwise, in milliseconds. */
 export const DEFAULT_TIMEOUT_MS = 5000;
-/** What clocks can wait. */
+/** The range of delays that timers support. */
 const WAITS = { min: 1, max: 0x7fff_ffff, integer: false };
 
-// What is known of a member, such that what a quorum has reached says how it stands: won at YES, possible with those who
-// were asked at PENDING, only with others at NOT_ASKED, and not at all when it has not even reached that.
+// The states of a member, ordered for `hasReached`. A quorum at YES has won. One at PENDING can win with the members
+// already asked, and one at NOT_ASKED only if more are asked.
 const YES = 1;
 const PENDING = 0;
 const NOT_ASKED = -1;
@@ -146,7 +146,7 @@ class Gathering<Answer> {
   readonly #no = new Map<NodeId, unknown>();
   readonly #unknown = new Map<NodeId, unknown>();
   readonly #pending = new Set<NodeId>();
-  /** Of each member, by its place in the system. */
+  /** The state of each member, in the order of `system.members`. */
   readonly #states: number[];
   readonly #stopping = new AbortController();
   readonly #settled = deferred<Gathered<Answer>>();
@@ -197,7 +197,7 @@ class Gathering<Answer> {
     this.#advance();
   }
 
-  /** Asks a member if it may, and says whether it did. No answer is taken before this has returned. */
+  /** Asks a member if allowed. Returns whether it did, and the result is still open. Answers always come later. */
   #ask(place: number): boolean {
     const states = this.#states;
     const member = this.#system.members[place]!;
@@ -258,7 +258,7 @@ class Gathering<Answer> {
     this.#settled.resolve(this.#gathered());
   }
 
-  /** @param toError - what the caller is told, once those who have not answered count as unknown */
+  /** @param toError - makes the caller's error, after pending members are marked as unknown */
   #giveUp(reason: unknown, toError = (): unknown => reason): void {
     this.#isDecided = true;
     for (const member of this.#pending) this.#unknown.set(member, reason);
@@ -311,8 +311,8 @@ function isRefusal(error: unknown): boolean {
 }
 
 /**
- * Those who must be asked for a quorum to be possible: the first who suffice, without whoever can be left out. Tries to
- * leave out many at a time, so that finding one who is needed takes O(log members) looks at the system.
+ * A minimal set of further members that makes a quorum possible, preferring earlier ones. It bisects, so each needed
+ * member costs O(log members) evaluations.
  */
 function needed(system: QuorumSystem, states: readonly number[]): number[] {
   const asked = states.slice();

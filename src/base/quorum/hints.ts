@@ -131,7 +131,7 @@ export class Fifo<Value> {
     return this.#values.length - this.#start;
   }
 
-  /** Only to be asked for while there is one. */
+  /** The queue must not be empty. */
   get first(): Value {
     return this.#values[this.#start]!;
   }

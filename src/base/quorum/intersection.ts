@@ -44,7 +44,7 @@ export function disjointQuorums(first: QuorumSystem, second: QuorumSystem): [Nod
   checkSystem('second', second);
   const members = [...new Set([...first.members, ...second.members])];
   const [ofFirst, ofSecond] = [new Remainders(first), new Remainders(second)];
-  /** Whom the first side has, as true, and the second, as false. */
+  /** True for members assigned to the first quorum, false for the second. */
   const sides = new Map<NodeId, boolean>();
   const failed = new Set<string>();
   /** Gives members to one side or the other, until each side has a quorum. */

@@ -35,7 +35,7 @@ export function readWrite(
   return { read, write };
 }
 
-/** Two systems whose quorums meet; the dual of the one takes the place of the other, which then needs no proof. */
+/** Returns two intersecting systems. A missing one is the dual of the other, which needs no check. */
 function meeting(
   first: QuorumSystem | undefined,
   second: QuorumSystem | undefined,

@@ -2,7 +2,7 @@ import { describeValue, InvalidOptionError } from '../core/errors.js';
 import { warnOnce } from '../core/report.js';
 import { checkSystem, MAX_QUORUM_PARTS, type QuorumSystem } from './system.js';
 
-// Not typed arrays: out of those, engines bring whole numbers back as fractions, and these go on into logs and messages.
+// Not typed arrays: engines would return their integers as boxed doubles, which then spread to logs and messages.
 const values = Array.from({ length: MAX_QUORUM_PARTS }, () => 0);
 const weights = /* @__PURE__ */ values.slice();
 

@@ -1,7 +1,7 @@
 import type { NodeId } from '../core/node-id.js';
 import { isSystem, type QuorumSystem } from './system.js';
 
-/** Instead of a weight: of a system that is decided, or within one that is. */
+/** Markers that replace the weight of a decided system, or of one nested in a decided system. */
 const WON = -1;
 const LOST = -2;
 const INSIDE = -3;
@@ -10,9 +10,8 @@ const INSIDE = -3;
 const MAX_SMALL_WEIGHT = 0xff00;
 
 /**
- * What is left to decide in a system when some members are in a set, some are not, and the others are open. Two with equal keys
- * are decided alike by each choice of the open members, if these are the same: the key of a threshold that is open has the
- * weight that it has, of one that is decided only how. So a question about all sets of members need not look at each.
+ * The undecided part of a system after some members were put in or out of a set. Remainders with equal keys and the
+ * same open members behave alike, so a search visits only one of them.
  */
 export interface Remainder {
   /** `+` when a quorum is in the set, `-` when none can be any more. */

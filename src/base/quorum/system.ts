@@ -54,7 +54,7 @@ function checkCount(parts: number): number {
   throw new InvalidOptionError('parts', parts, `at most ${MAX_QUORUM_PARTS}`);
 }
 
-/** Appends a system to the program, and to `positions` who is named for the first time; returns its count of parts. */
+/** Appends a system to the program, and its new members to `positions`. Returns its number of parts. */
 function append(
   { threshold, parts, weights }: Pick<QuorumSystem, 'threshold' | 'parts' | 'weights'>,
   positions: Map<NodeId, number>,
@@ -84,7 +84,7 @@ export function isSystem(part: unknown): part is QuorumSystem {
   return typeof part === 'object' && part !== null && 'program' in part;
 }
 
-/** Returns what is a quorum system. @throws InvalidOptionError */
+/** Checks that a value is a quorum system, and returns it. @throws InvalidOptionError */
 export function checkSystem(name: string, system: QuorumSystem): QuorumSystem {
   if (isSystem(system)) return system;
   throw new InvalidOptionError(name, system, "a quorum system, such as majority(['a', 'b', 'c'])");

@@ -93,7 +93,7 @@ export function tree(members: readonly NodeId[], degree = 2): QuorumSystem {
     const first = root * degree + 1;
     const children = list.slice(first, first + degree).map((_, i) => subtree(first + i));
     if (children.length === 0) return list[root]!;
-    // The root and one child, or all children. One child alone would leave nothing for the root to stand for.
+    // The root and one child, or all children. With a single child, both are needed.
     const rootWeight = Math.max(1, children.length - 1);
     const parts: [Part, number][] = [[list[root]!, rootWeight], ...children.map((child): [Part, number] => [child, 1])];
     return weighted(parts, rootWeight + 1);

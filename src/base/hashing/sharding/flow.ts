@@ -92,7 +92,7 @@ export class FlowNetwork {
     this.#arcs[arc + COST] = cost;
   }
 
-  /** The least costs from the source, by a queue, since arcs back cost less than nothing. Whether the sink is reached. */
+  /** Finds least costs by Bellman-Ford, since reverse arcs cost less than 0. Returns whether the sink is reached. */
   #measure(source: number, sink: number): boolean {
     const [arcs, first] = [this.#arcs, this.#first];
     const distance = this.#distance.fill(Infinity);
@@ -100,7 +100,7 @@ export class FlowNetwork {
     const waiting = new Uint8Array(this.#vertices);
     distance[source] = 0;
     queue[0] = source;
-    // Each vertex waits once at most, so that a ring of that many places has room.
+    // A vertex is never in the queue twice, so the ring buffer cannot overflow.
     for (let head = 0, length = 1; length > 0; length--) {
       const at = queue[head]!;
       head = head + 1 === this.#vertices ? 0 : head + 1;

@@ -11,7 +11,7 @@ export interface Move {
   readonly to: string | null;
 }
 
-/** The moves by which these nodes of a shard become those, in whatever order: each that goes with one that comes. */
+/** The moves from `before` to `after`. Each leaving node is paired with a joining one. */
 export function movesBetween(shard: number, before: readonly string[], after: readonly string[]): Move[] {
   const going = before.filter((node) => !after.includes(node));
   const coming = after.filter((node) => !before.includes(node));

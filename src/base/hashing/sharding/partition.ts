@@ -50,7 +50,7 @@ export class RangePartition {
   readonly by = 'range';
   readonly count: number;
   readonly #encoded: readonly Uint8Array[];
-  /** By id, made when a second one is looked up: one is found as fast by a look at all. */
+  /** Indexes by id. Built at the second lookup, since a scan is as fast for a single one. */
   #indexes: ReadonlyMap<number, number> | undefined;
   #isLookedUp = false;
 
@@ -65,7 +65,7 @@ export class RangePartition {
     this.#encoded = encoded;
   }
 
-  /** With a new range behind an index, which begins at a key. */
+  /** Splits the range at `index` in two. The second begins at the key `at`. */
   split(index: number, at: string): RangePartition {
     return new RangePartition(
       this.starts.toSpliced(index + 1, 0, at),
@@ -75,7 +75,7 @@ export class RangePartition {
     );
   }
 
-  /** Without the range behind an index, whose keys are then in the one at the index. */
+  /** Merges the range at `index` with the next. */
   merge(index: number): RangePartition {
     return new RangePartition(
       this.starts.toSpliced(index + 1, 1),
@@ -144,7 +144,7 @@ function compareBytes(a: Uint8Array, b: Uint8Array): number {
   return a.length - b.length;
 }
 
-/** Whether a key may divide ranges. A lone surrogate has no UTF-8 of its own, so that its place would be another's. */
+/** Whether a key may divide ranges. A lone surrogate may not, since it is encoded like U+FFFD. */
 export function isSplitKey(key: unknown): key is string {
   return typeof key === 'string' && key !== '' && key.length <= MAX_SPLIT_KEY_LENGTH && !/\p{Surrogate}/u.test(key);
 }

@@ -154,10 +154,10 @@ class Placement {
     throw new InvalidOptionError('replicas', this.#replicas, allowed);
   }
 
-  /** Adds all edges. Returns, for each shard, those to its nodes; and those for what may be and need not. */
+  /** Adds all edges. Returns each shard's edges to nodes, and the edges for capacity above the minimum. */
   #connect(network: FlowNetwork, choices: readonly Choices[]): { links: Links[]; optional: number[] } {
     const { shards } = this.#map;
-    /** More than all copies together: what must be is cheaper than what may be by this. */
+    /** The cost of an optional edge. It exceeds that of all copies, so minimum shares are filled first. */
     const cost = shards.length * this.#replicas + 1;
     const optional: number[] = [];
     let pool = 2 + shards.length;
@@ -221,13 +221,12 @@ export interface Claim {
   readonly max: number;
 }
 
-/** Nearer to a whole number than this, it is one: a share that is exact must not be split by a rounding error. */
+/** A share this close to a whole number is rounded to it, to remove floating-point error. */
 const TOLERANCE = 1e-6;
 
 /**
- * Divides an amount by weights where everyone has limits: there is one level such that each gets weight times it, or the
- * limit that is passed. What is more or less than limits allow is settled among the others, as free space is among
- * flexible items of CSS. The limits must admit the amount. O(claims) for each of a few rounds.
+ * Divides an amount by weight, with each share clamped to its limits. The surplus or deficit goes to the other claims,
+ * as in CSS flexbox. The limits must admit the amount. O(claims) for each of a few rounds.
  */
 export function fairShares(amount: number, claims: readonly Claim[]): number[] {
   const shares = claims.map(() => 0);
@@ -241,7 +240,7 @@ export function fairShares(amount: number, claims: readonly Claim[]): number[] {
       shares[i] = Math.min(max, Math.max(min, weight * level));
       tooMuch += shares[i] - weight * level;
     }
-    // Those at the limits of the side that prevails stay there at every later level.
+    // If clamping added to the total, fix the claims at their minimum; otherwise those at their maximum.
     open = open.filter((i) => {
       const over = shares[i]! - claims[i]!.weight * level;
       const settled = tooMuch > TOLERANCE ? over > 0 : tooMuch < -TOLERANCE ? over < 0 : true;
@@ -299,13 +298,13 @@ export interface Field {
   readonly replicas: number;
 }
 
-/** How many choices all shards together have that lack replicas. */
+/** The total number of extra candidates for shards that lack replicas. */
 const ROOM = 2 ** 20;
 
 /**
- * Some nodes for each shard: those that hold it, a few of several zones, and for each node some more shards than it shall
- * hold. Shards that lack replicas have many, all nodes if they are few: else others would have to make way for them. The number
- * grows with the replicas and not with the product of shards and nodes.
+ * Candidate nodes for each shard: its holders, and a few from several zones. Each node is offered more shards than it
+ * needs. Shards that lack replicas get extra candidates, so that they need not displace others. The total grows with
+ * the replicas, not with shards times nodes.
  *
  * @param breadth - how many more than needed
  */
@@ -334,8 +333,8 @@ function someChoices({ holders, zones, shares, replicas }: Field, breadth: numbe
 }
 
 /**
- * In another order for each shard: among plans of equal cost the first edges win, and with one order for all, nodes would
- * have all their shards in common with the same few others, which then bear the load of one that fails.
+ * Orders items differently for each shard. Ties go to the first edges, so with one order a node would share all its
+ * shards with the same few nodes, which would take all its load when it fails.
  */
 function inTurn(items: readonly number[], shard: number, wanted = items.length): number[] {
   const count = items.length;

@@ -119,7 +119,7 @@ export class Rebalancer {
     }
     this.#map = withReplica(this.#map, move.shard, step.node, move.from);
     if (move.from === null) this.#finished++;
-    // The other half comes first, so that no node holds more than it must for longer than it must.
+    // The removal goes to the front of the queue, so that the extra replica is freed soon.
     else this.#waiting.unshift({ move, step: { ...step, type: 'remove', node: move.from }, attempts: 0 });
     return this.#map;
   }
@@ -162,7 +162,7 @@ export class Rebalancer {
   }
 }
 
-/** Steps are compared by what they say, so that they may have been sent and come back. */
+/** Steps are compared by value, so a deserialized copy works too. */
 function keyOf({ type, shard, node }: MoveStep): string {
   return `${type} ${shard} ${node}`;
 }
@@ -177,14 +177,14 @@ function firstStep(move: Move): MoveStep | null {
   return from === null ? null : { type: 'remove', shard, node: from, move };
 }
 
-/** The next map, with a replica before the one that it will follow, or at the end. */
+/** The next map, with the new replica right after the one that it replaces, or at the end. */
 function withReplica(map: ShardMap, shard: number, node: string, successorOf: string | null): ShardMap {
   const nodes = [...map.shard(shard)!.nodes];
   nodes.splice(successorOf === null ? nodes.length : nodes.indexOf(successorOf) + 1, 0, node);
   return map.assign(shard, nodes);
 }
 
-/** Moves are done in any order, so that each must fit whatever others were done before. */
+/** Moves run in any order, so none may depend on another. */
 function checkMoves(map: ShardMap, moves: readonly Move[]): void {
   map.move(moves);
   const named = new Set<string>();

@@ -33,10 +33,7 @@ export interface ShardMapParts {
   readonly replicas: readonly (readonly string[])[];
 }
 
-/**
- * The greatest epoch, and the greatest id to come, from outside: there is room for as many changes again before numbers are
- * no longer exact.
- */
+/** The largest epoch or next id that is parsed. It leaves half of the safe integers for later changes. */
 const MAX_EPOCH = 2 ** 52;
 /** The most nodes of a map. */
 const MAX_NODES = 65_536;
@@ -60,7 +57,7 @@ export function formatShardMap({ epoch, partition, replicas }: ShardMapParts): S
   return { epoch, by: 'range', nextId: partition.nextId, nodes, shards };
 }
 
-/** Checks what may come from anywhere; unknown fields are ignored. @throws MalformedError */
+/** Validates untrusted input; unknown fields are ignored. @throws MalformedError */
 export function parseShardMap(value: unknown): ShardMapParts {
   const map = record(value, 'a shard map');
   const epoch = integer(map.epoch, 'epoch', 1, MAX_EPOCH);

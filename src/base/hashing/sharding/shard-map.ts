@@ -244,7 +244,7 @@ function shardsOf(partition: Partition, replicas: readonly (readonly string[])[]
   return Object.freeze(replicas.map(shard));
 }
 
-/** A map is shared by all who look at it, so that a change in place would reach them without a new epoch. */
+/** Maps are shared, so a change in place would reach other users without a new epoch. */
 function freezeShard({ id, nodes, range }: Shard): Shard {
   return Object.freeze({ id, nodes: Object.freeze([...nodes]), range: range === null ? null : Object.freeze(range) });
 }
@@ -261,7 +261,7 @@ function checkReplicas(nodes: readonly string[]): readonly string[] {
   return nodes;
 }
 
-/** Returns what is a map. The JSON of one looks like it, up to the first key that is located. @throws InvalidOptionError */
+/** Checks for a ShardMap. Its JSON looks similar, but has no methods. @throws InvalidOptionError */
 export function checkMap(option: string, map: ShardMap): ShardMap {
   if (typeof (map as Partial<ShardMap> | null | undefined)?.locate === 'function') return map;
   throw new InvalidOptionError(option, map, 'a ShardMap; to parse JSON, use ShardMap.from(json)');

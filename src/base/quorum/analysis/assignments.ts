@@ -4,9 +4,9 @@ import { Remainders, type Remainder } from '../remainder.js';
 import { isSystem, type Part, type QuorumSystem } from '../system.js';
 import { namesOnce } from './failures.js';
 
-/** How many partial assignments may differ in what they leave to be decided. */
+/** The limit on distinct remainders. */
 const MAX_STATES = 50_000;
-/** How many numbers may be copied for them, and how many a step costs besides: it is given up after some seconds. */
+/** The work limit in copied numbers (a few seconds), and the fixed cost of a step. */
 const MAX_COPIED = 300_000_000;
 const STEP = 50;
 /** How many sums of weights may be looked at where each member is named once, and how many may be in memory. */

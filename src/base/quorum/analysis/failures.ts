@@ -12,7 +12,7 @@ export function namesOnce(system: QuorumSystem): boolean {
  * `most`. For systems that name each member once. O(parts * most).
  */
 export function fatalFailures({ program }: QuorumSystem, values: ArrayLike<number>, most: number): number {
-  // What it takes to stop each system, inner ones first: `program` has them so.
+  // The failures needed to stop each system, in the postfix order of `program`.
   const needed: number[] = [];
   for (let at = 0; at < program.length;) {
     const threshold = program[at++]!;

@@ -2,15 +2,15 @@ import { QuorateError } from '../../core/errors.js';
 import { loadYalps, type Yalps } from './load-yalps.js';
 
 /**
- * What the package takes for 0, tried one after the other until the result is proved. With less it sometimes goes on from
- * numbers that are rounding errors, with more it sometimes stops early.
+ * The solver's thresholds for zero, tried in turn until a result is proved. Too small a threshold pivots on rounding
+ * errors, and too large a one stops early.
  */
 const PRECISIONS = [1e-9, 1e-8, 1e-10, 1e-7];
 const MAX_PIVOTS = 100_000;
 
 /**
- * How far a sum may be from what it must be, and costs from the least, relative to it. The second is for one program in
- * some thousands, in which members differ by factors of thousands.
+ * Tolerances for constraints and for the relative cost. The second is for rare programs whose members differ by factors
+ * of thousands.
  */
 const TOLERANCES = [2e-7, 1e-5];
 const ATTEMPTS = TOLERANCES.flatMap((tolerance) => PRECISIONS.map((precision) => ({ precision, tolerance })));
@@ -97,10 +97,9 @@ function isFeasible({ columns, rows }: Program, values: readonly number[], toler
 }
 
 /**
- * A bound that costs are not below where they are at most `cost`, or -Infinity. With a price for each row, the columns
- * together cost at least what the rows are worth, if each column costs at least what its coefficients are worth (weak
- * duality). Whichever prices the package finds, the bound holds: what a column lacks is taken off, as often as that column
- * can be there.
+ * A lower bound on the cost of solutions that cost at most `cost`, or -Infinity. By weak duality, row prices give a
+ * bound if no column costs less than its priced coefficients. Any shortfall is subtracted, so the bound holds even if
+ * the solver's prices are inexact.
  */
 function boundOf({ solve }: Yalps, { columns, rows }: Program, precision: number, cost: number): number {
   // A row with a maximum has a price that is not above 0, and variables are not below.
@@ -125,7 +124,7 @@ function boundOf({ solve }: Yalps, { columns, rows }: Program, precision: number
   return worth - lackOf({ columns, rows }, price, cost);
 }
 
-/** What columns of these prices lack at most, when all of them together cost at most `cost`. */
+/** The largest total shortfall of the columns at these prices, in solutions that cost at most `cost`. */
 function lackOf({ columns, rows }: Program, price: readonly number[], cost: number): number {
   const most = rows.map(() => 0);
   let lack = 0;

@@ -60,7 +60,7 @@ export function minimalSets(system: QuorumSystem, limit: number): Positions[] {
   return [...unique.values()].filter(isMinimal).sort(compareSets);
 }
 
-/** What it takes to put one member into a set, in order, and into the name of the set. */
+/** The cost, in steps, of adding one member to a sorted set and to its key. */
 const STEPS_A_MEMBER = 50;
 
 /** Members who satisfy some of the parts, and the weight of these. */
@@ -70,10 +70,9 @@ interface Combination {
 }
 
 /**
- * Quorums among which are all minimal ones: those of minimal sets of parts, each part by each of its own. Others are there
- * only where a member is named more than once, or a part needs nobody. One part after the other, so that members who are
- * put together in several ways are there once; then each one that is not finished leads to another quorum, where no
- * member is named twice.
+ * A superset of the minimal quorums: each minimal set of parts, combined with each quorum of those parts. Extra ones
+ * occur only if a member is named twice or a part is empty. Parts are added one at a time, and duplicates are dropped
+ * after each.
  */
 function candidatesOf(part: Part, positions: ReadonlyMap<NodeId, number>, limit: number, work: Work): Positions[] {
   if (!isSystem(part)) return [[positions.get(part)!]];
@@ -167,7 +166,7 @@ function survivalOf(system: QuorumSystem, failures: number, work: Work): (values
   };
 }
 
-/** The minimal sets of members for which something holds that holds for all larger sets too. */
+/** The minimal sets of members that satisfy a monotone predicate. */
 function setsThat(system: QuorumSystem, holds: (values: Float64Array) => boolean, limit: number): Positions[] {
   const { length } = system.members;
   const found: Positions[] = [];

@@ -136,7 +136,7 @@ async function explain(problem: Problem): Promise<never> {
   throw new NoStrategyError(null, `no strategy meets ${together} together; raise one of them`);
 }
 
-/** What a strategy is wanted for, all checked. */
+/** The validated options. */
 interface Problem {
   readonly system: QuorumSystem | ReadWriteSystem;
   readonly workloads: readonly Workload[];
@@ -206,7 +206,7 @@ function kindsOf({ system, workloads, ...problem }: Problem): Kind[] {
   return [kind(system, 1, (capacity, fraction) => fraction / capacity.read + (1 - fraction) / capacity.write)];
 }
 
-/** Those that an optimal strategy may need: others have one of these in them that is no worse. */
+/** The candidate quorums. Any other contains one of these that is no worse. */
 function quorumsOf(
   system: QuorumSystem,
   { failures, maxQuorums: limit, latenciesMs: latencies }: Pick<Problem, 'failures' | 'maxQuorums' | 'latenciesMs'>,

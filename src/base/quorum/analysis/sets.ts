@@ -27,7 +27,7 @@ export function tooMany(limit: number): QuorateError {
 /** How many steps each quorum may take. One is about a nanosecond, so that it is given up after some seconds. */
 const STEPS_EACH = 20_000;
 
-/** What finding quorums has taken, which is bounded: where they are large, a few may take as long as many small ones. */
+/** Counts and limits the steps of a search, since a few large quorums can cost as much as many small ones. */
 export class Work {
   readonly #limit: number;
   #left: number;

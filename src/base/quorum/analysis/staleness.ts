@@ -60,7 +60,7 @@ export interface PartialQuorums {
   readonly write: number;
 }
 
-/** More than anybody has, and few enough to compute with. */
+/** Far above any real cluster, but small enough to compute with. */
 const MAX_MEMBERS = 1_000_000_000;
 
 /** How many delays of replicas are drawn at most, which takes minutes. */
