@@ -7,7 +7,7 @@
 export const families = {
   base: [['core'], ['collections'], ['waiting'], ['codec', 'id', 'clock', 'hashing', 'quorum', 'config']],
   io: [['driver'], ['requests', 'transport', 'storage', 'sql']],
-  traffic: [['detector', 'resilience'], ['health'], ['balancer'], ['http'], ['rpc', 'cache', 'kubernetes']],
+  traffic: [['detector', 'resilience'], ['health'], ['balancer'], ['http'], ['tcp', 'rpc', 'cache', 'kubernetes']],
   replication: [
     ['log'],
     ['consensus'],

@@ -21,6 +21,7 @@ import { healthMutants } from './traffic/health/mutants.js';
 import { outlierMutants } from './traffic/health/outlier-mutants.js';
 import { httpMutants } from './traffic/http/mutants.js';
 import { endpointSliceMutants } from './traffic/kubernetes/mutants.js';
+import { tcpMutants } from './traffic/tcp/mutants.js';
 import { servingMutants } from './traffic/http/serving-mutants.js';
 import { inspectMutants } from './tools/inspect/mutants.js';
 import { jobsMutants } from './services/jobs/mutants.js';
@@ -111,6 +112,7 @@ export const allMutants: Readonly<Record<string, readonly Mutant[]>> = {
   resilience: resilienceMutants,
   health: [...healthMutants, ...outlierMutants, ...dnsMutants],
   http: [...httpMutants, ...servingMutants],
+  'tcp-proxy': tcpMutants,
   rpc: rpcMutants,
   inspect: inspectMutants,
   supervisor: supervisorMutants,

@@ -61,14 +61,10 @@ export function nginxVersion(): string | undefined {
 /** nginx as one process, with connections to the server that are kept as by the others. */
 export async function startNginx(server: string): Promise<Listening> {
   const port = await freePort();
-  const folder = mkdtempSync(join(tmpdir(), 'quorate-nginx-'));
-  const temporary = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map(
-    (name) => `${name}_temp_path ${folder}/${name};`,
-  );
-  writeFileSync(
-    join(folder, 'nginx.conf'),
-    `daemon off; master_process off; pid ${folder}/pid; error_log ${folder}/error.log;
-events { worker_connections 1024; }
+  const temporary = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map((name) => `${name}_temp_path ${name};`);
+  return runNginx(
+    port,
+    `events { worker_connections 1024; }
 http {
   access_log off; keepalive_requests 1000000000; ${temporary.join(' ')}
   upstream servers { server ${server.replace('http://', '')}; keepalive 256; keepalive_requests 1000000000; }
@@ -82,6 +78,22 @@ http {
 }
 `,
   );
+}
+
+/** Where Debian's `libnginx-mod-stream` puts the module. */
+export const NGINX_STREAM = '/usr/lib/nginx/modules/ngx_stream_module.so';
+
+/** nginx as a TCP proxy, which reads as much at a time as Node.js does. */
+export async function startNginxStream(server: string): Promise<Listening> {
+  const port = await freePort();
+  const site = `listen 127.0.0.1:${port}; proxy_pass ${server}; proxy_half_close on; proxy_buffer_size 64k;`;
+  return runNginx(port, `load_module ${NGINX_STREAM}; events {} stream { server { ${site} } }`);
+}
+
+async function runNginx(port: number, directives: string): Promise<Listening> {
+  const folder = mkdtempSync(join(tmpdir(), 'quorate-nginx-'));
+  const main = `daemon off; master_process off; pid ${folder}/pid; error_log ${folder}/error.log;`;
+  writeFileSync(join(folder, 'nginx.conf'), `${main} ${directives}`);
   const child = spawn('nginx', ['-p', folder, '-e', `${folder}/error.log`, '-c', `${folder}/nginx.conf`], {
     stdio: 'inherit',
   });

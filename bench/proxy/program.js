@@ -1,6 +1,6 @@
 // A server or a proxy of one kind, in plain JavaScript, so that no loader is in its memory: `node program.js KIND SERVER`. Says its port.
 import { Agent, createServer, request } from 'node:http';
-import { createServer as createTcpServer } from 'node:net';
+import { connect, createServer as createTcpServer } from 'node:net';
 
 const [kind = '', server = ''] = process.argv.slice(2);
 
@@ -35,6 +35,19 @@ const kinds = {
   quorate: async () => {
     const { reverseProxy } = await import('quorate/http/node');
     return createServer(reverseProxy({ servers: [server] }));
+  },
+  echo: () => createTcpServer({ noDelay: true }, (socket) => socket.on('error', () => {}).pipe(socket)),
+  /** The least that a TCP proxy can do. */
+  pipe: () => {
+    const [host, port] = server.split(':');
+    const options = { noDelay: true, allowHalfOpen: true };
+    return createTcpServer(options, (client) =>
+      client.pipe(connect({ host, port: Number(port), ...options })).pipe(client),
+    );
+  },
+  tcpProxy: async () => {
+    const { tcpProxy } = await import('quorate/balancer/node');
+    return createTcpServer(tcpProxy({ servers: [server] }));
   },
   'http-proxy': async () => {
     const { default: httpProxy } = await import('http-proxy');

@@ -9,6 +9,8 @@ interface Engine {
   readonly conda?: string;
 }
 
+export const NGINX_STREAM = '/usr/lib/nginx/modules/ngx_stream_module.so';
+
 /** The servers and tools that tests start. */
 const engines = {
   etcd: { files: ['etcd'], debian: ['etcd-server'] },
@@ -26,6 +28,8 @@ const engines = {
   mysql: { files: ['mysqld'], conda: 'mysql-server' },
   rabbitmq: { files: ['rabbitmqctl'], conda: 'rabbitmq-server' },
   nginx: { files: ['nginx'], debian: ['nginx-light'] },
+  nginxStream: { files: ['nginx', NGINX_STREAM], debian: ['nginx-light', 'libnginx-mod-stream'] },
+  mosquitto: { files: ['mosquitto', 'mosquitto_pub', 'mosquitto_sub'], debian: ['mosquitto', 'mosquitto-clients'] },
   prometheus: { files: ['promtool'], debian: ['prometheus'] },
   chromium: { files: ['chromium'], debian: ['chromium'] },
   etcdctl: { files: ['etcdctl'], debian: ['etcd-client'] },

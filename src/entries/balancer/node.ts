@@ -1,6 +1,8 @@
 /**
- * Signs session cookies. Needs Node.js; the rest of the balancer runs anywhere.
+ * A TCP proxy, and a signer of session cookies. They need Node.js; the rest of the balancer runs anywhere.
  *
  * @module balancer/node
  */
 export { hmacSigner, type HmacSignerOptions } from '../../traffic/balancer/node.js';
+export type { TcpProxyOptions, TcpServer } from '../../traffic/tcp/node/options.js';
+export { tcpProxy, type TcpDrainOptions, type TcpProxy } from '../../traffic/tcp/node/tcp-proxy.js';

@@ -1,7 +1,8 @@
+import { Socket } from 'node:net';
 import * as strategies from '../../../src/entries/balancer.js';
 import * as layers from '../../../src/entries/balancer/layers.js';
 import { unlessAborted } from '../../../src/base/waiting/index.js';
-import { hmacSigner } from '../../../src/entries/balancer/node.js';
+import { hmacSigner, tcpProxy } from '../../../src/entries/balancer/node.js';
 import type { Row, Scene, Tables, Wait } from '../table.js';
 
 const { RoundRobin } = strategies;
@@ -109,6 +110,12 @@ export default {
   },
   'quorate/balancer/node': {
     plain: ``,
-    rows: { hmacSigner: { make: (more) => hmacSigner('x'.repeat(32), more) } },
+    rows: {
+      hmacSigner: { make: (more) => hmacSigner('x'.repeat(32), more) },
+      tcpProxy: {
+        make: (more) => tcpProxy({ servers: [], ...more }),
+        fails: (options, { keep }) => keep(tcpProxy({ servers: [], ...options } as never))(new Socket()),
+      },
+    },
   },
 } satisfies Tables;

@@ -45,7 +45,7 @@ export function rpcMetrics(calls: {
 
 const STATES = ['up', 'down', 'ejected', 'draining'] as const satisfies readonly ServerStatus['state'][];
 
-/** Collects metrics of the servers behind a `balancedFetch` or a `reverseProxy` of `quorate/http`. */
+/** Collects metrics of the servers behind a `balancedFetch`, a `reverseProxy` or a `tcpProxy`. */
 export function serverMetrics(balanced: { status(): readonly ServerStatus[] }): Collector<readonly ServerStatus[]> {
   const each = (field: 'weight' | 'inFlight' | 'requests' | 'failures') => (servers: readonly ServerStatus[]) =>
     servers.map((server): MetricRow => [server.url, server[field]]);

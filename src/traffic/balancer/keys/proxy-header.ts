@@ -1,6 +1,7 @@
 import { MalformedError } from '../../../base/core/errors.js';
 import { decoder } from '../../../base/core/utf8.js';
 import { canonicalIp } from '../../../base/id/ip.js';
+import { ipBytes } from './client-address.js';
 
 /** One end of a connection: an address in canonical form and a port, or the path of a UNIX socket. */
 export type ProxyEndpoint = { readonly address: string; readonly port: number } | { readonly path: string };
@@ -22,9 +23,13 @@ const V1_MAX_BYTES = 107;
 const V1_LINE = /^PROXY (?:(TCP4|TCP6) (\S+) (\S+) (0|[1-9]\d{0,4}) (0|[1-9]\d{0,4})|UNKNOWN(?: [^]*)?)$/;
 const V2_START = /* @__PURE__ */ Uint8Array.of(0x0d, 0x0a, 0x0d, 0x0a, 0x00, 0x0d, 0x0a, 0x51, 0x55, 0x49, 0x54, 0x0a);
 const V2_FIXED_BYTES = 16;
+const V2_LOCAL = 0x20;
+const V2_PROXY = 0x21;
+const V2_TCP4 = 0x11;
+const V2_TCP6 = 0x21;
 const MAX_PORT = 65_535;
 
-/** Of each family of version 2: the bytes of an address, of a port, and how an end is read. */
+/** The address families of version 2: the sizes of an address and a port, and how to read them. */
 const IPV4 = { addressBytes: 4, portBytes: 2, read: (b: Uint8Array, port: number) => ipEndpoint(b.join('.'), port) };
 const IPV6 = { addressBytes: 16, portBytes: 2, read: (b: Uint8Array, port: number) => ipEndpoint(groups(b), port) };
 const UNIX = { addressBytes: 108, portBytes: 0, read: unixEndpoint };
@@ -46,7 +51,7 @@ export function parseProxyHeader(bytes: Uint8Array): ProxyHeader | 'incomplete' 
   throw malformed('it does not start with the signature of version 1 or 2');
 }
 
-/** As far as both go. */
+/** Whether the bytes that have arrived match the signature. */
 function begins(bytes: Uint8Array, start: Uint8Array): boolean {
   return bytes.subarray(0, start.length).every((byte, i) => byte === start[i]);
 }
@@ -76,7 +81,7 @@ function textEndpoint(family: string, text: string, port: number): ProxyEndpoint
 }
 
 function parseV2(bytes: Uint8Array): ProxyHeader | 'incomplete' {
-  const [versionAndCommand = 0x21, familyAndProtocol = 0, high = 0, low = 0] = bytes.subarray(V2_START.length);
+  const [versionAndCommand = V2_PROXY, familyAndProtocol = 0, high = 0, low = 0] = bytes.subarray(V2_START.length);
   if (versionAndCommand >> 4 !== 2) throw malformed('its version is not 2');
   const command = versionAndCommand & 15;
   if (command > 1) throw malformed('its command is neither LOCAL nor PROXY');
@@ -114,7 +119,7 @@ function groups(bytes: Uint8Array): string {
   return numbers.map((group) => group.toString(16)).join(':');
 }
 
-/** Up to the first zero, but for the one that abstract names begin with. */
+/** The path ends at a zero byte. A leading zero marks an abstract name, and is part of it. */
 function unixEndpoint(bytes: Uint8Array): ProxyEndpoint {
   const zero = bytes.indexOf(0, 1);
   const used = bytes.subarray(0, zero === -1 ? bytes.length : zero);
@@ -123,4 +128,31 @@ function unixEndpoint(bytes: Uint8Array): ProxyEndpoint {
 
 function malformed(what: string): MalformedError {
   return new MalformedError(`invalid PROXY protocol header: ${what}`);
+}
+
+type IpEndpoint = Extract<ProxyEndpoint, { readonly port: number }>;
+
+/**
+ * Writes a PROXY protocol header for a TCP connection.
+ *
+ * @param ends - canonical addresses of one family. Without them, the header says that the proxy itself connects
+ */
+export function formatProxyHeader(
+  version: 1 | 2,
+  ends?: readonly [source: IpEndpoint, destination: IpEndpoint],
+): Uint8Array {
+  if (ends === undefined) return version === 1 ? formatV1(['UNKNOWN']) : Uint8Array.of(...V2_START, V2_LOCAL, 0, 0, 0);
+  const addresses = ends.map(({ address }) => address);
+  const ports = ends.map(({ port }) => port);
+  const isIpv6 = ends[0].address.includes(':');
+  if (version === 1) return formatV1([isIpv6 ? 'TCP6' : 'TCP4', ...addresses, ...ports]);
+  const rest = [
+    ...addresses.flatMap((address) => [...ipBytes(address)!]),
+    ...ports.flatMap((port) => [port >> 8, port & 255]),
+  ];
+  return Uint8Array.of(...V2_START, V2_PROXY, isIpv6 ? V2_TCP6 : V2_TCP4, 0, rest.length, ...rest);
+}
+
+function formatV1(fields: readonly (string | number)[]): Uint8Array {
+  return new TextEncoder().encode(`PROXY ${fields.join(' ')}\r\n`);
 }

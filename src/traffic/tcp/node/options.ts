@@ -1,0 +1,151 @@
+import type { Socket } from 'node:net';
+import { formatAddress, parseAddress } from '../../../base/core/address.js';
+import { InvalidOptionError } from '../../../base/core/errors.js';
+import { checkBoolean, checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
+import { canonicalIp } from '../../../base/id/ip.js';
+import type { Balancer } from '../../balancer/balancer.js';
+import { checkEmpty } from '../../balancer/checks.js';
+import { ConsistentHashing } from '../../balancer/consistent-hashing.js';
+import { formatProxyHeader } from '../../balancer/keys/proxy-header.js';
+import type { Endpoint } from '../../health/endpoint.js';
+import type { HealthChecksOptions } from '../../health/health-checks.js';
+import { connectCheck, targetOf } from '../../health/node/checks.js';
+import type { ServersOptions } from '../../http/server-options.js';
+import { ServerPool } from '../../http/server-pool.js';
+import { RetryBudget } from '../../resilience/retry-budget.js';
+import { plainIp } from './sockets.js';
+
+/** A server: an address such as `10.0.0.1:1883` or `[::1]:1883`, or an object with such an address and a weight. */
+export type TcpServer =
+  | string
+  | {
+      /** `host:port`, without a scheme. */
+      readonly url: string;
+      /** The server's share of connections relative to others, 0 or more. @defaultValue 1 */
+      readonly weight?: number;
+    }
+  | Endpoint;
+
+/** Options of {@link tcpProxy}. */
+export interface TcpProxyOptions extends Pick<ServersOptions, 'ejection' | 'log' | 'signal' | 'random' | 'clock'> {
+  /**
+   * The servers: a list, or an async iterable that yields the whole list on each change, such as `dnsEndpoints`.
+   * Clients wait for the first list.
+   */
+  readonly servers: Iterable<TcpServer> | AsyncIterable<Iterable<TcpServer>>;
+  /**
+   * Checks regularly that each server accepts connections: `true`, or options of `HealthChecks`. A `check` of your own
+   * gets `host:port`, and must send the PROXY header itself if the server needs one.
+   *
+   * @defaultValue false: only failed connects reveal a bad server
+   */
+  readonly checks?: boolean | Partial<HealthChecksOptions>;
+  /**
+   * Picks a server for each client's socket. Pass a balancer that has no servers yet.
+   *
+   * @defaultValue `NginxLeastConnections`
+   */
+  readonly balancer?: Balancer<Socket> | Balancer;
+  /**
+   * Whether to pick servers by a consistent hash of the client's IP address, in place of `balancer`. All proxies with
+   * the same servers pick alike.
+   *
+   * @defaultValue false
+   */
+  readonly sticky?: boolean;
+  /**
+   * The version of the PROXY protocol header that tells servers the client's address. The servers must expect it.
+   *
+   * @defaultValue false: no header
+   */
+  readonly proxyProtocol?: 1 | 2 | false;
+  /** How many servers to try for one client. @defaultValue 3 */
+  readonly maxAttempts?: number;
+  /** How long a client waits for a server, in milliseconds, across all attempts. @defaultValue 30000 */
+  readonly timeoutMs?: number;
+  /** How long one attempt may take, in milliseconds. @defaultValue 5000, or half of `timeoutMs` if that is less */
+  readonly connectTimeoutMs?: number;
+  /** The maximum number of clients at a time. Further ones are reset. @defaultValue 10000 */
+  readonly maxConnections?: number;
+  /**
+   * Resets a connection that has carried no data in either direction for this many milliseconds.
+   *
+   * @defaultValue `Infinity`, since pools and subscribers may be silent for hours. TCP keep-alive finds dead peers
+   */
+  readonly idleTimeoutMs?: number;
+  /** Like `idleTimeoutMs`, but applies only after one side has finished sending. @defaultValue 300000 */
+  readonly silenceTimeoutMs?: number;
+  /** How long `close()` waits before it resets the open connections, in milliseconds. @defaultValue 5000 */
+  readonly closeTimeoutMs?: number;
+  /**
+   * Called with the client's socket when the client gets no server, its server's connection breaks, or it was idle for
+   * too long. Called without a socket when checks mark a server down, or the source of `servers` fails.
+   *
+   * @defaultValue none: the errors go to `log`
+   */
+  readonly onError?: (error: unknown, client?: Socket) => void;
+}
+
+export const NAME = 'this TCP proxy';
+export const ANY_TIME = { min: 0, max: Infinity, integer: false };
+const SOME_TIME = { min: 1, max: Infinity, integer: false };
+const POOL_KEYS = 'servers ejection maxAttempts timeoutMs onError log random clock';
+const KEYS = `${POOL_KEYS} signal checks balancer sticky proxyProtocol connectTimeoutMs maxConnections idleTimeoutMs
+  silenceTimeoutMs closeTimeoutMs` as const;
+
+/** The options that the pool does not handle, with their defaults. */
+export type Settings = Required<
+  Pick<
+    TcpProxyOptions,
+    'proxyProtocol' | 'maxConnections' | 'connectTimeoutMs' | 'idleTimeoutMs' | 'silenceTimeoutMs' | 'closeTimeoutMs'
+  >
+>;
+
+/** @throws InvalidOptionError */
+export function settingsOf(options: TcpProxyOptions): Settings {
+  checkOptions('options', options, 'an object with servers');
+  checkOptionKeys('tcpProxy', options, KEYS);
+  const proxyProtocol = options.proxyProtocol ?? false;
+  if (![1, 2, false].includes(proxyProtocol))
+    throw new InvalidOptionError('proxyProtocol', proxyProtocol, 'the version that the servers expect: 1 or 2');
+  const halfMs = Math.ceil(checkNumber('timeoutMs', options.timeoutMs ?? Infinity, SOME_TIME) / 2);
+  return {
+    proxyProtocol,
+    maxConnections: checkNumber('maxConnections', options.maxConnections ?? 10_000, { min: 1 }),
+    connectTimeoutMs: checkNumber('connectTimeoutMs', options.connectTimeoutMs ?? Math.min(5000, halfMs), SOME_TIME),
+    idleTimeoutMs: checkNumber('idleTimeoutMs', options.idleTimeoutMs ?? Infinity, SOME_TIME),
+    silenceTimeoutMs: checkNumber('silenceTimeoutMs', options.silenceTimeoutMs ?? 300_000, SOME_TIME),
+    closeTimeoutMs: checkNumber('closeTimeoutMs', options.closeTimeoutMs ?? 5000, ANY_TIME),
+  };
+}
+
+/** Starts the checks, and follows the source of servers. @throws InvalidOptionError */
+export function poolOf(options: TcpProxyOptions): ServerPool<Socket> {
+  // When a server dies, all its clients reconnect at once. A budget would turn them away, and spare no server any work.
+  const budget = new RetryBudget({ minPerSecond: Number.MAX_SAFE_INTEGER });
+  return new ServerPool<Socket>(
+    { ...pickOptions(options, POOL_KEYS), balancer: balancerOf(options), budget },
+    { name: NAME, checks: checksOf(options), stickyKey: undefined, parseName },
+  );
+}
+
+/** The canonical `host:port` of a server. @throws InvalidOptionError */
+export function parseName(option: string, server: unknown): string {
+  const { host, port } = parseAddress(option, server);
+  return formatAddress(canonicalIp(host) ?? host, port);
+}
+
+function balancerOf({ sticky, balancer }: TcpProxyOptions): TcpProxyOptions['balancer'] {
+  if (!checkBoolean('sticky', sticky ?? false))
+    return balancer && checkEmpty('balancer', balancer, 'an empty balancer; list the servers in the option servers');
+  if (balancer) throw new InvalidOptionError('balancer', balancer, 'left out with sticky, which picks by a hash');
+  return new ConsistentHashing<Socket>([], { key: (client) => plainIp(client.remoteAddress) });
+}
+
+function checksOf({ checks = false, proxyProtocol }: TcpProxyOptions): HealthChecksOptions | undefined {
+  if (checks === false) return undefined;
+  const given =
+    checks === true ? {} : checkOptions('checks', checks, 'true, or an object with options of HealthChecks');
+  const header = proxyProtocol ? formatProxyHeader(proxyProtocol) : undefined;
+  return { ...given, check: given.check ?? connectCheck(targetOf(undefined), header) };
+}

@@ -1,0 +1,45 @@
+import type { Socket } from 'node:net';
+import { canonicalIp } from '../../../base/id/ip.js';
+import { formatProxyHeader } from '../../balancer/keys/proxy-header.js';
+
+/** Shorter than the few minutes after which firewalls and NATs forget an idle connection. */
+const KEEP_ALIVE_MS = 60_000;
+
+/** Prepares either socket of a tunnel. */
+export function prepare(socket: Socket): void {
+  socket.allowHalfOpen = true;
+  socket.setNoDelay(true).setKeepAlive(true, KEEP_ALIVE_MS);
+}
+
+/** Closes a socket so that its peer sees an error, and cannot take a truncated stream for a complete one. */
+export function reset(socket: Socket): void {
+  // Node.js delays a reset until the socket has connected, and fails to reset one that is sending its FIN.
+  const hasSentAll = socket.writableEnded && socket.writableLength === 0;
+  if (socket.destroyed || socket.connecting || hasSentAll) return void socket.destroy();
+  try {
+    socket.resetAndDestroy();
+  } catch {
+    socket.destroy(); // TLS and UNIX sockets have no reset
+  }
+}
+
+/** Whether a client was gone before it was accepted. Its data may still be readable, but its address is lost. */
+export function isGone(client: Socket): boolean {
+  return client.destroyed || (client.remoteAddress === undefined && client.localAddress !== undefined);
+}
+
+/** An address of a socket without its zone, and as IPv4 if it is mapped. Undefined for a UNIX socket. */
+export function plainIp(address = ''): string | undefined {
+  return canonicalIp(address.split('%', 1)[0]!) ?? undefined;
+}
+
+/** The PROXY header that describes a client's connection. */
+export function headerFor(client: Socket, version: 1 | 2): Uint8Array {
+  const remote = plainIp(client.remoteAddress);
+  const local = plainIp(client.localAddress);
+  if (remote === undefined || local === undefined) return formatProxyHeader(version);
+  return formatProxyHeader(version, [
+    { address: remote, port: client.remotePort! },
+    { address: local, port: client.localPort! },
+  ]);
+}

@@ -1,0 +1,52 @@
+import type { Socket } from 'node:net';
+import type { ServerStatus } from '../../http/server.js';
+import type { TcpProxyOptions, TcpServer } from './options.js';
+import { Tunnels } from './tunnels.js';
+
+/** Options of {@link TcpProxy.drain}. */
+export interface TcpDrainOptions {
+  /** When to reset the server's remaining connections, in milliseconds from now. @defaultValue `Infinity` */
+  readonly timeoutMs?: number;
+}
+
+/** What {@link tcpProxy} returns: a listener for `net.createServer`, with methods that control the proxy. */
+export interface TcpProxy extends AsyncDisposable {
+  /** Forwards a client's connection. */
+  (client: Socket): void;
+  /** Returns the status of each server. Its `url` is `host:port`, and each connection counts as one request. */
+  status(): ServerStatus[];
+  /** Replaces the list of servers. Open connections stay. @throws InvalidOptionError if an entry is invalid */
+  setServers(servers: Iterable<TcpServer>): void;
+  /**
+   * Gives a server no new connections, and resolves when it has none. Set `timeoutMs` if clients never disconnect.
+   *
+   * @throws InvalidOptionError if the server is not in the list
+   */
+  drain(server: string, options?: TcpDrainOptions): Promise<void>;
+  /** Gives a drained server connections again, and cancels the time limit of `drain`. */
+  resume(server: string): void;
+  /**
+   * Refuses new clients, waits up to `closeTimeoutMs` for open connections to end, and resets the rest. Call it after
+   * `server.close()`. Safe to call twice.
+   */
+  close(): Promise<void>;
+}
+
+/**
+ * Creates a proxy for `node:net` that spreads TCP connections over interchangeable servers, such as MQTT brokers or
+ * database replicas. If a connect fails, it tries the next server. After that a connection stays on its server, and
+ * breaks with it. For HTTP use `reverseProxy`, which balances each request.
+ *
+ * @throws InvalidOptionError
+ */
+export function tcpProxy(options: TcpProxyOptions): TcpProxy {
+  const tunnels = new Tunnels(options);
+  return Object.assign((client: Socket) => tunnels.accept(client), {
+    status: () => tunnels.pool.status(),
+    setServers: (servers: Iterable<TcpServer>) => tunnels.pool.setServers(servers),
+    drain: (server: string, limit?: TcpDrainOptions) => tunnels.drain(server, limit),
+    resume: (server: string) => tunnels.resume(server),
+    close: () => tunnels.close(),
+    [Symbol.asyncDispose]: () => tunnels.close(),
+  });
+}

@@ -1,0 +1,163 @@
+import { connect, type Socket } from 'node:net';
+import type { Cancel } from '../../../base/core/clock.js';
+import { QuorateError, TimeoutError } from '../../../base/core/errors.js';
+import { isShortage, reasonOf } from '../../../base/core/reason.js';
+import type { Report } from '../../../base/core/report.js';
+import { onDeadline } from '../../../base/waiting/index.js';
+import { ABORTED, ANSWERED, AttemptNodes, FAILED } from '../../balancer/layers/attempts.js';
+import { targetOf } from '../../health/node/checks.js';
+import { NoAnswerError, type FailedAttempt } from '../../http/errors.js';
+import type { ServerPool } from '../../http/server-pool.js';
+import type { Server, Turn } from '../../http/server.js';
+import type { Settings } from './options.js';
+import { headerFor, prepare, reset } from './sockets.js';
+
+const target = /* @__PURE__ */ targetOf(undefined);
+
+/** What all tunnels of a proxy share. */
+interface TunnelHost {
+  readonly pool: ServerPool<Socket>;
+  readonly settings: Settings;
+  readonly report: Report<[client: Socket]>;
+  ended(tunnel: Tunnel): void;
+}
+
+/** One client's connection: finds a server that accepts it, then copies bytes both ways until both sides have ended. */
+export class Tunnel {
+  readonly #host: TunnelHost;
+  readonly #client: Socket;
+  readonly #attempts: AttemptNodes<Socket>;
+  readonly #failed: FailedAttempt[] = [];
+  #state: 'connecting' | 'open' | 'over' = 'connecting';
+  #turn: Turn | undefined;
+  #upstream: Socket | undefined;
+  /** Cancels the connect timeout, or later the idle timeout. */
+  #cancelTimer: Cancel | undefined;
+  #idleLimitMs = Infinity;
+  #activeAt = 0;
+
+  constructor(client: Socket, host: TunnelHost) {
+    const { balancer, budget, maxAttempts, clock, timeoutMs } = host.pool;
+    const deadline = clock.now() + timeoutMs;
+    this.#host = host;
+    this.#client = client;
+    this.#attempts = new AttemptNodes(balancer, client, { budget, maxAttempts, clock, deadline });
+    prepare(client);
+    client.pause(); // early data waits in the socket's buffer
+    client.on('close', () => this.#closed(client, this.#upstream));
+  }
+
+  /** The server that it is connected or connecting to. */
+  get server(): Server | undefined {
+    return this.#turn?.server;
+  }
+
+  /** Connects to the first server. */
+  start(): void {
+    if (this.#state === 'over') return;
+    try {
+      const turn = this.#host.pool.pick(this.#client);
+      this.#attempts.note(turn.server.url);
+      this.#connect(turn);
+    } catch (error) {
+      this.#fail(error);
+    }
+  }
+
+  /** Resets the sockets that are still open, and releases the server. */
+  destroy(): void {
+    if (this.#state === 'over') return;
+    const result = this.#state === 'open' ? ANSWERED : ABORTED;
+    this.#state = 'over';
+    this.#cancelTimer?.();
+    reset(this.#client);
+    if (this.#upstream !== undefined) reset(this.#upstream);
+    this.#host.ended(this);
+    this.#turn?.done(result);
+  }
+
+  #fail(error: unknown): void {
+    this.#host.report(error, this.#client);
+    this.destroy();
+  }
+
+  #connect(turn: Turn): void {
+    const { pool, settings } = this.#host;
+    this.#turn = turn;
+    const upstream = (this.#upstream = connect(target(turn.server.url)));
+    const limitMs = Math.min(settings.connectTimeoutMs, Math.ceil(this.#attempts.leftMs));
+    this.#cancelTimer = onDeadline(pool.clock, limitMs, () => {
+      upstream.destroy(new TimeoutError('the connect', limitMs, { outcome: 'failed' }));
+    });
+    upstream.on('connect', () => this.#open(upstream));
+    upstream.on('error', (error) => {
+      if (this.#state === 'connecting') this.#tryNext(turn, error);
+      else if (this.#state === 'open' && !upstream.readableEnded) this.#lost(turn.server, error);
+    });
+  }
+
+  #tryNext(turn: Turn, error: Error): void {
+    this.#cancelTimer?.();
+    this.#failed.push({ server: turn.server.url, error });
+    turn.server.lastError = error;
+    turn.done(isShortage(error) ? ABORTED : FAILED);
+    const lease = this.#attempts.another(() => this.#attempts.tryOther());
+    if (lease === undefined) this.#fail(new NoAnswerError('a TCP connect', this.#failed, 'failed'));
+    else this.#connect(this.#host.pool.turnOf(lease));
+  }
+
+  #open(upstream: Socket): void {
+    const { proxyProtocol, idleTimeoutMs, silenceTimeoutMs } = this.#host.settings;
+    const client = this.#client;
+    if (client.destroyed) return this.destroy();
+    this.#state = 'open';
+    this.#cancelTimer?.();
+    prepare(upstream);
+    if (proxyProtocol) upstream.write(headerFor(client, proxyProtocol));
+    client.pipe(upstream).pipe(client);
+    const halfClosed = (): void => this.#limitIdleTime(silenceTimeoutMs);
+    client.on('end', halfClosed);
+    upstream.on('end', halfClosed).on('close', () => this.#closed(upstream, client));
+    this.#limitIdleTime(idleTimeoutMs);
+    if (client.readableEnded) halfClosed();
+  }
+
+  /** This does not count towards ejection, since any client can make a healthy server hang up. */
+  #lost(server: Server, cause: Error): void {
+    server.lastError = cause;
+    const message = `the connection to ${server.url} broke: ${reasonOf(cause)}`;
+    this.#fail(new QuorateError('connection-lost', message, { outcome: 'unknown', cause }));
+  }
+
+  #closed(socket: Socket, other: Socket | undefined): void {
+    if (this.#state !== 'open' || !socket.readableEnded || other!.destroyed) return this.destroy();
+    // The socket sent a complete stream, so the other side still gets the rest of it.
+    other!.unpipe().resume().destroySoon();
+  }
+
+  /** Lowers the limit. Until there is one, forwarding does not read the clock. */
+  #limitIdleTime(limitMs: number): void {
+    if (this.#state === 'over' || limitMs >= this.#idleLimitMs) return;
+    const noteActivity = (): void => void (this.#activeAt = this.#host.pool.clock.now());
+    if (this.#idleLimitMs === Infinity) {
+      this.#client.on('data', noteActivity);
+      this.#upstream!.on('data', noteActivity);
+    }
+    this.#idleLimitMs = limitMs;
+    this.#cancelTimer?.();
+    noteActivity();
+    this.#checkIdleTime(this.#activeAt);
+  }
+
+  #checkIdleTime(now: number): void {
+    const { pool, settings } = this.#host;
+    const leftMs = this.#activeAt + this.#idleLimitMs - now;
+    if (leftMs > 0) {
+      this.#cancelTimer = onDeadline(pool.clock, leftMs, (later) => this.#checkIdleTime(later));
+      return;
+    }
+    const option = this.#idleLimitMs === settings.idleTimeoutMs ? 'idleTimeoutMs' : 'silenceTimeoutMs';
+    const message = `the connection to ${this.server!.url} carried no data for ${this.#idleLimitMs} ms (${option})`;
+    this.#fail(new QuorateError('timeout', message, { outcome: 'unknown' }));
+  }
+}

@@ -1,0 +1,56 @@
+import { RoundRobin } from 'quorate/balancer';
+import { tcpProxy, type TcpProxy } from 'quorate/balancer/node';
+import { dial, proxying, received } from '../../traffic/tcp/loopback.js';
+import { untyped, type Mistake, type Mistakes } from '../mistake.js';
+
+/** Nothing connects to it. */
+const SERVER = '127.0.0.1:1883';
+const NUMBERS = 'maxAttempts maxConnections timeoutMs connectTimeoutMs idleTimeoutMs silenceTimeoutMs closeTimeoutMs';
+
+const make = (options = {}): TcpProxy => tcpProxy({ servers: [SERVER], ...options });
+const refused = (option: string, what: string, value: unknown): Mistake => [
+  `${option}: ${what}`,
+  () => make({ [option]: value }),
+  { refused: option },
+];
+
+async function connectToNone(): Promise<void> {
+  const { port } = await proxying({ servers: [], onError: untyped(undefined) });
+  await received(dial(port));
+}
+
+export default {
+  'the options of tcpProxy': [
+    ['none', () => tcpProxy(untyped(undefined)), { refused: 'options' }],
+    refused('servers', 'undefined', undefined),
+    refused('servers', 'a text for a list', SERVER),
+    refused('servers', 'a promise', Promise.resolve([SERVER])),
+    refused('servers', 'no port', ['127.0.0.1']),
+    refused('servers', 'a URL', [`mqtts://${SERVER}`]),
+    ['servers: empty', connectToNone, { warns: 'there are no servers' }],
+    ['a text for a weight', () => make({ servers: [{ url: SERVER, weight: '2' }] }), { refused: 'weight' }],
+    refused('checks', 'a path', '/health'),
+    refused('checks', 'a function', () => true),
+    refused('sticky', 'a cookie', { cookie: 'SRV' }),
+    refused('balancer', 'a name', 'round-robin'),
+    refused('balancer', 'with servers', new RoundRobin([SERVER])),
+    ['balancer: with sticky', () => make({ balancer: new RoundRobin(), sticky: true }), { refused: 'sticky' }],
+    refused('proxyProtocol', 'no version', true),
+    refused('proxyProtocol', 'a text', '2'),
+    ['onError: a text', () => make({ onError: 'log' }), { warns: 'onError' }],
+    refused('idleTimeoutMs', '0 for never', 0),
+    ...NUMBERS.split(' ').flatMap((option) => [refused(option, 'a text', '10'), refused(option, 'NaN', NaN)]),
+  ],
+  'the calls of a TCP proxy': [
+    ['a client that is not a socket', () => make()(untyped({ headers: {} })), { refused: 'node:net' }],
+    ['setServers with undefined', () => make().setServers(untyped(undefined)), { refused: 'servers' }],
+    ['drain of an unknown server', () => make().drain('127.0.0.1:1'), { refused: SERVER }],
+    ['drain with a bare time', () => make().drain(SERVER, untyped(1000)), { refused: 'timeoutMs' }],
+    [
+      'drain with a text for the time',
+      () => make().drain(SERVER, { timeoutMs: untyped('1') }),
+      { refused: 'timeoutMs' },
+    ],
+    ['resume with undefined', () => make().resume(untyped(undefined)), { refused: 'server' }],
+  ],
+} satisfies Mistakes;

@@ -1,0 +1,64 @@
+import { execFile } from 'node:child_process';
+import { once } from 'node:events';
+import { promisify } from 'node:util';
+import { createConnection } from 'mysql2/promise';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { findProgram, isInstalled } from '../../engines/installed.js';
+import { startMariadb } from '../../engines/mariadb.js';
+import { startMosquitto } from '../../engines/mosquitto.js';
+import { startNginxStream } from '../../engines/nginx.js';
+import type { EngineServer } from '../../engines/server.js';
+import { hasIpv6 } from '../../io/transport/ipv6.js';
+import { dial, proxying, received, refusing } from './loopback.js';
+
+const run = promisify(execFile);
+
+/** Stops the server after the test, and returns its address. */
+function keep(server: EngineServer & { readonly port: number }): string {
+  onTestFinished(() => server.stop());
+  return `127.0.0.1:${server.port}`;
+}
+
+describe('tcpProxy', () => {
+  it.runIf(isInstalled('mosquitto'))('keeps MQTT clients on one broker, and moves them when it stops', async () => {
+    const brokers = [await startMosquitto(), await startMosquitto(), await startMosquitto()];
+    const { port, proxy } = await proxying({ servers: brokers.map(keep), sticky: true });
+    async function publishAndRead(message: string): Promise<string> {
+      const topic = ['-h', '127.0.0.1', '-p', String(port), '-t', 'news', '-q', '1'];
+      await run(findProgram('mosquitto_pub')!, [...topic, '--retain', '-m', message]);
+      return (await run(findProgram('mosquitto_sub')!, [...topic, '-C', '1', '-N', '-W', '30'])).stdout;
+    }
+    expect(await publishAndRead('first')).toBe('first');
+    await brokers[proxy.status().findIndex(({ requests }) => requests === 2)]!.stop();
+    expect(await publishAndRead('second')).toBe('second');
+  });
+
+  it.runIf(isInstalled('mariadb'))('carries queries to MariaDB, which speaks first and reads the header', async () => {
+    const servers = [await refusing(), keep(await startMariadb(false, ['--proxy-protocol-networks=127.0.0.1']))];
+    for (const proxyProtocol of [false, 1, 2] as const) {
+      const { port } = await proxying({ servers, proxyProtocol });
+      const stream = dial(port);
+      const connection = await createConnection({ stream, user: 'root' });
+      const [rows] = await connection.query(
+        "SELECT host LIKE ? AS seesClient, REPEAT('x', 300000) AS text FROM information_schema.processlist WHERE id = CONNECTION_ID()",
+        [`%:${stream.localPort}`],
+      );
+      await connection.end();
+      expect(rows).toEqual([{ seesClient: proxyProtocol ? 1 : 0, text: 'x'.repeat(300_000) }]);
+    }
+  });
+
+  it.runIf(isInstalled('nginxStream')).each([1, 2] as const)(
+    'tells nginx both ends by version %i',
+    async (proxyProtocol) => {
+      const ends = ['addr', 'port', 'server_addr', 'server_port'].map((name) => `$proxy_protocol_${name}`);
+      const servers = [keep(await startNginxStream(`return "${ends.join(' ')}";`))];
+      for (const [host, source] of [['127.0.0.1', '127.0.0.7'], ...(hasIpv6 ? [['::1', '::1']] : [])]) {
+        const { port } = await proxying({ servers, proxyProtocol }, host);
+        const client = dial(port, host, source);
+        await once(client, 'connect');
+        expect(await received(client)).toBe(`${source} ${client.localPort} ${host} ${port}`);
+      }
+    },
+  );
+});

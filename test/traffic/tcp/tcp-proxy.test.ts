@@ -1,0 +1,345 @@
+import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import { connect, createServer, type Socket } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { NginxIpHash, parseProxyHeader, RoundRobin } from 'quorate/balancer';
+import { ConnectionLimits } from 'quorate/balancer/layers';
+import type { TcpProxyOptions } from 'quorate/balancer/node';
+import { deferred } from '../../../src/base/waiting/index.js';
+import { hasIpv6 } from '../../io/transport/ipv6.js';
+import { dial, listening, pass, proxying, received, refusing, tunnel } from './loopback.js';
+
+const RESET = 'ECONNRESET';
+const SIGNATURE = '\r\n\r\n\0\r\nQUIT\n';
+const DIRECTIONS = [
+  ['client', 'server'],
+  ['server', 'client'],
+] as const;
+const IPV6_LISTENERS: [host: string, address: string][] = [
+  ['::ffff:127.0.0.1', '127.0.0.1'],
+  ['::1', '::1'],
+];
+const three = <T>(make: () => Promise<T>): Promise<T[]> => Promise.all([make(), make(), make()]);
+
+/** The address of a server that says its address, and ends. */
+async function naming(): Promise<string> {
+  const { server, address } = await listening();
+  server.on('connection', (socket) => socket.end(address));
+  return address;
+}
+
+/** A proxy whose clients wait until `release` gives it its server. */
+async function waiting() {
+  const back = await listening();
+  const listed = deferred();
+  async function* servers(): AsyncGenerator<string[]> {
+    await listed.promise;
+    yield [back.address];
+  }
+  return { ...(await proxying({ servers: servers() })), back, release: listed.resolve };
+}
+
+describe.each(DIRECTIONS)('from the %s to the %s', (from, to) => {
+  it('passes a half-close on, and keeps the other direction open', async () => {
+    const scene = await tunnel();
+    scene[from].end('question');
+    expect(await received(scene[to])).toBe('question');
+    scene[to].end('answer');
+    expect(await received(scene[from])).toBe('answer');
+    await expect.poll(scene.open).toEqual([0]);
+    expect(scene.errors).toEqual([]);
+  });
+
+  it('passes a reset on, and reports only that of a server', async () => {
+    const scene = await tunnel();
+    scene[from].resetAndDestroy();
+    expect(await received(scene[to])).toBe(RESET);
+    expect(scene.proxy.status()).toMatchObject([{ inFlight: 0, failures: 0 }]);
+    expect(scene.errors).toMatchObject(from === 'server' ? [{ code: 'connection-lost' }] : []);
+  });
+
+  it('holds back a fast sender, and loses nothing', async () => {
+    const scene = await tunnel();
+    const accepted = await scene.front.next();
+    const data = randomBytes(16 << 20);
+    scene[to].pause().end();
+    scene[from].end(data);
+    await expect.poll(() => accepted.isPaused() || accepted.writableNeedDrain).toBe(true);
+    expect(accepted.readableLength + accepted.writableLength).toBeLessThan(1 << 20);
+    expect((await received(scene[to])) === data.toString('latin1')).toBe(true);
+  });
+
+  it.each(['idleTimeoutMs', 'silenceTimeoutMs'])('counts %s from the last data', async (option) => {
+    const scene = await tunnel({ [option]: 1000 });
+    if (option === 'silenceTimeoutMs') {
+      scene.clock.advance(5000);
+      scene[to].end();
+      await received(scene[from]);
+    }
+    scene.clock.advance(700);
+    await pass(scene[from], scene[to]);
+    scene.clock.advance(999);
+    expect(scene.open()).toEqual([1]);
+    scene.clock.advance(1);
+    expect(await received(scene[to])).toBe(RESET);
+    expect(scene.errors).toMatchObject([{ code: 'timeout', message: expect.stringContaining(option) }]);
+  });
+});
+
+describe('an open connection', () => {
+  it('may be idle for a month by default', async () => {
+    const { clock, open } = await tunnel();
+    clock.advance(30 * 86_400_000);
+    expect(open()).toEqual([1]);
+  });
+
+  it('stays when its server leaves the list', async () => {
+    const { proxy, port, client, server } = await tunnel();
+    const other = await naming();
+    proxy.setServers([other]);
+    expect(await received(dial(port))).toBe(other);
+    await pass(client, server);
+  });
+
+  it('ends without a report when the client writes to a server that has closed', async () => {
+    const { client, server, open, errors } = await tunnel();
+    server.end('bye').destroySoon();
+    expect(await received(client)).toBe('bye');
+    client.write(Buffer.alloc(1 << 20));
+    await expect.poll(open).toEqual([0]);
+    expect(errors).toEqual([]);
+  });
+});
+
+describe('connecting', () => {
+  it('gives the early data to the server that accepts', async () => {
+    const back = await listening();
+    const servers = [await refusing(), await refusing(), back.address];
+    const { port, proxy } = await proxying({ servers, balancer: new RoundRobin() });
+    dial(port).end('early');
+    expect(await received(await back.next())).toBe('early');
+    expect(proxy.status()[0]).toMatchObject({ inFlight: 0, failures: 1, lastError: { code: 'ECONNREFUSED' } });
+  });
+
+  it.each([
+    [2, 2],
+    [5, 3],
+  ])('with maxAttempts %i tries %i of three servers', async (maxAttempts, length) => {
+    const { port, errors, open } = await proxying({ servers: await three(refusing), maxAttempts });
+    expect(await received(dial(port))).toBe(RESET);
+    expect(errors).toMatchObject([{ code: 'no-answer', outcome: 'failed' }]);
+    expect(errors[0]).toHaveProperty('attempts.length', length);
+    expect(open()).toEqual([0, 0, 0]);
+  });
+
+  it.each([
+    [999, 0],
+    [1000, 1],
+    [3000, -1],
+  ])('after a connect of %i ms uses server %i', async (ms, index) => {
+    const servers = [await naming(), await naming()];
+    const { port, front, clock } = await proxying({ servers, connectTimeoutMs: 1000, timeoutMs: 3000 });
+    front.server.on('connection', () => clock.advance(ms));
+    expect(await received(dial(port))).toBe(servers[index] ?? RESET);
+  });
+
+  it('serves a crowd of clients that all try a dead server first', async () => {
+    const alive = await naming();
+    const { port } = await proxying({ servers: [{ url: await refusing(), weight: 1000 }, alive], ejection: false });
+    const answers = await Promise.all(Array.from({ length: 150 }, () => received(dial(port))));
+    expect(new Set(answers)).toEqual(new Set([alive]));
+  });
+
+  it('does not blame the server for a client that leaves', async () => {
+    const { port, front, proxy, errors } = await proxying({ servers: [await naming()] });
+    front.server.on('connection', (accepted) => accepted.destroy());
+    await received(dial(port));
+    await expect.poll(() => proxy.status()).toMatchObject([{ requests: 1, inFlight: 0, failures: 0 }]);
+    expect(errors).toEqual([]);
+  });
+
+  it('picks no server for a client that left before the first list', async () => {
+    const { port, front, proxy, back, release } = await waiting();
+    const client = dial(port);
+    const accepted = await front.next();
+    client.resetAndDestroy();
+    await new Promise((resolve) => accepted.on('close', resolve));
+    release();
+    dial(port).end('second');
+    expect(await received(await back.next())).toBe('second');
+    expect(proxy.status()).toMatchObject([{ requests: 1 }]);
+  });
+
+  it('passes on a half-close that came before the first list, and limits the silence', async () => {
+    const { port, front, back, release, clock, open } = await waiting();
+    dial(port).end();
+    await once(await front.next(), 'end');
+    release();
+    expect(await received(await back.next())).toBe('');
+    clock.advance(300_000);
+    expect(open()).toEqual([0]);
+  });
+
+  it.each([
+    ['maxConnections', { maxConnections: 3 }],
+    ['maxPerNode', { balancer: new ConnectionLimits(new RoundRobin(), { maxPerNode: 3 }) }],
+  ])('refuses clients beyond %s, until one leaves', async (_, options) => {
+    const { port, back, client, server, errors } = await tunnel(options);
+    for (let i = 0; i < 2; i++) await pass(dial(port), await back.next());
+    expect(await received(dial(port))).toBe(RESET);
+    expect(errors).toMatchObject([{ code: 'overloaded' }]);
+    client.resetAndDestroy();
+    await received(server);
+    await pass(dial(port), await back.next());
+  });
+});
+
+describe('the choice of a server', () => {
+  const sources = Array.from({ length: 20 }, (_, i) => `127.0.${i}.1`);
+  async function picks(options: TcpProxyOptions, host?: string): Promise<string[]> {
+    const { port } = await proxying(options, host);
+    return Promise.all(sources.map((source) => received(dial(port, '127.0.0.1', source))));
+  }
+
+  it('follows the weights', async () => {
+    const servers = (await three(naming)).map((url, i) => ({ url, weight: i + 1 }));
+    const { port, open } = await proxying({ servers });
+    for (let i = 0; i < 12; i++) await received(dial(port));
+    expect(open()).toEqual([2, 4, 6]);
+  });
+
+  it.runIf(process.platform === 'linux' && hasIpv6).each([
+    ['sticky', () => ({ sticky: true })],
+    ['NginxIpHash', () => ({ balancer: new NginxIpHash<Socket>([], { address: (client) => client.remoteAddress }) })],
+  ])('by %s is the same in all proxies, also for mapped addresses', async (_, affinity) => {
+    const servers = await three(naming);
+    const first = await picks({ servers, ...affinity() });
+    expect(new Set(first).size).toBeGreaterThan(1);
+    expect(await picks({ servers, random: () => 0.5, ...affinity() }, '::ffff:127.0.0.1')).toEqual(first);
+  });
+
+  it('leaves out a server that fails its checks', async () => {
+    const servers = [await refusing(), await naming()];
+    const { port, proxy, clock, errors } = await proxying({ servers, checks: { unhealthyThreshold: 1 } });
+    clock.advance(1);
+    await expect.poll(() => errors).toHaveLength(1);
+    expect(await received(dial(port))).toBe(servers[1]);
+    expect(proxy.status()[0]).toMatchObject({ state: 'down', requests: 0 });
+  });
+});
+
+describe.each([
+  [1, 'PROXY UNKNOWN\r\n'],
+  [2, `${SIGNATURE}\x20\0\0\0`],
+] as const)('the PROXY header of version %i', (proxyProtocol, local) => {
+  it.each([['127.0.0.1', '127.0.0.1'], ...(hasIpv6 ? IPV6_LISTENERS : [])])(
+    'of a listener on %s has %s, and precedes the data',
+    async (host, address) => {
+      const back = await listening(address);
+      const { port } = await proxying({ servers: [await refusing(), back.address], proxyProtocol }, host);
+      const client = dial(port, address).end('data');
+      const text = await received(await back.next());
+      const isIpv6 = address === '::1';
+      expect(text).toContain(
+        proxyProtocol === 1 ? `PROXY TCP${isIpv6 ? 6 : 4}` : `${SIGNATURE}\x21${isIpv6 ? '\x21' : '\x11'}`,
+      );
+      expect(parseProxyHeader(Buffer.from(text, 'latin1'))).toEqual({
+        source: { address, port: client.localPort },
+        destination: { address, port },
+        length: text.length - 'data'.length,
+      });
+    },
+  );
+
+  it('is sent by health checks', async () => {
+    const back = await listening();
+    const { clock } = await proxying({ servers: [back.address], proxyProtocol, checks: true });
+    clock.advance(1);
+    expect(await received(await back.next())).toBe(local);
+  });
+
+  it('has no address for a client on a UNIX socket', async () => {
+    const back = await listening();
+    const { proxy } = await proxying({ servers: [back.address], proxyProtocol });
+    const path = join(tmpdir(), `quorate-${randomBytes(8).toString('hex')}`);
+    const front = createServer(proxy).listen(path);
+    onTestFinished(() => void front.close());
+    connect(path).end();
+    expect(await received(await back.next())).toBe(local);
+  });
+});
+
+describe('drain', () => {
+  it('gives the server no new clients, and waits for its connections', async () => {
+    const { proxy, port, back, client, server, clock, errors, open } = await tunnel();
+    const drained = proxy.drain(back.address).then(open);
+    expect(await received(dial(port))).toBe(RESET);
+    expect(errors).toMatchObject([{ code: 'no-server' }]);
+    clock.advance(86_400_000);
+    await pass(client, server);
+    client.end();
+    server.end();
+    expect(await drained).toEqual([0]);
+  });
+
+  it('resets the connections of only that server after timeoutMs', async () => {
+    const servers = await three(naming);
+    const { proxy, port, clock, open } = await proxying({ servers });
+    for (let i = 0; i < 9; i++) await received(dial(port));
+    const drained = proxy.drain(servers[1]!, { timeoutMs: 1000 });
+    clock.advance(999);
+    expect(open()).toEqual([3, 3, 3]);
+    clock.advance(1);
+    await drained;
+    expect(open()).toEqual([3, 0, 3]);
+  });
+
+  it('covers the connections of a server that left the list and came back', async () => {
+    const { proxy, back, client, server, clock } = await tunnel();
+    proxy.setServers([await naming()]);
+    proxy.setServers([back.address]);
+    void proxy.drain(back.address, { timeoutMs: 1000 });
+    await pass(client, server);
+    clock.advance(1000);
+    expect(await received(client)).toBe(RESET);
+  });
+
+  it('resets nothing after resume', async () => {
+    const { proxy, port, back, clock, open } = await tunnel();
+    void proxy.drain(back.address, { timeoutMs: 1000 });
+    proxy.resume(back.address);
+    await pass(dial(port), await back.next());
+    clock.advance(1000);
+    expect(open()).toEqual([2]);
+  });
+});
+
+describe('close', () => {
+  it('refuses new clients, and resets the others after closeTimeoutMs', async () => {
+    const { proxy, port, client, server, clock } = await tunnel({ closeTimeoutMs: 1000 });
+    const closed = proxy.close();
+    expect(await received(dial(port))).toBe(RESET);
+    clock.advance(999);
+    await pass(client, server);
+    clock.advance(1);
+    await closed;
+    expect([await received(client), await received(server)]).toEqual([RESET, RESET]);
+  });
+
+  it('resolves as soon as the last connection ends', async () => {
+    const { proxy, client, open } = await tunnel();
+    const closed = proxy.close().then(open);
+    client.resetAndDestroy();
+    expect(await closed).toEqual([0]);
+  });
+
+  it('follows the signal', async () => {
+    const stop = new AbortController();
+    const { port, errors } = await tunnel({ signal: stop.signal });
+    stop.abort();
+    await received(dial(port));
+    expect(errors).toMatchObject([{ code: 'closed' }]);
+  });
+});
