@@ -47,7 +47,7 @@ export class Channels<Channel extends Port> {
   }
 
   /**
-   * Somebody begins to listen to a channel.
+   * Registers a channel that gets a listener.
    *
    * @throws QuorateError with code `channel-in-use` when somebody listens to that name already, `too-many-channels`
    */

@@ -27,7 +27,7 @@ export function isChannelName(value: unknown): value is string {
   return typeof value === 'string' && value.length <= MAX_CHANNEL_NAME_LENGTH && PRINTABLE.test(value);
 }
 
-/** The channel of any transport of this library: one listener at most, told of peers that were there before it. */
+/** The channel of all transports here. It has at most one listener, which also learns of peers that connected earlier. */
 export class Port implements Channel {
   readonly name: string;
   readonly supports: ChannelSupport;

@@ -109,13 +109,13 @@ export interface Standing {
   readonly transport: TransportStatus;
 }
 
-/** What only the protocol knows of it. */
+/** The part of a {@link Standing} that the protocol provides. */
 export type ProtocolStanding = Pick<
   Standing,
   'isMember' | 'foundersNeeded' | 'isQuorum' | 'voters' | 'silent' | 'behind' | 'clusterProblems'
 >;
 
-/** What keeps a node from its work, and what it notices of the others: that of the whole cluster first. Empty when all is well. */
+/** The problems of this node and of the whole cluster, then those of other members. Empty when all is well. */
 export function findProblems(standing: Standing): MemberProblem[] {
   const { id, members, isMember, diskSilentMs } = standing;
   if (!isMember) return [notAMember(id, members), ...packetProblems(standing)];

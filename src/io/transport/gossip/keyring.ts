@@ -9,7 +9,7 @@ const MAX_KEYS = 8;
 /** The length of an id in bytes. */
 export const KEY_ID_BYTES = 4;
 
-/** What is derived from a secret here proves nothing to a protocol that is given the same secret. */
+/** Separates the keys derived here from those of other protocols with the same secret. */
 const PURPOSE = 'quorate/transport/gossip 1';
 
 /** The public information about a key. */

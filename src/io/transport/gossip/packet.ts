@@ -32,7 +32,7 @@ export function encodePacket(header: PacketHeader, body: Uint8Array): Buffer {
   return bytes;
 }
 
-/** Takes a packet apart; `null` for what is none. Never throws, whatever the bytes are. */
+/** Parses a packet; `null` if it is invalid. Never throws. */
 export function parsePacket(bytes: Buffer): Packet | null {
   const kind = KINDS[bytes[0] ?? KINDS.length];
   const read = readAddressed(bytes, 1, bytes.length);

@@ -7,7 +7,7 @@ import type { Endpoint, Target } from '../udp/target.js';
 
 const NONCE_BYTES = 8;
 
-/** What fills up a question, so that no answer is longer: a forged sender would receive more than was sent otherwise. */
+/** Pads a question to the size of any answer, so that a forged sender address cannot amplify traffic. */
 const FILL_BYTES = 128;
 
 /** The waits before a question is asked again. */

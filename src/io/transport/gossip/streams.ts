@@ -9,7 +9,7 @@ import type { CheckedGossipOptions } from './options.js';
 import { PacketSocket } from './packet-socket.js';
 import type { Packet } from './packet.js';
 
-/** The largest greeting: nobody who has not said who they are gets more memory than this. */
+/** The size limit of a greeting, which bounds the memory that an unidentified peer can occupy. */
 const MAX_GREETING_BYTES = 1024;
 
 /** How long `close` tries to send what is queued, in milliseconds. */
@@ -44,9 +44,9 @@ export class Streams {
   readonly #user: StreamsUser;
   readonly #all = new Set<PacketSocket>();
   readonly #dialed = new Map<NodeId, Dialed>();
-  /** Those that others dialled, by who they say to be: the last one of each. */
+  /** The newest incoming connection of each peer, by the id that it claims. */
   readonly #accepted = new Map<NodeId, PacketSocket>();
-  /** Those that have not said who they are, the oldest first. */
+  /** Connections whose greeting has not arrived, the oldest first. */
   readonly #strangers = new Set<PacketSocket>();
   #acceptedCount = 0;
 

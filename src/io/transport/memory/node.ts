@@ -28,7 +28,7 @@ export interface MemoryNetworkCore {
 /** What a node knows of another one that it was linked with. */
 interface MemoryPeer {
   readonly outbox: Outbox;
-  /** The run of it that listeners were told is up; `null` when they were told that it is down. */
+  /** The instance of the peer that listeners know as connected; `null` if they know it as disconnected. */
   seen: MemoryNode | null;
   sent: number;
   received: number;

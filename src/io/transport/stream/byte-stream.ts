@@ -49,7 +49,7 @@ export interface StreamRefusal {
   readonly detail: string;
 }
 
-/** Who uses a {@link ByteStream}. Nothing is told within a call of the stream's own methods. */
+/** The listener of a {@link ByteStream}. It is never called from within the stream's own methods. */
 export interface ByteStreamListener {
   /** A stream that was dialed can be written to. */
   connected(): void;

@@ -23,7 +23,7 @@ const HEAD_START_MESSAGES = 32;
 /** The first byte of a frame that is no message: the hello, and names of channels. */
 const CONTROL = 0;
 
-/** The bodies of control frames by which sides that know `ping` say that they are alive: names of the channel 0, which is none. */
+/** The bodies of the keep-alive frames of the feature `ping`. They have the form of names for the unused channel 0. */
 const SIGN_OF_LIFE = Uint8Array.of(0);
 const PING = Uint8Array.of(0, 0);
 
@@ -62,9 +62,9 @@ export interface ConnectionLimits {
 export class Connection {
   /** Whom this side dialed; `null` when the other side dialed. */
   readonly dialed: NodeId | null;
-  /** What the other side said of itself; `null` until it is open. */
+  /** The peer's hello; `null` until the connection is open. */
   hello: Hello | null = null;
-  /** What this side has to say, and waits for, until it is open. */
+  /** The handshake, until the connection is open. */
   readonly handshake: Handshake;
   /** Whether it could be written to, also before it was open. */
   wasConnected = false;
@@ -251,7 +251,7 @@ export class Connection {
     return new ConnectionRefusedError(reason, this.remote, detail, cause);
   }
 
-  /** What there is to say when the other side hangs up without having said a word. */
+  /** Explains a connection that the peer closed before it sent any data. */
   #hangUp(): Error | null {
     if (this.ended || this.hello !== null) return null;
     return Object.assign(new Error('the other side hung up before its hello'), { code: 'ECONNRESET' });

@@ -14,7 +14,7 @@ export const PROTOCOL_VERSION = 1;
  */
 export const STREAM_FEATURES: readonly string[] = ['ping', ...FEATURES];
 
-/** The largest frame of a handshake: nobody who has not said who they are gets more memory than this. */
+/** The size limit of a handshake frame, which bounds the memory that an unidentified peer can occupy. */
 export const MAX_HELLO_BYTES = 4096;
 
 /** The longest name of a cluster and the longest incarnation, in characters. */
@@ -39,7 +39,7 @@ export interface Hello {
   readonly maxFrameBytes: number;
   /** Drawn for this connection alone by a speaker that has a secret and asks for a proof; `null` without. */
   readonly nonce: Uint8Array | null;
-  /** What the speaker can do beyond the first version, whose hellos have no such field and ignore it. */
+  /** The sender's features. The first version neither sends nor reads this field. */
   readonly features: readonly string[];
 }
 
@@ -115,7 +115,7 @@ export function findForeigner(mine: Pick<Hello, 'version' | 'cluster'>, theirs: 
   return null;
 }
 
-/** Whether a value from outside is a list of names of features. Those that nobody here knows are no harm. */
+/** Whether an untrusted value is a list of feature names. Unknown names are allowed. */
 export function areFeatures(value: unknown): value is readonly string[] {
   return Array.isArray(value) && value.every(isLabel);
 }

@@ -47,7 +47,7 @@ export class Links implements ConnectionOwner {
   readonly #user: LinksUser;
   readonly #told = new Told();
   readonly #connections = new Set<Connection>();
-  /** Those that others dialed and that were never open, the oldest first. */
+  /** Incoming connections that have not finished their handshake, the oldest first. */
   readonly #strangers = new Set<Connection>();
   /** Those that fell silent. When one peer can be reached again, the network is back, and they are dialed at once. */
   readonly #outOfReach = new Set<Peer>();
@@ -167,7 +167,7 @@ export class Links implements ConnectionOwner {
     this.#noteProblem(connection, problem);
   }
 
-  /** The last thing that went wrong counts, whoever dialed. */
+  /** The latest problem counts, whichever side dialed. */
   #noteProblem({ hello, dialed, handshake }: Connection, problem: PeerProblem | null): void {
     const peer = this.peers.get(hello?.id ?? dialed ?? handshake.believed ?? '');
     if (peer?.connection === null && problem !== null) peer.problem = problem;

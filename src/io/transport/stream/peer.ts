@@ -4,7 +4,7 @@ import type { Connection } from './connection.js';
 import type { Hello } from './hello.js';
 import { SAME_ID } from './problem.js';
 
-/** Of two processes that use one id, each takes the other's place within that time, in milliseconds. */
+/** Two processes with one id replace each other's connection within this many milliseconds. */
 const RIVALRY_MS = 10_000;
 
 /** What the transport knows of one peer: one connection at most, and what is under way to make one. */
@@ -25,7 +25,7 @@ export class Peer {
   attempt: Connection | null = null;
   /** A connection that the peer dialed, and that waits for what becomes of `attempt`. */
   held: { readonly connection: Connection; readonly hello: Hello } | null = null;
-  /** What it could do when it last connected; `null` when it never did. */
+  /** The features that it announced when it last connected; `null` if it never connected. */
   features: readonly string[] | null = null;
   /** What went wrong last while it was not connected. */
   problem: PeerProblem | null = null;

@@ -47,7 +47,7 @@ const SYSTEM_CODES: Readonly<Record<string, PeerProblemReason>> = {
   ENETUNREACH: 'no-answer',
 };
 
-/** What a dial failed of. */
+/** Why a dial failed. */
 export function problemOfDial(error: Error & { readonly code?: string }, address: string): PeerProblem {
   const reason = SYSTEM_CODES[error.code ?? ''] ?? 'unreachable';
   const message = reason === 'not-listening' ? `nothing listens at ${address}` : `${address}: ${reasonOf(error)}`;

@@ -13,7 +13,7 @@ export interface Prover {
   verify(role: Role, transcript: Transcript, proof: Uint8Array): Promise<boolean>;
 }
 
-/** What both sides said of themselves, as the bytes that went over the wire. */
+/** The hellos of both sides, as the bytes that were sent. */
 export interface Transcript {
   readonly dialer: Uint8Array;
   readonly acceptor: Uint8Array;

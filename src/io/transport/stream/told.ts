@@ -1,4 +1,4 @@
-/** How many of those that were refused are remembered: some hundred kilobytes. */
+/** How many refused peers are remembered. They take a few hundred kilobytes. */
 const MAX_REMEMBERED = 1024;
 
 /**
@@ -6,7 +6,7 @@ const MAX_REMEMBERED = 1024;
  * too many it forgets the one that it has remembered for longest.
  */
 export class Told {
-  /** The reasons that are code, never from outside, so that each set is small. */
+  /** The reasons are constants, never a peer's text, so each set is small. */
   readonly #reasons = new Map<string, Set<string>>();
   readonly #limit: number;
 
@@ -22,7 +22,7 @@ export class Told {
     return true;
   }
 
-  /** The other side is connected: what happens to it from now on is news. */
+  /** The peer has connected, so its next problem is reported again. */
   connected(who: string): void {
     this.#reasons.delete(who);
   }

@@ -24,7 +24,7 @@ export function namesIn(certificate: X509Certificate): CertificateNames {
   return { ids: typeof commonName === 'string' ? [commonName] : [], hosts };
 }
 
-/** What the certificate says that the other side of a connection showed, after the handshake of TLS. */
+/** Reads the peer's certificate, after the TLS handshake. */
 export function peerCertificate(socket: TLSSocket): PeerCertificate {
   const certificate = socket.getPeerX509Certificate();
   if (certificate === undefined) return { names: { ids: [], hosts: [] }, problem: 'it has no certificate' };

@@ -4,7 +4,7 @@ import { formatAddress } from '../../../base/core/address.js';
 import type { ByteStream, ByteStreamListener, PeerCertificate } from '../stream/byte-stream.js';
 import { peerCertificate, refusalByTls } from './certificate.js';
 
-/** What all sockets that were dialed without TLS read into, one after the other. */
+/** The read buffer that all outgoing sockets without TLS share. */
 let memory: Uint8Array | undefined;
 
 /** A socket, plain or with TLS, as a {@link ByteStream}. */

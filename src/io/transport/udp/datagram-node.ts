@@ -73,7 +73,7 @@ export abstract class DatagramNode<NodePort extends CodecPort> implements Transp
 
   // For the ports.
 
-  /** None: without lasting connections it notices nobody come or go. */
+  /** Always empty, since there are no lasting connections. */
   connectedPeers(): Iterable<NodeId> {
     return [];
   }
@@ -86,7 +86,7 @@ export abstract class DatagramNode<NodePort extends CodecPort> implements Transp
     return dropped;
   }
 
-  /** The same for all: nobody tells what a peer takes. */
+  /** The local limit, since peers do not announce theirs. */
   maxBytesTo(to: NodeId, port: Port): number | undefined {
     const known = this.isOpen && (this.#peers.get(to)?.endpoint() ?? null) !== null;
     return known ? port.supports.maxBytes : undefined;

@@ -27,7 +27,7 @@ export interface Addressed extends Names {
   readonly body: Uint8Array;
 }
 
-/** What a datagram says besides its body. */
+/** The header of a datagram. */
 export interface Header extends Names {
   /** Whether the last {@link TAG_BYTES} bytes are a tag. */
   readonly tagged: boolean;
@@ -66,7 +66,7 @@ export function encodeDatagram(header: Header, body: Uint8Array): Buffer {
   return header.tagged ? bytes.fill(0, bytes.length - TAG_BYTES) : bytes;
 }
 
-/** Takes a datagram apart, or says why it is none. Never throws, whatever the bytes are. */
+/** Parses a datagram, or returns why it is invalid. Never throws. */
 export function parseDatagram(bytes: Buffer): Datagram | 'version' | 'malformed' {
   if (bytes.length === 0) return 'malformed';
   if (bytes[0] !== DATAGRAM_VERSION) return 'version';

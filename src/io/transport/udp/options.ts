@@ -158,7 +158,7 @@ export function checkUdpOptions(options: UdpTransportOptions): CheckedOptions {
   };
 }
 
-/** What a datagram of that channel holds besides the message, to the receiver with the longest id. */
+/** The overhead of a datagram on this channel, for the longest possible receiver id. */
 export function largestOverhead(cluster: string, from: NodeId, channel: string, tagged: boolean): number {
   return overhead({ cluster, from, to: 'x'.repeat(MAX_NODE_ID_LENGTH), channel, tagged });
 }

@@ -73,7 +73,7 @@ export class UdpNode extends DatagramNode<CodecPort> implements UdpTransport {
     else this.refused.add(refusal);
   }
 
-  /** What is cheap to see comes first, so that a flood costs little. */
+  /** The cheap checks come first, so that a flood costs little. */
   #findRefusal(bytes: Buffer, datagram: Datagram, { port }: RemoteInfo): DatagramRefusal | null {
     const { id, cluster, maxDatagramBytes } = this.#options;
     if (bytes.length > maxDatagramBytes) return 'too-large';

@@ -49,7 +49,7 @@ function failedStream(url: string, error: Error): ByteStream {
 class PlatformStream implements ByteStream {
   readonly remote: string;
   readonly host: string;
-  /** Whom a certificate names is not told to programs: the platform has checked that it fits the URL. */
+  /** The platform does not expose the certificate, but has checked it against the URL. */
   readonly certificate = null;
   readonly #socket: PlatformWebSocket;
   #listener: ByteStreamListener | null = null;
@@ -83,7 +83,7 @@ class PlatformStream implements ByteStream {
     this.#socket.close(1000);
   }
 
-  /** What is left of the WebSocket closes by itself: there is no way to insist. */
+  /** The platform cannot force a WebSocket to close, so it finishes closing by itself. */
   destroy(): void {
     const listener = this.#forget();
     this.#socket.close(1000); // some tell `close` within the call
@@ -115,7 +115,7 @@ class PlatformStream implements ByteStream {
     this.#forget()?.closed(broken, refusal);
   }
 
-  /** From here on nothing is told. */
+  /** The listener gets no calls after this. */
   #forget(): ByteStreamListener | null {
     const listener = this.#listener;
     this.#listener = null;

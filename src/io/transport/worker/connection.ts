@@ -21,7 +21,7 @@ export interface ConnectionOwner {
   opened(connection: PortConnection): void;
   /** A message came. */
   message(connection: PortConnection, channel: string, body: Uint8Array): void;
-  /** It is over; said once, and nothing is said afterwards. `refusal` when one of the sides refused the other one. */
+  /** The connection has ended. Called once, and last. `refusal` is set if one side refused the other. */
   ended(connection: PortConnection, refusal: ConnectionRefusedError | null): void;
 }
 
@@ -41,7 +41,7 @@ export class PortConnection {
   /** The sizes of the packets with messages that the other side has not taken out yet, in order. */
   readonly #underWay: number[] = [];
   #underWayBytes = 0;
-  /** Packets taken out here of which the other side was not told. At most as many as it may have under way. */
+  /** Received packets that are not acknowledged yet. At most as many as the peer may have in flight. */
   #taken = 0;
   #flushScheduled = false;
 

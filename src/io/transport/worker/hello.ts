@@ -23,7 +23,7 @@ export interface Hello {
   readonly maxMessageBytes: number;
   /** Whether the speaker has heard the other one's hello. */
   readonly answer: boolean;
-  /** What the speaker can do beyond the first version, whose hellos have no such field and ignore it. */
+  /** The sender's features. The first version neither sends nor reads this field. */
   readonly features: readonly string[];
 }
 

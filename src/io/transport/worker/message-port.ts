@@ -28,7 +28,7 @@ export interface MessagePortLike {
 /** Hears what comes out of a port. */
 export interface PortEvents {
   readonly message: (data: unknown) => void;
-  /** What came could not be read at this end. */
+  /** A message arrived, but could not be deserialized. */
   readonly unreadable: () => void;
   /** The other end is gone. */
   readonly gone: () => void;

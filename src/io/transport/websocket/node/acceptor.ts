@@ -17,7 +17,7 @@ import { WsStream } from './ws-stream.js';
 /** The first byte of a handshake of TLS. */
 const TLS_HANDSHAKE = 0x16;
 
-/** What is said to those that are refused before there is a WebSocket. */
+/** The answers to requests that are refused before the upgrade. */
 const NOT_FOUND = 'HTTP/1.1 404 Not Found\r\nConnection: close\r\n\r\n';
 const FORBIDDEN = 'HTTP/1.1 403 Forbidden\r\nConnection: close\r\n\r\n';
 const BAD_REQUEST = 'HTTP/1.1 400 Bad Request\r\nConnection: close\r\n\r\n';
@@ -150,7 +150,7 @@ function hasBody({ headers }: IncomingMessage): boolean {
   return headers['transfer-encoding'] !== undefined || (headers['content-length'] ?? '0') !== '0';
 }
 
-/** Why somebody is refused who speaks no HTTP. */
+/** The reason for refusing a client that does not speak HTTP. */
 function refusalOf(error: NodeJS.ErrnoException & { readonly rawPacket?: Buffer }): StreamRefusal {
   if (error.rawPacket?.[0] === TLS_HANDSHAKE) {
     const detail = 'it speaks TLS, and this node does not: dial ws://, or give this node the option tls';
