@@ -239,7 +239,9 @@ class Served implements RequestContext {
 /** Tells the requester that there was an answer. Clients know by `reason` whether it makes sense to ask again. */
 export function unsent(reason: DropReason, run: number, id: number): ErrorEnvelope {
   const why =
-    reason === 'too-large' ? 'it is too large for a message' : 'the send queue is full, or the answer is too large';
+    reason === 'too-large'
+      ? 'it is too large for a message (maxFrameBytes or maxMessageBytes of the transport)'
+      : 'the send queue is full, or the answer is too large';
   const message = `the request was served, but its answer was not sent: ${why}`;
   return { type: 'error', run, id, code: 'reply-dropped', message, outcome: 'unknown', details: { reason } };
 }

@@ -53,6 +53,8 @@ export interface CausalBroadcastEvents {
 export class CausalBroadcast extends Emitter<CausalBroadcastEvents> {
   readonly #driver: ChannelDriver<BroadcastMessage, BroadcastCommand, BroadcastOutput, never, BroadcastState>;
   readonly #report: Report;
+  /** The number of the last own value that was reported as too large. */
+  #lastTooLarge = 0;
 
   /**
    * @throws InvalidOptionError
@@ -76,6 +78,10 @@ export class CausalBroadcast extends Emitter<CausalBroadcastEvents> {
       parse: parseMessage,
       store: async () => {}, // it writes nothing
       deliver: (output) => this.#deliver(output),
+      dropped: (to, message, reason) => {
+        if (reason === 'too-large' && message.type === 'value' && message.sender === transport.id)
+          this.#tooLarge(to, message.number);
+      },
       ended: () => {},
       failed: () => this.#fail(onErrorIn(options)),
     });
@@ -84,7 +90,7 @@ export class CausalBroadcast extends Emitter<CausalBroadcastEvents> {
 
   /**
    * Sends a value to all other members. The transport's codec must be able to encode the value. Do not change the value
-   * afterwards. Returns at once.
+   * afterwards. Returns at once. A value that does not fit into a message is lost, and reported as `too-large`.
    *
    * @throws ClosedError once closed
    */
@@ -125,6 +131,13 @@ export class CausalBroadcast extends Emitter<CausalBroadcastEvents> {
       else if (output.type === 'resumed') this.emit('resumed', sender);
       else if (!this.emit('lost', sender, output.count)) this.#report(lostError(sender, output.count));
     });
+  }
+
+  #tooLarge(to: NodeId, number: number): void {
+    if (number <= this.#lastTooLarge) return;
+    this.#lastTooLarge = number;
+    const remedy = 'send smaller values, or raise maxFrameBytes or maxMessageBytes of the transport';
+    this.#report(new QuorateError('too-large', `a value does not fit into a message to ${to}; ${remedy}`));
   }
 
   #fail(onError: ReportOptions['onError']): void {

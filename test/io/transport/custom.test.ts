@@ -1,6 +1,8 @@
 import { describe, expect, it, vi } from 'vitest';
 import type { NodeId } from '../../../src/entries/core.js';
-import { counter, defineState } from '../../../src/entries/state.js';
+import { RegisterNode } from '../../../src/entries/paxos.js';
+import { counter, defineState, map } from '../../../src/entries/state.js';
+import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import { transportCases } from '../../../src/entries/testing.js';
 import {
   createTransport,
@@ -8,10 +10,14 @@ import {
   type CustomTransportOptions,
 } from '../../../src/entries/transport/custom.js';
 import { encodePacket } from '../../../src/io/transport/custom/packet.js';
+import { CausalBroadcast } from '../../../src/replication/broadcast/causal-broadcast.js';
 import { ids, StateCluster } from '../../replication/state/cluster.js';
 
 /** Opens transports whose packets arrive at once. */
-function network(hasAddresses: boolean): (id: NodeId) => CustomTransport {
+function network(
+  hasAddresses: boolean,
+  options: Partial<CustomTransportOptions> = {},
+): (id: NodeId) => CustomTransport {
   const nodes = new Map<string, CustomTransport>();
   return (id) => {
     const transport = createTransport({
@@ -19,6 +25,7 @@ function network(hasAddresses: boolean): (id: NodeId) => CustomTransport {
       ...(hasAddresses && { address: `at ${id}` }),
       send: (packet, to) => nodes.get(hasAddresses ? to.address : to.id)!.receive(packet),
       maxQueuedBytes: 1 << 22,
+      ...options,
     });
     nodes.set(transport.status().address ?? id, transport);
     return transport;
@@ -42,6 +49,38 @@ describe('a transport of a function that sends packets', () => {
     const sums = [];
     for (const replica of cluster.replicas.values()) sums.push(await cluster.settled(replica.state.add()));
     expect(sums).toEqual([1, 2, 3]);
+  });
+});
+
+describe('a small maxMessageBytes', () => {
+  it('is enough for a state with many calls at once, and with updates that are larger', async () => {
+    const state = defineState(
+      { texts: map<string>() },
+      { put: ({ texts }, key: string, text: string) => void texts.set(key, text.repeat(10)) },
+    );
+    const cluster = new StateCluster<typeof state>();
+    const open = network(false, { maxMessageBytes: 7000 });
+    for (const id of ids) await cluster.open(id, state, {}, open(id));
+    for (const replica of cluster.replicas.values()) {
+      const calls = Array.from({ length: 20 }, (_, i) => replica.state.put(`key ${i}`, 'x'.repeat(1000)));
+      expect(await cluster.settled(Promise.all(calls))).toHaveLength(20);
+    }
+  });
+
+  it('lowers the default sizes of registers, but no given one', async () => {
+    const transport = network(false, { maxMessageBytes: 30_000 })('a');
+    const options = { transport, journal: new MemoryJournal(), members: { a: null }, changes: {} };
+    await expect(RegisterNode.open({ ...options, maxValueBytes: 30_000 })).rejects.toThrow('maxValueBytes');
+    await (await RegisterNode.open(options)).close();
+  });
+
+  it('makes a broadcast report each value that does not fit, once', async () => {
+    const onError = vi.fn();
+    const transport = createTransport({ id: 'a', send() {}, maxMessageBytes: 1000 });
+    const broadcast = new CausalBroadcast({ transport, members: ids, onError });
+    for (const length of [2000, 10, 3000]) broadcast.send('x'.repeat(length));
+    await broadcast.close();
+    expect(onError.mock.calls.map(([{ code }]) => code)).toEqual(['too-large', 'too-large']);
   });
 });
 

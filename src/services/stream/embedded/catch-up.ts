@@ -46,6 +46,8 @@ export interface Sources {
   readonly random: () => number;
   readonly signal: AbortSignal;
   readonly report: Report;
+  /** How many bytes fit into an answer of this member. Default: any number. */
+  readonly maxBytesFrom?: (member: NodeId) => number;
   readonly others: () => readonly NodeId[];
   readonly ask: (member: NodeId, request: PieceRequest) => Promise<unknown>;
 }
@@ -100,7 +102,12 @@ export async function fillGap(disk: Disk, index: number, first: Gap, sources: So
     // A new member knows only the leader, whose copy may be damaged.
     const relay = round % 2 === 0 ? round / 2 : 0;
     for (const member of sources.others()) {
-      if (await download(disk, gap, (piece) => sources.ask(member, { ...piece, index, relay }).catch(() => undefined)))
+      const pieceBytes = Math.min(PIECE_BYTES, sources.maxBytesFrom?.(member) ?? Infinity);
+      if (
+        await download(disk, gap, pieceBytes, (piece) =>
+          sources.ask(member, { ...piece, index, relay }).catch(() => undefined),
+        )
+      )
         return;
       gap = { ...gap, have: await checkedUpTo(gap) };
       if (gap.have === gap.to) return;
@@ -116,10 +123,11 @@ export async function fillGap(disk: Disk, index: number, first: Gap, sources: So
 async function download(
   disk: Disk,
   { name, from, to, have }: Gap,
+  pieceBytes: number,
   ask: (piece: Omit<PieceRequest, 'index' | 'relay'>) => Promise<unknown>,
 ): Promise<boolean> {
   for (let position = have - from; position < to - from;) {
-    const length = Math.min(PIECE_BYTES, to - from - position);
+    const length = Math.min(pieceBytes, to - from - position);
     const piece = await ask({ name, position, length });
     if (piece === null) return disk.truncate(name, to - from).then(() => true);
     if (!isBytes(piece) || piece.length !== length) break;

@@ -2,6 +2,7 @@ import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
 import { reporter } from '../../../base/core/report.js';
 import { checkClock, systemRandom } from '../../../base/core/system.js';
+import { maxPayloadBytes } from '../../../io/driver/group.js';
 import { ChannelRequests } from '../../../io/requests/request.js';
 import { NotLeaderError } from '../../../replication/log/log-errors.js';
 import { onNodeFailure } from '../../../replication/log/node-failure.js';
@@ -195,7 +196,8 @@ class Records {
     const { random = systemRandom } = this.#options;
     const clock = checkClock(parts.clock);
     const report = reporter({ ...pickOptions(parts, 'onError log'), clock }, 'the files of the streams need attention');
-    const requests = new ChannelRequests(transport.channel(`${group}/files`), pickOptions(parts, 'clock onError log'));
+    const channel = transport.channel(`${group}/files`);
+    const requests = new ChannelRequests(channel, pickOptions(parts, 'clock onError log'));
     const machine = new StreamsMachine(store, this.#files, {
       ...{ clock, random, report },
       // Followers first, so that the leader is spared. A new member knows only the leader until it has the files.
@@ -204,6 +206,7 @@ class Records {
         const followers = Object.keys(addresses).filter((member) => member !== id && member !== leader);
         return leader === null || leader === id ? followers : [...followers, leader];
       },
+      maxBytesFrom: (member) => maxPayloadBytes(channel, [member]),
       ask: (member, request) => requests.request(member, request),
     });
     this.#opened.push(machine, requests);

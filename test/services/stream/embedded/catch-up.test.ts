@@ -90,3 +90,12 @@ describe('a request for a piece', () => {
     },
   );
 });
+
+it('asks for pieces that fit into a message', async () => {
+  const lengths: number[] = [];
+  const disk = { write: (_name: string, _position: number, { length }: Uint8Array) => lengths.push(length) };
+  const gap = { ...segmentOf(250, () => 1250), have: 1000 };
+  const ask = async (_member: string, { length }: { length: number }) => new Uint8Array(length);
+  await fillGap(disk as never, 7, gap as never, { others: () => ['a'], maxBytesFrom: () => 100, ask } as never);
+  expect(lengths).toEqual([100, 100, 50]);
+});
