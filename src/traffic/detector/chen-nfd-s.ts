@@ -1,6 +1,7 @@
 import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { Detector, evenly, Slot } from './detector.js';
 import { checkDuration, type Configured } from './durations.js';
+import { checkSameClock } from './times.js';
 
 /** Options of {@link ChenNfdS}. */
 export interface ChenNfdSOptions {
@@ -52,12 +53,17 @@ export class ChenNfdS extends Detector {
   }
 
   suspicion(now: number): number {
-    return evenly(now, this.deadline(), this.intervalMs + this.shiftMs);
+    return evenly(this.readNow(now), this.deadline(), this.intervalMs + this.shiftMs);
   }
 
   override deadline(): number {
     const freshness = this.firstSentAt + (this.at(Slot.Highest) + 1) * this.intervalMs + this.shiftMs;
     return this.at(Slot.Arrival) > -Infinity ? freshness : Math.max(freshness, this.due());
+  }
+
+  /** @internal */
+  protected override learn(at: number, sequence: number): void {
+    checkSameClock(at, this.firstSentAt + sequence * this.intervalMs);
   }
 
   /** @internal */

@@ -1,8 +1,12 @@
 import { InvalidOptionError } from '../../base/core/errors.js';
+import { warnOnce } from '../../base/core/report.js';
 import type { FailureDetector } from './failure-detector.js';
+import { checkSameClock, CLOCKS_APART_MS, readTime } from './times.js';
 
 /** 64 KiB of numbers. */
 const MOST_SHARED = 8192;
+/** How many slots at the start of a state hold times. */
+const TIMES = 2;
 let memory = /* @__PURE__ */ new Float64Array(0);
 let used = 0;
 
@@ -67,8 +71,11 @@ export abstract class Detector implements FailureDetector {
   /** A new heartbeat arrives; the slots still tell of the one before. @internal */
   protected learn(_at: number, _sequence: number): void {}
 
-  heartbeat(at: number, sequence: number = this.at(Slot.Highest) + 1): void {
+  heartbeat(at: number, sequence?: number): void {
     const { memory, start } = this;
+    sequence ??= memory[start + Slot.Highest]! + 1;
+    if (typeof sequence !== 'number' && isNaN(sequence))
+      warnOnce('sequence', 'invalid-option', () => 'a heartbeat is ignored, since its sequence is not a number');
     if (!(sequence > memory[start + Slot.Highest]! && sequence < Infinity)) return;
     checkTime(at, memory[start + Slot.From]!);
     this.learn(at, sequence);
@@ -84,7 +91,17 @@ export abstract class Detector implements FailureDetector {
   }
 
   isSuspect(now: number): boolean {
-    return now >= this.deadline();
+    return this.readNow(now) >= this.deadline();
+  }
+
+  /** Checks the time of a query, which may be a little before the last heartbeat. @internal */
+  protected readNow(now: number): number {
+    const ms = readTime('now', now);
+    const from = this.at(Slot.From);
+    if (from - ms > CLOCKS_APART_MS)
+      throw new InvalidOptionError('now', now, `on the clock of the last heartbeat, ${from}`);
+    checkSameClock(ms, from);
+    return ms;
   }
 
   /** When the process will be suspected unless a heartbeat arrives first; `Infinity` while none is expected. */
@@ -97,14 +114,18 @@ export abstract class Detector implements FailureDetector {
   }
 
   restore(state: readonly number[]): void {
-    if (state.length !== this.length) throw new InvalidOptionError('state', state, `${this.length} numbers`);
-    this.memory.set(state, this.start);
+    // JSON writes -Infinity as null.
+    const numbers = Array.from(state ?? [], (value, slot) => value ?? (slot < TIMES ? -Infinity : NaN));
+    if (numbers.length !== this.length || numbers.some(isNaN))
+      throw new InvalidOptionError('state', state, `${this.length} numbers`);
+    this.memory.set(numbers, this.start);
   }
 }
 
 /** @throws InvalidOptionError for a time before the last one, and for what is none */
 function checkTime(at: number, last: number): void {
   if (!(at >= last && at < Infinity)) throw new InvalidOptionError('at', at, `a finite time, ${last} or later`);
+  checkSameClock(readTime('at', at), last);
 }
 
 /** A suspicion that begins to grow so many milliseconds before the deadline, and is 1 when that is reached. */

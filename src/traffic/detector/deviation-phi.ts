@@ -28,6 +28,8 @@ abstract class DeviationPhi extends PhiAccrual {
   protected readonly pause: number;
   /** @internal */
   protected readonly minDeviation: number;
+  /** @internal */
+  protected readonly maxOutliers = 3;
 
   constructor(options: DeviationPhiOptions) {
     super(options, 1);
@@ -35,25 +37,24 @@ abstract class DeviationPhi extends PhiAccrual {
     this.minDeviation = checkDuration('minStandardDeviationMs', minStandardDeviationMs);
     this.pause = checkNumber('acceptablePauseMs', acceptablePauseMs, { min: 0, integer: false });
     // Where phi reaches the threshold, by halving: to the last bit, and for any estimator.
-    let [low, high] = [-64, 64];
+    let low = -64;
+    let high = 64;
     for (let halvings = 0; halvings < 64; halvings++) {
       const middle = (low + high) / 2;
       if (this.phiAt(middle) < this.threshold) low = middle;
       else high = middle;
     }
     this.put(Window.Own, high);
-    // Two that have a standard deviation, as in Akka.
-    checkDuration('intervalMs', intervalMs);
-    this.add(0.75 * intervalMs);
-    this.add(1.25 * intervalMs);
+    this.assume(checkDuration('intervalMs', intervalMs));
   }
 
   /** The phi of a silence that is so many standard deviations longer than the mean interval: grows without end. @internal */
   protected abstract phiAt(deviations: number): number;
 
-  /** Not one that ends a suspicion: as in Akka. @internal */
-  protected counts(_interval: number, now: number): boolean {
-    return !this.isSuspect(now);
+  /** Two samples, so that there is a standard deviation, as in Akka. @internal */
+  protected assume(interval: number): void {
+    this.add(0.75 * interval);
+    this.add(1.25 * interval);
   }
 
   /** @internal */
@@ -79,8 +80,8 @@ abstract class DeviationPhi extends PhiAccrual {
  * 5.61.
  *
  * Use it for regular heartbeats on networks whose delays change slowly; for very irregular ones, use
- * {@link ExponentialPhi}. It does not record an interval that was long enough to cause a suspicion. So if intervals
- * become permanently much longer, the process is suspected again and again.
+ * {@link ExponentialPhi}. It does not record an interval that was long enough to cause a suspicion. After four such
+ * intervals in a row, it learns the new interval.
  *
  * O(1) per call; it stores a window of recent intervals.
  */
@@ -104,8 +105,8 @@ export class LogisticPhi extends DeviationPhi {
  * acceptable pause nor a minimum deviation; set `acceptablePauseMs: 0` to drop the pause.
  *
  * Use it for regular heartbeats on networks whose delays change slowly; for very irregular ones, use
- * {@link ExponentialPhi}. It does not record an interval that was long enough to cause a suspicion. So if intervals
- * become permanently much longer, the process is suspected again and again.
+ * {@link ExponentialPhi}. It does not record an interval that was long enough to cause a suspicion. After four such
+ * intervals in a row, it learns the new interval.
  *
  * O(1) per call; it stores a window of recent intervals.
  */

@@ -1,6 +1,12 @@
+import { warnOnce } from '../../base/core/report.js';
 import { evenly, Slot } from './detector.js';
 import { checkDuration } from './durations.js';
 import { WindowedDetector } from './windowed-detector.js';
+
+/** A heartbeat is off schedule if it misses its expected arrival by more than this, and by more than an interval. */
+const OFF_SCHEDULE_MS = 1000;
+/** So many in a row are rarely the network's fault. */
+const MAX_OFF_SCHEDULE = 20;
 
 /** Options shared by the detectors that predict each heartbeat's arrival. */
 export interface ExpectedArrivalOptions {
@@ -16,6 +22,8 @@ export interface ExpectedArrivalOptions {
 export abstract class ExpectedArrival extends WindowedDetector {
   /** @internal */
   protected readonly intervalMs: number;
+  /** How many heartbeats in a row were off schedule. Only the warning depends on it. @internal */
+  protected offSchedule = 0;
 
   /** Samples are arrivals, less an interval for each number. */
   constructor(options: ExpectedArrivalOptions, windowSize: number, own: number) {
@@ -41,11 +49,14 @@ export abstract class ExpectedArrival extends WindowedDetector {
   }
 
   suspicion(now: number): number {
-    return evenly(now, this.deadline(), this.intervalMs + this.margin());
+    return evenly(this.readNow(now), this.deadline(), this.intervalMs + this.margin());
   }
 
   /** @internal */
   protected override learn(at: number, sequence: number): void {
+    const error = Math.abs(at - this.expected(sequence));
+    this.offSchedule = error > Math.max(this.intervalMs, OFF_SCHEDULE_MS) ? this.offSchedule + 1 : 0;
+    if (this.offSchedule === MAX_OFF_SCHEDULE) warnOfSchedule(this.intervalMs);
     this.add(at - sequence * this.intervalMs);
   }
 
@@ -57,4 +68,9 @@ export abstract class ExpectedArrival extends WindowedDetector {
     const awaited = this.at(Slot.From) + this.intervalMs;
     return (next > awaited ? next : awaited) + this.margin();
   }
+}
+
+function warnOfSchedule(intervalMs: number): void {
+  const remedy = "set intervalMs to the sender's interval and pass sequence numbers, or use LogisticPhi";
+  warnOnce('schedule', 'invalid-option', () => `heartbeats do not arrive every ${intervalMs} ms; ${remedy}`);
 }

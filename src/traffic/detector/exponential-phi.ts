@@ -8,7 +8,8 @@ export interface ExponentialPhiOptions extends PhiAccrualOptions {
   /**
    * The longest interval that is recorded, in milliseconds, so that an outage does not slow down later detection.
    *
-   * @defaultValue twice `intervalMs`, as Cassandra documents it
+   * @defaultValue twice `intervalMs`, as Cassandra documents it. Unless you set it, the detector learns a slower
+   * sender's interval after eight longer intervals in a row
    */
   readonly maxIntervalMs?: number;
 }
@@ -18,14 +19,17 @@ export interface ExponentialPhiOptions extends PhiAccrualOptions {
  * divided by 2.30. Cassandra's own figure omits the division by 2.30, but the thresholds are the same.
  *
  * It does not assume regular heartbeats, so it is slow: phi reaches 8 after 18.4 mean intervals. Use it for heartbeats
- * that arrive at random, as with gossip; for regular ones, use {@link LogisticPhi}. It ignores intervals longer than
- * `maxIntervalMs`, even if most are that long.
+ * that arrive at random, as with gossip; for regular ones, use {@link LogisticPhi}.
  *
  * O(1) per call; it stores a window of recent intervals.
  */
 export class ExponentialPhi extends PhiAccrual {
   /** @internal */
   protected readonly maxInterval: number;
+  /** Whether the user has set `maxIntervalMs`, which then always holds. @internal */
+  protected readonly isLimited: boolean;
+  /** Of random intervals, one in seven is an outlier. Eight in a row have a chance of 1e-7. @internal */
+  protected readonly maxOutliers = 7;
 
   /** @throws InvalidOptionError */
   constructor(options: ExponentialPhiOptions = {}) {
@@ -33,12 +37,24 @@ export class ExponentialPhi extends PhiAccrual {
     super(options, 0);
     const { intervalMs = 1000, maxIntervalMs = 2 * intervalMs } = options;
     this.maxInterval = checkDuration('maxIntervalMs', maxIntervalMs);
-    this.add(2 * checkDuration('intervalMs', intervalMs)); // as in Cassandra
+    this.isLimited = options.maxIntervalMs !== undefined;
+    this.assume(2 * checkDuration('intervalMs', intervalMs)); // as in Cassandra
   }
 
   /** @internal */
-  protected counts(interval: number): boolean {
-    return interval <= this.maxInterval;
+  protected assume(interval: number): void {
+    this.add(interval);
+  }
+
+  /** @internal */
+  protected override longest(): number {
+    const hasRelearned = !this.isLimited && this.mean() > this.maxInterval;
+    return hasRelearned ? super.longest() : this.maxInterval;
+  }
+
+  /** @internal */
+  protected override relearn(interval: number): void {
+    if (!this.isLimited) super.relearn(interval);
   }
 
   /** @internal */

@@ -27,7 +27,11 @@ export interface FailureDetector {
   expectFrom(at: number): void;
   /** How strongly the process is suspected: 0 or more, on the same detector-specific scale as `threshold`. */
   suspicion(now: number): number;
-  /** Whether the process is suspected, which is the case from `deadline()` on. */
+  /**
+   * Whether the process is suspected, which is the case from `deadline()` on.
+   *
+   * @throws InvalidOptionError if `now` is not a time, or is decades before the last heartbeat
+   */
   isSuspect(now: number): boolean;
   /**
    * When the process will be suspected unless a heartbeat arrives first. `Infinity` until the first `heartbeat` or
@@ -36,6 +40,6 @@ export interface FailureDetector {
   deadline(): number;
   /** Returns the state as plain numbers, which a detector of the same kind and options can restore. O(window). */
   state(): readonly number[];
-  /** Restores a {@link FailureDetector.state}. @throws InvalidOptionError if the state has the wrong length */
+  /** Restores a {@link FailureDetector.state}, also from parsed JSON. @throws InvalidOptionError for another shape */
   restore(state: readonly number[]): void;
 }

@@ -37,7 +37,7 @@ export class FixedTimeout extends Detector {
   }
 
   suspicion(now: number): number {
-    return evenly(now, this.deadline(), this.timeoutMs);
+    return evenly(this.readNow(now), this.deadline(), this.timeoutMs);
   }
 
   /** @internal */

@@ -43,8 +43,9 @@ export class MissedChecks extends Detector {
   }
 
   suspicion(now: number): number {
+    const check = lastCheck(this.readNow(now), this.intervalMs);
     const from = this.at(Slot.From);
-    return from === -Infinity ? 0 : Math.max(0, lastCheck(now, this.intervalMs) - lastCheck(from, this.intervalMs) - 1);
+    return from === -Infinity ? 0 : Math.max(0, check - lastCheck(from, this.intervalMs) - 1);
   }
 
   /** @internal */

@@ -24,28 +24,67 @@ export interface PhiAccrualOptions {
 /**
  * The base of phi accrual detectors (Hayashibara, Defago, Yared & Katayama 2004, "The phi Accrual Failure Detector").
  * Phi is -log10 of the probability that the next heartbeat arrives later than now, estimated from recent intervals.
+ *
+ * An interval that is far too long is an outlier, and is not recorded: an outage must not slow down later detection.
+ * Several outliers in a row show that the sender is slower than assumed, so the estimate starts again.
  */
 export abstract class PhiAccrual extends WindowedDetector {
   readonly threshold: number;
+  /** How many outliers in a row are ignored. @internal */
+  protected abstract readonly maxOutliers: number;
+  /** How many outliers came in a row, up to `maxOutliers`. @internal */
+  protected outliers = 0;
 
   constructor(options: PhiAccrualOptions, own: number) {
     super(options.windowSize ?? 1000, own);
     this.threshold = checkNumber('threshold', options.threshold ?? 8, { min: 0.001, max: 300, integer: false });
   }
 
-  /** Whether an interval that ends now is remembered. @internal */
-  protected abstract counts(interval: number, now: number): boolean;
+  /** Fills the empty window with a guess of the interval. @internal */
+  protected abstract assume(interval: number): void;
+  /** The longest interval that is recorded: by default, the silence that causes a suspicion. @internal */
+  protected longest(): number {
+    return this.due() - this.at(Slot.From);
+  }
   /** The phi after so much silence, in milliseconds. @internal */
   protected abstract phi(silence: number): number;
 
   /** @internal */
   protected override learn(at: number): void {
     const interval = at - this.at(Slot.Arrival);
-    if (interval < Infinity && this.counts(interval, at)) this.add(interval);
+    const longest = this.longest();
+    if (interval === Infinity) {
+      this.outliers = 0;
+    } else if (interval <= longest) {
+      this.outliers = 0;
+      this.add(interval);
+    } else if (this.outliers < this.maxOutliers) {
+      this.outliers++;
+    } else {
+      this.relearn(Math.min(interval, 2 * Math.max(longest, this.mean()))); // in steps, since this one may be an outage
+    }
+  }
+
+  /** Starts the estimate again. @internal */
+  protected relearn(interval: number): void {
+    this.clear();
+    this.assume(interval);
   }
 
   suspicion(now: number): number {
-    const silence = now - this.at(Slot.From);
+    const silence = this.readNow(now) - this.at(Slot.From);
     return silence < Infinity ? this.phi(silence) : 0;
+  }
+
+  override state(): readonly number[] {
+    // The released format has no slot for the count. It is added to the arrival, which otherwise repeats `From`.
+    return super.state().with(Slot.Arrival, this.at(Slot.Arrival) + this.outliers);
+  }
+
+  override restore(state: readonly number[]): void {
+    super.restore(state);
+    if (this.at(Slot.Arrival) === -Infinity) return;
+    this.outliers = Math.round(this.at(Slot.Arrival) - this.at(Slot.From));
+    this.put(Slot.Arrival, this.at(Slot.From));
   }
 }

@@ -57,6 +57,11 @@ export abstract class WindowedDetector extends Detector {
     if (place + 1 === size) this.completeLap();
   }
 
+  /** Drops all samples. @internal */
+  protected clear(): void {
+    this.memory.fill(0, this.start + Window.Count, this.start + Window.Own);
+  }
+
   /** Takes over the sums of the lap, with their mean as the shift. @internal */
   protected completeLap(): void {
     const sum = this.at(Window.LapSum);

@@ -3,6 +3,20 @@ import type { Mutant } from '../../mutants.js';
 /** Bugs that implementations of failure detectors have had, or might. Each must be found by its suite. */
 export const detectorMutants: readonly Mutant[] = [
   {
+    name: 'an outage becomes the new interval',
+    suite: 'test/traffic/detector/learning.test.ts',
+    file: 'traffic/detector/phi-accrual.ts',
+    find: 'Math.min(interval, 2 * Math.max(longest, this.mean()))',
+    replace: 'interval',
+  },
+  {
+    name: 'phi never learns a slower interval',
+    suite: 'test/traffic/detector/learning.test.ts',
+    file: 'traffic/detector/phi-accrual.ts',
+    find: 'this.outliers++;',
+    replace: '',
+  },
+  {
     name: 'a window never forgets what left it',
     suite: 'test/traffic/detector/twins.test.ts',
     file: 'traffic/detector/windowed-detector.ts',

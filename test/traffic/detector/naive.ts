@@ -90,17 +90,25 @@ export interface PhiTwin {
   readonly windowSize: number;
   /** After how long a silence phi is at the threshold, from what is remembered. */
   limit(intervals: readonly number[]): number;
-  counts(interval: number, suspect: boolean): boolean;
+  /** The longest interval that is recorded. */
+  longest(intervals: readonly number[], limit: number): number;
+  /** How many longer ones in a row start the estimate again. */
+  readonly relearnsAfter: number;
 }
 
 export function phi(events: readonly Event[], twin: PhiTwin): number {
-  const intervals = [...twin.assumed];
+  let intervals = [...twin.assumed];
+  let outliers = 0;
   const last = (): readonly number[] => intervals.slice(-twin.windowSize);
   let [from, highest, arrived] = [-Infinity, -1, false];
   for (const { type, at, sequence } of events) {
     if (type === 'heartbeat' && sequence <= highest) continue;
-    const suspect = at >= from + twin.limit(last());
-    if (type === 'heartbeat' && arrived && twin.counts(at - from, suspect)) intervals.push(at - from);
+    const longest = twin.longest(last(), twin.limit(last()));
+    const isInterval = type === 'heartbeat' && arrived;
+    outliers = isInterval && at - from > longest ? outliers + 1 : 0;
+    if (isInterval && outliers === 0) intervals.push(at - from);
+    if (outliers >= twin.relearnsAfter)
+      intervals = twin.assumed.map((ms) => (ms / mean(twin.assumed)) * Math.min(at - from, 2 * longest));
     if (type === 'heartbeat') highest = sequence;
     arrived = type === 'heartbeat';
     from = at;

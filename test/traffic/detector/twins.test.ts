@@ -16,7 +16,8 @@ const deviationPhi = (root: number) => (events: readonly Event[]) =>
     assumed: [75, 125],
     windowSize: 6,
     limit: (intervals) => mean(intervals) + root * Math.max(deviation(intervals), 10),
-    counts: (_, suspect) => !suspect,
+    longest: (_, limit) => limit,
+    relearnsAfter: 4,
   });
 
 /** The deadlines of the detectors of `all-detectors.ts`, from the whole history. */
@@ -34,7 +35,8 @@ const twins: Readonly<Record<string, (events: readonly Event[]) => number>> = {
       assumed: [200],
       windowSize: 6,
       limit: (intervals) => 3 * Math.log(10) * mean(intervals),
-      counts: (interval) => interval <= 200,
+      longest: (intervals, limit) => (mean(intervals) > 200 ? limit : 200),
+      relearnsAfter: 8,
     }),
 };
 

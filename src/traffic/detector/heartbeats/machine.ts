@@ -1,12 +1,13 @@
 import { NOTHING, type Decision, type Effects, type Input, type Machine } from '../../../base/core/machine.js';
 import type { NodeId } from '../../../base/core/node-id.js';
+import { readTime } from '../times.js';
 import type { HeartbeatCommand, HeartbeatOutput } from './commands.js';
 import type { HeartbeatMessage } from './messages.js';
 import { Monitor } from './monitor.js';
 import { resolveOptions, type HeartbeatOptions, type ResolvedHeartbeatOptions } from './options.js';
 import { statusOf, type HeartbeatPeer } from './peer.js';
 import { Sender } from './sender.js';
-import type { HeartbeatCounters, HeartbeatState } from './state.js';
+import { withInfinities, type HeartbeatCounters, type HeartbeatState } from './state.js';
 
 /**
  * A state machine that sends heartbeats to peers and watches theirs. The host decides which peers to send to and which
@@ -39,6 +40,7 @@ export class HeartbeatMachine implements Machine<
   /** @throws InvalidOptionError */
   constructor(options: HeartbeatOptions, state: HeartbeatState) {
     this.#options = resolveOptions(options);
+    state = withInfinities(state);
     const tell = (output: HeartbeatOutput): void => void this.#outputs.push({ output, after: 0 });
     const counters = (this.#counters = { ...state.counters });
     this.#sender = new Sender(this.#options, { ...state, counters }, tell);
@@ -52,6 +54,7 @@ export class HeartbeatMachine implements Machine<
   }
 
   step(input: Input<HeartbeatMessage, HeartbeatCommand>, now: number): void {
+    now = readTime('now', now);
     this.#begin(now);
     if (input.type === 'message') this.#monitor.receive(input.from, input.message, now);
     else if (input.type === 'command') this.#command(input.command, now);

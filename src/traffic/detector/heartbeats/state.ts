@@ -139,3 +139,25 @@ export function initialState(options: HeartbeatOptions): HeartbeatState {
     },
   };
 }
+
+/** Puts back the infinite times of a state that went through JSON, which writes them as `null`. */
+export function withInfinities(state: HeartbeatState): HeartbeatState {
+  return {
+    ...state,
+    startedAt: state.startedAt ?? -Infinity,
+    tickAt: state.tickAt ?? Infinity,
+    progressAt: state.progressAt ?? -Infinity,
+    graceUntil: state.graceUntil ?? -Infinity,
+    peers: state.peers.map((peer) => ({
+      ...peer,
+      retired: peer.retired.map(({ run, lastDue }) => ({ run, lastDue: lastDue ?? Infinity })),
+      origin: peer.origin ?? -Infinity,
+      heardAt: peer.heardAt ?? -Infinity,
+      sentAt: peer.sentAt ?? -Infinity,
+      silentFrom: peer.silentFrom ?? -Infinity,
+      lostUntil: peer.lostUntil ?? Infinity,
+      goneAt: peer.goneAt ?? Infinity,
+      lookAt: peer.lookAt ?? Infinity,
+    })),
+  };
+}

@@ -1,0 +1,144 @@
+import {
+  configureNfdE,
+  configureNfdS,
+  empiricalDelay,
+  exponentialDelay,
+  LinkStatistics,
+  qualityOfNfdE,
+  qualityOfNfdS,
+  type FailureDetector,
+} from 'quorate/detector';
+import {
+  create,
+  Heartbeats,
+  initialState,
+  type HeartbeatMachine,
+  type HeartbeatOptions,
+} from 'quorate/detector/heartbeats';
+import { parseGpid } from 'quorate/id';
+import { MemoryNetwork } from 'quorate/transport/memory';
+import { detectors } from '../../traffic/detector/all-detectors.js';
+import { untyped, type Mistake, type Mistakes } from '../mistake.js';
+
+const WALL_CLOCK = 1_800_000_000_000;
+const throughJson = (value: unknown): never => untyped(JSON.parse(JSON.stringify(value)));
+const notTimes = Object.entries({ undefined, null: null, NaN, 'a word': 'now', 'a promise': Promise.resolve(1) });
+
+function ofDetector(make: (intervalMs: number) => FailureDetector): Mistake[] {
+  const heard = (at: unknown): FailureDetector => {
+    const detector = make(1000);
+    detector.heartbeat(untyped(at));
+    return detector;
+  };
+  const restored = (state: unknown): readonly number[] => {
+    const detector = make(1000);
+    detector.restore(untyped(state));
+    return detector.state();
+  };
+  return [
+    ...(['heartbeat', 'expectFrom', 'isSuspect', 'suspicion'] as const).flatMap((call) =>
+      notTimes.map(([what, time]): Mistake => [
+        `${call} of ${what}`,
+        () => make(1000)[call](untyped(time)),
+        { refused: 'time' },
+      ]),
+    ),
+    ['a Date', () => heard(new Date(5)).suspicion(untyped(new Date(3000))), { gives: heard(5).suspicion(3000) }],
+    ['a text for a time', () => heard('5').suspicion(untyped('3000')), { gives: heard(5).suspicion(3000) }],
+    ['a query by the wall clock', () => heard(5).isSuspect(WALL_CLOCK), { warns: 'Date.now()' }],
+    ['one heartbeat by the wall clock', () => heard(5).heartbeat(WALL_CLOCK), { warns: 'Date.now()' }],
+    ['only heartbeats by the wall clock', () => heard(WALL_CLOCK).isSuspect(5), { refused: 'now is 5' }],
+    ['a name for a sequence', () => heard(5).heartbeat(6, untyped('peer')), { warns: 'sequence' }],
+    ['a new state through JSON', () => restored(throughJson(make(1000).state())), { gives: make(1000).state() }],
+    ['no state', () => restored(undefined), { refused: 'state' }],
+    [
+      'a state of words',
+      () =>
+        restored(
+          heard(5)
+            .state()
+            .map(() => 'x'),
+        ),
+      { refused: 'state' },
+    ],
+  ];
+}
+
+function beatEvery(name: string, ms: number): void {
+  const detector = detectors[name]!(1000);
+  for (let i = 0; i < 50; i++) detector.heartbeat(i * ms, i);
+}
+
+const run = '10.0.0.1:80:1000:400';
+const gpid = parseGpid(run);
+
+function watching(options: HeartbeatOptions): HeartbeatMachine {
+  const machine = create(options, initialState(options));
+  for (const peer of ['a', 'b', 'c']) machine.step({ type: 'command', command: { type: 'watch', peer } }, 0);
+  machine.step(
+    { type: 'message', from: 'a', message: { type: 'beat', run, sequence: 0, sentAt: 0, intervalMs: 1000 } },
+    1,
+  );
+  machine.step({ type: 'message', from: 'b', message: { type: 'stopping', run } }, 2);
+  return machine;
+}
+
+async function callHeartbeats(call: 'watch' | 'beatTo' | 'report', value: unknown): Promise<void> {
+  const transport = new MemoryNetwork().transport('a');
+  const heartbeats = new Heartbeats({ transport, gpid });
+  try {
+    heartbeats[call](untyped(value));
+  } finally {
+    await heartbeats.close();
+    await transport.close();
+  }
+}
+
+const link = { loss: 0.01, intervalMs: 1000 };
+
+export default {
+  ...Object.fromEntries(Object.entries(detectors).map(([name, make]) => [name, ofDetector(make)])),
+  'a schedule that is given': [
+    ...['ChenNfdE', 'TwoWindow', 'Bertier'].flatMap((name): Mistake[] => [
+      [`a slower sender for ${name}`, () => beatEvery(name, 10_000), { warns: 'intervalMs' }],
+      [`a faster sender for ${name}`, () => beatEvery(name, 100), { warns: 'intervalMs' }],
+    ]),
+    ['firstSentAt of another clock', () => detectors.ChenNfdS!(1000).heartbeat(WALL_CLOCK), { warns: 'Date.now()' }],
+  ],
+  'links and their quality': [
+    ['no sentAt', () => new LinkStatistics().heartbeat(1, 1, untyped(undefined)), { refused: 'sentAt' }],
+    ['no samples', () => empiricalDelay([]), { refused: 'samples' }],
+    ['a text for a mean', () => exponentialDelay(untyped('20')), { refused: 'meanMs' }],
+    [
+      'an async distribution',
+      () => qualityOfNfdS({ ...link, shiftMs: 1, delay: { exceeds: untyped(async () => 0) } }),
+      { refused: 'delay.exceeds' },
+    ],
+    [
+      'a variance of NaN',
+      () => qualityOfNfdE({ ...link, marginMs: 1, delay: { varianceMs2: NaN } }),
+      { refused: 'varianceMs2' },
+    ],
+    ['an estimate of nothing', () => configureNfdE(untyped(new LinkStatistics().estimate())), { refused: 'loss' }],
+    ['no requirements', () => configureNfdS(untyped(undefined)), { refused: 'requirements' }],
+  ],
+  heartbeats: [
+    ['no peer to watch', () => callHeartbeats('watch', undefined), { refused: 'peer' }],
+    ['a list for a peer', () => callHeartbeats('beatTo', ['b']), { refused: 'peer' }],
+    ['a text for a load', () => callHeartbeats('report', { load: '1' }), { refused: 'load' }],
+    ['no detector', () => watching({ gpid, detector: untyped(() => {}) }), { refused: 'detector' }],
+    ['an async detector', () => watching({ gpid, detector: untyped(async () => {}) }), { refused: 'detector' }],
+    [
+      'a step without a time',
+      () => watching({ gpid }).step({ type: 'peer', id: 'a', up: true }, untyped(undefined)),
+      { refused: 'now' },
+    ],
+    ...Object.entries({ new: initialState({ gpid }), used: watching({ gpid }).state() }).map(
+      ([what, state]): Mistake => [
+        `a ${what} state through JSON`,
+        () => create({ gpid }, throughJson(state)).state(),
+        { gives: state },
+      ],
+    ),
+  ],
+} satisfies Mistakes;
