@@ -4,8 +4,9 @@ import { Listeners } from '../../base/core/listeners.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { isShortage } from '../../base/core/reason.js';
 import { reporter, type LogOptions, type Report } from '../../base/core/report.js';
-import { checkClock, systemRandom } from '../../base/core/system.js';
+import { checkClock } from '../../base/core/system.js';
 import { forBackground } from '../../base/waiting/index.js';
+import { checkRandom, failureIn } from './answers.js';
 import { onFairTimeout } from './fair-timeout.js';
 import type { HealthSource } from './health-source.js';
 
@@ -44,8 +45,10 @@ export function countResult(state: ThresholdState, success: boolean, thresholds:
 }
 
 /**
- * Checks a server: resolves when it is healthy, rejects or throws when not. The signal aborts after `timeoutMs`, or when
- * the server is removed; a later result is ignored.
+ * Checks a server. It fails if it throws or rejects, or if its result is `false`, an error, `{ ok: false }`,
+ * `{ healthy: false }` or a response with a status from 500. Any other result passes, also `undefined`.
+ *
+ * The signal aborts after `timeoutMs`, or when the server is removed; a later result is ignored.
  */
 export type HealthCheck = (node: string, options: { readonly signal: AbortSignal }) => unknown;
 
@@ -193,7 +196,7 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
     this.#check = checkFunction('check', options.check, 'a function such as httpCheck() of quorate/health/node');
     this.#report = reporter(options, 'a health check failed', (node: string) => ({ node }));
     this.#settings = settingsOf(options);
-    this.#random = options.random ?? systemRandom;
+    this.#random = checkRandom(options.random);
     this.#clock = checkClock(options.clock);
   }
 
@@ -312,7 +315,7 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
       controller.abort(new ClosedError(what));
     };
     new Promise((resolve) => resolve(this.#check(checked.node, { signal: forBackground(controller.signal) }))).then(
-      () => end({ error: null }),
+      (answer) => end({ error: failureIn('check', answer) }),
       (error: unknown) => end({ error: error ?? new Error('the check failed without a reason') }),
     );
   }

@@ -1,4 +1,5 @@
 import { InvalidOptionError } from '../../base/core/errors.js';
+import { checkSync } from '../../base/core/returned.js';
 import type { Heartbeats, HeartbeatsEvents } from '../detector/heartbeats/heartbeats.js';
 
 /**
@@ -36,7 +37,8 @@ export function allOf(...sources: readonly HealthSource[]): HealthSource {
   for (const source of sources as readonly (Partial<HealthSource> | null | undefined)[])
     if (typeof source?.isHealthy !== 'function' || typeof source.subscribe !== 'function')
       throw new InvalidOptionError('source', source, 'a HealthSource; pass several sources as separate arguments');
-  const isHealthy = (node: string): boolean => sources.every((source) => source.isHealthy(node));
+  const isHealthy = (node: string): boolean =>
+    sources.every((source) => checkSync('isHealthy', source.isHealthy(node)));
   return {
     isHealthy,
     subscribe(listener) {
@@ -68,6 +70,8 @@ const TELLING = ['trusted', 'suspected', 'restarted', 'stopped'] as const satisf
  * are gone. Remove a server from the balancer before you stop watching it.
  */
 export function heartbeatHealth(heartbeats: Heartbeats): HealthSource {
+  if (typeof (heartbeats as Partial<Heartbeats> | undefined)?.peer !== 'function')
+    throw new InvalidOptionError('heartbeats', heartbeats, 'a Heartbeats object');
   const isHealthy = (node: string): boolean => {
     const condition = heartbeats.peer(node)?.condition;
     return condition !== 'suspected' && condition !== 'stopped';

@@ -1,6 +1,9 @@
-import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { InvalidOptionError } from '../../base/core/errors.js';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { reporter, type LogOptions, type Report } from '../../base/core/report.js';
+import { isPromise } from '../../base/core/returned.js';
 import { systemNow } from '../../base/core/system.js';
+import { readTime } from '../detector/times.js';
 
 /** Why a server was ejected. */
 export type EjectionReason = 'consecutive-failures' | 'success-rate' | 'failure-percentage';
@@ -122,7 +125,8 @@ export class OutlierDetector {
     if (failurePercentage !== false) this.#rules.push(['failure-percentage', failurePercentageRule(failurePercentage)]);
     this.#options = options;
     this.#report = reporter(options, 'onEjection or onReturn threw');
-    this.#now = options.now ?? systemNow;
+    const now = checkFunction('now', options.now ?? systemNow);
+    this.#now = () => readTime('the result of now()', now());
     this.#dueAt = this.#intervalEnd = this.#now() + intervalMs;
   }
 
@@ -157,7 +161,7 @@ export class OutlierDetector {
       if (ended === undefined) return;
       const now = this.#update();
       // Of what was begun before an ejection, or before the node was removed, nothing is learned about the node as it is now.
-      if (ended.until === until && !this.#ejected.has(ended)) this.#count(ended, failed, now);
+      if (ended.until === until && !this.#ejected.has(ended)) this.#count(ended, isFailure(failed), now);
     };
   }
 
@@ -277,6 +281,13 @@ export class OutlierDetector {
       }
     }
   }
+}
+
+/** Also reads `{ failed }`, the form that a balancer's `done` takes. */
+function isFailure(given: unknown): boolean {
+  if (typeof given !== 'object' || given === null) return Boolean(given);
+  if (isPromise(given)) throw new InvalidOptionError('failed', given, 'true or false');
+  return !('failed' in given) || Boolean(given.failed);
 }
 
 /** The counts of a server's requests in one interval. */

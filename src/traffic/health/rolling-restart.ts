@@ -5,6 +5,7 @@ import { reasonOf } from '../../base/core/reason.js';
 import { reporter, type Report, type ReportOptions } from '../../base/core/report.js';
 import { checkClock } from '../../base/core/system.js';
 import { checkSignal, pause, pauseInBackground, whileHeld } from '../../base/waiting/index.js';
+import { failureIn } from './answers.js';
 import { onFairTimeout } from './fair-timeout.js';
 
 /** The steps for each server, in this order. */
@@ -149,6 +150,8 @@ export async function rollingRestart(
   checkOptions('actions', actions, 'an object of functions');
   for (const name of ['drain', 'stop', 'start', 'isHealthy'] as const)
     checkFunction(`actions.${name}`, Reflect.get(actions, name));
+  for (const name of ['inFlight', 'admit'] as const)
+    checkFunction(`actions.${name}`, Reflect.get(actions, name) ?? (() => {}));
   if (new Set(names).size < names.length) throw new InvalidOptionError('nodes', nodes, 'a list without duplicates');
   const restart = new Restart(names, actions, options);
   await whileHeld(checkClock(options.clock), restartAll(restart, names, options.signal));
@@ -298,7 +301,7 @@ class Restart {
       if (left <= 0 || signal?.aborted) return;
       const what = `the call inFlight(${node})`;
       const inFlight = await this.#within(this.#times.stepDeadlineMs, what, () => this.#actions.inFlight?.(node));
-      if (inFlight === 0) return;
+      if (String(inFlight).trim() === '0') return; // also as the text of a response
       await pauseInBackground(this.#clock, Math.min(this.#times.pollMs, left), signal);
     }
   }
@@ -325,7 +328,10 @@ class Restart {
   /** A server that cannot be asked, or does not answer, is not healthy. */
   async #askHealth(node: string, withinMs: number): Promise<{ readonly healthy: boolean; readonly cause?: unknown }> {
     try {
-      return { healthy: await this.#within(withinMs, node, () => this.#actions.isHealthy(node)) };
+      const answer = await this.#within(withinMs, node, () => this.#actions.isHealthy(node));
+      if (!answer) return { healthy: false };
+      const cause = failureIn('isHealthy', answer) ?? undefined;
+      return { healthy: cause === undefined, cause };
     } catch (cause) {
       return { healthy: false, cause };
     }

@@ -3,6 +3,13 @@ import type { Mutant } from '../../mutants.js';
 /** Bugs that checks of health have had, or might. Each must be found by its suite. */
 export const healthMutants: readonly Mutant[] = [
   {
+    name: 'a check that returns false passes',
+    suite: 'test/house/mistakes.test.ts',
+    file: 'traffic/health/answers.ts',
+    find: 'answer === false || ',
+    replace: '',
+  },
+  {
     name: 'a success does not forget the failures before it',
     suite: 'test/traffic/health/thresholds.test.ts',
     file: 'traffic/health/health-checks.ts',

@@ -3,6 +3,7 @@ import { parseAddress, type HostPort } from '../../../base/core/address.js';
 import { QuorateError } from '../../../base/core/errors.js';
 import { checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
+import { checkSync } from '../../../base/core/returned.js';
 import { isOfBackground, onAbort } from '../../../base/waiting/index.js';
 import type { HealthCheck } from '../health-checks.js';
 
@@ -28,7 +29,9 @@ export function targetOf(address: ((node: string) => HostPort) | undefined): (no
   if (address !== undefined)
     checkFunction('address', address, 'a function that returns { host, port } for the name of a server');
   return (node) => {
-    const { host, port } = address?.(node) ?? parseAddress('node', node);
+    // Without host and port, Node.js would check port 80 of this machine.
+    const given = checkSync('address', address?.(node)) ?? parseAddress('node', node);
+    const { host, port } = typeof given === 'string' ? parseAddress('the result of address', given) : given;
     return { host, port, autoSelectFamilyAttemptTimeout: ATTEMPT_MS };
   };
 }

@@ -3,8 +3,9 @@ import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { reporter, type LogOptions, type Report } from '../../../base/core/report.js';
-import { checkClock, systemRandom } from '../../../base/core/system.js';
+import { checkClock } from '../../../base/core/system.js';
 import { backOffMs, Feed } from '../../../base/waiting/index.js';
+import { checkRandom } from '../answers.js';
 import type { Endpoint } from '../endpoint.js';
 import {
   askRound,
@@ -130,7 +131,7 @@ export class DnsEndpoints implements AsyncIterable<readonly Endpoint[]>, AsyncDi
     checkNumber('timeoutMs', timeoutMs, { min: 1, max: MAX_MS });
     this.#round = { servers, resolver, timeoutMs, clock: this.#clock };
     checkServers(this.#round);
-    this.#random = options.random ?? systemRandom;
+    this.#random = checkRandom(options.random);
     this.#report = dnsReporter(options);
     const isAborted = signal?.aborted === true; // then `next` rejects, and this does not throw
     this.#feed = new Feed({

@@ -1,0 +1,45 @@
+import { describeValue, QuorateError } from '../../base/core/errors.js';
+import { checkFunction } from '../../base/core/options.js';
+import { warnOnce } from '../../base/core/report.js';
+import { systemRandom } from '../../base/core/system.js';
+
+/** Texts that probably mean "unhealthy". */
+const BAD_NEWS = /^(false|down|unhealthy|error|fail(ed)?)$/i;
+
+/**
+ * The failure that a user's check reports by its result in place of throwing, or `null`. Checks may return whatever
+ * their last call did, so a result that only looks bad gets a warning: a server that answers 404 is alive.
+ *
+ * @param name - the option that holds the check
+ */
+export function failureIn(name: string, answer: unknown): Error | null {
+  if (answer instanceof Error) return answer;
+  const { ok, healthy, statusCode, status = statusCode } = Object(answer) as Readonly<Record<string, unknown>>;
+  const isResponse = isErrorStatus(status);
+  const says = `${name} returned ${isResponse ? `status ${status}` : describeValue(answer)}`;
+  const isNo = answer === false || healthy === false || (ok === false && typeof status !== 'number');
+  if (isNo || (isResponse && status >= 500)) return new QuorateError('health-check-failed', says);
+  if (looksBad(status ?? answer))
+    warnOnce(name, 'invalid-option', () => `${says}, which counts as healthy; return true or false`);
+  return null;
+}
+
+function isErrorStatus(value: unknown): value is number {
+  return typeof value === 'number' && value >= 400 && value < 600;
+}
+
+function looksBad(value: unknown): boolean {
+  if (typeof value === 'string') return BAD_NEWS.test(value);
+  return value === null || value === 0 || typeof value === 'function' || isErrorStatus(value);
+}
+
+/** Checks the option `random`, and each of its results: a pause of NaN would flood the servers. */
+export function checkRandom(option: (() => number) | undefined): () => number {
+  const random = checkFunction('random', option ?? systemRandom);
+  return () => {
+    const drawn = random();
+    if (!isNaN(drawn)) return drawn;
+    warnOnce('random', 'invalid-option', () => `random() returned ${describeValue(drawn)}; it must return a number`);
+    return 0.5;
+  };
+}

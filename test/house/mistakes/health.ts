@@ -1,0 +1,105 @@
+import { allOf, HealthChecks, heartbeatHealth, OutlierDetector, rollingRestart } from 'quorate/health';
+import { dnsEndpoints, httpCheck } from 'quorate/health/node';
+import { targetOf } from '../../../src/traffic/health/node/checks.js';
+import { untyped, type Mistake, type Mistakes } from '../mistake.js';
+
+async function passes(answer: unknown, options: object = {}): Promise<boolean> {
+  const atOnce = { firstCheckWithinMs: 0, healthyThreshold: 1, unhealthyThreshold: 1 };
+  const checks = new HealthChecks({ check: async () => answer, onError: () => {}, ...atOnce, ...options });
+  await new Promise((resolve) => {
+    checks.subscribe(resolve);
+    checks.onRecovery(resolve);
+    checks.add('a');
+  });
+  await checks.close();
+  return checks.isHealthy('a');
+}
+
+function restart(actions: object, nodes = ['a', 'b', 'c']): Promise<void> {
+  const usual = { drain() {}, stop() {}, start() {}, inFlight: () => 0, isHealthy: () => true };
+  return rollingRestart(nodes, { ...usual, ...actions }, { noticeMs: 0 });
+}
+
+function failuresAfter(failed: unknown): number {
+  const detector = new OutlierDetector();
+  detector.add('a');
+  detector.begin('a')(untyped(failed));
+  return detector.status()[0]!.failures;
+}
+
+const failures = Object.entries({
+  false: false,
+  'an error': new Error('down'),
+  'status 500': new Response(null, { status: 500 }),
+  'statusCode 503': { statusCode: 503 },
+  'ok: false': { ok: false },
+  'healthy: false': { healthy: false },
+});
+const doubtful = Object.entries({
+  null: null,
+  0: 0,
+  503: 503,
+  down: 'down',
+  'status 499': new Response(null, { status: 499 }),
+  'another check': httpCheck(),
+});
+const passing = [...Object.entries({ undefined, true: true, PONG: 'PONG', 'status 200': new Response() }), ...doubtful];
+
+export default {
+  HealthChecks: [
+    ...failures.map(([what, answer]): Mistake => [`${what} fails`, () => passes(answer), { gives: false }]),
+    ...passing.map(([what, answer]): Mistake => [`${what} passes`, () => passes(answer), { gives: true }]),
+    ...doubtful.map(([what, answer]): Mistake => [
+      `${what} is doubtful`,
+      () => passes(answer),
+      { warns: 'check returned' },
+    ]),
+    ['random without a result', () => passes(true, { random() {} }), { warns: 'random()' }],
+    ['no server', () => new HealthChecks({ check() {} }).add(untyped(undefined)), { refused: 'node' }],
+  ],
+  rollingRestart: [
+    ...failures.map(([what, answer]): Mistake => [
+      `isHealthy gives ${what}`,
+      () => restart({ isHealthy: () => answer }),
+      { refused: 'b is not healthy' },
+    ]),
+    ['isHealthy gives nothing', () => restart({ isHealthy() {} }), { refused: 'b is not healthy' }],
+    ['isHealthy gives a word', () => restart({ isHealthy: () => 'down' }), { warns: 'isHealthy returned' }],
+    ['inFlight gives a text', () => restart({ inFlight: () => '0\n' }), { gives: undefined }],
+    ['a promise for admit', () => restart({ admit: Promise.resolve() }), { refused: 'actions.admit is a value' }],
+    ['no servers', () => restart({}, []), { gives: undefined }],
+  ],
+  OutlierDetector: [
+    ['an error for failed', () => failuresAfter(new Error('down')), { gives: 1 }],
+    [
+      'the result of a lease for failed',
+      () => [true, false].map((failed) => failuresAfter({ failed })),
+      { gives: [1, 0] },
+    ],
+    ['a promise for failed', () => failuresAfter(Promise.resolve(false)), { refused: 'failed' }],
+    ['a time for now', () => new OutlierDetector({ now: untyped(5) }), { refused: 'now' }],
+    ['now without a result', () => new OutlierDetector({ now: untyped(() => {}) }), { refused: 'now()' }],
+  ],
+  'sources of health': [
+    [
+      'an async isHealthy',
+      () => allOf(untyped({ isHealthy: async () => false, subscribe() {} })).isHealthy('a'),
+      { refused: 'isHealthy' },
+    ],
+    ['a list of sources', () => allOf(untyped([])), { refused: 'source' }],
+    ['no heartbeats', () => heartbeatHealth(untyped(undefined)), { refused: 'heartbeats' }],
+  ],
+  'httpCheck and tcpCheck': [
+    ['a text for an address', () => targetOf(untyped(() => 'a:81'))('b:80').port, { gives: 81 }],
+    ['an async address', () => targetOf(untyped(async () => ({})))('b:80'), { refused: 'address' }],
+    ['no statuses', () => httpCheck({ expectedStatus: [] }), { refused: 'expectedStatus' }],
+  ],
+  dnsEndpoints: [
+    ['a text for a port', () => dnsEndpoints({ name: 'a.test', port: untyped('80') }), { refused: 'port' }],
+    [
+      'a number for random',
+      () => dnsEndpoints({ name: 'a.test', port: 80, random: untyped(1) }),
+      { refused: 'random' },
+    ],
+  ],
+} satisfies Mistakes;
