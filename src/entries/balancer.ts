@@ -6,7 +6,7 @@
 export { AgentWeights, parseAgentReport, type AgentReport } from '../traffic/balancer/agent-weights.js';
 export { deterministicAperture, type ApertureOptions } from '../traffic/balancer/aperture.js';
 export { NoNodeError } from '../traffic/balancer/balancer.js';
-export type { Balancer, Lease, Nodes, NodeState, RequestResult } from '../traffic/balancer/balancer.js';
+export type { Balancer, Lease, Nodes, NodesLike, NodeState, RequestResult } from '../traffic/balancer/balancer.js';
 export type { WaitOptions } from '../traffic/resilience/policy.js';
 export { EarliestDeadlineFirst } from '../traffic/balancer/earliest-deadline-first.js';
 export type { EarliestDeadlineFirstOptions } from '../traffic/balancer/earliest-deadline-first.js';

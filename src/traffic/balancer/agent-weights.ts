@@ -1,6 +1,6 @@
 import { MalformedError } from '../../base/core/errors.js';
 import type { Balancer, NodeState } from './balancer.js';
-import { checkBalancer, checkNode } from './checks.js';
+import { checkAvailable, checkBalancer, checkNode } from './checks.js';
 
 /** A parsed agent report. Fields that the agent did not mention are absent. */
 export interface AgentReport {
@@ -143,7 +143,7 @@ export class AgentWeights {
    */
   setAvailable(node: string, available: boolean): void {
     const agent = this.#agents.get(node);
-    if (agent !== undefined) this.#change(node, agent, { ...agent, available });
+    if (agent !== undefined) this.#change(node, agent, { ...agent, available: checkAvailable(available) });
   }
 
   /**

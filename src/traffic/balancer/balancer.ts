@@ -115,6 +115,9 @@ export class NoNodeError extends QuorateError {
 /** A list of servers, each a name (weight 1) or a name with a weight: `['a', ['b', 2]]`. */
 export type Nodes = Iterable<string | readonly [node: string, weight: number]>;
 
+/** The servers that a balancer takes: {@link Nodes}, or an object of weights by name, such as `{ a: 1, b: 2 }`. */
+export type NodesLike = Nodes | Readonly<Record<string, number>>;
+
 /**
  * Reads what a program passed to `done`. It never throws, since `done` is called in `finally` blocks and listeners.
  * An unclear value gets a warning and blames no server: `false` may mean "not ok" as well as "not failed".

@@ -1,6 +1,9 @@
 import { InvalidOptionError } from '../../base/core/errors.js';
+import { isPlain } from '../../base/core/is-plain.js';
 import { checkList } from '../../base/core/options.js';
-import type { Balancer, Nodes } from './balancer.js';
+import { warnOnce } from '../../base/core/report.js';
+import { isPromise } from '../../base/core/returned.js';
+import type { Balancer, NodesLike } from './balancer.js';
 
 export { checkFunction } from '../../base/core/options.js';
 
@@ -15,12 +18,30 @@ export function checkNode(node: string, weight: number): void {
 }
 
 /** The nodes of a list, to be passed to `add`, which checks each. @throws InvalidOptionError for another shape */
-export function checkNodes(nodes: Nodes): (readonly [node: string, weight: number])[] {
+export function checkNodes(nodes: NodesLike): (readonly [node: string, weight: number])[] {
+  if (isWeights(nodes)) {
+    const entries = Object.entries(nodes);
+    for (const [node, weight] of entries) checkNode(node, weight); // it may be an object of options
+    return entries;
+  }
   return Array.from(checkList('nodes', nodes, 'names'), (node: unknown, i) => {
     const [name, weight = 1] = (Array.isArray(node) ? node : [node]) as [string, number?];
     if (typeof name === 'string') return [name, weight];
     throw new InvalidOptionError(`nodes[${i}]`, node, 'a name, or a pair such as [name, weight]');
   });
+}
+
+/** A promise or a source of lists must not pass for an object without servers. */
+function isWeights(nodes: unknown): nodes is Readonly<Record<string, number>> {
+  if (typeof nodes !== 'object' || nodes === null) return false;
+  return isPlain(nodes) && !(Symbol.iterator in nodes || Symbol.asyncIterator in nodes);
+}
+
+/** Reads the argument of `setAvailable`. @throws InvalidOptionError for a promise, which would always be a yes */
+export function checkAvailable(available: unknown): boolean {
+  if (isPromise(available)) throw new InvalidOptionError('available', available, 'true or false');
+  if (typeof available !== 'boolean') warnOnce('available', 'invalid-option', () => 'setAvailable takes true or false');
+  return Boolean(available);
 }
 
 /** @throws InvalidOptionError unless it has the method of a balancer that is needed */

@@ -1,9 +1,9 @@
 import { InvalidOptionError, OverloadedError } from '../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import type { ConsistentHash, WeightedNode } from '../../base/hashing/consistent-hash.js';
-import type { Key } from '../../base/hashing/key.js';
+import { toKey, type Key, type KeyLike } from '../../base/hashing/key.js';
 import { HashRing } from '../../base/hashing/ring.js';
-import { heardLease, type Balancer, type Lease, type Nodes } from './balancer.js';
+import { heardLease, type Balancer, type Lease, type NodesLike } from './balancer.js';
 import { checkEmpty, checkFunction, checkNode, checkNodes } from './checks.js';
 import { UncountedMembers, type UncountedMember } from './members.js';
 import { RoundRobin } from './round-robin.js';
@@ -11,10 +11,10 @@ import { RoundRobin } from './round-robin.js';
 /** Options of {@link ConsistentHashing}. */
 export interface ConsistentHashingOptions<Context> {
   /**
-   * Returns the key of a request; undefined or an empty string if the request has no key. `uriKey`, `urlParameter`,
-   * `headerKey` and `cookieKey` make such functions; `clientAddress` finds the source address.
+   * Returns the key of a request: a string, bytes or a number. `undefined`, `null` or `''` means that it has no key.
+   * `uriKey`, `urlParameter`, `headerKey` and `cookieKey` make such functions; `clientAddress` finds the source address.
    */
-  readonly key: (context: Context) => Key | undefined;
+  readonly key: (context: Context) => KeyLike | null | undefined;
   /**
    * Creates the hashing algorithm that maps keys to servers.
    *
@@ -58,7 +58,7 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
 
   /** {@inheritDoc Balancer.weighting} */
   readonly weighting = 'placed';
-  readonly #key: (context: Context) => Key | undefined;
+  readonly #key: (context: Context) => KeyLike | null | undefined;
   readonly #hash: ConsistentHash;
   readonly #maxInFlight: number;
   readonly #fallback: Balancer<Context>;
@@ -66,7 +66,7 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
   #free = 0;
 
   /** @throws InvalidOptionError */
-  constructor(nodes: Nodes, options: ConsistentHashingOptions<Context>) {
+  constructor(nodes: NodesLike, options: ConsistentHashingOptions<Context>) {
     super();
     checkOptionKeys('ConsistentHashing', options, 'key hash maxInFlight fallback');
     checkOptions('options', options, 'an object with a key');
@@ -122,10 +122,10 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
    * @throws NoNodeError if no server is available; OverloadedError if all available servers have `maxInFlight` requests
    */
   pick(context: Context): Lease {
-    const key = this.#key(context);
+    const key = toKey(this.#key(context) ?? '');
     this.active(); // counts the free ones after a change
     if (this.#free === 0) throw new OverloadedError('every available server', this.#maxInFlight);
-    const member = key === undefined || key.length === 0 ? undefined : this.#preferred(key);
+    const member = key.length === 0 ? undefined : this.#preferred(key);
     if (member !== undefined) return this.#given(member);
     const lease = this.#fallback.pick(context);
     return this.#given(this.memberOf(lease.node)!, lease);

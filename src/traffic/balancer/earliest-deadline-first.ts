@@ -1,5 +1,5 @@
 import { checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import type { Lease, Nodes } from './balancer.js';
+import type { Lease, NodesLike } from './balancer.js';
 import { checkFunction, draw } from './checks.js';
 import { UncountedMembers, type UncountedMember } from './members.js';
 
@@ -44,7 +44,7 @@ export class EarliestDeadlineFirst extends UncountedMembers {
   #turn = 0;
 
   /** @throws InvalidOptionError */
-  constructor(nodes: Nodes = [], options: EarliestDeadlineFirstOptions = {}) {
+  constructor(nodes: NodesLike = [], options: EarliestDeadlineFirstOptions = {}) {
     super();
     checkOptionKeys('EarliestDeadlineFirst', options, 'random');
     const { random = () => 0 } = checkOptions('options', options);

@@ -1,5 +1,6 @@
 import { checkNumber, checkOptions } from '../../base/core/options.js';
 import { systemNow, systemRandom } from '../../base/core/system.js';
+import { readTime } from '../detector/times.js';
 import { readResult, type Lease, type RequestResult } from './balancer.js';
 import { checkFunction } from './checks.js';
 import { CountedMember } from './members.js';
@@ -70,9 +71,9 @@ interface Learner {
 
 /** Counts a request until it is done, and says then when it began. */
 function timedLease(member: LatencyMember, learner: Learner): Lease {
+  const began = readTime('the result of now()', learner.now());
   member.inFlight++;
   const { order } = member;
-  const began = learner.now();
   let open: LatencyMember | undefined = member;
   const done = (result?: RequestResult): void => {
     if (open === undefined) return;

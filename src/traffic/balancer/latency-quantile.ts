@@ -1,5 +1,5 @@
 import { checkNumber, checkOptionKeys } from '../../base/core/options.js';
-import type { Nodes } from './balancer.js';
+import type { NodesLike } from './balancer.js';
 import { LatencyChoices, LatencyMember, type LatencyOptions } from './latency-choices.js';
 
 /** Options of {@link LatencyQuantile}. */
@@ -34,7 +34,7 @@ export class LatencyQuantile extends LatencyChoices<QuantileMember> {
   readonly #quantile: number;
 
   /** @throws InvalidOptionError */
-  constructor(nodes: Nodes = [], options: LatencyQuantileOptions = {}) {
+  constructor(nodes: NodesLike = [], options: LatencyQuantileOptions = {}) {
     super(options);
     checkOptionKeys('LatencyQuantile', options, 'quantile random now decayMs failureLatencyMs');
     const { quantile = 0.95 } = options;

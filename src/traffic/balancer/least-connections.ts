@@ -1,4 +1,4 @@
-import type { Lease, Nodes } from './balancer.js';
+import type { Lease, NodesLike } from './balancer.js';
 import { loadOf, Members, PlacedMember } from './members.js';
 
 class QueuedMember extends PlacedMember {
@@ -36,7 +36,7 @@ export class LeastConnections extends Members<QueuedMember> {
   #winners = new Uint32Array(0);
 
   /** @throws InvalidOptionError */
-  constructor(nodes: Nodes = []) {
+  constructor(nodes: NodesLike = []) {
     super();
     this.addAll(nodes);
   }

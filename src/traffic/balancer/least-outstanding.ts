@@ -1,6 +1,6 @@
 import { checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { systemRandom } from '../../base/core/system.js';
-import type { Lease, Nodes } from './balancer.js';
+import type { Lease, NodesLike } from './balancer.js';
 import { checkFunction, draw } from './checks.js';
 import { loadOf, Members, placeBehind, PlacedMember } from './members.js';
 
@@ -34,7 +34,7 @@ export class LeastOutstanding extends Members<PlacedMember> {
   #least = new Float64Array(0);
 
   /** @throws InvalidOptionError */
-  constructor(nodes: Nodes = [], options: LeastOutstandingOptions = {}) {
+  constructor(nodes: NodesLike = [], options: LeastOutstandingOptions = {}) {
     super();
     checkOptionKeys('LeastOutstanding', options, 'random');
     this.#random = checkFunction('random', checkOptions('options', options).random ?? systemRandom);

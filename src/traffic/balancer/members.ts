@@ -1,5 +1,5 @@
-import { NoNodeError, type Balancer, type Lease, type Nodes, type NodeState } from './balancer.js';
-import { checkNode, checkNodes, MAX_WEIGHT } from './checks.js';
+import { NoNodeError, type Balancer, type Lease, type NodesLike, type NodeState } from './balancer.js';
+import { checkAvailable, checkNode, checkNodes, MAX_WEIGHT } from './checks.js';
 
 /** A server in a balancer. Each strategy extends it with its own data. */
 export abstract class Member {
@@ -49,7 +49,7 @@ export abstract class Members<M extends Member, Context = void> implements Balan
   protected changed(_active: readonly M[]): void {}
 
   /** For constructors, once all options are set. @internal */
-  protected addAll(nodes: Nodes): void {
+  protected addAll(nodes: NodesLike): void {
     for (const [node, weight] of checkNodes(nodes)) this.add(node, weight);
   }
 
@@ -136,6 +136,7 @@ export abstract class Members<M extends Member, Context = void> implements Balan
   }
 
   setAvailable(node: string, available: boolean): void {
+    available = checkAvailable(available);
     const member = this.#members.get(node);
     if (member === undefined || member.available === available) return;
     member.available = available;

@@ -1,6 +1,8 @@
 import { InvalidOptionError } from '../../base/core/errors.js';
 import { checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import type { Lease, Nodes } from './balancer.js';
+import { warnOnce } from '../../base/core/report.js';
+import { checkSync } from '../../base/core/returned.js';
+import type { Lease, NodesLike } from './balancer.js';
 import { checkFunction } from './checks.js';
 import { ipBytes } from './keys/client-address.js';
 import { Members, UncountedMember } from './members.js';
@@ -8,7 +10,7 @@ import { Members, UncountedMember } from './members.js';
 /** Options of {@link NginxIpHash}. */
 export interface NginxIpHashOptions<Context> {
   /** Returns the address of the client, such as `request.socket.remoteAddress` or the result of `clientAddress`. */
-  readonly address: (context: Context) => string | undefined;
+  readonly address: (context: Context) => string | null | undefined;
 }
 
 const START = 89;
@@ -44,14 +46,14 @@ export class NginxIpHash<Context> extends Members<Peer, Context> {
 
   /** {@inheritDoc Balancer.weighting} */
   readonly weighting = 'placed';
-  readonly #address: (context: Context) => string | undefined;
+  readonly #address: (context: Context) => string | null | undefined;
   /** All, in the order in which they were added. */
   #peers: readonly Peer[] = [];
   /** 0 after a change, until the next pick. */
   #totalWeight = 0;
 
   /** @throws InvalidOptionError for an invalid option or server, including a weight that is not a whole number */
-  constructor(nodes: Nodes, options: NginxIpHashOptions<Context>) {
+  constructor(nodes: NodesLike, options: NginxIpHashOptions<Context>) {
     super();
     checkOptionKeys('NginxIpHash', options, 'address');
     this.#address = checkFunction('address', checkOptions('options', options, 'an object with an address').address);
@@ -100,8 +102,11 @@ export class NginxIpHash<Context> extends Members<Peer, Context> {
   }
 }
 
-function hashedBytes(address: string | undefined): Uint8Array {
-  const bytes = address === undefined ? undefined : ipBytes(address);
+function hashedBytes(address: string | null | undefined): Uint8Array {
+  if (!address) return NO_ADDRESS;
+  if (typeof checkSync('address', address) !== 'string')
+    warnOnce('address', 'invalid-option', () => 'address must return a string; other values all go to one server');
+  const bytes = ipBytes(address);
   if (bytes === undefined) return NO_ADDRESS;
   return bytes.length === 4 ? bytes.subarray(0, 3) : bytes;
 }

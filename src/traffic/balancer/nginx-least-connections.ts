@@ -1,4 +1,4 @@
-import type { Lease, Nodes } from './balancer.js';
+import type { Lease, NodesLike } from './balancer.js';
 import { CountedMember, Members } from './members.js';
 
 class SmoothMember extends CountedMember {
@@ -17,7 +17,7 @@ class SmoothMember extends CountedMember {
  */
 export class NginxLeastConnections extends Members<SmoothMember> {
   /** @throws InvalidOptionError */
-  constructor(nodes: Nodes = []) {
+  constructor(nodes: NodesLike = []) {
     super();
     this.addAll(nodes);
   }

@@ -1,5 +1,5 @@
 import { checkOptionKeys } from '../../base/core/options.js';
-import type { Nodes } from './balancer.js';
+import type { NodesLike } from './balancer.js';
 import { LatencyChoices, LatencyMember, type LatencyOptions } from './latency-choices.js';
 
 /** Options of {@link PeakEwma}. */
@@ -18,7 +18,7 @@ export type PeakEwmaOptions = LatencyOptions;
  */
 export class PeakEwma extends LatencyChoices<LatencyMember> {
   /** @throws InvalidOptionError */
-  constructor(nodes: Nodes = [], options: PeakEwmaOptions = {}) {
+  constructor(nodes: NodesLike = [], options: PeakEwmaOptions = {}) {
     super(options);
     checkOptionKeys('PeakEwma', options, 'random now decayMs failureLatencyMs');
     this.addAll(nodes);

@@ -1,6 +1,6 @@
 import { checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { systemRandom } from '../../base/core/system.js';
-import type { Lease, Nodes } from './balancer.js';
+import type { Lease, NodesLike } from './balancer.js';
 import { checkFunction, draw } from './checks.js';
 import { CountedMember, Members } from './members.js';
 
@@ -68,7 +68,7 @@ export class PowerOfTwoChoices extends TwoChoices<CountedMember> {
   #sums = new Float64Array(0);
 
   /** @throws InvalidOptionError */
-  constructor(nodes: Nodes = [], options: PowerOfTwoChoicesOptions = {}) {
+  constructor(nodes: NodesLike = [], options: PowerOfTwoChoicesOptions = {}) {
     checkOptionKeys('PowerOfTwoChoices', options, 'random drawByWeight');
     const { random = systemRandom, drawByWeight = false } = checkOptions('options', options);
     super(random);
@@ -125,7 +125,7 @@ function placeOf(sums: Float64Array, point: number): number {
 export class TwoChoicesByWeight extends PowerOfTwoChoices {
   #areEqual = true;
 
-  constructor(nodes: Nodes, random: () => number) {
+  constructor(nodes: NodesLike, random: () => number) {
     super(nodes, { random, drawByWeight: true });
   }
 

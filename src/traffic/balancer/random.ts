@@ -1,6 +1,6 @@
 import { checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { systemRandom } from '../../base/core/system.js';
-import type { Lease, Nodes } from './balancer.js';
+import type { Lease, NodesLike } from './balancer.js';
 import { checkFunction, draw } from './checks.js';
 import { UncountedMembers } from './members.js';
 
@@ -27,7 +27,7 @@ export class Random extends UncountedMembers {
   readonly #random: () => number;
 
   /** @throws InvalidOptionError */
-  constructor(nodes: Nodes = [], options: RandomOptions = {}) {
+  constructor(nodes: NodesLike = [], options: RandomOptions = {}) {
     super();
     checkOptionKeys('Random', options, 'random');
     this.#random = checkFunction('random', checkOptions('options', options).random ?? systemRandom);

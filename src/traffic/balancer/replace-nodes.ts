@@ -1,6 +1,6 @@
 import { isQuorateError, type InvalidOptionError } from '../../base/core/errors.js';
-import type { Balancer, Nodes, NodeState } from './balancer.js';
-import { checkNodes } from './checks.js';
+import type { Balancer, NodesLike, NodeState } from './balancer.js';
+import { checkBalancer, checkNodes } from './checks.js';
 
 /**
  * Sets the list of servers: adds new ones, changes weights, removes those that are missing. Works with anything that
@@ -13,9 +13,9 @@ import { checkNodes } from './checks.js';
  */
 export function replaceNodes(
   balancer: Pick<Balancer, 'nodes' | 'add'> & { remove(node: string): unknown },
-  nodes: Nodes,
+  nodes: NodesLike,
 ): void {
-  replaceValidNodes(balancer, nodes);
+  replaceValidNodes(checkBalancer('balancer', balancer), nodes);
 }
 
 /**
@@ -24,7 +24,7 @@ export function replaceNodes(
  * @param skipped - when it is given, a server whose name or weight is refused stays as it was, and its error is put here. Nothing changes
  * when all are refused.
  */
-export function replaceValidNodes(balancer: HasNodes, nodes: Nodes, skipped?: unknown[]): void {
+export function replaceValidNodes(balancer: HasNodes, nodes: NodesLike, skipped?: unknown[]): void {
   const wanted = new Map(checkNodes(nodes));
   const before = new Set(balancer.nodes);
   const leaving = [...before].filter((node) => !wanted.has(node));

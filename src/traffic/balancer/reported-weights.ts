@@ -1,4 +1,5 @@
 import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { checkSameClock, readTime } from '../detector/times.js';
 import type { Balancer, NodeState } from './balancer.js';
 import { checkBalancer, checkNode, MAX_WEIGHT } from './checks.js';
 
@@ -107,8 +108,9 @@ export class ReportedWeights {
    * @param now - the time of a monotonic clock, in milliseconds
    */
   report(node: string, load: LoadReport, now: number): void {
+    now = readTime('now', now);
     const { requestsPerSecond: rate, utilization, errorsPerSecond: errors = 0 } = load;
-    const weight = rate / (utilization + (errors / rate) * this.#errorPenalty);
+    const weight = rate / (Number(utilization) + (errors / rate) * this.#errorPenalty);
     if (!(rate > 0 && utilization > 0 && errors >= 0 && weight > 0 && weight < MAX_WEIGHT)) return;
     const before = this.#reporters.get(node);
     if (before === undefined && this.#reporters.size >= MAX_REPORTERS) return;
@@ -118,9 +120,11 @@ export class ReportedWeights {
 
   /** Sets the weights of all servers. O(servers). @param now - the time of a monotonic clock, in milliseconds */
   update(now: number): void {
+    now = readTime('now', now);
     const nodes = new Set(this.#balancer.nodes);
     const known = new Map<string, number>();
     for (const [node, { weight, since, at }] of this.#reporters) {
+      checkSameClock(now, at);
       if (!nodes.has(node) || now - at >= this.#expirationMs) this.#reporters.delete(node);
       else if (now - since >= this.#blackoutMs) known.set(node, weight);
     }

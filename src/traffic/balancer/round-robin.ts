@@ -1,5 +1,5 @@
 import { checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import type { Lease, Nodes } from './balancer.js';
+import type { Lease, NodesLike } from './balancer.js';
 import { checkFunction, draw } from './checks.js';
 import { placeBehind, UncountedMembers, type Member } from './members.js';
 
@@ -32,7 +32,7 @@ export class RoundRobin extends UncountedMembers {
   #next = 0;
 
   /** @throws InvalidOptionError */
-  constructor(nodes: Nodes = [], options: RoundRobinOptions = {}) {
+  constructor(nodes: NodesLike = [], options: RoundRobinOptions = {}) {
     super();
     checkOptionKeys('RoundRobin', options, 'random');
     const { random } = checkOptions('options', options);

@@ -1,4 +1,4 @@
-import type { Lease, Nodes } from './balancer.js';
+import type { Lease, NodesLike } from './balancer.js';
 import { UncountedMembers, type UncountedMember } from './members.js';
 
 /**
@@ -19,7 +19,7 @@ export class SmoothWeightedRoundRobin extends UncountedMembers {
   #total = 1;
 
   /** @throws InvalidOptionError */
-  constructor(nodes: Nodes = []) {
+  constructor(nodes: NodesLike = []) {
     super();
     this.addAll(nodes);
   }

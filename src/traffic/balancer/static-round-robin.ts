@@ -1,6 +1,6 @@
 import { InvalidOptionError } from '../../base/core/errors.js';
 import { checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import type { Lease, Nodes } from './balancer.js';
+import type { Lease, NodesLike } from './balancer.js';
 import { checkFunction, checkNode, draw } from './checks.js';
 import { Members, UncountedMember } from './members.js';
 
@@ -42,7 +42,7 @@ export class StaticRoundRobin extends Members<UncountedMember> {
   #total = 1;
 
   /** @throws InvalidOptionError */
-  constructor(nodes: Nodes = [], options: StaticRoundRobinOptions = {}) {
+  constructor(nodes: NodesLike = [], options: StaticRoundRobinOptions = {}) {
     super();
     checkOptionKeys('StaticRoundRobin', options, 'random');
     const { random = () => 0 } = checkOptions('options', options);

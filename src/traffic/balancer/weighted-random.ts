@@ -1,6 +1,6 @@
 import { checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { systemRandom } from '../../base/core/system.js';
-import type { Lease, Nodes } from './balancer.js';
+import type { Lease, NodesLike } from './balancer.js';
 import { checkFunction, draw } from './checks.js';
 import { UncountedMembers, type UncountedMember } from './members.js';
 
@@ -27,7 +27,7 @@ export class WeightedRandom extends UncountedMembers {
   #others = new Int32Array(0);
 
   /** @throws InvalidOptionError */
-  constructor(nodes: Nodes = [], options: WeightedRandomOptions = {}) {
+  constructor(nodes: NodesLike = [], options: WeightedRandomOptions = {}) {
     super();
     checkOptionKeys('WeightedRandom', options, 'random');
     this.#random = checkFunction('random', checkOptions('options', options).random ?? systemRandom);

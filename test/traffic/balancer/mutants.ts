@@ -4,6 +4,13 @@ import { loadMutants } from './load-mutants.js';
 /** Bugs that load balancers have had, or might. Each must be found by its suite. */
 export const balancerMutants: readonly Mutant[] = [
   {
+    name: 'done(error) counts as a success',
+    suite: 'test/house/mistakes.test.ts',
+    file: 'traffic/balancer/balancer.ts',
+    find: ': { failed: true };',
+    replace: ': undefined;',
+  },
+  {
     name: 'round robin begins anew whenever nodes change',
     suite: 'test/traffic/balancer/round-robin.test.ts',
     file: 'traffic/balancer/round-robin.ts',

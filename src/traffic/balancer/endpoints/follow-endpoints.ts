@@ -1,4 +1,4 @@
-import { describeValue, isQuorateError, QuorateError } from '../../../base/core/errors.js';
+import { describeValue, InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { onErrorIn, reporter, type LogOptions, type Report, type ReportOptions } from '../../../base/core/report.js';
@@ -61,6 +61,8 @@ export async function followEndpoints(
   checkOptions('options', options);
   checkOptionKeys('followEndpoints', options, 'signal onEndpoints onError log allowEmpty maxNodes');
   checkBalancer('balancer', balancer);
+  if (!(Symbol.asyncIterator in Object(source)))
+    throw new InvalidOptionError('source', source, 'an async iterable of lists; for one list, use replaceNodes');
   const { signal, onEndpoints, allowEmpty = false } = options;
   const onError = onErrorIn(options) ?? sourceReporter(options, source);
   const maxNodes = checkNumber('maxNodes', options.maxNodes ?? 65_536, { min: 1 });

@@ -1,5 +1,6 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkList, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { checkSync } from '../../../base/core/returned.js';
 import { canonicalIp } from '../../../base/id/ip.js';
 import { checkFunction } from '../checks.js';
 import { fieldValue, type HeaderFields } from './http-request.js';
@@ -47,13 +48,14 @@ export function clientAddress(connection: ClientConnection, options: ClientAddre
   checkOptionKeys('clientAddress', options, 'trusted header');
   const { trusted, header = 'x-forwarded-for' } = checkOptions('options', options, 'an object with trusted');
   checkFunction('trusted', trusted, "a function such as trustedProxies(['10.0.0.0/8'])");
+  const isTrusted = (proxy: string): boolean => checkSync('trusted', trusted(proxy));
   // Node.js appends the interface to link-local addresses.
   let address = canonicalIp(remoteAddress.split('%', 1)[0]!) ?? undefined;
-  if (address === undefined || !trusted(address)) return address;
+  if (address === undefined || !isTrusted(address)) return address;
   const source = proxyHeader?.source;
   if (source && 'address' in source) {
     address = source.address;
-    if (!trusted(address)) return address;
+    if (!isTrusted(address)) return address;
   }
   const value = headers === undefined ? '' : (fieldValue(headers, header) ?? '');
   const [startOf, addressOf] =
@@ -63,7 +65,7 @@ export function clientAddress(connection: ClientConnection, options: ClientAddre
     const next = addressOf(value.slice(start, end));
     if (next === null) break;
     address = next;
-    if (!trusted(address)) break;
+    if (!isTrusted(address)) break;
     end = start - 1;
   }
   return address;

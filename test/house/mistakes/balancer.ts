@@ -1,0 +1,155 @@
+import * as all from 'quorate/balancer';
+import { untyped, type Mistake, type Mistakes } from '../mistake.js';
+
+type Strategy = new (nodes: all.NodesLike, options?: object) => all.Balancer;
+
+const nodes = ['a', 'b', 'c'];
+const key = (): string => 'k';
+const drawing = [
+  'RoundRobin',
+  'Random',
+  'WeightedRandom',
+  'StaticRoundRobin',
+  'EarliestDeadlineFirst',
+  'PowerOfTwoChoices',
+  'LeastOutstanding',
+  'PeakEwma',
+  'LatencyQuantile',
+] as const;
+const plain = [...drawing, 'SmoothWeightedRoundRobin', 'LeastConnections', 'NginxLeastConnections'] as const;
+
+function ofNodes(make: (nodes: all.NodesLike) => all.Balancer): Mistake[] {
+  return [
+    ['weights as an object', () => make({ a: 1, b: 2, c: 3 }).stateOf!('b')!.weight, { gives: 2 }],
+    ['a text for a weight', () => make({ a: untyped('2') }), { refused: 'weight of a' }],
+    ['a weight of NaN', () => make(nodes).add('a', NaN), { refused: 'weight of a' }],
+    ['options for servers', () => make(untyped({ nodes })), { refused: 'weight of nodes' }],
+    ['a promise of servers', () => make(untyped(Promise.resolve(nodes))), { refused: 'nodes' }],
+    ['a source of servers', () => make(untyped({ [Symbol.asyncIterator]: key })), { refused: 'nodes' }],
+    ['null for servers', () => make(untyped(null)), { refused: 'nodes' }],
+    ['no servers', () => make({}).pick(), { refused: 'no servers' }],
+    [
+      'a promise for available',
+      () => make(nodes).setAvailable('a', untyped(Promise.resolve(false))),
+      { refused: 'available' },
+    ],
+    ['a text for available', () => make(nodes).setAvailable('a', untyped('false')), { warns: 'setAvailable' }],
+  ];
+}
+
+function replaced(list: all.NodesLike): all.Balancer {
+  const balancer = new all.WeightedRandom(['old']);
+  all.replaceNodes(balancer, list);
+  return balancer;
+}
+
+function ofLatency(Strategy: Strategy): Mistake[] {
+  const blames = (result: unknown): boolean => {
+    const balancer = new Strategy(['a', 'b'], { now: () => 0, random: () => 0 });
+    balancer.pickNode('a')!.done(untyped(result));
+    balancer.pickNode('b')!.done();
+    return balancer.pick().node === 'b';
+  };
+  return [
+    ['done(error)', () => blames(new Error('refused')), { gives: true }],
+    ['done({ failed: error })', () => blames({ failed: new Error('refused') }), { gives: true }],
+    ['done(null)', () => blames(null), { gives: false }],
+    ['done of an AbortError', () => blames(AbortSignal.abort().reason), { gives: false }],
+    ...[false, true, 503, 'failed', { ok: false }, { failed: Promise.resolve(true) }].map((result): Mistake => [
+      `done(${JSON.stringify(result)})`,
+      () => blames(result),
+      { warns: 'done()' },
+    ]),
+    ['now without a result', () => new Strategy(nodes, { now: () => {} }).pick(), { refused: 'now()' }],
+    ['an async now', () => new Strategy(nodes, { now: async () => 1 }).pick(), { refused: 'now()' }],
+  ];
+}
+
+function byKeys(...keys: unknown[]): string[] {
+  const balancer = new all.ConsistentHashing(nodes, { key: untyped });
+  return keys.map((one) => balancer.pick(one).node);
+}
+
+const byAddress = (address: unknown): string => new all.NginxIpHash(nodes, { address: untyped }).pick(address).node;
+
+function reported(utilization: unknown, at: unknown, updateAt: unknown): number {
+  const weights = new all.ReportedWeights(new all.WeightedRandom(nodes), { blackoutMs: 0 });
+  weights.report('a', { requestsPerSecond: 10, errorsPerSecond: 5, utilization: untyped(utilization) }, untyped(at));
+  weights.report('b', { requestsPerSecond: 30, utilization: 1 }, untyped(at));
+  weights.update(untyped(updateAt));
+  return weights.stateOf('a')!.weight;
+}
+
+function agents(): all.AgentWeights {
+  const weights = new all.AgentWeights(new all.WeightedRandom());
+  all.replaceNodes(weights, nodes);
+  return weights;
+}
+
+export default {
+  ...Object.fromEntries(plain.map((name) => [name, ofNodes((list) => new all[name](list))])),
+  ConsistentHashing: [
+    ...ofNodes((list) => new all.ConsistentHashing<void>(list, { key })),
+    ['numbers as keys', () => byKeys(0, 0, 42, 7n), { gives: byKeys('0', '0', '42', '7') }],
+    ['null for a key', () => byKeys(null, null, null), { gives: nodes }],
+    ['NaN for a key', () => byKeys(NaN), { refused: 'key' }],
+    ['an async key', () => byKeys(Promise.resolve('k')), { refused: 'key' }],
+    [
+      'an async hash',
+      () => new all.ConsistentHashing(nodes, { key, hash: untyped(async () => {}) }),
+      { refused: 'hash' },
+    ],
+  ],
+  NginxIpHash: [
+    ...ofNodes((list) => new all.NginxIpHash<void>(list, { address: key })),
+    ['null for an address', () => byAddress(null), { gives: byAddress(undefined) }],
+    ['an object for an address', () => byAddress({ address: '10.0.0.1' }), { warns: 'address' }],
+    ['an async address', () => byAddress(Promise.resolve('10.0.0.1')), { refused: 'address' }],
+  ],
+  replaceNodes: [
+    ...ofNodes(replaced),
+    ['no balancer', () => all.replaceNodes(untyped(nodes), []), { refused: 'balancer' }],
+  ],
+  'an async random': drawing.map((name): Mistake => [
+    name,
+    () => new all[name](nodes, { random: untyped(async () => 0) }).pick(),
+    { refused: 'random()' },
+  ]),
+  'requests of PeakEwma': ofLatency(all.PeakEwma),
+  'requests of LatencyQuantile': ofLatency(all.LatencyQuantile),
+  ReportedWeights: [
+    ['a text for a utilization', () => reported('0.5', 0, 0), { gives: 0.5 }],
+    ['a report without a time', () => reported(1, undefined, 0), { refused: 'now' }],
+    ['an update without a time', () => reported(1, 0, undefined), { refused: 'now' }],
+    ['two clocks', () => reported(1, 0, 1.8e12), { warns: 'Date.now()' }],
+  ],
+  AgentWeights: [
+    ['a promise of a report', () => agents().report('a', untyped(Promise.resolve('up'))), { refused: 'report' }],
+    ['a promise for available', () => agents().setAvailable('a', untyped(Promise.resolve())), { refused: 'available' }],
+  ],
+  followEndpoints: [
+    ['a list for a source', () => all.followEndpoints(agents(), untyped(nodes)), { refused: 'source' }],
+  ],
+  deterministicAperture: [
+    [
+      'a text for a number',
+      () => all.deterministicAperture(nodes, { client: untyped('0'), clients: 3 }),
+      { refused: 'client' },
+    ],
+    ['no servers', () => all.deterministicAperture([], { client: 0, clients: 3 }), { gives: [] }],
+  ],
+  'keys of requests': [
+    [
+      'an async trusted',
+      () => all.clientAddress({ remoteAddress: '10.0.0.1' }, { trusted: untyped(async () => false) }),
+      { refused: 'trusted' },
+    ],
+    ['no proxies', () => all.trustedProxies([])('10.0.0.1'), { gives: false }],
+    ['no address', () => all.clientNetwork(untyped(undefined)), { gives: undefined }],
+    ['no header', () => all.headerKey(untyped(undefined)), { refused: 'header' }],
+    ['no cookie', () => all.cookieKey(untyped(undefined)), { refused: 'cookie' }],
+    ['no parameter', () => all.urlParameter(untyped(undefined)), { refused: 'parameter' }],
+    ['a text for a depth', () => all.uriKey({ depth: untyped('2') }), { refused: 'depth' }],
+    ['a text for a packet', () => all.rdpCookie(untyped('Cookie')), { refused: 'RDP' }],
+  ],
+} satisfies Mistakes;
