@@ -61,7 +61,10 @@ export abstract class PhiAccrual extends WindowedDetector {
     } else if (this.outliers < this.maxOutliers) {
       this.outliers++;
     } else {
-      this.relearn(Math.min(interval, 2 * Math.max(longest, this.mean()))); // in steps, since this one may be an outage
+      // This interval may be an outage too, so the estimate grows in steps until it has caught up.
+      const step = 2 * Math.max(longest, this.mean());
+      this.relearn(Math.min(interval, step));
+      if (interval <= step) this.outliers = 0;
     }
   }
 

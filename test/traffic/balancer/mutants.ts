@@ -112,7 +112,7 @@ export const balancerMutants: readonly Mutant[] = [
     name: 'the leftmost address of X-Forwarded-For is believed',
     suite: 'test/traffic/balancer/keys/client-address.test.ts',
     file: 'traffic/balancer/keys/client-address.ts',
-    find: 'if (address === undefined || !trusted(address)) return address;',
+    find: 'if (address === undefined || !isTrusted(address)) return address;',
     replace: 'if (address === undefined) return address;',
   },
   {

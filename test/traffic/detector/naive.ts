@@ -109,6 +109,7 @@ export function phi(events: readonly Event[], twin: PhiTwin): number {
     if (isInterval && outliers === 0) intervals.push(at - from);
     if (outliers >= twin.relearnsAfter)
       intervals = twin.assumed.map((ms) => (ms / mean(twin.assumed)) * Math.min(at - from, 2 * longest));
+    if (outliers >= twin.relearnsAfter && at - from <= 2 * longest) outliers = 0;
     if (type === 'heartbeat') highest = sequence;
     arrived = type === 'heartbeat';
     from = at;
