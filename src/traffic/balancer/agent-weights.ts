@@ -18,7 +18,7 @@ export interface AgentReport {
   readonly up?: boolean;
 }
 
-/** More than any agent has to say. */
+/** Limits the length of a report. */
 const MAX_LENGTH = 1024;
 /** As in HAProxy. */
 const MAX_ABSOLUTE_WEIGHT = 256;
@@ -41,7 +41,7 @@ export function parseAgentReport(text: string): AgentReport {
   return { ...rest, ...weight, ...state };
 }
 
-/** Parts of a report of which a later word replaces the whole. */
+/** A report's fields, grouped so that a later word replaces a whole group. */
 interface Words extends Pick<AgentReport, 'maxInFlight' | 'up'> {
   readonly weight?: Pick<AgentReport, 'weight' | 'absoluteWeight'>;
   readonly state?: Pick<AgentReport, 'admitted' | 'keepsSessions'>;
@@ -67,7 +67,7 @@ function number(digits: string, word: string, max = Infinity): number {
 
 /** What the agent of a node has said. */
 interface Wishes {
-  /** The part of its weight that it wants, or another weight in place of it. */
+  /** The requested fraction of the configured weight; `absoluteWeight` overrides it. */
   readonly part: number | undefined;
   readonly absoluteWeight: number | undefined;
   readonly admitted: boolean;
@@ -77,15 +77,15 @@ interface Wishes {
 
 /** A node as it was configured, and the wishes of its agent. */
 interface Agent extends NodeState, Wishes {
-  /** The weight that came of both. */
+  /** The resulting weight, as passed to the balancer. */
   readonly told: number;
 }
 
 const NONE: Wishes = { part: 1, absoluteWeight: undefined, admitted: true, keepsSessions: false, up: true };
 
-/** The largest part of its weight that an agent gets: a node of weight 1 then has the largest weight of HAProxy. */
+/** The largest factor that an agent may request: weight 1 then reaches HAProxy's maximum. */
 const MAX_PART = 256;
-/** Of so many removed nodes the wishes are remembered. */
+/** How many removed servers keep their agent's last report. */
 const MAX_REMOVED = 10_000;
 
 /**
@@ -166,10 +166,10 @@ export class AgentWeights {
 
   #change(node: string, before: Agent, changed: Agent): void {
     const { weight = before.told } = this.#balancer.stateOf?.(node) ?? {};
-    // Another weight there was configured past this object.
+    // A different weight was set directly on the balancer, and becomes the configured one.
     const agent = weighed(weight === before.told ? changed : { ...changed, weight });
     this.#agents.set(node, agent);
-    if (this.#balancer.stateOf !== undefined && !this.#balancer.stateOf(node)) return; // so was its removal
+    if (this.#balancer.stateOf !== undefined && !this.#balancer.stateOf(node)) return; // removed directly
     const available = isAvailable(agent);
     if (!available || !isAvailable(before)) this.#balancer.setAvailable(node, available);
     this.#balancer.add(node, agent.told);

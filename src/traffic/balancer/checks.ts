@@ -7,7 +7,7 @@ import type { Balancer, NodesLike } from './balancer.js';
 
 export { checkFunction } from '../../base/core/options.js';
 
-/** Larger weights count as this one, so that sums of weights, and what they are multiplied with, stay finite numbers. */
+/** Weights are capped here, so that their sums and products stay finite. */
 export const MAX_WEIGHT = 1e150;
 
 /** @throws InvalidOptionError unless it is a name with a weight */
@@ -44,13 +44,13 @@ export function checkAvailable(available: unknown): boolean {
   return Boolean(available);
 }
 
-/** @throws InvalidOptionError unless it has the method of a balancer that is needed */
+/** @throws InvalidOptionError unless the value has the given method */
 export function checkBalancer<B extends object>(option: string, value: B, method: 'add' | 'pick' = 'add'): B {
   if (typeof (value as Partial<Balancer> | undefined)?.[method] === 'function') return value;
   throw new InvalidOptionError(option, value, 'a balancer');
 }
 
-/** @throws InvalidOptionError unless it is a balancer without nodes, which gets those of the one around it */
+/** @throws InvalidOptionError unless the value is a balancer without servers */
 export function checkEmpty<B extends Pick<Balancer<never>, 'nodes'>>(option: string, value: B, allowed: string): B {
   if (isEmpty(value)) return value;
   throw new InvalidOptionError(option, value, allowed);
@@ -66,7 +66,7 @@ export function isEmpty(value: Pick<Balancer<never>, 'nodes'>): boolean {
   return (value as Partial<typeof value> | undefined)?.nodes?.length === 0;
 }
 
-/** Draws a number that a function of the user's gives. @throws InvalidOptionError unless it is in [0, 1) */
+/** Calls the user's `random`. @throws InvalidOptionError unless the result is in [0, 1) */
 export function draw(random: () => number): number {
   const drawn = random();
   if (drawn >= 0 && drawn < 1) return drawn;

@@ -91,7 +91,7 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
     const before = this.memberOf(node)?.weight;
     this.#fallback.add(node, weight);
     try {
-      // Adding what is already so would still make the hash rebuild.
+      // Adding an unchanged server would still rebuild the hash.
       if (before === undefined || placed(before) !== placed(weight)) this.#hash.add(node, placed(weight));
     } catch (error) {
       if (before === undefined) this.#fallback.remove(node);
@@ -142,12 +142,12 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
     this.#free = active.filter((member) => this.#isFree(member)).length;
   }
 
-  /** The first node that a key prefers of those that can have it. */
+  /** The key's most preferred server that can take a request. */
   #preferred(key: Key): UncountedMember | undefined {
     const first = this.#hash.get(key);
     const member = first === undefined ? undefined : this.#admitting(first);
     if (member !== undefined) return member;
-    // Twice as many at a time, since fewer preferences are the beginning of more.
+    // Double the count each time. A longer list of preferences begins with the shorter one.
     for (let seen = 1, count = 2; ; seen = count, count *= 2) {
       const preferred = this.#hash.getN(key, count);
       for (let i = seen; i < preferred.length; i++) {
@@ -158,7 +158,7 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
     }
   }
 
-  /** One that can be given what does not ask for it. */
+  /** The server, if it is usable and not draining. */
   #admitting(node: string): UncountedMember | undefined {
     const member = this.#usable(node);
     return member !== undefined && member.weight > 0 ? member : undefined;
@@ -183,7 +183,7 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
     });
   }
 
-  /** A node has become full, or is so no more. */
+  /** Records that a server has become full (-1), or has room again (1). */
   #filled(member: UncountedMember, free: 1 | -1): void {
     if (this.memberOf(member.node) !== member) return; // removed
     if (member.available && member.weight > 0) this.#free += free;
@@ -195,7 +195,7 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
   }
 }
 
-/** The weight of a node's place in the hash. Of nodes with none it is the same for all, whatever they had before. */
+/** A server's weight in the hash. A draining server always has 1, so that all clients agree on its place. */
 function placed(weight: number): number {
   return weight === 0 ? 1 : weight;
 }

@@ -14,9 +14,9 @@ export interface EarliestDeadlineFirstOptions {
   readonly random?: () => number;
 }
 
-/** What a node of weight 1 waits: a number that all whole ones to 22 divide. */
+/** The step of a server of weight 1. All whole numbers up to 22 divide it. */
 const UNIT = 232_792_560;
-/** How many steps of the heaviest node time goes on before it is set back. */
+/** Virtual time is reset after this many steps of the heaviest server. */
 const HORIZON = 65_536;
 
 /**
@@ -35,7 +35,7 @@ export class EarliestDeadlineFirst extends UncountedMembers {
   #nodes: readonly UncountedMember[] = [];
   #steps = new Float64Array(0);
   #deadlines = new Float64Array(0);
-  /** Which pick a node's last one was, or when it came. */
+  /** When each server was last picked or added, as a counter. It breaks ties. */
   #turns = new Float64Array(0);
   /** A tournament: the winner of places 2i and 2i + 1 is in place i; in the last places each node is by itself. */
   #winners = new Int32Array(0);
@@ -70,7 +70,7 @@ export class EarliestDeadlineFirst extends UncountedMembers {
     return node;
   }
 
-  /** Who wins cannot be foretold, and a branch that is guessed wrong costs more than the rest: so it is masked out. */
+  /** Finds the winner of one match. It uses a mask, since a branch would often be mispredicted. */
   #play(place: number): void {
     const winners = this.#winners;
     const a = winners[2 * place]!;
@@ -102,10 +102,10 @@ export class EarliestDeadlineFirst extends UncountedMembers {
     for (let i = 0; i < picks; i++) this.#take();
   }
 
-  /** All that have a deadline before a number of picks is done meet it; returns how many of the picks remain. */
+  /** Skips most of the given picks at once, and returns how many remain. */
   #begin(picks: number): number {
     const steps = this.#steps;
-    // A trifle too early, so that rounding never lets a node meet a deadline too many.
+    // Slightly early, so that rounding never gives a server an extra pick.
     const now = ((1 - 1e-9) * picks) / steps.reduce((sum, step) => sum + 1 / step, 0);
     const last = steps.map((step) => Math.floor(now / step) * step);
     this.#deadlines = last.map((met, i) => met + steps[i]!);
@@ -114,13 +114,13 @@ export class EarliestDeadlineFirst extends UncountedMembers {
   }
 }
 
-/** A part of what a node waits, from 0 to 1, such that sums with it have no more digits than those of whole steps. */
+/** A fraction of a step, rounded to the precision of whole steps so that sums stay exact. */
 function part(step: number, share: number): number {
   const grid = step * 2 ** 25;
   return share * step + grid - grid;
 }
 
-/** What a node waits, to 28 bits (Veltkamp's split; a weight of almost nothing counts for what still can be divided by). */
+/** The time between two picks of a server, rounded to 28 bits (Veltkamp's split). It is finite for tiny weights too. */
 function step(weight: number): number {
   const whole = UNIT / Math.max(weight, 1e-290);
   const split = whole * (2 ** 25 + 1);

@@ -6,15 +6,15 @@ import { checkFunction } from './checks.js';
 import { CountedMember } from './members.js';
 import { TwoChoices } from './power-of-two-choices.js';
 
-/** What a request takes at least, for some clocks stand still meanwhile. */
+/** The minimum latency, since a coarse clock may measure 0. */
 const LEAST_MS = 0.001;
 /** Below all other costs. */
 const UNTRIED = 1e-300;
-/** Such that any latency times it is above that. */
+/** Keeps every measured cost above `UNTRIED`. */
 const LEAST_GROWTH = 1e-290;
 /** Above all other costs. */
 const ON_TRIAL = 1e300;
-/** For how many times `decayMs` costs grow until they are set back, so that these are never reached. */
+/** Costs are rescaled after this many times `decayMs`, so that they stay between these bounds. */
 const LONGEST = 300;
 
 /** Options of the strategies that pick by latency. */
@@ -41,13 +41,13 @@ export interface LatencyOptions {
 
 /** A node and what is known of its latency. */
 export class LatencyMember extends CountedMember {
-  /** In milliseconds, as of when a request ended last; 0 until one has. */
+  /** The estimate in milliseconds; 0 until a request has ended. */
   latency = 0;
-  /** Of that time. */
+  /** The growth factor when the last request ended. */
   growth = 1;
   /**
-   * Its latency times that growth. Instead of all costs falling alike, later ones grow, so that what they are to each other is
-   * the same at any time. Below all others before the first pick, above them until that request has ended.
+   * Latency times growth. Scaling new costs up has the same effect as decaying all old ones, and is O(1). It is
+   * `UNTRIED` before the first pick, and `ON_TRIAL` until that request ends.
    */
   cost = UNTRIED;
   readonly #learner: Learner;
@@ -69,7 +69,7 @@ interface Learner {
   requestEnded(member: LatencyMember, began: number, result: RequestResult | undefined): void;
 }
 
-/** Counts a request until it is done, and says then when it began. */
+/** Counts a request until it is done, and then reports it to the learner. */
 function timedLease(member: LatencyMember, learner: Learner): Lease {
   const began = readTime('the result of now()', learner.now());
   member.inFlight++;
@@ -91,7 +91,7 @@ export abstract class LatencyChoices<M extends LatencyMember> extends TwoChoices
   readonly now: () => number;
   readonly #decayMs: number;
   readonly #failureLatencyMs: number;
-  /** Since when costs grow. */
+  /** The time at which the growth factor is 1. */
   #epoch = 0;
 
   constructor(options: LatencyOptions) {
@@ -103,7 +103,7 @@ export abstract class LatencyChoices<M extends LatencyMember> extends TwoChoices
     this.#failureLatencyMs = checkNumber('failureLatencyMs', failureLatencyMs, { min: 0, integer: false });
   }
 
-  /** What is known after one more request, when so much of what was known still counts: from 1 to 0. @internal */
+  /** Updates the estimate. `remembered` is the weight of the old estimate, from 0 to 1. @internal */
   protected abstract learn(member: M, latency: number, remembered: number): void;
 
   pick(): Lease {
@@ -128,19 +128,19 @@ export abstract class LatencyChoices<M extends LatencyMember> extends TwoChoices
     member.cost = member.latency * growth;
   }
 
-  /** A request was given up before it took longer than is known of the node. */
+  /** Handles a request that was aborted within the server's usual latency. */
   #learnedNothing(member: M): void {
     if (member.latency === 0) member.cost = UNTRIED;
   }
 
-  /** By how much more than at the epoch costs are now. */
+  /** The factor by which a cost measured now is scaled. */
   #growth(now: number): number {
     const age = (now - this.#epoch) / this.#decayMs;
     if (Math.abs(age) < LONGEST) return Math.exp(age);
     this.#epoch = now;
     for (const member of this.members()) {
       if (member.latency === 0) continue;
-      // At most 1: of a clock that was set back, what it said before is as of now.
+      // At most 1: if the clock went back, earlier measurements count as made now.
       member.growth = Math.max(LEAST_GROWTH, Math.min(1, member.growth * Math.exp(-age)));
       member.cost = member.latency * member.growth;
     }

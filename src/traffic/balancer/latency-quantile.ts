@@ -57,16 +57,14 @@ export class LatencyQuantile extends LatencyChoices<QuantileMember> {
 export interface QuantileEstimate {
   /** 0 before the first. */
   latency: number;
-  /** How many requests it is of, of late: what the next one weighs. */
+  /** How many recent requests the estimate covers. The more, the less the next one moves it. */
   requests: number;
 }
 
 /**
- * Learns one latency more: raises the estimate when it is below, lowers it when it is not, by such factors that both balance
- * where a part of `quantile` is below; never beyond that latency. They are the larger the fewer requests are remembered, and
- * no more than the last 20 / (1 - quantile) are: then an estimate swings by about a tenth.
- *
- * @param remembered - how much of what is known still counts, from 1 to 0
+ * Moves the estimate towards a latency, never past it. Steps up and down cancel out when the fraction `quantile` of
+ * latencies is below the estimate. Steps shrink with more requests, up to 20 / (1 - quantile) of them. `remembered` is
+ * the weight of earlier requests, from 0 to 1.
  */
 export function learnQuantile(estimate: QuantileEstimate, latency: number, remembered: number, quantile: number): void {
   const requests = estimate.requests * remembered;

@@ -21,7 +21,7 @@ class QueuedMember extends PlacedMember {
 export class LeastConnections extends Members<QueuedMember> {
   #turn = 0;
   #places: readonly QueuedMember[] = [];
-  /** Of each place. */
+  /** The load and the turn of each server, by its place. */
   #loads = new Float64Array(0);
   #turns = new Float64Array(0);
   /**
@@ -78,7 +78,7 @@ export class LeastConnections extends Members<QueuedMember> {
     for (let i = loads.length + place; i > 1;) {
       winner = winnerOf(winner, winners[i ^ 1]!, loads, turns);
       i >>= 1;
-      // When it neither was the winner nor is, the winner is who it was, and so are all above.
+      // If this server neither won this match before nor wins it now, nothing above changes.
       if (winner !== place && winners[i] !== place) return;
       winners[i] = winner;
     }

@@ -30,7 +30,7 @@ export class LeastOutstanding extends Members<PlacedMember> {
   /** Where the scan goes on. */
   #next = 0;
   #places: readonly PlacedMember[] = [];
-  /** At i the least of the loads at 2 i and 2 i + 1; those of nodes are in the second half, in order. */
+  /** A tree of minimums: entry i is the smaller of entries 2i and 2i + 1. The second half holds the servers' loads. */
   #least = new Float64Array(0);
 
   /** @throws InvalidOptionError */

@@ -33,7 +33,7 @@ export abstract class Member {
  */
 export abstract class Members<M extends Member, Context = void> implements Balancer<Context> {
   readonly #members = new Map<string, M>();
-  /** Removed nodes that still hold requests: should one come back, it holds them still. */
+  /** Removed servers with open requests, which count again if the server is added back. */
   readonly #leaving = new Map<string, M>();
   #added = 0;
   /** Undefined after a change; `null` when no node can be picked. */
@@ -43,9 +43,9 @@ export abstract class Members<M extends Member, Context = void> implements Balan
 
   /** Picks a server for a request. @throws NoNodeError when all servers are down or have weight 0 */
   abstract pick(context: Context): Lease;
-  /** What the strategy knows of a new node. @internal */
+  /** Creates the strategy's record of a new server. @internal */
   protected abstract member(node: string, order: number): M;
-  /** Which nodes can be picked, or their weights, have changed; at least one can. @internal */
+  /** Called after the pickable servers or their weights have changed. The list is never empty. @internal */
   protected changed(_active: readonly M[]): void {}
 
   /** For constructors, once all options are set. @internal */
@@ -89,7 +89,7 @@ export abstract class Members<M extends Member, Context = void> implements Balan
         this.changed(active);
         return (this.#active = active);
       }
-      this.#active = null; // so that refusals look at no node
+      this.#active = null; // later picks fail without a scan
     }
     throw new NoNodeError(this.#members.size);
   }
@@ -112,7 +112,7 @@ export abstract class Members<M extends Member, Context = void> implements Balan
     let member = this.member(node, this.#added);
     const before = this.#leaving.get(node);
     if (before !== undefined) {
-      // The same object, which the leases have, but nothing else of what was known.
+      // Reuse the object, since open leases point to it, but keep only its count of requests.
       member = Object.assign(before, member, { inFlight: before.inFlight });
       this.#leaving.delete(node);
     }
@@ -154,7 +154,7 @@ export class CountedMember extends Member {
 /** Counts a request until it is done. */
 function countedLease(member: CountedMember): Lease {
   member.inFlight++;
-  // All that a lease keeps: where thousands are held, what it costs is memory that is not in the caches of the processor.
+  // A lease captures only this variable: with thousands of leases, cache misses are the main cost.
   let open: CountedMember | undefined = member;
   const done = (): void => {
     if (open === undefined) return;
@@ -165,7 +165,7 @@ function countedLease(member: CountedMember): Lease {
   return { node: member.node, done };
 }
 
-/** A node whose leases are one and the same, since nothing is learned from their end. */
+/** A server that always returns the same lease, since its requests are not counted. */
 export class UncountedMember extends Member {
   readonly #lease: Lease;
 
@@ -194,8 +194,8 @@ export function placeBehind(active: readonly Member[], last: number): number {
 }
 
 /**
- * How loaded a node would be with one request more, relative to its weight, as HAProxy counts it: one that is idle has a
- * load of 0, whatever its weight, so that under little load not all goes to the heaviest.
+ * A server's load with one more request, relative to its weight, as in HAProxy. An idle server has load 0, so that
+ * light traffic does not all go to the heaviest.
  */
 export function loadOf({ inFlight, weight }: CountedMember): number {
   return inFlight === 0 ? 0 : (inFlight + 1) / weight;

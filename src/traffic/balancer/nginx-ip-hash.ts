@@ -16,12 +16,12 @@ export interface NginxIpHashOptions<Context> {
 const START = 89;
 const FACTOR = 113;
 const MODULUS = 6271;
-/** After the first. */
+/** How often the address is hashed again while its server is down. */
 const MAX_RETRIES = 20;
 /** What nginx hashes of clients on UNIX sockets. */
 const NO_ADDRESS = /* @__PURE__ */ new Uint8Array(3);
 
-/** A node, with where its turns in the round robin stand. */
+/** A server with its current weight in the fallback round robin. */
 class Peer extends UncountedMember {
   current = 0;
 }
@@ -83,7 +83,7 @@ export class NginxIpHash<Context> extends Members<Peer, Context> {
     }
     const bytes = hashedBytes(this.#address(context));
     for (let hash = START, retries = 0; retries <= MAX_RETRIES; retries++) {
-      for (const byte of bytes) hash = (hash * FACTOR + byte) % MODULUS; // on from the last one, not from the start
+      for (const byte of bytes) hash = (hash * FACTOR + byte) % MODULUS; // continues the previous hash
       const peer = this.#peerAt(hash % this.#totalWeight);
       if (peer.available) return peer.lease();
     }

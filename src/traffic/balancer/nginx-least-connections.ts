@@ -48,7 +48,7 @@ export class NginxLeastConnections extends Members<SmoothMember> {
   }
 }
 
-/** The next of those that tie with one, itself among them. */
+/** Picks by smooth weighted round robin among the servers that have the given server's load. */
 function smoothly(active: readonly SmoothMember[], { inFlight, weight }: SmoothMember): SmoothMember {
   let total = 0;
   let best: SmoothMember | undefined;

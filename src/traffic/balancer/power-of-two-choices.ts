@@ -29,8 +29,7 @@ export abstract class TwoChoices<M extends CountedMember> extends Members<M> {
     const place = Math.floor(drawn);
     const first = active[place]!;
     if (length === 1) return first;
-    // What is left of the draw is uniform, too. Of all but the first: were both drawn from all, one in `length` pairs would be
-    // no choice.
+    // The fraction of the draw is uniform too. It picks among the other servers, so that the two always differ.
     const other = Math.floor((drawn - place) * (length - 1));
     const second = active[other < place ? other : other + 1]!;
     return this.better(second, first) ? second : first;
@@ -64,7 +63,7 @@ export interface PowerOfTwoChoicesOptions {
  */
 export class PowerOfTwoChoices extends TwoChoices<CountedMember> {
   readonly #drawByWeight: boolean;
-  /** Of each server: its weight and those of the servers before it. */
+  /** The running sums of the weights. */
   #sums = new Float64Array(0);
 
   /** @throws InvalidOptionError */
@@ -89,7 +88,7 @@ export class PowerOfTwoChoices extends TwoChoices<CountedMember> {
     // Among the others: as if the first one were not there.
     const point = this.draw() * (total - first.weight);
     const second = active[placeOf(sums, point < sums[place]! - first.weight ? point : point + first.weight)]!;
-    // Only if it is no more loaded with this request than the first one is without it.
+    // The second wins only if, with this request, it is no more loaded than the first is now.
     return (second.inFlight + 1) * first.weight <= first.inFlight * second.weight ? second : first;
   }
 

@@ -29,7 +29,7 @@ export function replaceValidNodes(balancer: HasNodes, nodes: NodesLike, skipped?
   const before = new Set(balancer.nodes);
   const leaving = [...before].filter((node) => !wanted.has(node));
   const changes: Change[] = [];
-  /** Whether there is room for the list, once it is known that there is none for more nodes than there are. */
+  /** Whether the new list fits. Set when the balancer first turns out to be full. */
   let fits: boolean | undefined;
 
   /** Makes room, where it must, by removing nodes that are not in the list. */
@@ -69,7 +69,7 @@ export function replaceValidNodes(balancer: HasNodes, nodes: NodesLike, skipped?
   for (const node of leaving) balancer.remove(node);
 }
 
-/** What balancers have besides, and `HealthChecks` and hashes have not. */
+/** Balancers have the two optional methods; `HealthChecks` and hashes do not. */
 type HasNodes = Parameters<typeof replaceNodes>[0] & Partial<Pick<Balancer, 'setAvailable' | 'stateOf'>>;
 
 /** A node that was added, changed or removed, with what was known of it before. */
@@ -93,7 +93,7 @@ function undo(balancer: HasNodes, changes: readonly Change[], before: ReadonlySe
   }
 }
 
-/** Whether a node was refused for want of room. Errors about the node itself name it, and no others. */
+/** Whether a server was refused because the balancer is full. Errors about the server itself name it. */
 function isFull(error: unknown, node: string): boolean {
   if (!isQuorateError(error, 'invalid-option')) return isQuorateError(error, 'overloaded');
   const { option, allowed } = error as InvalidOptionError;

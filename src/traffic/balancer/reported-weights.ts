@@ -129,7 +129,7 @@ export class ReportedWeights {
       else if (now - since >= this.#blackoutMs) known.set(node, weight);
     }
     const mean = [...known.values()].reduce((a, b) => a + b, 0) / known.size;
-    // In parts of the mean, so that a node is 1 of which nothing is known. Never 0, which is for others to say.
+    // Relative to the mean, so a server without reports has 1. Never 0, which would drain the server.
     const part = (weight: number): number => Math.max(weight / mean, Number.MIN_VALUE);
     this.#weights = new Map(known.size < 2 ? [] : Array.from(known, ([node, weight]) => [node, part(weight)]));
     for (const node of nodes)

@@ -86,7 +86,9 @@ export class StaticRoundRobin extends Members<UncountedMember> {
     this.#nodes = active;
   }
 
-  /** How many slots of this round those who stay have had, and those who come would have had. */
+  /**
+   * The position in the new table: the slots that the remaining servers have used, plus a like share for new servers.
+   */
   #had(active: readonly UncountedMember[]): number {
     const staying = new Set(active);
     let had = 0;
@@ -102,9 +104,8 @@ function commonDivisor(a: number, b: number): number {
 }
 
 /**
- * A node has one whole round at first; one less for each slot it gets, and one more whenever slot * weight reaches another
- * multiple of the total. That happens to one node a slot, on average: all that will happen is put in order first, so that a
- * slot costs no look at every credit.
+ * Builds the table. Each server starts with one credit, pays one for each slot, and earns one whenever slot * weight
+ * reaches a multiple of the total. These gains are sorted in advance, so a slot need not update every server.
  */
 function fill(weights: readonly number[]): Uint16Array<ArrayBuffer> {
   const slots = weights.reduce((a, b) => a + b);
@@ -123,7 +124,7 @@ function fill(weights: readonly number[]): Uint16Array<ArrayBuffer> {
       most = Math.max(most, ++rounds[i]!);
     }
     let picked = rounds.indexOf(most);
-    while (picked === -1) picked = rounds.indexOf(--most); // at least 1: all the rounds are more than the slots so far
+    while (picked === -1) picked = rounds.indexOf(--most); // some server always has a credit
     rounds[picked]!--;
     return picked;
   });

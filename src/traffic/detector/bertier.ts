@@ -60,7 +60,7 @@ export class Bertier extends ExpectedArrival {
     const deviation = this.at(Own.Deviation);
     const error = at - this.expected(sequence) - delay;
     super.learn(at, sequence);
-    if (Number.isNaN(error)) return; // of the first, nothing was expected
+    if (Number.isNaN(error)) return; // the first heartbeat has no prediction
     this.put(Own.Delay, delay + this.gamma * error);
     this.put(Own.Deviation, deviation + this.gamma * (Math.abs(error) - deviation));
   }

@@ -13,7 +13,7 @@ import {
 } from './link.js';
 import { qualityOfNfdE, qualityOfNfdS, type NfdEQuality, type NfdSQuality } from './quality-of-service.js';
 
-/** How many intervals the time for detection may have. */
+/** The maximum number of intervals within the detection time. */
 const MOST_INTERVALS = 1_000_000;
 /** The least shift and margin that detectors take, in milliseconds. */
 const LEAST_SHIFT_MS = 0.001;
@@ -182,7 +182,7 @@ export class UnattainableQualityError extends QuorateError {
   }
 }
 
-/** How much shorter an interval is tried next, at least; after every hundred that fail, twice as much. */
+/** The smallest relative step of the search. It doubles after every hundred failed attempts. */
 const RESOLUTION = 1e-9;
 const WORST_RESOLUTION = 1e-3;
 
@@ -199,7 +199,7 @@ export interface IntervalSearch {
   readonly arrives: number;
 }
 
-/** What is left of the time for detection; never so much that rounding makes the sum longer. */
+/** The detection time minus the interval, rounded so that their sum does not exceed it. */
 function shiftFor(detectionMs: number, intervalMs: number): number {
   const shiftMs = detectionMs - intervalMs;
   return shiftMs + intervalMs > detectionMs ? shiftMs * (1 - Number.EPSILON) : shiftMs;
@@ -211,12 +211,10 @@ function recurrenceMs({ link, detectionMs, arrives }: IntervalSearch, intervalMs
 }
 
 /**
- * The longest interval with which mistakes recur so seldom, found to 1e-9 of it; undefined when there is none. Where the
- * recurrence misses what is wanted by as little over a wide range of intervals, it is found to 0.1 %.
- *
- * The recurrence is a saw: it rises with the interval, and falls where a heartbeat less fits into the time for detection. But
- * the probability that all are missing never falls as intervals grow. So no interval up to a limit can do for which
- * `limit / (arrives * that probability)` is too little already, and the longest of the others is the next limit.
+ * The longest interval whose mean time between mistakes reaches `wantedMs`, if any. It is exact to 1e-9, or to 0.1 %
+ * where many intervals just miss. That time is a sawtooth: it rises with the interval, and drops where one heartbeat
+ * fewer fits into the detection time. But the probability p that all are missing never falls as the interval grows. So
+ * `limit / (arrives * p)` is an upper bound, and the longest interval that passes it is the next limit.
  */
 function longestInterval(search: IntervalSearch, wantedMs: number): number | undefined {
   const { from } = search;
@@ -230,7 +228,7 @@ function longestInterval(search: IntervalSearch, wantedMs: number): number | und
   return limit;
 }
 
-/** The longest interval up to the limit that would do if it were as long as the limit; undefined when there is none. */
+/** The longest interval up to the limit whose upper bound reaches `wantedMs`, if any. */
 function longestPossible(search: IntervalSearch, limit: number, wantedMs: number): number | undefined {
   const { link, detectionMs, from, arrives } = search;
   const enough = limit / (arrives * wantedMs);

@@ -10,7 +10,7 @@ const TIMES = 2;
 let memory = /* @__PURE__ */ new Float64Array(0);
 let used = 0;
 
-/** The numbers that each detector has; those of subclasses follow. */
+/** The slots of state that all detectors have. Those of subclasses follow. */
 export const enum Slot {
   /** Since when the next heartbeat is awaited; `-Infinity` at first. */
   From,
@@ -29,15 +29,15 @@ export const enum Slot {
  * Node.js, one live detector keeps its whole array in memory.
  */
 export abstract class Detector implements FailureDetector {
-  // Not private in JavaScript's way: where a program has detectors of many kinds, calls then take three times as long.
+  // Not #private fields: those make calls three times slower in a program with many kinds of detectors.
   /** @internal */
   protected readonly memory: Float64Array;
-  /** Where the row begins. @internal */
+  /** The index of this detector's first slot. @internal */
   protected readonly start: number;
   /** @internal */
   protected readonly length: number;
 
-  /** @param own - how many numbers a subclass has; 0 at first */
+  /** @param own - how many slots the subclass needs; they start at 0 */
   constructor(own: number) {
     const length = (this.length = Slot.Own + own);
     if (used + length > memory.length) {
@@ -68,7 +68,7 @@ export abstract class Detector implements FailureDetector {
   abstract suspicion(now: number): number;
   /** The deadline, for a heartbeat that is awaited. @internal */
   protected abstract due(): number;
-  /** A new heartbeat arrives; the slots still tell of the one before. @internal */
+  /** Called for a new heartbeat, while the slots still describe the previous one. @internal */
   protected learn(_at: number, _sequence: number): void {}
 
   heartbeat(at: number, sequence?: number): void {
@@ -122,13 +122,13 @@ export abstract class Detector implements FailureDetector {
   }
 }
 
-/** @throws InvalidOptionError for a time before the last one, and for what is none */
+/** @throws InvalidOptionError unless `at` is a finite time, `last` or later */
 function checkTime(at: number, last: number): void {
   if (!(at >= last && at < Infinity)) throw new InvalidOptionError('at', at, `a finite time, ${last} or later`);
   checkSameClock(readTime('at', at), last);
 }
 
-/** A suspicion that begins to grow so many milliseconds before the deadline, and is 1 when that is reached. */
+/** A suspicion that rises linearly from 0, `horizonMs` before the deadline, to 1 at the deadline. */
 export function evenly(now: number, deadline: number, horizonMs: number): number {
   return Math.max(0, 1 + (now - deadline) / horizonMs);
 }

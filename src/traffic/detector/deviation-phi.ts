@@ -36,7 +36,7 @@ abstract class DeviationPhi extends PhiAccrual {
     const { intervalMs = 1000, minStandardDeviationMs = 100, acceptablePauseMs = 3000 } = options;
     this.minDeviation = checkDuration('minStandardDeviationMs', minStandardDeviationMs);
     this.pause = checkNumber('acceptablePauseMs', acceptablePauseMs, { min: 0, integer: false });
-    // Where phi reaches the threshold, by halving: to the last bit, and for any estimator.
+    // Bisection finds the number of deviations at which phi reaches the threshold.
     let low = -64;
     let high = 64;
     for (let halvings = 0; halvings < 64; halvings++) {
@@ -67,7 +67,7 @@ abstract class DeviationPhi extends PhiAccrual {
     return this.at(Slot.From) + this.mean() + this.pause + this.at(Window.Own) * this.scale();
   }
 
-  /** What silence is measured in, in milliseconds. @internal */
+  /** The standard deviation in milliseconds, or its lower bound. @internal */
   protected scale(): number {
     return Math.max(this.deviation(), this.minDeviation);
   }
@@ -124,7 +124,7 @@ export class NormalPhi extends DeviationPhi {
   }
 }
 
-/** ln(sqrt(2 pi)): half of the logarithm of the circle's circumference over its radius. */
+/** ln(sqrt(2 pi)). */
 const LOG_NORM = 0.918_938_533_204_672_8;
 
 /** The logarithm of the probability that a standard normal variable is above `x`, for x from 0, to about 1e-12. */

@@ -25,7 +25,7 @@ export abstract class ExpectedArrival extends WindowedDetector {
   /** How many heartbeats in a row were off schedule. Only the warning depends on it. @internal */
   protected offSchedule = 0;
 
-  /** Samples are arrivals, less an interval for each number. */
+  /** Each sample is an arrival time minus sequence * interval. */
   constructor(options: ExpectedArrivalOptions, windowSize: number, own: number) {
     super(windowSize, own);
     this.intervalMs = checkDuration('intervalMs', options.intervalMs ?? 1000);

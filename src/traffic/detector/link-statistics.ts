@@ -101,7 +101,7 @@ export class LinkStatistics {
   estimate(): LinkEstimate {
     const delays = this.delays();
     const count = delays.length;
-    // Clocks may be far apart, so sums are of what delays differ by from one of them.
+    // Clocks may be far apart, so subtract the first delay to keep the sums precise.
     const differences = delays.map((delay) => delay - delays[0]!);
     const mean = sum(differences) / count;
     const squares = sum(differences.map((difference) => (difference - mean) ** 2));

@@ -62,10 +62,8 @@ function countAbove(sorted: Float64Array, limit: number): number {
 }
 
 /**
- * The most that delays with this mean and variance can exceed anything by: the one-sided inequality of Chebyshev, with
- * which sections 5 and 6 of the paper replace the distribution.
- *
- * @throws InvalidOptionError
+ * The worst distribution with this mean and variance, by Chebyshev's one-sided inequality (sections 5 and 6 of the
+ * paper). @throws InvalidOptionError
  */
 function worstDelay({ meanMs, varianceMs2 }: DelayMoments): DelayDistribution {
   checkMoment('delay.meanMs', meanMs, 'LinkStatistics measures it only with synchronisedClocks');
@@ -110,13 +108,13 @@ export function knownLink({ loss, delay }: LinkBehaviour): Link {
   return 'exceeds' in delay ? { loss, delay, worst: false } : { loss, delay: worstDelay(delay), worst: true };
 }
 
-/** A link whose delays are given as what they are above their mean. @throws InvalidOptionError */
+/** A link whose delays are relative to their mean. @throws InvalidOptionError */
 export function unsynchronisedLink({ loss, delay }: UnsynchronisedLink): Link {
   const { varianceMs2 } = checkOptions('delay', delay, 'an object with varianceMs2');
   return knownLink({ loss, delay: { meanMs: 0, varianceMs2 } });
 }
 
-/** The probability that a message which is not lost takes longer. @throws InvalidOptionError when it is none */
+/** The probability that a delivered message takes longer than `ms`. @throws InvalidOptionError */
 function late({ delay }: Link, ms: number): number {
   const probability = delay.exceeds(ms);
   if (probability >= 0 && probability <= 1) return probability;

@@ -62,7 +62,7 @@ export interface NfdEQualityOptions extends UnsynchronisedLink {
 /** Far below the precision that is promised. */
 const NEGLIGIBLE = 1e-11;
 const NEVER = 1e-30;
-/** With more factors the integral is computed less exactly, so that its time does not grow as they do. */
+/** Beyond this many factors, the integral trades precision for time. */
 const FACTORS = 50;
 
 const NEVER_MISTAKEN: MistakeQuality = {
@@ -182,7 +182,7 @@ function firstThatMayCome(link: Link, intervalMs: number, shiftMs: number, last:
   return from;
 }
 
-/** Where u(x) jumps or bends between two freshness points, from 0 on: where the delay that a heartbeat may have does. */
+/** The points within one interval at which u(x) jumps or bends, from the breaks of the delay distribution. */
 function splits(link: Link, intervalMs: number, shiftMs: number): number[] {
   const points = new Set([0]);
   for (const delay of [0, ...(link.delay.breaks ?? [])]) {
@@ -194,7 +194,7 @@ function splits(link: Link, intervalMs: number, shiftMs: number): number[] {
 
 /** The relative error that is aimed at. */
 const TOLERANCE = 1e-12;
-/** How much of the integral may be in doubt in one part when it is known only that the function never grows. */
+/** The largest fraction of the integral that a step between two samples may hide. */
 const DOUBT = 1e-6;
 const MOST_HALVINGS = 60;
 

@@ -1,7 +1,7 @@
 import { checkNumber } from '../../base/core/options.js';
 import { Detector } from './detector.js';
 
-/** The numbers of a window; those of subclasses follow, then the samples. Bundlers know no other enums' values here. */
+/** The window's slots, followed by those of subclasses and the samples. Bundlers cannot inline `Slot.Own` here. */
 export const enum Window {
   /** How many samples there are: `Slot.Own`. */
   Count = 3,
@@ -85,7 +85,7 @@ export abstract class WindowedDetector extends Detector {
     return Math.sqrt(Math.max(0, this.at(Window.Squares) / this.at(Window.Count) - offset * offset));
   }
 
-  /** The sample that came so many before the last one, 0 for the last. @internal */
+  /** A recent sample: 0 is the last, 1 the one before it. @internal */
   protected sample(before: number): number {
     const place = this.at(Window.Place) - 1 - before;
     return this.at(this.samples + (place < 0 ? place + this.size : place));

@@ -2,9 +2,8 @@ import type { Cancel, Clock } from '../../base/core/clock.js';
 import { onDeadline } from '../../base/waiting/index.js';
 
 /**
- * Calls `expire` when another process has had so much time to answer. Like `onDeadline`, for what takes several turns of the
- * event loop, such as to connect, to ask and to be answered: a turn that other work blocks counts as a quarter of the time at
- * most, however long it takes.
+ * Like `onDeadline`, for an exchange that takes several turns of the event loop. A blocked turn counts as at most a
+ * quarter of `ms`, so the other process is not blamed for our own pause.
  */
 export function onFairTimeout(clock: Clock, ms: number, expire: () => void): Cancel {
   let left = ms;
@@ -13,7 +12,7 @@ export function onFairTimeout(clock: Clock, ms: number, expire: () => void): Can
     return onDeadline(clock, Math.min(left, ms / 8), (now) => {
       left -= Math.min(now - began, ms / 4);
       if (now + left > now)
-        cancel = wait(); // a rest that the clock cannot tell from nothing would never pass
+        cancel = wait(); // only if the remainder is above the clock's precision
       else expire();
     });
   };

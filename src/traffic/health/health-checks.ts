@@ -52,7 +52,7 @@ export function countResult(state: ThresholdState, success: boolean, thresholds:
  */
 export type HealthCheck = (node: string, options: { readonly signal: AbortSignal }) => unknown;
 
-/** A day: platforms have no timers beyond 24. */
+/** One day, well below the limit of timers (24 days). */
 const LONGEST_MS = 86_400_000;
 
 /** Options of {@link HealthChecks}. */
@@ -160,7 +160,7 @@ interface Checked extends ThresholdState {
   checks: number;
   checkedAt: number | null;
   error: unknown;
-  /** What ends the timer of the next check, or the check that is under way. */
+  /** Cancels the next check, or the running one. */
   cancel: Cancel;
 }
 
@@ -184,7 +184,7 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
   readonly #nodes = new Map<string, Checked>();
   readonly #listeners = new Listeners<[node: string, healthy: boolean]>();
   readonly #recoveries = new Listeners<[node: string]>();
-  /** Nodes that are due, in the order in which they became so. */
+  /** Servers that wait for their check, oldest first. */
   readonly #due = new Set<Checked>();
   #underWay = 0;
   #closed = false;
@@ -281,7 +281,7 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
     });
   }
 
-  /** Begins as many of the checks that are due as may be under way. */
+  /** Starts due checks, up to `maxConcurrent`. */
   #begin(): void {
     if (this.#closed) return;
     for (const checked of this.#due) {

@@ -104,7 +104,7 @@ export class OutlierDetector {
   readonly #nodes = new Map<string, Tracked>();
   readonly #ejected = new Set<Tracked>();
   #intervalEnd: number;
-  /** When something is to be done: the interval ends, or an ejection. */
+  /** The next end of an interval or of an ejection. */
   #dueAt: number;
   /** Calls of listeners, made when the state has settled. */
   #news: (() => void)[] = [];
@@ -143,7 +143,7 @@ export class OutlierDetector {
     this.update();
     const tracked = this.#nodes.get(node);
     if (tracked === undefined) return false;
-    tracked.until = NaN; // which is equal to nothing that the end of a request remembers
+    tracked.until = NaN; // so that the results of open requests are ignored
     this.#ejected.delete(tracked);
     return this.#nodes.delete(node);
   }
@@ -160,7 +160,7 @@ export class OutlierDetector {
       tracked = undefined;
       if (ended === undefined) return;
       const now = this.#update();
-      // Of what was begun before an ejection, or before the node was removed, nothing is learned about the node as it is now.
+      // Ignore a request that began before the server was ejected or removed.
       if (ended.until === until && !this.#ejected.has(ended)) this.#count(ended, isFailure(failed), now);
     };
   }
@@ -214,7 +214,7 @@ export class OutlierDetector {
     if (!failed) return;
     tracked.failures++;
     if (tracked.consecutiveFailures < this.#consecutiveFailures) return;
-    tracked.consecutiveFailures = 0; // when no more may be ejected, as many again must fail until that is asked again
+    tracked.consecutiveFailures = 0; // also if `maxEjected` prevents the ejection
     this.#eject(tracked, 'consecutive-failures', now);
     this.#tellNews();
   }
@@ -245,13 +245,13 @@ export class OutlierDetector {
 
   /** An interval is over: ejects the outliers and starts counting again. */
   #compare(now: number): void {
-    const nodes = [...this.#nodes.values()]; // the ejected ones have no requests, so that nothing is made of them
+    const nodes = [...this.#nodes.values()]; // ejected servers have no requests, so the rules skip them
     const outliers = this.#rules.map(([reason, rule]) => [reason, rule(nodes)] as const);
     for (const [reason, found] of outliers) for (const tracked of found) this.#eject(tracked, reason, now);
     for (const tracked of nodes) tracked.requests = tracked.failures = 0;
   }
 
-  /** Lowers the multiplier for each interval, of those that end from `first` to `last`, in all of which it was not ejected. */
+  /** Lowers the multiplier by one for each interval without an ejection that ended from `first` to `last`. */
   #forgive(tracked: Tracked, first: number, last: number): void {
     const intervals = Math.floor((last - Math.max(first - this.#intervalMs, tracked.until)) / this.#intervalMs);
     tracked.multiplier = Math.max(0, tracked.multiplier - Math.max(0, intervals));
@@ -337,10 +337,10 @@ export interface FailurePercentageOptions {
 /** Which nodes are outliers of an interval, in the order in which they are given. O(nodes). */
 export type OutlierRule = <Node extends OutlierCounts>(nodes: readonly Node[]) => Node[];
 
-/** Equal success rates must not differ from their own mean because it is rounded. */
+/** A tolerance, so that rounding cannot put equal success rates below their mean. */
 const ROUNDING = 1e-12;
 
-/** The success rate below the mean by too many standard deviations of the population, of nodes with enough requests. */
+/** Finds servers whose success rate is more than `stdevFactor` standard deviations below the mean. */
 function successRateRule(options: SuccessRateOptions = {}): OutlierRule {
   const { stdevFactor = 1.9, minNodes = 5, minRequests = 100 } = checkOptions('successRate', options);
   checkOptionKeys('successRate', options, 'stdevFactor minNodes minRequests');
@@ -357,7 +357,7 @@ function successRateRule(options: SuccessRateOptions = {}): OutlierRule {
   };
 }
 
-/** More than a part of the requests failed, of nodes with enough requests. */
+/** Finds servers whose fraction of failed requests is above `threshold`. */
 function failurePercentageRule(options: FailurePercentageOptions = {}): OutlierRule {
   const { threshold = 0.85, minNodes = 5, minRequests = 50 } = checkOptions('failurePercentage', options);
   checkOptionKeys('failurePercentage', options, 'threshold minNodes minRequests');

@@ -189,14 +189,14 @@ async function undo(
     } catch (error) {
       if (!(error instanceof FailedStep)) throw error;
       notRolledBack.push({ node, cause: error.cause });
-      break; // what keeps one from its old version may keep the next one, too
+      break; // the same cause might take down the next server too
     }
   }
   const left = restarted.filter((node) => !rolledBack.includes(node));
   return new RollingRestartError(failed, left, rolledBack, notRolledBack, total);
 }
 
-/** Where a node's restart has ended. */
+/** The step at which a server's restart failed. */
 class FailedStep extends Error {
   readonly node: string;
   readonly step: RestartStep;
@@ -208,7 +208,7 @@ class FailedStep extends Error {
   }
 }
 
-/** What is the same for all nodes of a restart. */
+/** Runs the steps of one rolling restart. */
 class Restart {
   readonly #nodes: readonly string[];
   readonly #actions: RestartActions;
@@ -292,7 +292,7 @@ class Restart {
     }
   }
 
-  /** Also when the deadline has passed, or the signal has aborted. */
+  /** Waits until the server is idle, the deadline passes, or the signal aborts. */
   async #untilIdle(node: string, signal: AbortSignal | undefined): Promise<void> {
     await pauseInBackground(this.#clock, this.#times.noticeMs, signal);
     const deadline = this.#clock.now() + this.#times.idleDeadlineMs;

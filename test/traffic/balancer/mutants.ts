@@ -84,7 +84,7 @@ export const balancerMutants: readonly Mutant[] = [
     name: 'each refusal looks at all nodes',
     suite: 'test/traffic/balancer/growth.system.test.ts',
     file: 'traffic/balancer/members.ts',
-    find: '      this.#active = null; // so that refusals look at no node\n',
+    find: '      this.#active = null; // later picks fail without a scan\n',
     replace: '',
   },
   {

@@ -68,7 +68,7 @@ export const outlierMutants: readonly Mutant[] = [
     name: 'late results of a node that was removed eject one that is no more',
     suite,
     file,
-    find: '    tracked.until = NaN; // which is equal to nothing that the end of a request remembers\n',
+    find: '    tracked.until = NaN; // so that the results of open requests are ignored\n',
     replace: '',
   },
   {

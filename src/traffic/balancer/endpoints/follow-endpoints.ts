@@ -87,8 +87,8 @@ export async function followEndpoints(
 }
 
 /**
- * Reports the failures of a source of servers. Only `onError` hears of what healthy programs meet, too: a registry in
- * which nobody is registered at the moment, and a source that was closed.
+ * Reports the failures of a source of servers. An empty registry and a closed source are normal, so only `onError` gets
+ * those.
  */
 export function sourceReporter(options: ReportOptions, source: object): Report {
   const report = reporter(options, 'the list of servers was not updated');
@@ -114,7 +114,7 @@ export async function* untilAborted<T>(
       yield result.value;
     }
   } finally {
-    void end(iterator); // not waited for: a generator that is stuck ends when it goes on
+    void end(iterator); // not awaited, since the generator may be stuck
   }
 }
 
@@ -122,7 +122,7 @@ async function end(iterator: AsyncIterator<unknown>): Promise<void> {
   try {
     await iterator.return?.();
   } catch {
-    // it is over, however that went
+    // The source is no longer used, so its error does not matter.
   }
 }
 

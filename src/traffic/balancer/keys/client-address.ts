@@ -29,7 +29,7 @@ export interface ClientAddressOptions {
   readonly header?: 'x-forwarded-for' | 'forwarded';
 }
 
-/** Proxies in a row that are believed: far more than there ever are, and few enough for a field full of them. */
+/** The longest chain of proxies that is followed. It limits the work for a hostile header. */
 const MAX_HOPS = 64;
 
 /**
@@ -80,7 +80,7 @@ const NODE = /^(?:([\d.]+)|\[([\da-f.]*:[\da-f.:]*)\])(?::(?:\d{1,5}|_[\w.-]+))?
  */
 const PARAMETER = /[ \t]*(?:([!#$%&'*+.^_`|~\w-]+)=(?:([^\s",;\\]+)|"([^"\\]*(?:\\[^][^"\\]*)*)")[ \t]*)?(?:;|$)/y;
 
-/** The longest element that is looked at: what a client sends may be as long as the server lets it. */
+/** Limits the work for one element, whose length the client chooses. */
 const MAX_LENGTH = 4096;
 
 /** The address in an element of `X-Forwarded-For`, canonical: plain, or with a port. `null` when it has none. */
@@ -115,8 +115,8 @@ function forwardedForStart(value: string, end: number): number {
 }
 
 /**
- * Where the element of `Forwarded` begins that ends at `end`. Read backwards, so that what proxies have appended is found
- * whatever the client sent, as a quote that is never closed. What has no beginning begins with the value.
+ * The start of the element of `Forwarded` that ends at `end`, or 0. It reads backwards, so that a client's unclosed
+ * quote cannot hide what proxies appended.
  */
 function forwardedStart(value: string, end: number): number {
   let at = end;
@@ -127,7 +127,7 @@ function forwardedStart(value: string, end: number): number {
   return Math.max(at, 0);
 }
 
-/** The quote before this one: within, quotes have a backslash before them. -1 if there is none. */
+/** The index of the previous unescaped quote, or -1. */
 function openingQuote(value: string, closing: number): number {
   let at = closing - 1;
   while (at >= 0 && (value[at] !== '"' || value[at - 1] === '\\')) at--;
@@ -185,7 +185,7 @@ function invalid(i: number, entry: string, allowed: string): InvalidOptionError 
   return new InvalidOptionError(`trustedProxies[${i}]`, entry, allowed);
 }
 
-/** What one customer of a provider has at least: the first 64 bits. */
+/** A provider gives each customer at least a /64 network. */
 const IPV6_BYTES = 8;
 
 /**

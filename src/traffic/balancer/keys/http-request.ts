@@ -38,7 +38,7 @@ export function fieldValue(fields: HeaderFields, name: string, separator = ', ')
   return typeof value === 'object' ? value.join(separator) : value;
 }
 
-/** A record may have a field of that name, but no function. */
+/** Whether the headers have a `get` method. A header named "get" is not a function. */
 export function isLookup(fields: HeaderFields): fields is { get(name: string): string | null | undefined } {
   return typeof fields.get === 'function';
 }
@@ -164,7 +164,7 @@ function indexOrEnd(text: string, character: string): number {
   return at === -1 ? text.length : at;
 }
 
-/** Where the slash is that begins one level too many. */
+/** The index of the slash after `depth` segments, or the length of the text. */
 function levels(text: string, depth: number): number {
   let at = -1;
   for (let slashes = 0; slashes <= depth; slashes++) {

@@ -3,7 +3,7 @@ import { MalformedError } from '../../../base/core/errors.js';
 const TPKT_VERSION = 3;
 const TPKT_BYTES = 4;
 const CONNECTION_REQUEST = 0xe;
-/** Before what a connection request carries. */
+/** The length of the headers before the cookie. */
 const FIXED_BYTES = 11;
 /** The length indicator of X.224 counts what follows it, up to 254. */
 const MAX_BYTES = 259; // TPKT_BYTES + 1 + 254: a sum would stay in every bundle

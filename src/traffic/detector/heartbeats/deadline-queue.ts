@@ -6,20 +6,18 @@ const WORDS = BUCKETS / 32;
 const NONE = -1;
 
 /**
- * Deadlines of many things, of which most are moved before they are due: a timing wheel (Varghese & Lauck 1987, "Hashed and
- * Hierarchical Timing Wheels", scheme 6). Time is cut into ticks; what is due within a tick is a list, and a list serves all
- * ticks that are a rotation apart. Things are numbered from 0, so that lists are links in arrays.
- *
- * Nothing is due early, and nothing later than a tick after its deadline. To set, move or remove a deadline takes constant
- * time, to find the next one as much while it is within a rotation.
+ * A timing wheel for deadlines that are mostly moved before they are due (Varghese & Lauck 1987, "Hashed and
+ * Hierarchical Timing Wheels", scheme 6). Each bucket is a linked list, shared by ticks that are a rotation apart.
+ * Entries are numbered from 0, and fire at most one tick late, never early. Updates are O(1), and so is finding the
+ * next deadline within a rotation.
  */
 export class DeadlineQueue {
   /** How far ahead deadlines should be at most, in milliseconds: beyond that the next one takes longer to find. */
   readonly horizonMs: number;
-  /** How many entries and words of the map of buckets were looked at so far: what it cost. */
+  /** Counts the entries and bitmap words that were read, as a measure of cost. */
   looks = 0;
   readonly #tickMs: number;
-  /** Infinity for what has none. */
+  /** By index; `Infinity` for no deadline. */
   #deadlines = new Float64Array(0);
   #next = new Int32Array(0);
   #previous = new Int32Array(0);
@@ -28,9 +26,9 @@ export class DeadlineQueue {
   /** A bit for each bucket that is not empty. */
   readonly #occupied = new Int32Array(WORDS);
   #count = 0;
-  /** No tick of a deadline is below it. */
+  /** A lower bound on the ticks of all deadlines. */
   #lowest = 0;
-  /** Whether the tick of a deadline is the lowest one. */
+  /** Whether some deadline is exactly at that bound. */
   #exact = false;
 
   /** @throws InvalidOptionError */
@@ -122,7 +120,7 @@ export class DeadlineQueue {
     return this.#lowest;
   }
 
-  /** The lowest tick of all, when it is less than a rotation above the bound: one bit after the other. */
+  /** Scans the bitmap for the first tick within one rotation of the bound. */
   #withinRotation(): number | null {
     const start = bucketOf(this.#lowest);
     for (let distance = 0; distance < BUCKETS;) {

@@ -108,13 +108,13 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
   readonly #machine: HeartbeatMachine;
   readonly #driver: Driver<HeartbeatMessage, HeartbeatCommand, HeartbeatOutput, never, HeartbeatState>;
   readonly #stopListening: () => void;
-  /** How often progress is worth a command: often enough for an eighth of the time after which it is missed. */
+  /** Calls of `progress` reach the machine at most this often: an eighth of `progressTimeoutMs`. */
   readonly #progressEveryMs: number;
   #progressAt = -Infinity;
   #malformed = 0;
   #dropped = 0;
   readonly #left = deferred();
-  /** Whether this run was told to stop: others are lost then because it closes its connections. */
+  /** Set by `stop`. Connections that close afterwards cause no suspicion. */
   #isStopping = false;
   #over = false;
   #failed: QuorateError | null = null;

@@ -38,7 +38,7 @@ export const MAX_METADATA_ENTRIES = 32;
 /** The maximum total length of the names and values in heartbeat metadata, so that a heartbeat fits in a datagram. */
 export const MAX_METADATA_CHARACTERS = 512;
 
-/** A day: who beats less often needs no heartbeats. */
+/** One day. */
 export const MAX_INTERVAL_MS = 86_400_000;
 /** How old a run may be, in milliseconds: a thousand years, within which times are exact to a hundredth of one. */
 const MAX_AGE_MS = 2 ** 45;
@@ -92,14 +92,14 @@ function isMetadata(value: unknown): value is HeartbeatMetadata {
   let characters = 0;
   for (const name in value) {
     const text = (value as Fields)[name];
-    // A decoder that knows what that name does to plain objects refuses the whole message.
+    // Safe decoders refuse a whole message that has the key `__proto__`.
     if (typeof text !== 'string' || name === '__proto__' || ++entries > MAX_METADATA_ENTRIES) return false;
     characters += name.length + text.length;
   }
   return characters <= MAX_METADATA_CHARACTERS;
 }
 
-/** A copy that nobody changes any more. @throws InvalidOptionError */
+/** Returns a frozen copy. @throws InvalidOptionError */
 export function checkMetadata(metadata: HeartbeatMetadata): HeartbeatMetadata {
   if (isMetadata(metadata)) return Object.freeze({ ...metadata });
   for (const [name, text] of Object.entries(metadata ?? {})) {

@@ -7,17 +7,17 @@ import type { ResolvedHeartbeatOptions } from './options.js';
 import { judgeRun, Peer, startOf } from './peer.js';
 import type { HeartbeatCounters, HeartbeatState, PeerCondition, PeerState } from './state.js';
 
-/** A tick of the queue is this part of an interval: suspicions come so much later than they are due, at most. */
+/** The resolution of the queue. A suspicion comes at most one tick late. */
 const TICKS_PER_INTERVAL = 64;
-/** How long those are remembered who are gone, and were watched only because they beat: a day, as in serf. */
+/** How long a guest (a peer watched only through `watchAll`) is remembered after it is gone: a day, as in serf. */
 const REMEMBERED_MS = 86_400_000;
 
-/** Watches the heartbeats of peers: who runs, who is late, who is back. */
+/** Watches the heartbeats of peers, and reports suspicions, restarts and stops. */
 export class Monitor {
   readonly #options: ResolvedHeartbeatOptions;
   readonly #counters: HeartbeatCounters;
   readonly #tell: (output: HeartbeatOutput) => void;
-  /** Guests that are gone stand in the order in which they went, from which copies of this monitor know it. */
+  /** A guest moves to the end when it is gone, so that a restored monitor can rebuild the order of `#gone`. */
   readonly #peers = new Map<NodeId, Peer>();
   /** Guests that are gone: those who went first are the first to be forgotten. */
   readonly #gone = new LinkedMap<NodeId, Peer>();
@@ -26,7 +26,7 @@ export class Monitor {
   readonly #byIndex: (Peer | undefined)[] = [];
   readonly #freeIndexes: number[] = [];
   graceUntil: number;
-  /** Whether it was told that there is no room for all who beat. */
+  /** Whether reaching `maxPeers` was already reported. */
   full: boolean;
 
   constructor(options: ResolvedHeartbeatOptions, state: HeartbeatState, tell: (output: HeartbeatOutput) => void) {
@@ -98,7 +98,7 @@ export class Monitor {
     const peer = this.#peers.get(id);
     if (peer?.trusted !== true || !this.#options.suspectOnDisconnect) return;
     if (now >= this.graceUntil) return this.#suspect(peer, 'disconnected', now);
-    // A process that stood still may have lost its connections for that: they have a while to come back.
+    // Our own pause may have broken the connection, so it gets time to come back.
     peer.lostUntil = this.graceUntil;
     this.#lookAt(peer, peer.lostUntil, now);
   }
@@ -109,14 +109,14 @@ export class Monitor {
     if (peer !== undefined) peer.lostUntil = Infinity;
   }
 
-  /** This process stood still until now, for so long: heartbeats that come have waited, and nobody is late for that. */
+  /** Handles the end of a pause of this process. No peer is blamed for that silence. */
   resume(now: number, ms: number): void {
     const { intervalMs, firstHeartbeatMs } = this.#options;
     this.graceUntil = now + intervalMs;
     for (const peer of this.#peers.values()) peer.excuse(now, Math.max(0, ms - intervalMs), firstHeartbeatMs);
   }
 
-  /** Suspects those who are late: when all that has arrived is taken in. O(1) for each peer that is looked at. */
+  /** Suspects the late peers. Call it after all received messages are processed. O(1) for each peer that is due. */
   expire(now: number): void {
     while (now - (this.#gone.first?.goneAt ?? Infinity) >= REMEMBERED_MS) this.unwatch(this.#gone.first!.id);
     if (this.#queue.nextAt > now) return;
@@ -127,7 +127,7 @@ export class Monitor {
       if (deadline <= now) late.push({ peer, deadline });
       else this.#lookAt(peer, deadline, now);
     }
-    // Copies of this machine have other orders in their queues.
+    // Sorted, since a restored machine has another order in its queue.
     late.sort((a, b) => a.deadline - b.deadline || (a.peer.id < b.peer.id ? -1 : 1));
     for (const { peer } of late) this.#suspect(peer, peer.lostUntil <= now ? 'disconnected' : 'silence', now);
   }
@@ -141,7 +141,7 @@ export class Monitor {
     return undefined;
   }
 
-  /** Whether there is room for another peer: a guest that is gone leaves it. */
+  /** Whether another peer fits, if necessary by forgetting a guest that is gone. */
   #makeRoom(): boolean {
     if (this.#peers.size < this.#options.maxPeers) return true;
     const { first } = this.#gone;
@@ -189,7 +189,7 @@ export class Monitor {
     this.#put(peer);
   }
 
-  /** Another run of a peer, or one that was taken for over. */
+  /** Starts a new run of a peer, or revives one that seemed to have ended. */
   #begin(peer: Peer, run: string, now: number): void {
     const previous = peer.run;
     const isOther = previous !== null && previous !== run;
@@ -228,7 +228,7 @@ export class Monitor {
     this.#tell({ type: 'suspected', peer: peer.id, run: peer.run, reason });
   }
 
-  /** A peer that is looked at before its deadline is looked at again then, so that heartbeats need not touch the queue. */
+  /** Only moves a peer's check earlier. An early check schedules the next, so heartbeats rarely touch the queue. */
   #lookAt({ index }: Peer, deadline: number, now: number): void {
     const queue = this.#queue;
     if (deadline >= queue.deadline(index)) return;

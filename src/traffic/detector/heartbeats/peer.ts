@@ -6,11 +6,10 @@ import type { SuspicionReason } from './commands.js';
 import type { Heartbeat, HeartbeatMessage, HeartbeatMetadata } from './messages.js';
 import type { PeerCondition, PeerState, RetiredRun } from './state.js';
 
-/** How many runs are remembered that others took the place of: more than restart while messages are under way. */
+/** How many replaced runs are remembered, to recognise their late messages. */
 const MAX_RETIRED = 4;
 /**
- * How far the number of a heartbeat may be from what is due, in milliseconds. A minute: heartbeats are held up for less, and
- * whatever a wrong number does lasts no longer.
+ * How far a sequence number may be off schedule. A minute exceeds usual delays, and limits the harm of a wrong number.
  */
 const STRAY_MS = 60_000;
 
@@ -93,8 +92,8 @@ export class Peer {
   }
 
   /**
-   * The monitor itself stood still until now. After a heartbeat the first time gives it all its time again. Later ones only stop the
-   * clock, for so long: pauses again and again must not hide for ever that it is gone.
+   * Allows for a pause of the monitor. The first pause after a heartbeat restarts the timeout. Later ones only extend
+   * it by `ms`, so that repeated pauses cannot hide a dead peer for ever.
    */
   excuse(now: number, ms: number, firstHeartbeatMs: number): void {
     if (!this.trusted && this.condition !== 'awaited') return;
@@ -104,14 +103,10 @@ export class Peer {
     else this.awaitedUntil = this.silentFrom + firstHeartbeatMs;
   }
 
-  /**
-   * Its run is over: a heartbeat of it that is late is known for what it is.
-   *
-   * @param certain - whether that is known, and not only likely
-   */
+  /** Remembers that the run has ended, to recognise its late heartbeats. `certain` is false if that is only likely. */
   retire(now: number, certain: boolean): void {
     if (this.run === null || this.retired.some(({ run }) => run === this.run)) return;
-    // Infinity when none was heard of it.
+    // Infinity if the run sent no heartbeat.
     const lastDue = certain ? this.last + Math.ceil((now - this.heardAt + STRAY_MS) / this.intervalMs) : -1;
     this.retired = [...this.retired.slice(1 - MAX_RETIRED), { run: this.run, lastDue }];
     this.detector = null;
@@ -129,14 +124,14 @@ export class Peer {
     this.metadata = null;
   }
 
-  /** What the number of a heartbeat says of it, when it is not the first of its run. */
+  /** Classifies a heartbeat, other than the first of its run, by its sequence number. */
   judge({ sequence }: Heartbeat, now: number): 'next' | 'stale' | 'early' | 'renumbered' {
     const { intervalMs, last, trusted } = this;
     if (sequence > last) {
       if (this.#origin + sequence * intervalMs - now <= STRAY_MS) return 'next';
       return trusted ? 'early' : 'renumbered';
     }
-    // A number that should not have been believed is in the way: believed again when nothing else is left.
+    // A wrong high number may block the real ones. Once the peer is suspected, far lower numbers count again.
     return trusted || (last - sequence) * intervalMs <= STRAY_MS ? 'stale' : 'renumbered';
   }
 
@@ -149,7 +144,7 @@ export class Peer {
     this.#origin = -Infinity;
   }
 
-  /** Takes a heartbeat in. @param timely - whether the time of its arrival says something of when it was sent */
+  /** Records a heartbeat. @param timely - false if our own pause may have delayed it */
   heard({ sequence, sentAt, load, metadata }: Heartbeat, now: number, timely: boolean): void {
     if (timely) {
       this.detector!.heartbeat(now, sequence);
@@ -221,13 +216,12 @@ export function statusOf(peer: Peer, now: number): HeartbeatPeer {
 }
 
 /**
- * What the run of a message says: it is the `current` one; it `begins`, in place of the one that is known, if there is one; or the
- * message does not count, and is counted under that name: its run is no gpid, it began before one that is trusted, another one
- * took its place, or it said that it stops.
+ * A message belongs to the `current` run, or `begins` a new one. The other verdicts drop it, and name its counter in
+ * `HeartbeatCounters`.
  */
 type RunVerdict = 'current' | 'begins' | 'badRuns' | 'older' | 'retired' | 'stale';
 
-/** Whether a message counts of what is known of its peer. */
+/** Compares the run of a message with the known runs of its peer. */
 export function judgeRun(
   known: Pick<Peer, 'condition' | 'run' | 'retired'>,
   message: Pick<HeartbeatMessage, 'type' | 'run'> & { readonly sequence?: number },
@@ -239,14 +233,14 @@ export function judgeRun(
   if (known.run === null) return 'begins';
   const isTrusted = known.condition === 'trusted';
   const retired = known.retired.find((one) => one.run === run);
-  // One that began earlier is an older one that is late, or the new one of a machine whose clock was set back.
+  // An earlier start means a late message of an old run, or a new run after the clock was set back.
   if (retired === undefined) return isTrusted && startedAt <= startOf(known.run)! ? 'older' : 'begins';
-  // One of which heartbeats are still sent lives, whatever was said of it.
+  // A retired run that still sends new heartbeats is alive.
   if (!isTrusted && message.type === 'beat' && message.sequence! > retired.lastDue) return 'begins';
   return run === known.run ? 'stale' : 'retired';
 }
 
-/** When a run began, by its own clock; `null` when it is no gpid. */
+/** When a run began, by its own clock; `null` if the text is not a gpid. */
 export function startOf(run: string): number | null {
   try {
     return parseGpid(run).startTimeUs;

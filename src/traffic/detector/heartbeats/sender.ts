@@ -17,7 +17,7 @@ export class Sender {
   #left: boolean;
   /** The heartbeat that is to be sent. */
   #beat: { readonly sequence: number; readonly sentAt: number } | null = null;
-  /** To whom it is to be said that this process stops. */
+  /** The peers that must still get the `stopping` message. */
   #goodbyes: NodeId[] = [];
 
   constructor(options: ResolvedHeartbeatOptions, state: HeartbeatState, tell: (output: HeartbeatOutput) => void) {
@@ -78,7 +78,7 @@ export class Sender {
     this.#tell({ type: 'left' });
   }
 
-  /** A heartbeat is due. Of several that are, because this process stood still, only the last is sent. */
+  /** Queues a heartbeat. If several became due during a pause, only the last is sent. */
   due(sequence: number, now: number): void {
     if (this.#targets.size === 0) return;
     if (now - this.#progressAt > this.#options.progressTimeoutMs) this.#counters.withheld++;

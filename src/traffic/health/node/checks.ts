@@ -12,10 +12,7 @@ export interface Target extends HostPort {
   readonly autoSelectFamilyAttemptTimeout: number;
 }
 
-/**
- * How long each address of a name has to accept before the next one is tried. The 250 ms of Node.js are too short for far ones, of
- * which only the last would ever be reached.
- */
+/** The time to connect to one address of a name. The 250 ms of Node.js are too short for distant servers. */
 const ATTEMPT_MS = 1000;
 
 /**

@@ -108,7 +108,7 @@ export class DnsEndpoints implements AsyncIterable<readonly Endpoint[]>, AsyncDi
   readonly #feed: Feed<readonly Endpoint[]>;
 
   #state: 'new' | 'waiting' | 'asking' | 'over' = 'new';
-  /** Ends what the state says is under way. */
+  /** Cancels the current wait or query. */
   #cancel: Cancel = () => {};
   #wakeAt = Infinity;
   /** No query is sent before that, also after `refresh`. */
@@ -204,10 +204,7 @@ export class DnsEndpoints implements AsyncIterable<readonly Endpoint[]>, AsyncDi
     );
   }
 
-  /**
-   * What is there of one kind counts even if there is none of the other. When the other has failed, which says nothing of its
-   * records, those that were known of it stay.
-   */
+  /** One record type with answers is enough. A type whose query failed keeps its last known records. */
   #answered(outcomes: readonly DnsOutcome[]): void {
     const now = this.#clock.now();
     const answers = outcomes.filter((one): one is DnsAnswer => !('error' in one) && one.endpoints.length > 0);
@@ -308,18 +305,13 @@ function checkWaits(options: Partial<DnsWaits>): DnsWaits {
   return { minIntervalMs, maxIntervalMs, retryMs: Math.min(retryMs, maxIntervalMs) };
 }
 
-/** Up to a tenth longer at random: the records that a cache has end at the same moment for all clients. */
+/** Adds up to 10 % of jitter, since cached records expire at the same moment for all clients. */
 function waitAfterAnswer(ttlMs: number, waits: DnsWaits, random: () => number): number {
   const ms = Math.min(Math.max(ttlMs, waits.minIntervalMs), waits.maxIntervalMs);
   return Math.min(ms * (1 + random() / 10), waits.maxIntervalMs);
 }
 
-/**
- * Twice as long after each failure, and up to twice as long at random. Who has an answer to live on waits for no less than
- * the minimum; who has none cannot.
- *
- * @param failures - in a row, from 1
- */
+/** Exponential backoff with jitter. It starts at `minIntervalMs` if there is an earlier answer, else at `retryMs`. */
 function waitAfterFailure(failures: number, hasAnswer: boolean, waits: DnsWaits, random: () => number): number {
   const least = hasAnswer ? waits.minIntervalMs : waits.retryMs;
   return Math.max(least, backOffMs({ backoffMs: 2 * least, maxBackoffMs: waits.maxIntervalMs }, failures, random));

@@ -25,21 +25,21 @@ export interface AddressRecord {
   readonly ttl: number;
 }
 
-/** What is asked. */
+/** One DNS query. */
 export interface DnsQuestion {
   readonly type: 'A' | 'AAAA' | 'SRV';
   readonly name: string;
-  /** Of nodes of which only addresses are asked. */
+  /** The port of the servers in A and AAAA records. */
   readonly port: number;
   /** The most records that are taken of an answer. */
   readonly maxNodes: number;
 }
 
-/** What came of it. */
+/** The answer to one query. */
 export interface DnsAnswer {
   /** None where there are no such records. */
   readonly endpoints: readonly Endpoint[];
-  /** The shortest of the records; 0 where nothing is known of it. */
+  /** The shortest time to live of the records; 0 if unknown. */
   readonly ttlMs: number;
   /** What is wrong with the first of the records that were left out; `null` when none was. */
   readonly fault: MalformedError | null;
@@ -60,7 +60,7 @@ async function askDns(resolver: DnsResolver, question: DnsQuestion): Promise<Dns
   }
 }
 
-/** Lists of records as one: each node once, as its best record says, in an order that does not depend on theirs. */
+/** Merges lists into one sorted list, with the best record of each server. */
 export function mergeEndpoints(lists: Iterable<readonly Endpoint[]>): readonly Endpoint[] {
   const sorted = [...lists].flat().sort(compareEndpoints);
   const nodes = new Map<string, Endpoint>();
@@ -94,7 +94,7 @@ export function checkHostName(option: string, text: unknown): string {
 }
 
 function checkLength<T>(records: readonly T[], { name, type, maxNodes }: DnsQuestion): readonly T[] {
-  const isList: boolean = Array.isArray(records); // a resolver of somebody's own may say anything
+  const isList: boolean = Array.isArray(records); // a user's resolver may return anything
   if (!isList) throw new MalformedError(`the answer for ${name} (${type}) is not a list of records`);
   if (records.length <= maxNodes) return records;
   throw new MalformedError(`${name} has ${records.length} ${type} records, more than maxNodes, which is ${maxNodes}`);
@@ -115,17 +115,17 @@ function addresses(records: readonly AddressRecord[], { name, type, port }: DnsQ
     return [];
   });
   if (endpoints.length === 0 && fault !== null) throw fault as MalformedError;
-  // Node.js tells it of the first 256 only.
+  // Node.js gives the time to live of only the first 256 records.
   const ttl = records.reduce((least, record) => (record.ttl >= 0 ? Math.min(least, record.ttl) : least), Infinity);
   return { endpoints, ttlMs: ttl < Infinity ? ttl * 1000 : 0, fault };
 }
 
-/** A hundredth of the least that a record can have else. */
+/** A hundredth of the smallest other weight. */
 const WEIGHT_OF_ZERO = 0.01;
 
 /**
- * A weight of 0 is a very small chance where others have more (RFC 2782), and says nothing where all of a priority have it. A
- * root as the target says that there is no such service.
+ * Reads SRV records (RFC 2782). Weight 0 means a tiny share, or equal shares if all of a priority have it. The target
+ * "." means that there is no such service.
  */
 function services(records: readonly SrvRecord[]): DnsAnswer {
   const there = records.filter((record) => record.name !== '' && record.name !== '.');
@@ -148,12 +148,12 @@ function isUint16(value: number): boolean {
   return Number.isInteger(value) && value >= 0 && value <= 65_535;
 }
 
-/** What came of a question, by the time that there was. */
+/** The answer to a query, or its error or timeout. */
 export type DnsOutcome = DnsAnswer | { readonly error: unknown };
 
 /** How questions are asked. */
 export interface DnsRoundOptions {
-  /** @defaultValue one of the round's own, so that it knows the servers that the system has by now, and can be cancelled */
+  /** @defaultValue a new resolver for each round, which reads the system's current servers and can be cancelled */
   readonly resolver: DnsResolver | undefined;
   /** @defaultValue those of the system */
   readonly servers: readonly string[] | undefined;
@@ -165,10 +165,8 @@ export interface DnsRoundOptions {
 const RESOLUTION_DELAY_MS = 50;
 
 /**
- * Asks all questions at the same time, and says what came of each, in their order, when the last is answered or the time is
- * up. Returns what ends it without that. Leaves no timer or socket behind.
- *
- * @param some - hears of what came so far when others keep it waiting; a question that is open counts as one whose time is up
+ * Sends all queries at once, and calls `done` with their outcomes when all are answered or the time is up. If some are
+ * slow, `some` gets the early outcomes, with the open queries as timeouts. Returns a function that cancels the round.
  */
 export function askRound(
   questions: readonly DnsQuestion[],
@@ -212,7 +210,7 @@ function timedOut({ name, type }: DnsQuestion, timeoutMs: number): TimeoutError 
   return new TimeoutError(`the query for ${type} records of ${name}`, timeoutMs, { outcome: 'failed' });
 }
 
-/** Asks a second time when a packet may be lost, within the time that there is. @throws TypeError for wrong servers */
+/** A resolver that resends a query once within `timeoutMs`. @throws TypeError for invalid servers */
 export function ownResolver({ servers, timeoutMs }: Pick<DnsRoundOptions, 'servers' | 'timeoutMs'>): Resolver {
   const resolver = new Resolver({ timeout: Math.ceil(timeoutMs / 3), tries: 2 });
   if (servers !== undefined) resolver.setServers(servers);

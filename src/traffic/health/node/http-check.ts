@@ -76,7 +76,7 @@ export function httpCheck(options: HttpCheckOptions = {}): HealthCheck {
       if (isOfBackground(signal)) request.on('socket', (socket) => socket.unref());
       request.on('error', fail);
       request.on('response', answered);
-      request.on('upgrade', answered); // a status like others; without a listener no event would say that it came
+      request.on('upgrade', answered); // status 101 causes no `response` event
       request.end();
     });
 }
@@ -117,7 +117,7 @@ export interface HttpExpectation {
   readonly maxBodyBytes?: number;
 }
 
-/** Returns what rejects with {@link HealthCheckError} for an answer that is not as expected. @throws InvalidOptionError */
+/** Makes a function that rejects an unexpected response with {@link HealthCheckError}. @throws InvalidOptionError */
 function httpExpectation(options: HttpExpectation): (answered: string, response: IncomingMessage) => Promise<void> {
   const { bodyMatch, maxBodyBytes = 65_536 } = options;
   const ranges = checkStatuses(options.expectedStatus ?? [[200, 299]]);
