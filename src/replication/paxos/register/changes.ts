@@ -1,4 +1,5 @@
 import { describeValue } from '../../../base/core/errors.js';
+import { isPromise } from '../../../base/core/returned.js';
 import type { Once, RegisterFailure } from './commands.js';
 import { smallestLimit, type Context } from './context.js';
 import type { Accepted } from './messages.js';
@@ -69,9 +70,10 @@ function applyChange(options: ResolvedRegisterOptions, value: unknown, { kind, n
   const change = getOwn(options.changes, name) as ((value: unknown, argument: unknown) => unknown) | undefined;
   if (change === undefined) return { value, failure: 'rejected', cause: `there is no change function ${name}` };
   try {
-    const next = change(copyOf(value, 'shared'), copyOf(argument, 'shared'));
+    const next = change(copyOf(value, 'same-class'), copyOf(argument, 'same-class'));
     const size = sizeOf(next);
     if (size === Infinity) {
+      if (isPromise(next)) next.then(null, () => {}); // the caller gets the error below
       const must = `${name} must return the next value as plain data, or null to delete the register`;
       return { value, failure: 'rejected', cause: `${must}; it returned ${describeValue(next)}` };
     }

@@ -6,8 +6,8 @@ import { flexible, type FlexibleSystem } from '../../../base/quorum/pairs.js';
 
 /**
  * Computes the next value of a register from the current one, which is `null` if the register does not exist. Returning
- * `null` deletes the register. The function gets copies, which it may change and return; only `Uint8Array`s are shared,
- * so replace them instead of writing to them. If it throws, the register is unchanged and the caller gets an error. It
+ * `null` deletes the register. The function gets copies, which it may change and return.
+ * If it throws, the register is unchanged and the caller gets an error. It
  * runs on the node that was called, possibly several times, and only one result is used. So it may use random numbers,
  * but must have no side effects.
  */

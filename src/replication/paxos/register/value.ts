@@ -57,10 +57,10 @@ function utf8Length(text: string): number {
   return length;
 }
 
-/** A copy of plain data, which shares nothing with it but perhaps the bytes: copying those takes longest. */
-export function copyOf(value: unknown, bytes: 'copied' | 'shared' = 'copied'): unknown {
+/** A deep copy of plain data. With `same-class`, a `Buffer` stays a `Buffer`. */
+export function copyOf(value: unknown, bytes: 'plain' | 'same-class' = 'plain'): unknown {
   if (typeof value !== 'object' || value === null) return value;
-  if (isBytes(value)) return bytes === 'copied' ? new Uint8Array(value) : value;
+  if (isBytes(value)) return bytes === 'plain' ? new Uint8Array(value) : Uint8Array.prototype.slice.call(value);
   if (Array.isArray(value)) return value.map((item) => copyOf(item, bytes));
   return Object.fromEntries(Object.entries(value).map(([name, item]) => [name, copyOf(item, bytes)]));
 }
