@@ -16,6 +16,8 @@ export function put(key: string, value: Uint8Array): Uint8Array {
 
 /** A map: the last put of each key. A snapshot is those, each after its length in four bytes. */
 export class PutMachine implements StateMachine<null> {
+  /** `snapshot` copies the entries, so the node can go on applying while it reads them. */
+  readonly snapshotIsFrozen = true;
   readonly #puts = new Map<string, Uint8Array>();
   readonly #decoder = new TextDecoder();
 

@@ -31,6 +31,8 @@ export function encodePut(key: string, value: Json): Uint8Array {
  * changes it. Keys are never removed, so the order in which they came gives every entry a place of its own.
  */
 export class KvStateMachine implements StateMachine<PutResult> {
+  /** `snapshot` copies the entries, so the node can go on applying while it reads them. */
+  readonly snapshotIsFrozen = true;
   #values = new Map<string, Json>();
   #keys: string[] = [];
 

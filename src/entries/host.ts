@@ -43,7 +43,7 @@ export type {
   SnapshotTakingOptions,
   StoredSnapshot,
 } from '../replication/log/snapshot-taking.js';
-export type { CommittedCommand, StateMachine } from '../replication/log/state-machine.js';
+export type { AnyStateMachine, CommittedCommand, StateMachine } from '../replication/log/state-machine.js';
 export type { TracedProposal, TracedRequest, TracedService, TracedWork } from '../io/requests/traced.js';
 
 // Internal helpers that a release exported. They stay, for the programs that use them.

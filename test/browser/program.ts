@@ -62,8 +62,6 @@ async function replicate(lines: readonly string[]): Promise<{ answers: string[];
       const stateMachine = {
         apply: (commands: readonly { readonly data: Uint8Array }[]) =>
           commands.map(({ data }) => `${applied.push(new TextDecoder().decode(data))}`),
-        snapshot: () => [],
-        restore: () => {},
       };
       const transport = network.transport(name);
       const options = { transport, journal: new MemoryJournal(), stateMachine, members, clock, seed: 1 };

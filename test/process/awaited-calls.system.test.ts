@@ -20,7 +20,7 @@ const GROUP = `
 
 const LOG = `
   import { RaftNode } from './src/entries/raft.ts';
-  const stateMachine = { apply: (all) => all.map(() => null), snapshot: () => [], restore() {} };
+  const stateMachine = { apply: (all) => all.map(() => null) };
   const nodes = await Promise.all(['a', 'b'].map((id) => RaftNode.open({ ...parts(id), stateMachine, members })));
   await Promise.all(nodes.map((node) => node.ready()));
   const leader = nodes.find((node) => node.status().role === 'leader');
@@ -47,7 +47,7 @@ const programs = {
   `,
   'changeMembers of a log': `
     import { RaftNode } from './src/entries/raft.ts';
-    const stateMachine = { apply: (all) => all.map(() => null), snapshot: () => [], restore() {} };
+    const stateMachine = { apply: (all) => all.map(() => null) };
     const a = await RaftNode.open({ ...parts('a'), stateMachine, members: { a: null } });
     await RaftNode.open({ ...parts('b'), stateMachine });
     await a.ready();

@@ -37,8 +37,6 @@ async function election() {
     const stateMachine = {
       /** @param {readonly { data: Uint8Array }[]} commands */
       apply: (commands) => commands.map(({ data }) => lengths.push(data.length)),
-      snapshot: () => [],
-      restore() {},
     };
     const transport = network.transport(id);
     return RaftNode.open({ transport, journal: new MemoryJournal(), stateMachine, members, clock, seed: i });

@@ -3,8 +3,16 @@ import { isPromise } from '../../base/core/returned.js';
 
 /** @throws InvalidOptionError */
 export function checkStateMachine(stateMachine: unknown): void {
-  const methods = ['apply', 'snapshot', 'restore'];
-  checkMethods('stateMachine', stateMachine, methods, `an object with the methods ${methods.join(', ')}`);
+  checkMethods('stateMachine', stateMachine, ['apply'], 'an object with the method apply');
+  const { snapshot, restore, restoredFromBackup } = stateMachine as Readonly<Record<string, unknown>>;
+  if (snapshot === undefined && restore === undefined && restoredFromBackup === undefined) return;
+  const rest = restoredFromBackup === undefined ? 'or with apply alone' : 'since it has restoredFromBackup';
+  checkMethods(
+    'stateMachine',
+    stateMachine,
+    ['snapshot', 'restore'],
+    `an object with the methods apply, snapshot, restore, ${rest}`,
+  );
 }
 
 /** A program without types may leave an option out, or forget to await what opens it. */

@@ -184,6 +184,11 @@ export class AppliedLog<Command, Entry extends AnyEntry, Result> {
     return new Promise((resolve) => soon(this.#options.clock, resolve));
   }
 
+  /** Whether jobs wait for the state machine. @internal */
+  get hasBacklog(): boolean {
+    return this.#stateMachine.hasBacklog;
+  }
+
   /** Runs a job once the state machine has finished all earlier jobs. */
   run(job: () => void | Promise<void>): void {
     this.#stateMachine.run(job);

@@ -8,7 +8,6 @@ import { trySend } from '../../base/core/transport.js';
 import { checkSignal, linkAbort, pauseInBackground, watchLimit, whileHeld } from '../../base/waiting/index.js';
 import { appendRecords } from '../../io/driver/append-records.js';
 import { ChannelDriver, type ChannelDriverOptions } from '../../io/driver/channel-driver.js';
-import { checkpointChunks } from '../../io/driver/checkpoint.js';
 import { maxPayloadBytes, smallestMessage } from '../../io/driver/group.js';
 import { MemberAddresses } from '../../io/driver/member-addresses.js';
 import { idsOf, type Member } from '../../io/driver/members.js';
@@ -33,9 +32,7 @@ import type {
 } from './replicated-log.js';
 import { RollCalls } from './roll-call.js';
 import { RoundTrips, type RoundsOf } from './round-trips.js';
-import { openSnapshot } from './snapshot-header.js';
 import { SnapshotTaking, type SnapshotTakingOptions, type StoredSnapshot } from './snapshot-taking.js';
-import { restoreFrom } from './state-machine.js';
 import type { Steward } from './steward.js';
 import { Witness, type Evidence } from './witness.js';
 
@@ -183,6 +180,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
       snapshotIndex: () => state.log.snapshotIndex,
       isOver: () => this.driver.over !== null,
       run: (job) => this.log.run(job),
+      hasBacklog: () => this.log.hasBacklog,
       submit: (index) => this.driver.command({ type: 'snapshot', index }),
       failed: (error) => tell(() => events.emit('snapshotFailed', error) || this.unheard(error)),
       fail: (error) => this.driver.fail(error),
@@ -333,7 +331,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
   /** The snapshot of another member did not arrive, or was not stored. The machine asks for it again. */
   installFailed(error: unknown): void {
     if (this.driver.over === null && !isRoutine(error)) this.#report(error);
-    this.snapshots.checkJournal();
+    this.snapshots.installFailed();
   }
 
   /** An event has said why. The machine will ask for another one, but not without a pause. */
@@ -370,15 +368,10 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
 
   /** The checkpoint of another member is durable here: restores the state machine from it, then calls `installed`. */
   install(index: number, installed: () => void): void {
-    const { journal, group, stateMachine, events } = this.#options;
-    this.log.run(async () => {
-      const { rest } = await openSnapshot(checkpointChunks(journal, group));
-      await restoreFrom(stateMachine, rest);
-      if (this.driver.over !== null) return;
+    this.snapshots.install(index, () => {
       this.witness.keep([]); // the snapshot may hide that a member was removed and added again
-      this.snapshots.installed(index);
       this.log.installed(index);
-      tell(() => events.emit('installed', index));
+      tell(() => this.#options.events.emit('installed', index));
       installed();
     });
   }

@@ -5,15 +5,15 @@ import { checkStateMachine } from '../../io/driver/check-methods.js';
 import { newIdentity } from '../../io/driver/group.js';
 import type { Member } from '../../io/driver/members.js';
 import { checkReporting, resolveNodeOptions, type NodeOptions } from '../../io/driver/node-options.js';
-import type { StateMachine } from './state-machine.js';
+import type { AnyStateMachine, StateMachine } from './state-machine.js';
 
 /** The default of `electionTimeoutMs` in every protocol: call timeouts, heartbeats and the limit for disks follow it. */
 export const ELECTION_TIMEOUT_MS = 1000;
 
 /** The options that the nodes of all replicated logs share. */
-export interface LogNodeOptions<Result = unknown> extends NodeOptions, ReportOptions {
-  /** The state machine that committed commands are applied to. */
-  readonly stateMachine: StateMachine<Result>;
+export interface LogNodeOptions<Result = unknown, Machine = StateMachine<Result>> extends NodeOptions, ReportOptions {
+  /** The state machine that committed commands are applied to. `open` takes an {@link AnyStateMachine}. */
+  readonly stateMachine: Machine;
   /**
    * The founding members, by id, with the addresses at which the others reach them (`null` when the transport knows
    * them already). Give each founding member the same list. Used only while the journal is empty. After that the log
@@ -78,7 +78,7 @@ export type Founding = Pick<ResolvedLogNodeOptions<unknown>, 'members' | 'identi
  * @throws InvalidOptionError naming the option, the value and what is allowed
  */
 export function resolveLogNodeOptions<Result>(
-  options: LogNodeOptions<Result> & { readonly electionTimeoutMs?: number },
+  options: LogNodeOptions<Result, AnyStateMachine<Result>> & { readonly electionTimeoutMs?: number },
   protocol: string,
 ): ResolvedLogNodeOptions<Result> {
   const node = resolveNodeOptions(options, protocol);
@@ -90,7 +90,7 @@ export function resolveLogNodeOptions<Result>(
   return {
     ...node,
     ...checkReporting(options),
-    stateMachine,
+    stateMachine: stateMachine as StateMachine<Result>, // the released type; snapshot-contract.ts handles the other forms
     newCluster: checkBoolean('newCluster', options.newCluster ?? false),
     identity: newIdentity(node.transport.id),
     callTimeoutMs: checkNumber('callTimeoutMs', options.callTimeoutMs ?? 10 * electionTimeoutMs, time),

@@ -13,6 +13,11 @@ export class Serial {
     this.#failed = failed;
   }
 
+  /** Whether jobs wait for the current one. */
+  get hasBacklog(): boolean {
+    return this.#jobs.length > 0;
+  }
+
   /** Runs `job` after all jobs before it. */
   run(job: () => void | Promise<void>): void {
     if (this.#over) return;

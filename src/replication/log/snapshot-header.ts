@@ -4,7 +4,8 @@ import { MalformedError } from '../../base/core/errors.js';
 import type { Journal, JournalRecord } from '../../base/core/journal.js';
 import { encodeBlock } from '../../io/driver/blocks.js';
 import { replayGroup } from '../../io/driver/replay-group.js';
-import { restoreFrom, type StateMachine } from './state-machine.js';
+import { restoreFrom } from './snapshot-contract.js';
+import type { StateMachine } from './state-machine.js';
 
 /** The largest header of a snapshot that is believed, in bytes. */
 const MAX_HEADER_BYTES = 1024 * 1024;

@@ -1,11 +1,18 @@
 import type { Clock } from '../../base/core/clock.js';
 import type { Journal, JournalRecord } from '../../base/core/journal.js';
-import { deferred, Interruptible } from '../../base/waiting/index.js';
-import { checkpoint, checkpointUnderWay } from '../../io/driver/checkpoint.js';
-import { requireChunk, snapshotOf, type StateMachine } from './state-machine.js';
+import { warn, type LogOptions } from '../../base/core/report.js';
+import { deferred, type Deferred } from '../../base/waiting/index.js';
+import { checkpoint, checkpointChunks, checkpointUnderWay } from '../../io/driver/checkpoint.js';
+import { OwnSnapshot } from './own-snapshot.js';
+import { hasSnapshots, restoreFrom, snapshotToStore, warnOfStub } from './snapshot-contract.js';
+import { openSnapshot } from './snapshot-header.js';
+import type { StateMachine } from './state-machine.js';
+
+/** A snapshot without progress may hold up commands for half of `callTimeoutMs`, and at least for this long. */
+const MIN_STALLED_MS = 5000;
 
 /** What {@link SnapshotTaking} needs of its node. @group Inner */
-export interface SnapshotTakingOptions {
+export interface SnapshotTakingOptions extends LogOptions {
   readonly stateMachine: StateMachine;
   readonly journal: Journal;
   readonly group: string;
@@ -24,8 +31,12 @@ export interface SnapshotTakingOptions {
   readonly maxTrailingEntries: number;
   /** Whether the node is closed or has failed. Nothing is reported then. */
   isOver(): boolean;
-  /** Runs a job once the state machine has finished all earlier jobs. */
-  run(job: () => void): void;
+  /** Runs a job once the state machine has finished all earlier jobs. Later jobs must wait for its promise. */
+  run(job: (() => void) | (() => Promise<void>)): void;
+  /** Whether jobs wait for the current one. Default: always. */
+  hasBacklog?(): boolean;
+  /** How long callers wait for their commands, in milliseconds. Default: 10,000. */
+  readonly callTimeoutMs?: number;
   /** Asks the machine how to store a snapshot at an index; answered by {@link SnapshotTaking.store}. */
   submit(index: number): void;
   /** Called when a snapshot fails. The node keeps running. Default: none. */
@@ -70,7 +81,12 @@ export class SnapshotTaking {
   /** Why the last attempt failed; `null` if it succeeded, or if another node's snapshot was installed since. */
   failure: SnapshotFailure | null = null;
   readonly #options: SnapshotTakingOptions;
-  #taking: OwnSnapshot | null = null;
+  /** The result of the snapshot in progress, from its request until it is durable. */
+  #taking: Deferred<number> | null = null;
+  /** Its data, once the state machine was asked for it. */
+  #snapshot: OwnSnapshot | null = null;
+  #isInstalling = false;
+  #hasWarned = false;
   /** Applied since the last snapshot of this run was begun. */
   #bytesSince = 0;
   /** What the last snapshot of this run covers: it is durable before the machine hears of it. */
@@ -82,11 +98,12 @@ export class SnapshotTaking {
 
   constructor(options: SnapshotTakingOptions) {
     this.#options = options;
+    warnOfStub(options, options.stateMachine);
   }
 
   /** Takes a snapshot, or joins the one that is being taken; resolves with its index. */
   take(): Promise<number> {
-    return (this.#taking ?? this.#take()).done;
+    return (this.#taking ?? this.#take()).promise;
   }
 
   /** Reports the size of newly applied commands, in bytes, and takes a snapshot if one is due. */
@@ -103,6 +120,7 @@ export class SnapshotTaking {
     const { snapshotEveryEntries, snapshotEveryBytes, maxTrailingEntries } = this.#options;
     const [entries, bytes] = [this.#entriesSince(), this.#bytesSince];
     if (entries === 0 || !(isDue(entries, snapshotEveryEntries) || isDue(bytes, snapshotEveryBytes))) return false;
+    if (!hasSnapshots(this.#options.stateMachine)) return false;
     const isOverdue = entries >= snapshotEveryEntries + maxTrailingEntries || isDue(bytes, 2 * snapshotEveryBytes);
     return isOverdue || !this.#options.isSending();
   }
@@ -116,25 +134,49 @@ export class SnapshotTaking {
     return Math.max(this.#durable, this.#options.snapshotIndex());
   }
 
-  #take(): OwnSnapshot {
-    const options = this.#options;
-    const snapshot = new OwnSnapshot();
-    this.#taking = snapshot;
-    options.run(() => {
-      const index = options.appliedIndex();
-      if (index <= this.#latest()) return this.#settle(this.#latest());
-      const entries = this.#entriesSince();
-      if (entries > 0) this.#bytesEach = this.#bytesSince / entries;
-      this.#begun = index;
-      this.#bytesSince = 0;
-      try {
-        snapshot.chunks = snapshotOf(options.stateMachine);
-      } catch (error) {
-        return this.#failed(error);
-      }
-      options.submit(index);
-    });
-    return snapshot;
+  #take(): Deferred<number> {
+    const taking = deferred<number>();
+    taking.promise.catch(() => {}); // an automatic snapshot has no caller
+    this.#taking = taking;
+    this.#options.run(() => (this.#taking === taking && !this.#isInstalling ? this.#begin() : undefined));
+    return taking;
+  }
+
+  /** Asks the state machine for its snapshot. Returns a promise if applying must pause. */
+  #begin(): void | Promise<void> {
+    const { stateMachine, clock, callTimeoutMs = 0 } = this.#options;
+    const index = this.#options.appliedIndex();
+    if (index <= this.#latest()) return this.#settle(this.#latest());
+    const entries = this.#entriesSince();
+    if (entries > 0) this.#bytesEach = this.#bytesSince / entries;
+    this.#begun = index;
+    this.#bytesSince = 0;
+    try {
+      this.#snapshot = new OwnSnapshot(index, snapshotToStore(stateMachine), {
+        clock,
+        stalledMs: Math.max(MIN_STALLED_MS, callTimeoutMs / 2),
+        hasBacklog: () => this.#options.hasBacklog?.() ?? true,
+        warn: (message) => this.#warnOnce(message),
+      });
+    } catch (error) {
+      return this.#failed(error);
+    }
+    const copied = stateMachine.snapshotIsFrozen === true ? undefined : this.#copy(this.#snapshot);
+    this.#options.submit(index);
+    return copied;
+  }
+
+  async #copy(snapshot: OwnSnapshot): Promise<void> {
+    try {
+      await snapshot.copy();
+    } catch (error) {
+      if (this.#snapshot === snapshot) this.#failed(error);
+    }
+  }
+
+  #warnOnce(message: string): void {
+    if (!this.#hasWarned) warn(this.#options, 'state-machine', message);
+    this.#hasWarned = true;
   }
 
   /**
@@ -149,8 +191,8 @@ export class SnapshotTaking {
 
   /** Stores the snapshot that was taken, unless another was installed first. Calls `stored` once it is durable. */
   store({ index, header, keepFrom, carry }: StoredSnapshot, stored: (snapshot: LastSnapshot) => void): void {
-    const snapshot = this.#taking;
-    if (snapshot === null) return;
+    const snapshot = this.#snapshot;
+    if (snapshot?.index !== index) return; // the machine answers for a snapshot that was dropped
     const { journal, group, clock } = this.#options;
     const other = checkpointUnderWay(journal, group);
     // Asked again behind it, since what this one is to carry may be old by then.
@@ -163,7 +205,7 @@ export class SnapshotTaking {
         stored(this.last);
       },
       (error: unknown) => {
-        this.#failed(error);
+        if (this.#snapshot === snapshot) this.#failed(error);
         this.checkJournal();
       },
     );
@@ -171,6 +213,7 @@ export class SnapshotTaking {
 
   /** The log before it stays, and the node goes on. The next one is due as if this one had been stored. */
   #failed(error: unknown): void {
+    this.#drop();
     this.#taking?.reject(error);
     this.#taking = null;
     if (this.#options.isOver()) return;
@@ -184,6 +227,31 @@ export class SnapshotTaking {
     this.#options.journal.append([]).catch((error: unknown) => this.#options.fail(error));
   }
 
+  /**
+   * Restores the state machine from another node's snapshot, which the journal has stored, and then calls `restored`.
+   *
+   * @internal
+   */
+  install(index: number, restored: () => void): void {
+    const { journal, group, stateMachine } = this.#options;
+    this.#isInstalling = true;
+    this.#drop(); // its copy may wait for the journal, which would get it only after this installation
+    this.#options.run(async () => {
+      const { rest } = await openSnapshot(checkpointChunks(journal, group));
+      await restoreFrom(stateMachine, rest);
+      this.#isInstalling = false;
+      if (this.#options.isOver()) return;
+      this.installed(index);
+      restored();
+    });
+  }
+
+  /** Reports that another node's snapshot was not stored. @internal */
+  installFailed(): void {
+    this.#snapshot?.noteBlockedInstall();
+    this.checkJournal();
+  }
+
   /** Reports that another node's snapshot was installed. A snapshot in progress is abandoned, since it is older. */
   installed(index: number): void {
     this.last = { index, bytes: null, at: this.#options.clock.now() };
@@ -192,6 +260,7 @@ export class SnapshotTaking {
   }
 
   #settle(index: number): void {
+    this.#drop();
     this.#durable = index;
     this.failure = null;
     this.#taking?.resolve(index);
@@ -200,48 +269,16 @@ export class SnapshotTaking {
 
   /** Abandons the snapshot in progress when the node stops, even while waiting for data from the state machine. */
   close(reason: unknown): void {
+    this.#drop();
     this.#taking?.reject(reason);
+  }
+
+  #drop(): void {
+    this.#snapshot?.close();
+    this.#snapshot = null;
   }
 }
 
 function isDue(count: number, every: number): boolean {
   return every > 0 && count >= every;
-}
-
-function iteratorOf(chunks: ReturnType<StateMachine['snapshot']>): Iterator<Uint8Array> | AsyncIterator<Uint8Array> {
-  return Symbol.asyncIterator in chunks ? chunks[Symbol.asyncIterator]() : chunks[Symbol.iterator]();
-}
-
-/** From the request to the durable checkpoint. */
-class OwnSnapshot {
-  readonly #result = deferred<number>();
-  readonly done = this.#result.promise;
-  readonly resolve = this.#result.resolve;
-  readonly reject = this.#result.reject;
-  chunks: ReturnType<StateMachine['snapshot']> = [];
-  /** How many bytes of it were taken. */
-  bytes = 0;
-
-  constructor() {
-    this.done.catch(() => {}); // nobody may be waiting for an automatic one
-  }
-
-  async *behind(header: Uint8Array): AsyncGenerator<Uint8Array> {
-    yield header;
-    const iterator = iteratorOf(this.chunks);
-    const pieces = new Interruptible();
-    const end = (): void => pieces.end(new Error('the snapshot is not needed any more'));
-    this.done.then(end, end);
-    try {
-      for (;;) {
-        const next = await pieces.wait(() => iterator.next());
-        if (next.done === true) return;
-        requireChunk(next.value);
-        this.bytes += next.value.length;
-        yield next.value;
-      }
-    } finally {
-      void Promise.resolve(iterator.return?.()).catch(() => {}); // one that hangs would not answer this either
-    }
-  }
 }

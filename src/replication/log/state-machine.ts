@@ -1,5 +1,5 @@
-import { isBytes } from '../../base/core/bytes.js';
 import { describeValue, QuorateError } from '../../base/core/errors.js';
+import { warnOnce } from '../../base/core/report.js';
 import { isPromise } from '../../base/core/returned.js';
 
 /** A committed command, as a {@link StateMachine} gets it. */
@@ -10,14 +10,18 @@ export interface CommittedCommand {
   readonly data: Uint8Array;
 }
 
-/** What a method of a state machine returned is of no use. Code `state-machine`. */
-function wrongReturn(must: string, returned: string): QuorateError {
+/** A method of a state machine returned an invalid value. Code `state-machine`. */
+export function wrongReturn(must: string, returned: string): QuorateError {
   return new QuorateError('state-machine', `${must}; it returned ${returned}`);
 }
 
-/** Has a state machine apply commands. What it promises comes as a `Promise`, whatever made it. */
+const UNAWAITED_RESULTS =
+  'apply returned a list of promises, which the node does not await, so reads and snapshots may miss their effects; make apply async, and await each command in it';
+const RETURNED_ERROR = 'checkCommand returned an error, which does not refuse the command; throw it';
+
+/** Calls `apply`. A promise of another library becomes a native one. */
 export function applyTo<Result>(
-  stateMachine: StateMachine<Result>,
+  stateMachine: AnyStateMachine<Result>,
   commands: readonly CommittedCommand[],
 ): readonly Result[] | Promise<readonly Result[]> {
   const results = stateMachine.apply(commands);
@@ -31,68 +35,29 @@ export function applyTo<Result>(
  */
 export function requireResults(results: readonly unknown[], commands: readonly unknown[]): void {
   const isList = typeof results === 'object' && typeof (results as typeof results | null)?.length === 'number';
+  if (isList && isPromise(results[0])) warnOnce(UNAWAITED_RESULTS, 'state-machine', () => UNAWAITED_RESULTS);
   if (isList && results.length === commands.length) return;
   const returned = isList ? `${results.length} results for ${commands.length} commands` : describeValue(results);
   throw wrongReturn('apply must return a list with one result for each command', returned);
 }
 
 /**
- * Has a state machine check a command, if it does.
+ * Calls `checkCommand`, if the state machine has it.
  *
- * @throws whatever it throws, and QuorateError with code `state-machine` when it refuses the command in a way that does not count
+ * @throws whatever it throws, and QuorateError with code `state-machine` if it returns `false` or a promise
  */
-export function checkBy(stateMachine: StateMachine, command: Uint8Array): void {
+export function checkBy(stateMachine: AnyStateMachine, command: Uint8Array): void {
   const returned: unknown = stateMachine.checkCommand?.(command);
+  if (returned instanceof Error) warnOnce(RETURNED_ERROR, 'state-machine', () => RETURNED_ERROR);
   if (returned !== false && !isPromise(returned)) return;
-  if (isPromise(returned)) returned.then(null, () => {}); // it says below what is wrong
+  if (isPromise(returned)) returned.then(null, () => {}); // the caller gets the error below
   throw wrongReturn('checkCommand must throw to refuse a command, and not be async', describeValue(returned));
-}
-
-type Chunks = ReturnType<StateMachine['snapshot']>;
-
-/**
- * Takes a snapshot of a state machine.
- *
- * @throws QuorateError with code `state-machine` when it returns anything but a list of chunks
- */
-export function snapshotOf(stateMachine: StateMachine): Chunks {
-  const chunks: unknown = stateMachine.snapshot();
-  const isList = typeof chunks === 'object' && chunks !== null && !isBytes(chunks);
-  if (isList && (Symbol.asyncIterator in chunks || Symbol.iterator in chunks)) return chunks as Chunks;
-  const remedy = isPromise(chunks) ? ': write `async *snapshot()` and yield the chunks' : '';
-  const must = 'snapshot must return a list of chunks, such as [bytes], or a generator of them';
-  throw wrongReturn(must, describeValue(chunks) + remedy);
-}
-
-/** @throws QuorateError with code `state-machine` when what a snapshot consists of is not bytes */
-export function requireChunk(chunk: unknown): void {
-  if (!isBytes(chunk)) throw wrongReturn('each chunk of snapshot must be a Uint8Array', describeValue(chunk));
-}
-
-/** What JavaScript throws for a mistake in a program, which no program tells by its class. */
-const MISTAKE = /^(Type|Syntax|Range|Reference)Error$/;
-
-/**
- * Restores a state machine.
- *
- * @throws QuorateError with code `state-machine` for a mistake in its program, and whatever else it throws
- */
-export async function restoreFrom(stateMachine: StateMachine, chunks: AsyncIterable<Uint8Array>): Promise<void> {
-  try {
-    await stateMachine.restore(chunks);
-  } catch (cause) {
-    if (!(cause instanceof Error && MISTAKE.test(cause.name))) throw cause;
-    const found = `the state machine threw in restore: ${cause.message}`;
-    const remedy =
-      'restore must read the chunks with `for await`, and they may be split differently than snapshot wrote them';
-    throw new QuorateError('state-machine', `${found}; ${remedy}`, { cause });
-  }
 }
 
 /**
  * Your state machine, to which a replicated log applies its commands. It must be deterministic: the same commands in
  * the same order give the same state and results on every member. So it must not use clocks, randomness or anything
- * external.
+ * external. Nodes also accept the looser {@link AnyStateMachine}, such as one with `apply` alone.
  *
  * @typeParam Result - what a proposal resolves with
  */
@@ -104,14 +69,21 @@ export interface StateMachine<Result = unknown> {
    */
   apply(commands: readonly CommittedCommand[]): readonly Result[] | Promise<readonly Result[]>;
   /**
-   * Returns the whole state as of this call, in chunks of any size. The chunks must not include the effects of commands
-   * that are applied while the chunks are being read. If this method throws, the node keeps running without a new
-   * snapshot, and the log grows.
+   * Returns the whole state, in chunks of any size. The node applies nothing until it has copied the last chunk, so they
+   * may come from the live state. If this method throws, the node keeps running without a new snapshot, and the log grows.
    */
   snapshot(): Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
   /**
+   * Declares that `snapshot` reads a frozen copy: it makes the copy before its first `await`, `yield` or `return`, and
+   * nothing changes the copy or its chunks later. The node then copies nothing, and goes on applying while it reads. Use
+   * it for snapshots that are slow, or larger than 64 MiB.
+   *
+   * @defaultValue `false`
+   */
+  readonly snapshotIsFrozen?: boolean;
+  /**
    * Replaces the whole state with the data from {@link StateMachine.snapshot}. The data may be split into different
-   * chunks than `snapshot` returned.
+   * chunks than `snapshot` returned. The node fails if this method resolves before it has read all data.
    */
   restore(chunks: AsyncIterable<Uint8Array>): void | Promise<void>;
   /**
@@ -134,4 +106,21 @@ export interface StateMachine<Result = unknown> {
   restoredFromBackup?(index: number): void | Promise<void>;
   /** @deprecated is not called: commands are applied at once */
   maxApplyDelayMs?(): number;
+}
+
+/**
+ * What nodes accept as a {@link StateMachine}. It has both `snapshot` and `restore`, or neither. With neither, the node
+ * keeps the whole log, and applies it again at each start.
+ *
+ * @typeParam Result - what a proposal resolves with
+ */
+export interface AnyStateMachine<Result = unknown> extends Omit<StateMachine<Result>, 'snapshot' | 'restore'> {
+  /** As {@link StateMachine.snapshot}. It may also return bare bytes, or a promise. */
+  snapshot?: () =>
+    | Uint8Array
+    | Iterable<Uint8Array>
+    | AsyncIterable<Uint8Array>
+    | PromiseLike<Uint8Array | Iterable<Uint8Array> | AsyncIterable<Uint8Array>>;
+  /** See {@link StateMachine.restore}. */
+  restore?: StateMachine['restore'];
 }

@@ -6,18 +6,19 @@ import {
   type ResolvedNodeOptions,
 } from '../consensus/leader-log/node/options.js';
 import { LOG_NODE_KEYS, LOG_TUNING_KEYS } from '../log/log-options.js';
+import type { AnyStateMachine, StateMachine } from '../log/state-machine.js';
 import { resolveOptions, type RaftOptions, type ResolvedRaftOptions } from './options.js';
 
 /** Options of a {@link RaftNode}. */
-export interface RaftNodeOptions<Result = unknown>
-  extends Omit<RaftOptions, 'id' | 'trailingEntries'>, LeaderLogNodeOptions<Result> {}
+export interface RaftNodeOptions<Result = unknown, Machine = StateMachine<Result>>
+  extends Omit<RaftOptions, 'id' | 'trailingEntries'>, LeaderLogNodeOptions<Result, Machine> {}
 
 /** The options that replicas and members pass on to their node. */
 export const RAFT_TUNING_KEYS = `${LOG_TUNING_KEYS} ${FLOW_KEYS} preVote checkQuorum electionPriority` as const;
 
 /** @throws InvalidOptionError */
 export function resolveNodeOptions<Result>(
-  options: RaftNodeOptions<Result>,
+  options: RaftNodeOptions<Result, AnyStateMachine<Result>>,
 ): ResolvedNodeOptions<Result, ResolvedRaftOptions> {
   checkOptionKeys('RaftNode.open', options, `${RAFT_TUNING_KEYS} ${LOG_NODE_KEYS} forwardProposals`);
   return resolveLeaderLogNodeOptions('Raft', options, resolveOptions);

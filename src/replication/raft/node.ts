@@ -3,6 +3,7 @@ import type { ResolvedNodeOptions } from '../consensus/leader-log/node/options.j
 import type { FollowerStatus, LeaderLogQueues, LeaderLogStatus } from '../consensus/leader-log/node/status.js';
 import { LeaderLogNode, type LeaderLogEvents, type NodeProtocol } from '../consensus/leader-log/node/node.js';
 import { recover } from '../consensus/leader-log/recovery.js';
+import type { AnyStateMachine } from '../log/state-machine.js';
 import { RaftMachine } from './machine.js';
 import { resolveNodeOptions, type RaftNodeOptions } from './node-options.js';
 import { parseMessage } from './parse.js';
@@ -46,7 +47,7 @@ export class RaftNode<Result = unknown> extends Base {
    * @throws QuorateError with code `journal-inconsistent` when the journal lacks entries, `journal-mismatch` when
    * another member, Zab or primary-backup wrote it, `malformed` when it holds records that Raft did not write
    */
-  static async open<Result>(options: RaftNodeOptions<Result>): Promise<RaftNode<Result>> {
+  static async open<Result>(options: RaftNodeOptions<Result, AnyStateMachine<Result>>): Promise<RaftNode<Result>> {
     const resolved = resolveNodeOptions(options);
     return new RaftNode(resolved, await recover(initialState(resolved.tuning), resolved));
   }

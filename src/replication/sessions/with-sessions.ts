@@ -1,13 +1,15 @@
 import { messagePackCodec } from '../../base/codec/messagepack.js';
-import { checkBytes } from '../../base/core/bytes.js';
+import { checkBytes, isBytes } from '../../base/core/bytes.js';
 import type { Codec } from '../../base/core/codec.js';
 import { checkOptionKeys } from '../../base/core/options.js';
+import { warnOnce } from '../../base/core/report.js';
 import { checkStateMachine } from '../../io/driver/check-methods.js';
+import { noteWrapper, restoreWhole, snapshotOf, type Chunks } from '../log/snapshot-contract.js';
 import {
   applyTo,
   checkBy,
   requireResults,
-  snapshotOf,
+  type AnyStateMachine,
   type CommittedCommand,
   type StateMachine,
 } from '../log/state-machine.js';
@@ -72,13 +74,13 @@ export interface SessionMachine<Result = unknown> extends StateMachine<SessionAn
  * anything that is not a valid session command is answered with `refused`.
  *
  * Use it from the log's first command on. You do not need it if applying any command twice is harmless.
- * Either all members use it, or none.
+ * Either all members use it, or none. If the state machine has `apply` alone, the node keeps its whole log.
  *
  * The wrapper adds O(1) time to each command, and encodes each result once. It keeps a result in memory until the
  * client acknowledges the answer; see {@link SessionLimits}.
  */
 export function withSessions<Result>(
-  stateMachine: StateMachine<Result>,
+  stateMachine: AnyStateMachine<Result>,
   options: WithSessionsOptions = {},
 ): SessionMachine<Result> {
   checkStateMachine(stateMachine);
@@ -113,6 +115,8 @@ interface Batch<Result> {
   readonly remembered: (Remembered | null)[];
 }
 
+const NOT_BYTES = 'resultCodec.encode must return a Uint8Array; otherwise snapshots lose the results of sessions';
+
 const DONE: SessionAnswer<never> = { type: 'done' };
 
 /** The answer to commands that return nothing, as most do. */
@@ -124,7 +128,7 @@ function answerOf<Result>(result: Result): SessionAnswer<Result> {
 
 /** What {@link withSessions} makes. */
 export class WrappedMachine<Result> implements SessionMachine<Result> {
-  readonly #machine: StateMachine<Result>;
+  readonly #machine: AnyStateMachine<Result>;
   readonly #codec: Codec;
   readonly #startOf: (data: Uint8Array) => number;
   readonly #isSmall: (result: Result) => boolean;
@@ -132,12 +136,18 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
   /** That of the state machine inside, if it has one. */
   declare readonly restoredFromBackup?: NonNullable<StateMachine['restoredFromBackup']>;
 
-  constructor(machine: StateMachine<Result>, codec: Codec, traits: SessionTraits<Result>) {
+  constructor(machine: AnyStateMachine<Result>, codec: Codec, traits: SessionTraits<Result>) {
     this.#machine = machine;
     this.#codec = codec;
     this.#startOf = traits.startOf ?? (() => 0);
     this.#isSmall = traits.isSmall;
     if (machine.restoredFromBackup !== undefined) this.restoredFromBackup = machine.restoredFromBackup.bind(machine);
+    noteWrapper(this, { inner: machine, wrap: (chunks) => this.#withTable(chunks) });
+  }
+
+  /** The table of sessions is copied on write, so this depends on the inner state machine alone. */
+  get snapshotIsFrozen(): boolean {
+    return this.#machine.snapshotIsFrozen === true;
   }
 
   apply(
@@ -179,13 +189,17 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
   }
 
   snapshot(): AsyncIterable<Uint8Array> {
-    return chain(encodeTable(this.#table), snapshotOf(this.#machine));
+    return this.#withTable(snapshotOf(this.#machine));
+  }
+
+  #withTable(chunks: Chunks): AsyncIterable<Uint8Array> {
+    return chain(encodeTable(this.#table), chunks);
   }
 
   async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
     const reader = new SnapshotReader(chunks);
     const table = await readTable(reader);
-    await this.#machine.restore(reader.rest());
+    await restoreWhole(this.#machine, reader.rest());
     this.#table = table;
   }
 
@@ -270,6 +284,7 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
     if (result === undefined) return NO_RESULT;
     try {
       const bytes = this.#codec.encode(result);
+      if (!isBytes(bytes)) warnOnce(NOT_BYTES, 'invalid-option', () => NOT_BYTES);
       return bytes.length > maxResultBytes ? null : bytes;
     } catch {
       return null;
@@ -305,10 +320,7 @@ function refused(code: SessionRefusal): SessionAnswer<never> {
   return { type: 'refused', code };
 }
 
-async function* chain(
-  first: Iterable<Uint8Array>,
-  rest: Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
-): AsyncGenerator<Uint8Array> {
+async function* chain(first: Iterable<Uint8Array>, rest: Chunks): AsyncGenerator<Uint8Array> {
   yield* first;
   yield* rest;
 }

@@ -59,6 +59,7 @@ type Run = (command: CommittedCommand) => CallResult;
 
 /** The state machine of a state. Its log holds calls at first, and updates once it has changed over. */
 export class CollectionMachine implements StateMachine<Answer> {
+  readonly snapshotIsFrozen = true;
   readonly time: StateClock;
   contents: Contents;
   observer: Observer = { isWatching: false, changed() {}, changedAll() {} };

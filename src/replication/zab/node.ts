@@ -9,14 +9,15 @@ import type { LeaderLogStatus } from '../consensus/leader-log/node/status.js';
 import { LeaderLogNode, type LeaderLogEvents } from '../consensus/leader-log/node/node.js';
 import { recover } from '../consensus/leader-log/recovery.js';
 import { LOG_NODE_KEYS, LOG_TUNING_KEYS } from '../log/log-options.js';
+import type { AnyStateMachine, StateMachine } from '../log/state-machine.js';
 import { ZabMachine } from './machine.js';
 import { parseMessage } from './messages.js';
 import { resolveOptions, type ZabOptions } from './options.js';
 import { initialState, type ZabRole, type ZabState } from './state.js';
 
 /** Options of a {@link ZabNode}. */
-export interface ZabNodeOptions<Result = unknown>
-  extends Omit<ZabOptions, 'id' | 'trailingEntries'>, LeaderLogNodeOptions<Result> {}
+export interface ZabNodeOptions<Result = unknown, Machine = StateMachine<Result>>
+  extends Omit<ZabOptions, 'id' | 'trailingEntries'>, LeaderLogNodeOptions<Result, Machine> {}
 
 /** The events of a {@link ZabNode}, with the arguments of their listeners. */
 export type ZabNodeEvents = LeaderLogEvents<ZabRole>;
@@ -40,7 +41,7 @@ export class ZabNode<Result = unknown> extends LeaderLogNode<Result, ZabRole, Za
    * @throws QuorateError with code `journal-inconsistent` when the journal lacks entries, `journal-mismatch` when
    * another member or protocol wrote it, `malformed` when it holds invalid records
    */
-  static async open<Result>(options: ZabNodeOptions<Result>): Promise<ZabNode<Result>> {
+  static async open<Result>(options: ZabNodeOptions<Result, AnyStateMachine<Result>>): Promise<ZabNode<Result>> {
     checkOptionKeys('ZabNode.open', options, KEYS);
     const resolved = resolveLeaderLogNodeOptions('Zab', options, resolveOptions);
     return new ZabNode(resolved, await recover(initialState(resolved.tuning), resolved));

@@ -1,5 +1,4 @@
-import { copyBytes } from '../../base/core/bytes.js';
-import { isQuorateError, QuorateError } from '../../base/core/errors.js';
+import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import { checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { reporter } from '../../base/core/report.js';
@@ -12,15 +11,16 @@ import { lostError, tooLargeEntryError } from '../../replication/log/log-errors.
 import { failureProblem } from '../../replication/log/problems.js';
 import { NotReadyError, READY_TIMEOUT_MS, type ReadyOptions } from '../../replication/log/ready.js';
 import type { ChangeMembersOptions, MembershipRequest } from '../../replication/log/replicated-log.js';
-import { requireChunk, restoreFrom, snapshotOf } from '../../replication/log/state-machine.js';
+import { copiedChunks, hasSnapshots, restoreFrom, snapshotOf } from '../../replication/log/snapshot-contract.js';
+import type { AnyStateMachine, StateMachine } from '../../replication/log/state-machine.js';
 import type { LostRange } from './messages.js';
 import { KEYS, resolveNodeOptions, type PrimaryBackupNodeOptions, type Settings } from './node-options.js';
 import { AppliedPosition, type SessionPositions } from './node-positions.js';
 import { PrimaryBackupNode, type PrimaryBackupEvents, type PrimaryBackupStatus, type PromoteOptions } from './node.js';
 
 /** Options of an {@link AsyncPrimaryBackupNode}. */
-export type AsyncPrimaryBackupNodeOptions<Result = unknown> = Omit<
-  PrimaryBackupNodeOptions<Result>,
+export type AsyncPrimaryBackupNodeOptions<Result = unknown, Machine = StateMachine<Result>> = Omit<
+  PrimaryBackupNodeOptions<Result, Machine>,
   'acks' | 'forwardProposals'
 >;
 
@@ -57,7 +57,7 @@ export class AsyncPrimaryBackupNode<Result = unknown>
   extends Emitter<AsyncPrimaryBackupEvents>
   implements AsyncDisposable
 {
-  readonly #options: PrimaryBackupNodeOptions<Result>;
+  readonly #options: PrimaryBackupNodeOptions<Result, AnyStateMachine<Result>>;
   readonly #settings: Settings<Result>;
   readonly #position = new AppliedPosition();
   /** The state before the first command. */
@@ -74,22 +74,28 @@ export class AsyncPrimaryBackupNode<Result = unknown>
    *
    * @throws what `PrimaryBackupNode.open` throws
    */
-  static async open<Result>(options: AsyncPrimaryBackupNodeOptions<Result>): Promise<AsyncPrimaryBackupNode<Result>> {
+  static async open<Result>(
+    options: AsyncPrimaryBackupNodeOptions<Result, AnyStateMachine<Result>>,
+  ): Promise<AsyncPrimaryBackupNode<Result>> {
     checkOptionKeys('AsyncPrimaryBackupNode.open', checkOptions('options', options), KEYS);
     const all = { ...options, acks: 0, forwardProposals: false };
     const settings = resolveNodeOptions(all);
+    const { stateMachine } = settings;
+    if (!hasSnapshots(stateMachine))
+      throw new InvalidOptionError(
+        'stateMachine',
+        stateMachine,
+        'an object with snapshot and restore, which roll back lost commands',
+      );
     const blank: Uint8Array[] = [];
-    for await (const chunk of snapshotOf(settings.stateMachine)) {
-      requireChunk(chunk);
-      blank.push(copyBytes(chunk));
-    }
+    for await (const chunk of copiedChunks(snapshotOf(stateMachine))) blank.push(chunk);
     const node = new AsyncPrimaryBackupNode(all, settings, blank);
     await node.#start(settings);
     return node;
   }
 
   private constructor(
-    options: PrimaryBackupNodeOptions<Result>,
+    options: PrimaryBackupNodeOptions<Result, AnyStateMachine<Result>>,
     settings: Settings<Result>,
     blank: readonly Uint8Array[],
   ) {
@@ -122,7 +128,8 @@ export class AsyncPrimaryBackupNode<Result = unknown>
       await this.#node.close();
       await checkpointUnderWay(journal, group);
       await journal.append([]); // what the node has written is there
-      if ((await journal.readCheckpoint(group, 0, 1)) === null) await restoreFrom(stateMachine, chunksOf(this.#blank));
+      if ((await journal.readCheckpoint(group, 0, 1)) === null)
+        await restoreFrom(stateMachine, copiedChunks(this.#blank));
       if (!this.#isClosed) await this.#start(resolveNodeOptions(this.#options));
     } catch (error) {
       if (this.#isClosed) return;
@@ -263,10 +270,6 @@ export class AsyncPrimaryBackupNode<Result = unknown>
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
   }
-}
-
-async function* chunksOf(chunks: readonly Uint8Array[]): AsyncGenerator<Uint8Array> {
-  for (const chunk of chunks) yield copyBytes(chunk);
 }
 
 function rewindingError(member: NodeId, timeoutMs: number): NotReadyError {

@@ -8,6 +8,7 @@ import {
   type ResolvedNodeOptions,
 } from '../../replication/consensus/leader-log/node/options.js';
 import { LOG_NODE_KEYS } from '../../replication/log/log-options.js';
+import type { AnyStateMachine, StateMachine } from '../../replication/log/state-machine.js';
 import { checkKey } from '../coordination/checks.js';
 import type { CoordinationStore } from '../coordination/store.js';
 import {
@@ -19,8 +20,8 @@ import {
 } from './options.js';
 
 /** Options of a {@link PrimaryBackupNode}. */
-export interface PrimaryBackupNodeOptions<Result = unknown>
-  extends Omit<PrimaryBackupOptions, 'id' | 'trailingEntries'>, LeaderLogNodeOptions<Result> {
+export interface PrimaryBackupNodeOptions<Result = unknown, Machine = StateMachine<Result>>
+  extends Omit<PrimaryBackupOptions, 'id' | 'trailingEntries'>, LeaderLogNodeOptions<Result, Machine> {
   /**
    * The store that keeps the epoch and the in-sync set. It must be linearizable, give fencing tokens, and not run on
    * this cluster's members. The node does not close the store.
@@ -55,7 +56,9 @@ export interface Settings<Result> extends ResolvedNodeOptions<Result, ResolvedPr
 }
 
 /** @throws InvalidOptionError; QuorateError with code `no-fencing` */
-export function resolveNodeOptions<Result>(options: PrimaryBackupNodeOptions<Result>): Settings<Result> {
+export function resolveNodeOptions<Result>(
+  options: PrimaryBackupNodeOptions<Result, AnyStateMachine<Result>>,
+): Settings<Result> {
   const node = resolveLeaderLogNodeOptions('primary-backup', options, resolveOptions);
   const { store, storeTimeoutMs = 2 * node.tuning.electionTimeoutMs } = options;
   checkMethods('store', store, ['get', 'put'], STORE);

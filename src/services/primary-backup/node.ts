@@ -13,6 +13,7 @@ import type { LeaderLogStatus } from '../../replication/consensus/leader-log/nod
 import { LeaderLogNode, type LeaderLogEvents } from '../../replication/consensus/leader-log/node/node.js';
 import { recover } from '../../replication/consensus/leader-log/recovery.js';
 import type { ChangeMembersOptions, MembershipRequest } from '../../replication/log/replicated-log.js';
+import type { AnyStateMachine } from '../../replication/log/state-machine.js';
 import { quorumBy } from './in-sync.js';
 import { PrimaryBackupMachine } from './machine.js';
 import { parseMessage, type FailoverCommand, type FailoverOutput, type LostRange } from './messages.js';
@@ -93,7 +94,9 @@ export class PrimaryBackupNode<Result = unknown> extends LeaderLogNode<Result, P
    * lacks entries, `journal-mismatch` when another member or protocol wrote the journal, `malformed` when the journal
    * holds invalid data
    */
-  static async open<Result>(options: PrimaryBackupNodeOptions<Result>): Promise<PrimaryBackupNode<Result>> {
+  static async open<Result>(
+    options: PrimaryBackupNodeOptions<Result, AnyStateMachine<Result>>,
+  ): Promise<PrimaryBackupNode<Result>> {
     checkOptionKeys('PrimaryBackupNode.open', options, `${KEYS} acks forwardProposals`);
     const settings = resolveNodeOptions(options);
     if (settings.tuning.acks !== 0) return PrimaryBackupNode.start(settings);

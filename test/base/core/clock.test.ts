@@ -20,7 +20,7 @@ it('is that of the platform by default', () => {
 const clock = Date as never;
 const transport = new MemoryNetwork().transport('a');
 const gpid = { ip: '127.0.0.1', port: 1, startTimeUs: 1, pid: 1 };
-const stateMachine = { apply: () => [], snapshot: () => [], restore() {} };
+const stateMachine = { apply: () => [] };
 const actions = { drain() {}, stop() {}, start() {}, isHealthy: () => true };
 const budget = new RetryBudget();
 const send = (): number => 1;

@@ -12,7 +12,13 @@ export const PART = 'a part of nodes, made with all options of its node: see Raf
 export const MACHINE = 'a machine, which gets all options of its node';
 
 /** A state machine that keeps nothing. */
-export const forgetful: StateMachine = { apply: (all) => all.map(() => null), snapshot: () => [], restore() {} };
+export const forgetful: StateMachine = {
+  apply: (all) => all.map(() => null),
+  snapshot: () => [Uint8Array.of(0)],
+  restore: async (chunks) => {
+    for await (const chunk of chunks) void chunk;
+  },
+};
 
 /** What a node of a cluster in memory is opened with. */
 export function partsOf(id: NodeId, ids: readonly NodeId[] = [id], network = new MemoryNetwork()) {

@@ -224,9 +224,9 @@ export const hostMutants: readonly Mutant[] = [
   {
     name: 'a state machine keeps open what it gives a snapshot from',
     suite: 'test/replication/log/snapshot-taking.test.ts',
-    file: 'replication/log/snapshot-taking.ts',
-    find: '      void Promise.resolve(iterator.return?.()).catch(() => {}); // one that hangs would not answer this either\n',
-    replace: '',
+    file: 'replication/log/own-snapshot.ts',
+    find: 'this.#source.return?.()',
+    replace: 'null',
   },
   {
     name: 'proposals of one turn that are just as large as the limit are refused',
@@ -236,11 +236,25 @@ export const hostMutants: readonly Mutant[] = [
     replace: 'bytes >= this.#options.maxBytes &&',
   },
   {
-    name: 'text for a snapshot is stored letter by letter',
-    suite: 'test/replication/log/state-machine.test.ts',
-    file: 'replication/log/state-machine.ts',
-    find: "const isList = typeof chunks === 'object' && chunks !== null && !isBytes(chunks);",
-    replace: 'const isList = Object(chunks) === chunks;',
+    name: 'commands are applied while a snapshot is read',
+    suite: 'test/replication/log/snapshot-contract.test.ts',
+    file: 'replication/log/snapshot-taking.ts',
+    find: '    return copied;',
+    replace: '    void copied;',
+  },
+  {
+    name: 'a snapshot shares its bytes with the live state',
+    suite: 'test/replication/log/snapshot-contract.test.ts',
+    file: 'replication/log/own-snapshot.ts',
+    find: 'copyBytes(checkChunk(next.value))',
+    replace: 'checkChunk(next.value)',
+  },
+  {
+    name: 'a snapshot is stored under the index of one that was dropped',
+    suite: 'test/replication/log/snapshot-taking.test.ts',
+    file: 'replication/log/snapshot-taking.ts',
+    find: 'snapshot?.index !== index',
+    replace: 'snapshot === null',
   },
   {
     name: 'checkCommand that says no by its result refuses nothing',

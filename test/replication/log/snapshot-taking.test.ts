@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import { buffer } from 'node:stream/consumers';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
@@ -7,6 +8,8 @@ import { openFileJournal } from '../../../src/entries/storage/file.js';
 import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { checkpoint, checkpointUnderWay } from '../../../src/io/driver/checkpoint.js';
+import { encodeHeader } from '../../../src/replication/log/snapshot-header.js';
+import { Serial } from '../../../src/replication/log/serial.js';
 import { SnapshotTaking, type SnapshotTakingOptions } from '../../../src/replication/log/snapshot-taking.js';
 import { isThorough } from '../../budget.js';
 import { journalOptions, temporaryDirectory } from '../../io/storage/temporary-place.js';
@@ -39,7 +42,7 @@ class Host {
       stateMachine: {
         apply: () => [],
         snapshot: () => (this.asked.push(this.applied), this.snapshot()),
-        restore: () => {},
+        restore: async (chunks) => void (await buffer(chunks)),
       },
       journal,
       group: 'g',
@@ -51,7 +54,7 @@ class Host {
       snapshotIndex: () => this.known,
       isSending: () => false,
       isOver: () => this.isOver,
-      run: (job) => job(),
+      run: (job) => void job(),
       submit: (index) => {
         this.taking.store({ index, header: new Uint8Array(0), keepFrom: index, carry: this.carry }, () => {
           this.stored.push(index);
@@ -205,6 +208,56 @@ describe('taking snapshots', () => {
     expect(await taken).toBe(5);
     await new Promise(setImmediate);
     expect(ended).toBe(1);
+  });
+
+  it('does not store a snapshot under the index of one that was dropped', async () => {
+    const host = new Host(new MemoryJournal(), { submit() {} });
+    const good = host.snapshot;
+    host.snapshot = () => ['text' as never];
+    await host.apply(10);
+    host.snapshot = good;
+    await host.apply(10);
+    host.taking.store({ index: 10, header: new Uint8Array(0), keepFrom: 10, carry: [] }, () => {});
+    await new Promise(setImmediate);
+    expect(host.taking.last).toBeNull();
+  });
+
+  it('copies 64 MiB ahead of the journal, then follows its pace, and warns once', async () => {
+    const journal = new MemoryJournal();
+    const log = vi.fn();
+    const host = new Host(journal, { log });
+    const chunk = new Uint8Array(16 * 2 ** 20);
+    let made = 0;
+    host.snapshot = function* () {
+      for (made = 1; made < 8; made++) yield chunk;
+    };
+    const seen: number[] = [];
+    journal.checkpoint = async (_, chunks) => {
+      const iterator = chunks[Symbol.asyncIterator]();
+      while ((await iterator.next()).done !== true) await new Promise(setImmediate).then(() => seen.push(made));
+    };
+    await host.apply(1);
+    await host.taking.take();
+    expect(seen).toEqual([5, 6, 7, 8, 8, 8, 8, 8]);
+    expect(host.taking.last?.bytes).toBe(7 * chunk.length);
+    expect(log).toHaveBeenCalledOnce();
+  });
+
+  it.each(['under way', 'queued'])('installs the snapshot of another member while a copy is %s', async (when) => {
+    const journal = new MemoryJournal();
+    const serial = new Serial((error) => expect.unreachable(String(error)));
+    const host = new Host(journal, { run: (job) => serial.run(job), submit() {} });
+    host.snapshot = () => ({ [Symbol.asyncIterator]: () => ({ next: () => new Promise<never>(() => {}) }) });
+    await host.apply(1);
+    const arrived = async function* () {
+      yield encodeHeader(Uint8Array.of(1));
+    };
+    await journal.checkpoint('g', arrived(), { keepFrom: 1, carry: [] });
+    if (when === 'queued') serial.run(() => Promise.resolve());
+    const taken = host.taking.take();
+    host.taking.install(5, () => {});
+    expect(await taken).toBe(5);
+    expect(host.failures).toEqual([]);
   });
 
   const noRoom = new Error('no room');

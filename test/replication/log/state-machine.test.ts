@@ -1,3 +1,4 @@
+import { buffer } from 'node:stream/consumers';
 import { expect, it } from 'vitest';
 import type { QuorateError } from '../../../src/entries/core.js';
 import type { LogNodeOptions, ReplicatedLog, StateMachine } from '../../../src/entries/host.js';
@@ -26,7 +27,7 @@ const kinds = Object.keys(nodes) as (keyof typeof nodes)[];
 /** A state machine as a program without types may have it. */
 function machine(wrong: Wrong): StateMachine {
   const apply: StateMachine['apply'] = (commands) => commands.map(() => null);
-  return { apply, snapshot: () => [], restore() {}, ...wrong } as StateMachine;
+  return { apply, snapshot: () => [command], restore: buffer, ...wrong } as StateMachine;
 }
 
 /** A cluster of one, on a state machine; what happened to it is in `failures`. */
@@ -75,14 +76,8 @@ it('takes promises of other libraries for the results', async () => {
 });
 
 it.each<[string, unknown, string]>([
-  ['text', 'state', 'a list of chunks, such as [bytes], or a generator of them; it returned "state"'],
-  [
-    'bytes',
-    command,
-    'a list of chunks, such as [bytes], or a generator of them; it returned a value of type Uint8Array',
-  ],
-  ['nothing', undefined, 'a list of chunks, such as [bytes], or a generator of them; it returned undefined'],
-  ['a promise', Promise.resolve([command]), 'a value of type Promise: write `async *snapshot()` and yield the chunks'],
+  ['text', 'state', 'a Uint8Array, or a list or generator of them; it returned "state"'],
+  ['nothing', undefined, 'a Uint8Array, or a list or generator of them; it returned undefined'],
   ['texts', ['state'], 'each chunk of snapshot must be a Uint8Array; it returned "state"'],
   ['holes', [undefined], 'each chunk of snapshot must be a Uint8Array; it returned undefined'],
 ])('says what snapshot must return in place of %s', async (_, returned, message) => {

@@ -7,7 +7,7 @@ const client = (body: string): string => `
   import { QuorateError, systemClock } from './src/entries/core.ts';
 
   const apply = (commands) => commands.map(() => 'applied');
-  const machine = withSessions({ apply, snapshot: () => [], restore() {} });
+  const machine = withSessions({ apply });
   let index = 0;
   let refusals = 0;
   const log = {

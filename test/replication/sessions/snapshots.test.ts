@@ -156,7 +156,11 @@ describe('bytes that are no snapshot of sessions', () => {
       fc.asyncProperty(fc.array(fc.tuple(at, fc.nat(255)), { maxLength: 4 }), async (changes) => {
         const changed = snapshot.slice();
         for (const [place, byte] of changes) changed[place] = byte;
-        const machine = withSessions({ apply: (commands) => commands, snapshot: () => [], restore: async () => {} });
+        const machine = withSessions({
+          apply: (commands) => commands,
+          snapshot: () => [],
+          restore: async (chunks) => void (await collect(chunks)),
+        });
         const error = await Promise.resolve(machine.restore(cut(changed, 50))).catch((reason: unknown) => reason);
         if (error !== undefined) expect(error).toMatchObject({ code: 'malformed' });
         else await machine.apply([{ index: 1, data: sessionLimits({ maxSessions: 1 }) }]);

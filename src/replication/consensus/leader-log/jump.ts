@@ -1,13 +1,8 @@
 import type { Journal } from '../../../base/core/journal.js';
 import { applyError } from '../../log/log-errors.js';
 import { indexAfterRestore } from '../../log/restored-index.js';
-import {
-  applyTo,
-  requireResults,
-  snapshotOf,
-  type CommittedCommand,
-  type StateMachine,
-} from '../../log/state-machine.js';
+import { copiedChunks, snapshotToStore } from '../../log/snapshot-contract.js';
+import { applyTo, requireResults, type CommittedCommand, type StateMachine } from '../../log/state-machine.js';
 import { withHeader } from './checkpoints.js';
 import type { Identity, LeaderLogRecord } from './entry.js';
 import { lastTerm } from './log.js';
@@ -60,7 +55,8 @@ export async function jump(state: LeaderLogState, options: JumpOptions): Promise
     }),
   ];
   const carry = encodeRecords(group, records, protocol);
-  await journal.checkpoint(group, withHeader(header, snapshotOf(stateMachine)), { keepFrom: Infinity, carry });
+  const chunks = copiedChunks(snapshotToStore(stateMachine));
+  await journal.checkpoint(group, withHeader(header, chunks), { keepFrom: Infinity, carry });
   replaySnapshot(state, header);
 }
 

@@ -11,11 +11,13 @@ import {
   type LogNodeOptions,
   type ResolvedLogNodeOptions,
 } from '../../log/log-options.js';
+import type { AnyStateMachine, StateMachine } from '../../log/state-machine.js';
 import { multiPaxosCodec } from './message-codec.js';
 import { resolveOptions, type MultiPaxosOptions, type ResolvedMultiPaxosOptions } from './options.js';
 
 /** Options of a {@link MultiPaxosNode}. */
-export interface MultiPaxosNodeOptions<Result = unknown> extends Omit<MultiPaxosOptions, 'id'>, LogNodeOptions<Result> {
+export interface MultiPaxosNodeOptions<Result = unknown, Machine = StateMachine<Result>>
+  extends Omit<MultiPaxosOptions, 'id'>, LogNodeOptions<Result, Machine> {
   /**
    * How many entries before the snapshot are kept for members that lag slightly.
    * @defaultValue a tenth of `snapshotEveryEntries`
@@ -32,7 +34,9 @@ export interface ResolvedNodeOptions<Result> extends ResolvedLogNodeOptions<Resu
 }
 
 /** @throws InvalidOptionError */
-export function resolveNodeOptions<Result>(options: MultiPaxosNodeOptions<Result>): ResolvedNodeOptions<Result> {
+export function resolveNodeOptions<Result>(
+  options: MultiPaxosNodeOptions<Result, AnyStateMachine<Result>>,
+): ResolvedNodeOptions<Result> {
   checkOptionKeys('MultiPaxosNode.open', options, KEYS);
   const node = resolveLogNodeOptions(options, 'multi-paxos');
   const paxos = resolveOptions({

@@ -18,6 +18,7 @@ import type {
   ReplicatedLog,
 } from '../../log/replicated-log.js';
 import { roundNumber } from '../../log/round-trips.js';
+import type { AnyStateMachine } from '../../log/state-machine.js';
 import type { Ballot } from '../ballot.js';
 import { CheckpointTransfers } from './checkpoints.js';
 import type { MultiPaxosCommand, MultiPaxosOutput, MultiPaxosRole } from './commands.js';
@@ -76,7 +77,9 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
    * @throws MalformedError when the journal holds records that Multi-Paxos did not write
    * @throws QuorateError with code `journal-mismatch` when another member wrote the journal
    */
-  static async open<Result>(options: MultiPaxosNodeOptions<Result>): Promise<MultiPaxosNode<Result>> {
+  static async open<Result>(
+    options: MultiPaxosNodeOptions<Result, AnyStateMachine<Result>>,
+  ): Promise<MultiPaxosNode<Result>> {
     const resolved = resolveNodeOptions(options);
     const { journal, group, paxos, stateMachine } = resolved;
     const state = await recover(journal, group, paxos, stateMachine);

@@ -17,6 +17,7 @@ const CHUNK_BYTES = 256 * 1024;
  * records. It is complete only once the files that it names are durable.
  */
 export class StreamsMachine<Answer> implements StateMachine<Answer> {
+  readonly snapshotIsFrozen = true;
   state: StreamsState;
   /** Told when commands for the records were applied, or a snapshot. */
   onApplied: () => void = () => {};

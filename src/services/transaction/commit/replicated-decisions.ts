@@ -23,6 +23,8 @@ const COMMANDS: Kinds<Command> = { record: RECORD, forget: { transaction } };
 
 /** The state machine behind {@link replicatedDecisions}: the first decision on a transaction counts. */
 export class DecisionTable implements StateMachine<DecisionAnswer> {
+  /** A snapshot reads a copy, so commands are applied while it is written. */
+  readonly snapshotIsFrozen: boolean = true;
   /** Commits that not all participants have acknowledged. */
   readonly #unfinished = new Map<string, DecisionRecord>();
   #recent = new Map<string, DecisionRecord>();

@@ -19,7 +19,7 @@ export function openNode(
   options: Partial<RaftNodeOptions> = {},
   Node: typeof RaftNode | typeof ZabNode = RaftNode,
 ): Promise<RaftNode | ZabNode> {
-  const stateMachine = { apply: (all: readonly unknown[]) => all.map(() => 'done'), snapshot: () => [], restore() {} };
+  const stateMachine = { apply: (all: readonly unknown[]) => all.map(() => 'done') };
   const journal: Journal = new MemoryJournal();
   return Node.open({ transport, journal, stateMachine, members, newCluster: true, clock, seed: 7, ...options });
 }

@@ -3,12 +3,16 @@ import { systemSeed } from '../../../../base/core/system.js';
 import type { Channel } from '../../../../base/core/transport.js';
 import { fittedSize, maxPayloadBytes } from '../../../../io/driver/group.js';
 import { resolveLogNodeOptions, type LogNodeOptions, type ResolvedLogNodeOptions } from '../../../log/log-options.js';
+import type { AnyStateMachine, StateMachine } from '../../../log/state-machine.js';
 import { leaderLogCodec } from '../message-codec.js';
 import type { ProtocolName } from '../protocol.js';
 import type { LeaderLogOptions, ResolvedLeaderLogOptions } from '../options.js';
 
 /** The options that the nodes of Raft, Zab and primary-backup share, besides those of their machines. */
-export interface LeaderLogNodeOptions<Result = unknown> extends LogNodeOptions<Result> {
+export interface LeaderLogNodeOptions<Result = unknown, Machine = StateMachine<Result>> extends LogNodeOptions<
+  Result,
+  Machine
+> {
   /**
    * How many entries before the snapshot are kept for followers that lag slightly.
    * @defaultValue a tenth of `snapshotEveryEntries`
@@ -45,7 +49,9 @@ export function resolveLeaderLogNodeOptions<
   Tuning extends ResolvedLeaderLogOptions,
 >(
   protocol: ProtocolName,
-  options: LeaderLogNodeOptions<Result> & NoInfer<Omit<Options, 'id'>> & Omit<LeaderLogOptions, 'id'>,
+  options: LeaderLogNodeOptions<Result, AnyStateMachine<Result>> &
+    NoInfer<Omit<Options, 'id'>> &
+    Omit<LeaderLogOptions, 'id'>,
   resolve: (options: Options) => Tuning,
 ): ResolvedNodeOptions<Result, Tuning> {
   const node = resolveLogNodeOptions(options, protocol.toLowerCase());

@@ -1,0 +1,174 @@
+import { copyBytes, isBytes } from '../../base/core/bytes.js';
+import { describeValue, QuorateError } from '../../base/core/errors.js';
+import { warn, type LogOptions } from '../../base/core/report.js';
+import { isPromise } from '../../base/core/returned.js';
+import { wrongReturn, type AnyStateMachine } from './state-machine.js';
+import { givesNoBytes, ignoresArgument } from './stubs.js';
+
+/* All calls of a user's `snapshot` and `restore` go through this file. */
+
+/** The data of a snapshot. */
+export type Chunks = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
+
+interface Wrapping {
+  readonly inner: AnyStateMachine;
+  /** Makes the wrapper's snapshot from that of the inner state machine. */
+  readonly wrap: (chunks: Chunks) => Chunks;
+}
+
+const wrappers = /* @__PURE__ */ new WeakMap<AnyStateMachine, Wrapping>();
+
+/** Registers a wrapper, so that the checks here look at the methods of the state machine inside it. */
+export function noteWrapper(wrapper: AnyStateMachine, wrapping: Wrapping): void {
+  wrappers.set(wrapper, wrapping);
+}
+
+function innermost(machine: AnyStateMachine): AnyStateMachine {
+  const wrapping = wrappers.get(machine);
+  return wrapping === undefined ? machine : innermost(wrapping.inner);
+}
+
+/** Whether a state machine has `snapshot` and `restore`. Without them, its log is kept. */
+export function hasSnapshots(machine: AnyStateMachine): boolean {
+  return innermost(machine).snapshot !== undefined;
+}
+
+const STUB_REMEDY = 'write both snapshot and restore, or remove both to keep the whole log';
+
+/** Warns of a stub. It is not refused, since it is right for a state machine without a state. */
+export function warnOfStub(options: LogOptions, machine: AnyStateMachine): void {
+  const { snapshot, restore } = innermost(machine);
+  if (snapshot === undefined || restore === undefined) return;
+  const isBoundStub = restore.length === 0 && restore.name.startsWith('bound '); // a guess: it has no source text
+  if (!givesNoBytes(snapshot) && !ignoresArgument(restore) && !isBoundStub) return;
+  const stub = givesNoBytes(snapshot) ? 'snapshot returns no data' : 'restore does not read its chunks';
+  warn(options, 'state-machine', `the state machine's ${stub}, so a snapshot would lose its state; ${STUB_REMEDY}`);
+}
+
+/**
+ * Takes a snapshot. Unless it is frozen, the state must not change until its last chunk is read.
+ *
+ * @throws QuorateError with code `state-machine`, and what `snapshot` throws
+ */
+export function snapshotOf(machine: AnyStateMachine): Chunks {
+  if (machine.snapshot === undefined)
+    throw new QuorateError('state-machine', 'the state machine cannot take a snapshot; add snapshot and restore to it');
+  const chunks = toChunks(machine.snapshot());
+  return machine.snapshotIsFrozen === true ? started(chunks) : chunks;
+}
+
+/** As {@link snapshotOf}, for a snapshot that replaces the log. It fails if it has data that `restore` cannot read. */
+export function snapshotToStore(machine: AnyStateMachine): Chunks {
+  const { restore } = innermost(machine);
+  if (restore === undefined || !ignoresArgument(restore)) return snapshotOf(machine);
+  const wrapping = wrappers.get(machine);
+  return wrapping === undefined ? requireEmpty(snapshotOf(machine)) : wrapping.wrap(snapshotToStore(wrapping.inner));
+}
+
+async function* requireEmpty(chunks: Chunks): AsyncGenerator<Uint8Array> {
+  const found = "the state machine's restore does not read its chunks, so the snapshot is dropped and the log is kept";
+  for await (const chunk of chunks) {
+    if (checkChunk(chunk).length > 0) throw new QuorateError('state-machine', `${found}; ${STUB_REMEDY}`);
+    yield chunk;
+  }
+}
+
+function toChunks(returned: unknown): Chunks {
+  if (isBytes(returned)) return [returned];
+  const isObject = typeof returned === 'object' && returned !== null;
+  if (isObject && (Symbol.asyncIterator in returned || Symbol.iterator in returned)) return returned as Chunks;
+  if (isPromise(returned)) return promisedChunks(awaitedLater(returned));
+  throw wrongReturn('snapshot must return a Uint8Array, or a list or generator of them', describeValue(returned));
+}
+
+async function* promisedChunks(promise: Promise<unknown>): AsyncGenerator<Uint8Array> {
+  yield* toChunks(await promise);
+}
+
+/** Keeps a rejection from counting as unhandled until the promise is awaited. */
+function awaitedLater<Value>(value: Value | PromiseLike<Value>): Promise<Value> {
+  const promise = Promise.resolve(value);
+  promise.catch(() => {});
+  return promise;
+}
+
+/** Asks for the first chunk now. Otherwise a generator would make its frozen copy only when the journal reads it. */
+function started(chunks: Chunks): Chunks {
+  const iterator = iteratorOf(chunks);
+  const first = [awaitedLater(iterator.next())];
+  return {
+    [Symbol.asyncIterator]: () => ({
+      next: () => first.pop() ?? Promise.resolve(iterator.next()),
+      return: () => Promise.resolve(iterator.return?.() ?? { done: true, value: undefined }),
+    }),
+  };
+}
+
+/** The iterator of either kind of chunks. */
+export function iteratorOf(chunks: Chunks): Iterator<Uint8Array> | AsyncIterator<Uint8Array> {
+  return Symbol.asyncIterator in chunks ? chunks[Symbol.asyncIterator]() : chunks[Symbol.iterator]();
+}
+
+/** @throws QuorateError with code `state-machine` if a chunk is not bytes */
+export function checkChunk(chunk: unknown): Uint8Array {
+  if (isBytes(chunk)) return chunk;
+  throw wrongReturn('each chunk of snapshot must be a Uint8Array', describeValue(chunk));
+}
+
+/** Checks and copies each chunk, since the state machine may reuse its buffer. */
+export async function* copiedChunks(chunks: Chunks): AsyncGenerator<Uint8Array> {
+  for await (const chunk of chunks) yield copyBytes(checkChunk(chunk));
+}
+
+/** The errors that JavaScript throws for bugs. Other errors pass unchanged, since callers may test their class. */
+const MISTAKE = /^(Type|Syntax|Range|Reference)Error$/;
+
+const RESTORE_REMEDY =
+  'restore must read all chunks with `for await` before it resolves, and they may be split differently than snapshot wrote them';
+
+/** As {@link restoreWhole}, and adds a remedy to the error of a bug in `restore`. */
+export async function restoreFrom(machine: AnyStateMachine, chunks: AsyncIterable<Uint8Array>): Promise<void> {
+  try {
+    await restoreWhole(machine, chunks);
+  } catch (cause) {
+    if (!(cause instanceof Error && MISTAKE.test(cause.name))) throw cause;
+    const found = `the state machine threw in restore: ${cause.message}`;
+    throw new QuorateError('state-machine', `${found}; ${RESTORE_REMEDY}`, { cause });
+  }
+}
+
+/**
+ * Restores a state machine, and checks that it took all bytes. It need not ask for more after the last one.
+ *
+ * @throws QuorateError with code `state-machine`, and what `restore` or the chunks throw
+ */
+export async function restoreWhole(machine: AnyStateMachine, chunks: AsyncIterable<Uint8Array>): Promise<void> {
+  if (machine.restore === undefined) {
+    const found = 'a snapshot has replaced the start of the log, but the state machine has no restore';
+    throw new QuorateError('state-machine', `${found}; give it snapshot and restore on all members`);
+  }
+  const source = chunks[Symbol.asyncIterator]();
+  let hasReturned = false;
+  // A read whose result `restore` has not got: it is still under way, or has failed.
+  let openRead: Promise<IteratorResult<Uint8Array>> | undefined;
+  async function* watched(): AsyncGenerator<Uint8Array> {
+    for (;;) {
+      openRead ??= source.next();
+      const next = await openRead;
+      if (next.done === true) return;
+      if (hasReturned) await new Promise(() => {}); // an error here would be an unhandled rejection in the user's code
+      openRead = undefined;
+      yield next.value;
+    }
+  }
+  await machine.restore(watched());
+  hasReturned = true;
+  openRead ??= source.next();
+  for (let next = await openRead; next.done !== true; next = await source.next()) {
+    if (next.value.length > 0)
+      throw new QuorateError(
+        'state-machine',
+        `the state machine left a part of the snapshot unread; ${RESTORE_REMEDY}`,
+      );
+  }
+}

@@ -1,0 +1,34 @@
+/*
+ * Recognises placeholders for `snapshot` and `restore` by their source text. Calling them cannot tell: `restore` would
+ * replace the live state, and an empty snapshot is right for an empty state.
+ */
+
+type Method = (...parameters: never[]) => unknown;
+
+// These match source text without white space.
+const NO_PARAMETER = /^[\w$]*\(\)/;
+const HEAD = /^[\w$*]*(\([\w$]*\)(=>)?|=>)/;
+const NO_WORK = /^(|undefined|void0|null|Promise\.resolve\(\))$/;
+const NO_BYTES = /^\[?(|newUint8Array(\(0?\))?|Buffer\.alloc\(0\))\]?$/;
+
+function sourceOf(method: Method): string {
+  return Function.prototype.toString.call(method);
+}
+
+/** The body, without comments, white space, braces and `return`. */
+function bodyOf(method: Method): string {
+  const code = sourceOf(method).replace(/\/\*[^]*?\*\/|\/\/.*|\s/g, '');
+  return code.replace(HEAD, '').replace(/^\{(return)?|;?\}$/g, '');
+}
+
+/** Whether a function certainly does not use its argument, as `restore() {}`. */
+export function ignoresArgument(method: Method): boolean {
+  const source = sourceOf(method).replace(/\s/g, '');
+  if (/arguments|\[nativecode\]|\[bytecode\]/.test(source)) return false;
+  return NO_PARAMETER.test(source) || NO_WORK.test(bodyOf(method));
+}
+
+/** Whether a function certainly gives no bytes, as `snapshot: () => []`. */
+export function givesNoBytes(method: Method): boolean {
+  return NO_BYTES.test(bodyOf(method));
+}

@@ -1,0 +1,148 @@
+import { buffer } from 'node:stream/consumers';
+import { plainCommand, withSessions } from 'quorate/host/sessions';
+import { PaxosNode, RegisterNode } from 'quorate/paxos';
+import { AsyncPrimaryBackupNode } from 'quorate/primary-backup';
+import { RaftNode } from 'quorate/raft';
+import { MemoryJournal } from 'quorate/storage/memory';
+import { MemoryNetwork } from 'quorate/transport/memory';
+import { encodeSessionCommand } from '../../../src/replication/sessions/session-command.js';
+import { withStore } from '../../services/primary-backup/node-store.js';
+import { untyped, type Mistake, type Mistakes } from '../mistake.js';
+
+/* All logs share these checks. snapshot-contract.test.ts runs each of them. */
+
+const bytes = Uint8Array.of(1, 2, 3);
+const apply = (commands: readonly unknown[]) => commands.map(() => 'done');
+const whole = { apply, snapshot: () => [bytes], restore: buffer };
+const parts = () => ({
+  transport: new MemoryNetwork().transport('a'),
+  journal: new MemoryJournal(),
+  members: { a: null },
+  onError() {},
+});
+
+async function onLog(stateMachine: unknown, call = (node: RaftNode): Promise<unknown> => node.propose(bytes)) {
+  await using node = await RaftNode.open({ ...parts(), stateMachine: untyped(stateMachine) });
+  return await call(node);
+}
+
+const proposing = (methods: object) => () => onLog({ ...whole, ...methods });
+
+const storedBytes = (snapshot: unknown) => () =>
+  onLog({ ...whole, snapshot }, async (node) => {
+    await node.propose(bytes);
+    await node.snapshot();
+    return node.status().lastSnapshot?.bytes;
+  });
+
+const restoring = (restore: (chunks: AsyncIterable<Uint8Array>) => unknown) => () => {
+  const machine = withSessions(untyped({ apply, snapshot: () => [0, 1, 2].map(() => new Uint8Array(100)), restore }));
+  return machine.restore(untyped(machine.snapshot()));
+};
+
+const encodingResults = (encode: unknown) => () => {
+  const commands = [
+    encodeSessionCommand({ type: 'open', id: 'c', stampMs: 1 }),
+    encodeSessionCommand({ type: 'command', session: 1, sequence: 1, lowest: 1, stampMs: 1, payload: bytes }),
+  ];
+  const machine = withSessions({ apply }, { resultCodec: untyped({ encode, decode: String }) });
+  return machine.apply(commands.map((data, at) => ({ index: at + 1, data })));
+};
+
+async function decide(value: unknown) {
+  await using node = await PaxosNode.open(parts());
+  return await node.propose(untyped(value));
+}
+
+async function change(next: unknown, key: unknown = 'k', argument?: unknown) {
+  await using node = await RegisterNode.open({
+    ...parts(),
+    changes: { next: next as (value: unknown, argument: unknown) => unknown },
+  });
+  return await node.change(untyped(key), 'next', argument);
+}
+
+async function changeInPlaceAndThrow() {
+  const spoil = (value: Uint8Array): never => {
+    value.fill(0);
+    throw new Error('refused');
+  };
+  await using node = await RegisterNode.open({ ...parts(), changes: { set: () => bytes.slice(), spoil } });
+  await node.change('k', 'set');
+  await node.change('k', 'spoil').catch(() => {});
+  return await node.read('k');
+}
+
+function notBytes(call: (value: never) => unknown, refused: string): Mistake[] {
+  const values = { undefined: undefined, null: null, 'a text': 'x', NaN: NaN, 'a promise': Promise.resolve(bytes) };
+  return Object.entries(values).map(([what, value]) => [what, () => call(untyped(value)), { refused }]);
+}
+
+export default {
+  'the option stateMachine': [
+    ['undefined', () => onLog(undefined), { refused: 'stateMachine' }],
+    ['a promise', () => onLog(Promise.resolve(whole)), { refused: 'await it' }],
+    ['apply alone', () => onLog({ apply }), { gives: 'done' }],
+    ['no restore', proposing({ restore: undefined }), { refused: 'snapshot, restore' }],
+    ['no snapshot', proposing({ snapshot: undefined }), { refused: 'snapshot, restore' }],
+    [
+      'restoredFromBackup without snapshots',
+      () => onLog({ apply, restoredFromBackup() {} }),
+      { refused: 'restoredFromBackup' },
+    ],
+    [
+      'apply alone, where commands are rolled back',
+      () => AsyncPrimaryBackupNode.open(withStore({ ...parts(), stateMachine: { apply } })),
+      { refused: 'roll back' },
+    ],
+  ],
+  apply: [
+    ['returns undefined', proposing({ apply() {} }), { refused: 'apply must return' }],
+    ['returns an empty list', proposing({ apply: () => [] }), { refused: 'apply must return' }],
+    ['is async', proposing({ apply: () => Promise.resolve([7]) }), { gives: 7 }],
+    ['returns a list of promises', proposing({ apply: () => [Promise.resolve(7)] }), { warns: 'make apply async' }],
+  ],
+  snapshot: [
+    ['returns bare bytes', storedBytes(() => bytes), { gives: 3 }],
+    ['is async', storedBytes(() => Promise.resolve([bytes, bytes])), { gives: 6 }],
+    ['returns undefined', storedBytes(() => undefined), { refused: 'snapshot must return' }],
+    ['promises a text', storedBytes(() => Promise.resolve('{}')), { refused: 'snapshot must return' }],
+    ['returns a list of numbers', storedBytes(() => [1, 2]), { refused: 'each chunk of snapshot' }],
+    ['is a stub', proposing({ snapshot: () => [] }), { warns: 'snapshot returns no data' }],
+  ],
+  restore: [
+    ['is a stub', proposing({ restore() {} }), { warns: 'restore does not read' }],
+    ['is a bound stub', proposing({ restore: (() => {}).bind(null) }), { warns: 'restore does not read' }],
+    ['reads one chunk of three', restoring((chunks) => chunks[Symbol.asyncIterator]().next()), { refused: 'unread' }],
+    ['does not await its reading', restoring((chunks) => void buffer(chunks)), { refused: 'unread' }],
+  ],
+  checkCommand: [
+    ['returns false', proposing({ checkCommand: () => false }), { refused: 'checkCommand' }],
+    ['is async', proposing({ checkCommand: () => Promise.reject(new Error('no')) }), { refused: 'checkCommand' }],
+    ['returns its error', proposing({ checkCommand: () => new Error('no') }), { warns: 'checkCommand' }],
+  ],
+  firstCommand: [
+    ['returns undefined', proposing({ firstCommand() {} }), { gives: 'done' }],
+    ['returns a text', proposing({ firstCommand: () => 'v1' }), { refused: 'firstCommand' }],
+    ['is async', proposing({ firstCommand: () => Promise.resolve(bytes) }), { refused: 'firstCommand' }],
+  ],
+  'the command of propose': notBytes((value) => onLog(whole, (node) => node.propose(value)), 'command'),
+  'the payload of plainCommand': notBytes(plainCommand, 'Uint8Array'),
+  'the resultCodec of withSessions': [
+    ['encodes to a text', encodingResults(JSON.stringify), { warns: 'resultCodec' }],
+    ['is async', encodingResults(() => Promise.resolve(bytes)), { warns: 'resultCodec' }],
+  ],
+  'the value of PaxosNode.propose': notBytes(decide, 'value'),
+  'a change function of a register': [
+    ['undefined', () => change(undefined), { refused: 'changes' }],
+    ['returns undefined', () => change(() => {}), { refused: 'next must return' }],
+    ['returns NaN', () => change(() => NaN), { refused: 'next must return' }],
+    ['is async, and throws', () => change(() => Promise.reject(new Error('no'))), { refused: 'next must return' }],
+    ['changes bytes in place', changeInPlaceAndThrow, { gives: bytes }],
+  ],
+  'the arguments of RegisterNode.change': [
+    ['null for the key', () => change(() => 1, null), { refused: 'key' }],
+    ['NaN', () => change(() => 1, 'k', NaN), { refused: 'argument' }],
+    ['a promise', () => change(() => 1, 'k', Promise.resolve(1)), { refused: 'argument' }],
+  ],
+} satisfies Mistakes;
