@@ -15,13 +15,13 @@ import { applyTo, checkBy, requireResults, type CommittedCommand, type StateMach
 /** How many entries the state machine gets at a time: a batch of small ones may have ten thousand. */
 const MOST_ENTRIES = 1000;
 
-/** With so many bytes it gets no more entries: each may hold many commands. */
+/** A batch also ends at this size, since one entry may hold many commands. */
 const MOST_BYTES = 128 * 1024;
 
-/** After so much work of the state machine the event loop has a turn. */
+/** Applying yields to the event loop after this time. */
 const REST_AFTER_MS = 10;
 
-/** Commands up to this size fit whatever others take: it saves finding that out for most. */
+/** Commands up to this size fit every member's limit, so the limits are not looked up. */
 const SMALL_BYTES = 1024;
 
 /** What an {@link AppliedLog} tells the machine of any protocol. @group Inner */
@@ -130,7 +130,7 @@ export class AppliedLog<Command, Entry extends AnyEntry, Result> {
     checkBy(this.#options.stateMachine, command);
   }
 
-  /** What takes no more than so many bytes. */
+  /** Names the limit that has this size, for an error message. */
   #placeOf(most: number): string {
     const { maxProposedBytes, smallestMessage } = this.#options;
     if (most < maxProposedBytes) return smallestMessage?.() ?? 'a message';
@@ -205,7 +205,7 @@ export class AppliedLog<Command, Entry extends AnyEntry, Result> {
     this.#applied(entries, commands, results);
   }
 
-  /** Says where the state machine failed, if it does: whoever corrects it must know. */
+  /** Calls `apply`, and adds the indexes of the commands to its error. */
   #resultsOf(commands: readonly CommittedCommand[]): readonly Result[] | Promise<readonly Result[]> {
     const fail = (error: unknown): never => {
       throw applyError(error, commands);
@@ -251,7 +251,7 @@ export class AppliedLog<Command, Entry extends AnyEntry, Result> {
   }
 }
 
-/** Where the entries end that the state machine gets together. */
+/** The end of the next batch for the state machine. */
 function endOfStep(entries: readonly AnyEntry[], start: number): number {
   let end = start;
   for (let bytes = 0; end < entries.length && end - start < MOST_ENTRIES && bytes < MOST_BYTES; end++) {

@@ -5,7 +5,7 @@ import { soon } from '../../base/waiting/index.js';
 /** How long a notice waits at most, in milliseconds. */
 const HOLD_MS = 2;
 
-/** After so many notices in a row that the next append made needless within that time, notices wait. */
+/** Notices are delayed once this many in a row were followed by an append within that time. */
 const BUSY_AFTER = 16;
 
 /** What a message says of the commit index: a `notice` says nothing else, and needs no answer; an `append` carries it along. */
@@ -44,7 +44,7 @@ export class CommitNotices<Message> {
     this.#options = options;
   }
 
-  /** Is told each message before it leaves. Returns whether it waits here. */
+  /** Called before each message is sent. Returns whether the message is held back. */
   holds(to: NodeId, message: Message): boolean {
     const role = this.#options.roleOf(message);
     if (role === 'notice') return this.#holdsNotice(to, message);
@@ -101,7 +101,7 @@ export class CommitNotices<Message> {
     if (this.#options.clock.now() === this.#heldSince) this.flush();
   };
 
-  /** The timer may be that of notices that were overtaken since: those that wait now have their own time. */
+  /** The timer may belong to notices that an append has replaced. Later notices get their full delay. */
   readonly #onTime = (): void => {
     const { clock } = this.#options;
     const leftMs = this.#heldSince + HOLD_MS - clock.now();

@@ -101,7 +101,7 @@ export function invalidChangeError(): QuorateError {
   );
 }
 
-/** What the caller is told of something that a machine refused, for another reason than that too much waits. */
+/** The error for a refusal of the machine, other than overload. */
 export function refusedError(reason: Exclude<Refusal, 'overloaded'>, leader: NodeId | null): QuorateError {
   switch (reason) {
     case 'notLeader':

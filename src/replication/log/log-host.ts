@@ -51,7 +51,7 @@ async function openReturned(): Promise<void> {
   for (let turn = 0; turn < OPENING_MICROTASKS; turn++) await Promise.resolve();
 }
 
-/** What of its status the host of a log knows, and not the machine. */
+/** The fields of the status that come from the host, not from the machine. */
 export type HostStatus = Pick<
   LogNodeStatus,
   | 'failed'
@@ -105,21 +105,21 @@ export interface LogHostOptions<Message, Command, Output, Write, State, Entry, R
   readonly commitRoleOf: (message: Message) => CommitRole;
   /** Tells what messages prove of journals that have lost entries. */
   readonly evidence: Evidence<Message>;
-  /** A message came, and goes to the machine. Default: nobody wants to know. */
+  /** Called with each message before the machine gets it. */
   readonly received?: (from: NodeId, message: Message) => void;
-  /** Somebody came or went. Default: nobody wants to know. */
+  /** Called when a peer connects or disconnects. */
   readonly peerChanged?: () => void;
-  /** What to tell the machine in the place of a command. Default: that command. */
+  /** Replaces a command before the machine gets it. */
   readonly prepare?: (command: NoInfer<Command> | LogMachineCommand<Entry>) => NoInfer<Command> | undefined;
   /** Who the members are now. */
   readonly currentMembers: () => readonly Member[];
   /** Whether no command was ever in the log. */
   readonly isNew: () => boolean;
-  /** Entries were applied. Default: nobody wants to know. */
+  /** Called after entries were applied. */
   readonly applied?: (entries: readonly Entry[]) => void;
   /** The node, whose events those of {@link LogNodeEvents} are. */
   readonly events: Emitter;
-  /** The node is over. Default: nobody wants to know. */
+  /** Called when the node has closed or failed. */
   readonly ended?: (reason: Error) => void;
 }
 
@@ -209,7 +209,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
       this.#offerFirstCommand();
       this.driver.command({ type: 'leadIfAlone' }); // before any call, so that none is refused
     } catch (error) {
-      this.driver.close(); // nobody would have the node that takes part
+      this.driver.close(); // the caller gets no node that it could close
       throw error;
     }
   }
@@ -255,7 +255,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
   }
 
   /**
-   * Tells the machine what a new log begins with: when the node starts, and when somebody came or went. With nothing, while a
+   * Gives the machine the first command of a new log, at the start and when peers change. Gives `null` while a
    * member is connected whose version does not know such commands.
    */
   #offerFirstCommand(): void {
@@ -313,7 +313,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     if (this.driver.failed !== null || this.#snapshotCalls === 0) this.#report(error);
   }
 
-  /** Notes who leads. Returns whether that is news. */
+  /** Records the leader. Returns whether it changed. */
   noteLeader(leader: NodeId | null): boolean {
     if (leader === this.#leader) return false;
     this.#leader = leader;
@@ -334,7 +334,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     this.snapshots.installFailed();
   }
 
-  /** An event has said why. The machine will ask for another one, but not without a pause. */
+  /** Lets the machine ask for another snapshot after a pause. The failure is reported already. */
   async #snapshotNotTaken(): Promise<void> {
     await this.heartbeat();
     this.driver.command({ type: 'snapshotNotTaken' });
@@ -345,7 +345,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     journal
       .read(group, from, to, { maxBytes })
       .then(async (records) => {
-        // A checkpoint has just cut these off, and the machine hears of it in a moment: until then it would ask without end.
+        // A checkpoint has just dropped these entries. Pause, or the machine would retry in a busy loop until it learns that.
         if (records[0]?.index !== from) await this.heartbeat();
         this.driver.command({ type: 'logRead', reader, entries: records.map(decodeEntry) });
       })
@@ -432,7 +432,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     return [...(this.steward?.explain(found) ?? found), ...this.witness.problems];
   }
 
-  /** The status of the node, of what its machine does and how much waits there. A node that is over leads nobody. */
+  /** Combines the status of machine, queues and host. A node that has stopped shows as a follower. */
   status<Machine, Queues>(
     machine: Machine,
     queues: Queues,
@@ -443,7 +443,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
       ...machine,
       ...(this.driver.over !== null && { role: 'follower' as const, leader: null, peers: [] }),
       ...this.driver.status,
-      // Looked for when somebody asks: that takes longer than all the rest, and programs ask for who leads at each call.
+      // A getter, since finding problems is slow, and programs read the status at each call to find the leader.
       get problems() {
         return findNow();
       },

@@ -10,7 +10,7 @@ import { checkChange, isReachable, targetOf, type Membership } from './membershi
 import type { MemberProblem, ProtocolStanding } from './problems.js';
 import type { ChangeMembersOptions, MembershipChange, MembershipRequest } from './replicated-log.js';
 
-/** How often the silence of a new voter is looked at, within the time that it may last. */
+/** How many times a new voter is checked for silence within its timeout. */
 const LOOKS = 10;
 
 /** What a protocol knows of its members. */
@@ -19,7 +19,7 @@ export interface ProtocolMembers {
   readonly membership: () => Membership;
   /** Whether these members are enough to decide at each step from the present members to the target, and there. */
   readonly canReach: (target: Membership, alive: readonly NodeId[]) => boolean;
-  /** What the protocol knows of the reasons why nothing happens. Leaders: who was silent for so long. */
+  /** The protocol's input for `problems`. A leader includes the members that were silent for this long. */
   readonly standing: (silentMs: number) => ProtocolStanding;
 }
 
@@ -40,7 +40,7 @@ export interface MemberChangesOptions extends ProtocolMembers {
 /** Takes changes of members from callers to the machine, unless they would leave the cluster without a live majority. */
 export class MemberChanges {
   readonly #options: MemberChangesOptions;
-  /** Of the change that is being checked or made. Another one would be checked against members that are about to change. */
+  /** Belongs to the change in progress. A second change would be checked against outdated members. */
   #open: AbortSignal | null = null;
 
   constructor(options: MemberChangesOptions) {
@@ -119,7 +119,7 @@ export class MemberChanges {
     return canReach(target, [...alive.filter((id) => !moved.includes(id) && !added.includes(id)), ...added]);
   }
 
-  /** Other voters that get an address at which nobody has reached them yet: that they answer now says nothing of it. */
+  /** Other voters whose new address is untested. An answer at the old address proves nothing about it. */
   #moved(target: Membership): NodeId[] {
     const { transport, membership } = this.#options;
     const { address: own, peers } = transport.status();

@@ -8,7 +8,7 @@ import { lostError, replacedError } from './log-errors.js';
 import { LIMITS_SECONDS } from './round-trips.js';
 
 interface Proposal<Result> extends OpenCall<Result> {
-  /** The term of its entry, or the round of its ballot: what tells it from what another leader puts in its place. */
+  /** The term or ballot round of its entry. It distinguishes the entry from another leader's at the same index. */
   term: number;
 }
 

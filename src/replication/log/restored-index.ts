@@ -1,4 +1,4 @@
-/** No log that was never restored comes so far: it takes three years of 100,000 commands a second. */
+/** Only a restored log reaches this index: it takes three years of 100,000 commands a second. */
 export const RESTORED_FROM = 1e13;
 
 /** The jump when the clock is wrong. */
@@ -7,7 +7,7 @@ const LEAST_JUMP = 1e12;
 /** The year 2020. Microseconds from then on have 15 digits until 2051. */
 const EPOCH_MS = 1_577_836_800_000;
 
-/** A clock that says more, the year 2162, is wrong. Believing it would use up the exact numbers. */
+/** The year 2162. A later time counts as wrong, since it would use up the safe integers. */
 const MOST_MICROSECONDS = 2 ** 52;
 
 /**

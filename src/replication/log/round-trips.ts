@@ -8,7 +8,7 @@ const KEPT_ROUNDS = 64;
 /** From 0.1 ms to 3.3 s. */
 export const LIMITS_SECONDS = /* @__PURE__ */ doubling(0.0001, 16);
 
-/** The number of a round of heartbeats, other than those of rounds in other terms; 0 for what belongs to none. */
+/** A number for a round of heartbeats that is unique across terms; 0 for no round. */
 export function roundNumber(term: number, round: number): number {
   return round === 0 ? 0 : term * 2 ** 26 + (round % 2 ** 26);
 }

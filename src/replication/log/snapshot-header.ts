@@ -7,7 +7,7 @@ import { replayGroup } from '../../io/driver/replay-group.js';
 import { restoreFrom } from './snapshot-contract.js';
 import type { StateMachine } from './state-machine.js';
 
-/** The largest header of a snapshot that is believed, in bytes. */
+/** The largest accepted header of a snapshot, in bytes. */
 const MAX_HEADER_BYTES = 1024 * 1024;
 
 const LENGTH_BYTES = 4;
@@ -91,13 +91,13 @@ export class HeaderCodec<Header> {
   }
 }
 
-/** What a log is brought back from, and into. */
+/** Options of {@link recoverLog}. */
 export interface RecoveryOptions<Header> {
   readonly journal: Journal;
   readonly group: string;
   readonly stateMachine: StateMachine;
   readonly headers: HeaderCodec<Header>;
-  /** Folds the header of the checkpoint in, which comes before the records. */
+  /** Replays the header of the checkpoint, before the records. */
   readonly replaySnapshot: (header: Header) => void;
   readonly replay: (record: JournalRecord) => void;
 }

@@ -89,11 +89,11 @@ export class SnapshotTaking {
   #hasWarned = false;
   /** Applied since the last snapshot of this run was begun. */
   #bytesSince = 0;
-  /** What the last snapshot of this run covers: it is durable before the machine hears of it. */
+  /** The index of this run's last durable snapshot. The machine learns it later. */
   #durable = 0;
-  /** What the last one covers that was begun. The next one is not due sooner after one that failed than after another. */
+  /** The index of the last attempt. A failed attempt does not make the next one due sooner. */
   #begun = 0;
-  /** What an entry took that the last one covers, on average, in bytes. */
+  /** The average size of the entries before the last snapshot, in bytes. */
   #bytesEach = 0;
 
   constructor(options: SnapshotTakingOptions) {
@@ -113,8 +113,8 @@ export class SnapshotTaking {
   }
 
   /**
-   * A new snapshot would make the one begin anew that is being sent to another member, and where snapshots travel slowly none
-   * would ever arrive. So it waits, as long as the log may grow for the sake of others.
+   * A new snapshot restarts a transfer to another member, so a slow transfer might never end.
+   * The new one therefore waits, until the log reaches its limit.
    */
   #isDue(): boolean {
     const { snapshotEveryEntries, snapshotEveryBytes, maxTrailingEntries } = this.#options;
@@ -195,7 +195,7 @@ export class SnapshotTaking {
     if (snapshot?.index !== index) return; // the machine answers for a snapshot that was dropped
     const { journal, group, clock } = this.#options;
     const other = checkpointUnderWay(journal, group);
-    // Asked again behind it, since what this one is to carry may be old by then.
+    // Ask the machine again afterwards, since the records to carry may have changed by then.
     if (other !== undefined) return void other.then(() => this.#options.submit(index));
     checkpoint(journal, group, snapshot.behind(header), { keepFrom, carry }).then(
       () => {

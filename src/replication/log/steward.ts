@@ -1,6 +1,6 @@
 import type { MemberProblem } from './problems.js';
 
-/** Changes the members of a log in the place of an operator, and so knows better than the node what it waits for. */
+/** Changes the members of a log automatically, and can explain what the node waits for. */
 export interface Steward {
   /** Whether the node has the role that it is to keep. That may be the role of a learner. */
   hasRole(): boolean;

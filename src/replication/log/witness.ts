@@ -36,7 +36,7 @@ export interface WitnessOptions<Message> {
   readonly evidence: Evidence<Message>;
   readonly state: { readonly leader: NodeId | null; readonly round: number };
   readonly isMember: (id: NodeId) => boolean;
-  /** Called once for each member that came back with less. */
+  /** Called once for each member that has lost confirmed entries. */
   readonly reverted: (problem: MemberProblem) => void;
   /** The log of the leader lacks what is committed here at this index. */
   readonly diverged: (leader: NodeId, index: number) => void;
@@ -55,14 +55,14 @@ export class Witness<Message> {
   readonly #options: WitnessOptions<Message>;
   readonly #confirmed = new Map<NodeId, Confirmed>();
   readonly #problems = new Map<NodeId, MemberProblem>();
-  /** The oldest open question for a read, and what was committed here when it left: no answer can be lower. */
+  /** The oldest open request for a read index, and the commit index when it was sent. No answer can be lower. */
   #question: (Pick<ReadMessage, 'incarnation' | 'ask'> & { readonly committed: number }) | null = null;
 
   constructor(options: WitnessOptions<Message>) {
     this.#options = options;
   }
 
-  /** One for each member that came back with less. It stays when that has caught up, since it may have forgotten votes too. */
+  /** One for each member that has lost confirmed entries. It stays after catch-up, since votes may be lost too. */
   get problems(): MemberProblem[] {
     return [...this.#problems.values()];
   }

@@ -83,7 +83,7 @@ function isTooLarge(error: QuorateError): boolean {
   return error.code === 'reply-dropped' && reason === 'too-large';
 }
 
-/** Who proposes commands, and learns how each ended: one object for all of them. */
+/** Proposes commands and receives their outcomes. All commands share one such object. */
 export interface CallOwner<Call, Result> {
   readonly proposer: Proposer<Result>;
   readonly rules: RepeatRules;
@@ -102,7 +102,7 @@ export class Attempts<Call, Result> {
   readonly #owner: CallOwner<Call, Result>;
   readonly #call: Call;
   readonly #options: CallOptions | undefined;
-  /** A command that waits for its turn is begun by the end of another one, whose trace is not its own. */
+  /** A queued command starts when another one ends, and must not inherit that one's trace. */
   readonly #inOwnTrace = currentTrace();
   /** When it is given up. */
   readonly deadline: number;
@@ -176,7 +176,7 @@ export class Attempts<Call, Result> {
     if (!this.#over) this.#failed(error);
   }
 
-  /** A refusal is an answer, too: the log has decided. Only one that passes is worth another attempt. */
+  /** A refusal is the log's decision. Only a temporary one is retried. */
   #answered(answer: SessionAnswer<Result>): void {
     if (answer.type !== 'refused') {
       this.#over = true;

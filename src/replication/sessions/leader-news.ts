@@ -7,7 +7,7 @@ import type { ReplicatedLog } from '../log/replicated-log.js';
 /** Members whose transport announces this feature answer a {@link LeaderQuestion}. */
 export const LEADER_NEWS = 'leader-news';
 
-/** Asks a member who leads, as soon as that is not the one that is named here. */
+/** A long poll, which a member answers once the leader differs from the one named here. */
 export interface LeaderQuestion {
   readonly $leader: NodeId | null;
 }
@@ -17,7 +17,7 @@ export interface LeaderAnswer {
   readonly leader: NodeId | null;
 }
 
-/** How long a question waits at most, in milliseconds. So that of a client which is gone ends. */
+/** The longest wait of a poll, in milliseconds, so that the polls of dead clients end. */
 export const QUESTION_MS = 30_000;
 
 /** Whether a request from outside is a {@link LeaderQuestion}. */

@@ -23,7 +23,7 @@ const MOST_MEMBERS = 256;
 /** More commands than a client of version 0.1 sends in one request. */
 const MOST_COMMANDS = 2048;
 
-/** How often in a row the own member is believed after a failure. One that was removed hears of no new leader. */
+/** How many times in a row the local member's leader is tried after a failure. A removed member learns of no new one. */
 const MOST_OWN_TURNS = 3;
 
 /** A quarter of the requests that are served at a time by default. */
@@ -305,7 +305,7 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
     const isKnown = (): boolean => typeof leader === 'string' && this.#members.has(leader) && leader !== asked;
     const mayLearn = !isKnown() && error instanceof RequestError; // it answers, so it can tell
     if (mayLearn) await this.#learnFrom(asked, this.#untilReplaced(asked)).catch(() => {});
-    if (asked !== this.#leader) return; // others have turned meanwhile
+    if (asked !== this.#leader) return; // another call has changed the target meanwhile
     this.#addresses.missed(asked);
     this.#turnTo(isKnown() ? (leader as NodeId) : this.#after(asked));
     if (leader === this.#leader && leader !== asked) this.#foundLeader();

@@ -57,14 +57,14 @@ export class LeaderSearch {
   readonly #over = new AbortController();
   /** The members that are being asked. */
   readonly #asking = new Set<NodeId>();
-  /** Counts the looks at the requests. Those that began since the last one are young, and the others are late at the next. */
+  /** Counts the checks for late requests. A request is late at the second check after its start. */
   #look = 0;
   #young = 0;
   #old = 0;
   #cancelLook: Cancel | null = null;
   /** When a request failed last, unless one was answered since. */
   #failedAt = -Infinity;
-  /** The leader that was found last, and how often since the last answer: one that refuses all must not be found without a pause. */
+  /** The last leader found, and how often since the last answer. This backs off from a leader that refuses everything. */
   #found: NodeId | null = null;
   #foundAgain = 0;
   #isPinging = false;

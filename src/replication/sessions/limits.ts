@@ -50,7 +50,7 @@ export const DEFAULT_LIMITS: SessionLimits = {
   maxResultBytes: 16_384,
 };
 
-/** The largest values that bytes from outside are believed. */
+/** The largest values accepted from untrusted bytes. */
 export const MOST_SESSIONS = ranges.maxSessions.max;
 export const MOST_RESULTS = ranges.maxOutstanding.max;
 export const MOST_RESULT_BYTES = ranges.maxResultBytes.max;

@@ -1,7 +1,7 @@
-/** Into how many parts the timeout of sessions is cut, one of which a single stamp may move the log time by. */
+/** One timestamp may advance the log time by at most the session timeout divided by this. */
 const PARTS = 16;
 
-/** Later stamps count as this one, so that there is room to count behind them, whatever a client claims. */
+/** Timestamps are capped at this value, so that no client can make the log time overflow. */
 const LATEST_STAMP = 2 ** 51;
 const LATEST_TIME = 2 ** 52;
 
@@ -11,11 +11,11 @@ export interface ClientClock {
   usedAtMs: number;
   /** How far it is ahead of the log time; below 0 when it is behind. */
   aheadMs: number;
-  /** How far it ever was. */
+  /** The furthest that it was ever ahead. */
   furthestMs: number;
 }
 
-/** A clock that nobody has asked yet: it counts as right. */
+/** A clock without a timestamp so far. It is assumed to be right. */
 export function unknownClock(usedAtMs: number): ClientClock {
   return { usedAtMs, aheadMs: 0, furthestMs: 0 };
 }
@@ -29,7 +29,7 @@ export class LogTime {
   nowMs = 0;
   /** The log time when more had passed than counts. */
   cutAtMs = 0;
-  /** Stands for the clocks of all clients that find no place: nothing is known of a new one. */
+  /** One shared clock for all clients that are refused because the table is full. */
   refused = unknownClock(0);
 
   /** By the first rules it is the greatest stamp; what does not count of one counts with the next stamps. */

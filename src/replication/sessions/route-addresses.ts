@@ -3,9 +3,9 @@ import type { NodeId } from '../../base/core/node-id.js';
 import type { PeerProblem, PeerStatus, Transport } from '../../base/core/transport.js';
 
 interface Addresses {
-  /** The one of the user; `null` for none. */
+  /** The address that the user gave; `null` for none. */
   given: string | null;
-  /** The one that members tell. */
+  /** The address that the members report. */
   learned: string;
   usesGiven: boolean;
   /** What the transport had when this last looked. Any other address is from the user. */
@@ -61,14 +61,14 @@ export class RouteAddresses {
     this.#use(id, known, !known.usesGiven);
   }
 
-  /** What keeps this process from a member: at the address of the user first. */
+  /** Why a member is unreachable, starting with the user's address. */
   problemsOf({ id, connected, problem }: PeerStatus): PeerProblem[] {
     const known = connected ? undefined : this.#members.get(id);
     const atGiven = known?.usesGiven === true && problem !== undefined ? undefined : known?.problem;
     return [atGiven, problem].filter((one) => one !== undefined);
   }
 
-  /** Takes an address that was not set here for that of the user. */
+  /** Treats an address that was not set here as the user's. */
   #look(id: NodeId, known: Addresses): PeerStatus | undefined {
     const peer = this.#peer(id);
     const address = peer?.address;

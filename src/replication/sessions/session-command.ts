@@ -45,7 +45,7 @@ const CLOSE = 0xfc;
 const LIMITS = 0xfd;
 const RULES = 0xfe;
 
-/** Follows the kind of a command for rules, which ends members that do not know them: no other bytes may look like it by chance. */
+/** Marks a `rules` command. Unknown rules stop a member, so other bytes must not match by chance. */
 const RULES_MARK = Uint8Array.of(0x51, 0x53, 0x45, 0x53);
 
 const SESSION_ID = /^[\x21-\x7e]{1,128}$/;
@@ -137,7 +137,7 @@ function parseOrdered(bytes: Uint8Array, cursor: Cursor): OrderedCommand | null 
   const session = readCount(bytes, cursor);
   const sequence = readCount(bytes, cursor);
   const ahead = readCount(bytes, cursor);
-  if (stampMs < 0 || session < 0 || ahead < 0 || ahead >= sequence) return null; // a sequence that is none is -1
+  if (stampMs < 0 || session < 0 || ahead < 0 || ahead >= sequence) return null; // an invalid sequence is -1
   const payload = bytes.subarray(cursor.at);
   return { type: 'command', stampMs, session, sequence, lowest: sequence - ahead, payload };
 }
@@ -153,7 +153,7 @@ function parseRules(bytes: Uint8Array, cursor: Cursor): SessionCommand | null {
   return { type: 'rules', rules, payload: bytes.subarray(cursor.at) };
 }
 
-/** So many counts, if nothing else is there. */
+/** Reads exactly this many counts, with no bytes after them. */
 function onlyCounts(bytes: Uint8Array, cursor: Cursor, howMany: number): number[] | null {
   const counts = Array.from({ length: howMany }, () => readCount(bytes, cursor));
   return counts.includes(-1) || cursor.at !== bytes.length ? null : counts;

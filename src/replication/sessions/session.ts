@@ -105,7 +105,7 @@ export async function openSession<Result>(
   }
 }
 
-/** Closes a session that its client has given up, so that it takes the place of no other one until it expires. */
+/** Closes an abandoned session, so that it does not count against `maxSessions` until it expires. */
 async function closeUnused(
   proposer: Proposer,
   { id, rules: { clock } }: ResolvedOptions,
@@ -171,7 +171,7 @@ async function untilAnswered<Result>(
 class Call<Result> {
   /** Once an attempt was sent, the caller may use these bytes for something else. */
   payload: Uint8Array;
-  /** How many they are. */
+  /** The length of the payload. */
   readonly length: number;
   /** The last attempt, which ends with the payload; `null` before the first. */
   sent: Uint8Array | null = null;
@@ -292,7 +292,7 @@ class ClientSession<Result> implements Session<Result> {
     if (this.#options.keepAlive) this.#armKeepAlive();
   }
 
-  /** Under the first rules sessions end that are in use. */
+  /** Under the first rules, even a session in use can expire. */
   get #opensAnew(): boolean {
     return this.#opened.rules === undefined;
   }
@@ -303,7 +303,7 @@ class ClientSession<Result> implements Session<Result> {
     return !this.#expired && this.#nextSequence - this.#lowest < most;
   }
 
-  /** Lets those go whose turn it is. */
+  /** Sends queued commands while there is room. */
   #admit(): void {
     if (this.#expired) return this.#openAnew();
     for (let next = this.#waiting.first; next !== undefined && this.#mayBegin(); next = this.#waiting.first) {
@@ -366,7 +366,7 @@ class ClientSession<Result> implements Session<Result> {
     return isUnderWay;
   }
 
-  /** What is under way learns it from the log, since it may have been applied before. */
+  /** Commands already sent wait for the log's answer, since they may have been applied. */
   #expire(): void {
     this.#expired = true;
     this.#cancelKeepAlive?.();

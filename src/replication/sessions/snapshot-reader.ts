@@ -36,7 +36,7 @@ export class SnapshotReader {
     return prepend(this.#bytes.subarray(this.#cursor.at), this.#pieces);
   }
 
-  /** Sees to it that so many bytes are at hand, or all that there are. */
+  /** Buffers `length` bytes, or all that remain. */
   async #fill(length: number): Promise<void> {
     let missing = this.#cursor.at + length - this.#bytes.length;
     if (missing <= 0) return;
@@ -52,7 +52,7 @@ export class SnapshotReader {
   }
 }
 
-/** The error for a snapshot that is none. */
+/** The error for an invalid snapshot. */
 export function malformed(why: string): MalformedError {
   return new MalformedError(`the snapshot was not written by a state machine with sessions: ${why}`);
 }

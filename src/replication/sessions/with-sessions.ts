@@ -98,7 +98,7 @@ export interface SessionTraits<Result> {
   readonly isSmall: (result: Result) => boolean;
 }
 
-/** An object with a field of five letters that has a number. */
+/** The encoded size of `{ value: number }`. */
 const SMALL_BYTES = 16;
 
 /** Whether a value is a {@link SessionTraits.isSmall} result. */
@@ -108,7 +108,7 @@ export function isSmall(value: unknown): boolean {
 
 /** What was decided of a batch before it is applied. Nothing here may depend on where a batch begins and ends. */
 interface Batch<Result> {
-  /** For each command of the log its answer, or the place among those that are applied whose answer it shares. */
+  /** For each command: its answer, or the position in `commands` whose answer it gets. */
   readonly decisions: (SessionAnswer<Result> | number)[];
   readonly commands: CommittedCommand[];
   /** For each of them what its session remembers; `null` for plain ones. */
@@ -243,7 +243,7 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
     }
   }
 
-  /** Decides whether a command of a session is applied: the heart of it all. */
+  /** Decides whether a command of a session is applied, answered from memory, or refused. */
   #decideOnce(batch: Batch<Result>, index: number, command: OrderedCommand): SessionAnswer<Result> | number {
     const { sequence } = command;
     const session = this.#table.touch(command.stampMs, command.session);
