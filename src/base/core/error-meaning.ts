@@ -91,18 +91,29 @@ export function httpStatusOf(error: unknown): number {
  * nothing.
  */
 export function wasNotSent(error: unknown, url?: string): boolean {
-  return provesNotSent(error, url, MAX_DEPTH);
+  return provesNotSent(error, (cause) => url === undefined || isAbout(cause, url) !== false, MAX_DEPTH);
 }
 
-function provesNotSent(error: unknown, url: string | undefined, depth: number): boolean {
+/**
+ * As {@link wasNotSent}, but a network error must name this very server. One that does not may come from a redirect
+ * or from a later request, after the server has done its work.
+ *
+ * @param server - a URL, or a host with its port
+ */
+export function wasNotSentTo(error: unknown, server: string): boolean {
+  const url = server.includes('://') ? server : `http://${server}`;
+  return URL.canParse(url) && provesNotSent(error, (cause) => isAbout(cause, url) === true, MAX_DEPTH);
+}
+
+function provesNotSent(error: unknown, counts: (cause: PlatformError) => boolean, depth: number): boolean {
   for (const cause of causesOf(error) as PlatformError[]) {
     const { errors } = cause;
     if (isQuorateError(cause)) {
       if (cause.outcome === 'unknown') return false; // its cause is only the last of several attempts
       if (meaningOfOwn(cause).kind === 'not-taken') return true;
     } else if (Array.isArray(errors) && errors.length > 0) {
-      return depth > 0 && errors.every((one) => provesNotSent(one, url, depth - 1));
-    } else if (isBeforeRequest(cause)) return url === undefined || !isElsewhere(cause, url);
+      return depth > 0 && errors.every((one) => provesNotSent(one, counts, depth - 1));
+    } else if (isBeforeRequest(cause)) return counts(cause);
   }
   return false;
 }
@@ -116,10 +127,16 @@ function isBeforeRequest({ code: given, syscall, message }: PlatformError): bool
   return syscall === undefined && NOT_CONNECTED.test(code);
 }
 
-function isElsewhere(named: PlatformError, server: string): boolean {
+/** Whether an error names this server or another one; undefined if that cannot be told. */
+function isAbout(named: PlatformError, server: string): boolean | undefined {
   const url = new URL(server);
   const host = url.hostname.replace(/^\[|\]$/g, '');
   const port = Number(url.port) || (url.protocol === 'https:' ? 443 : 80);
+  if (Number(named.port ?? port) !== port) return false;
   const isIp = /^[\d.]+$|:/.test(host);
-  return Number(named.port ?? port) !== port || ((isIp ? named.address : undefined) ?? named.hostname ?? host) !== host;
+  const namedHost = (isIp ? named.address : undefined) ?? named.hostname;
+  if (namedHost !== undefined) return namedHost === host;
+  if (host === 'localhost' && (named.address === '127.0.0.1' || named.address === '::1')) return true;
+  const attempted = /attempted address: (\S+),/.exec(named.message)?.[1]; // a connect timeout of `fetch`
+  return attempted === `${host}:${port}` ? true : undefined;
 }

@@ -55,12 +55,21 @@ export class Attempts {
    * or any when there is no other; but a server that was too slow is not given the same work twice.
    *
    * @param notSent - whether it is known that the server saw nothing of it
+   * @param signal - ends the wait for a free server, if the pool has a queue
    */
-  afterError(turn: Turn, error: unknown, notSent: boolean): Turn | undefined {
+  afterError(
+    turn: Turn,
+    error: unknown,
+    notSent: boolean,
+    signal?: AbortSignal,
+  ): Turn | undefined | Promise<Turn | undefined> {
+    if (notSent) this.#nodes.unreachable.add(turn.server.url);
     this.#mayHaveHappened ||= !notSent;
     if (!notSent && isQuorateError(error, 'timeout')) this.#tooSlow.add(turn.server.url);
     this.#note(turn, error);
     if (!(notSent ? this.#request.canRepeat : isRepeatable(this.#request))) return undefined;
+    if (this.#pool.queue !== undefined && this.#tooSlow.size === 0)
+      return this.#another(() => this.#nodes.tryOther()) ?? this.#waitForAnother(signal);
     return this.#another(() => this.#nodes.tryOther() ?? this.#nodes.tryOther(this.#tooSlow));
   }
 
@@ -96,6 +105,13 @@ export class Attempts {
   #note({ server }: Turn, error: unknown): void {
     server.lastError = error;
     this.#failed.push({ server: server.url, error });
+  }
+
+  /** Resolves with undefined if no server becomes free. The caller then gets the errors of the attempts. */
+  async #waitForAnother(signal: AbortSignal | undefined): Promise<Turn | undefined> {
+    if (!this.#nodes.payToWait()) return undefined;
+    const picker = { pick: () => this.#nodes.pickReachable() };
+    return this.#pool.acquire(this.#request, this.leftMs, signal, picker).catch(() => undefined);
   }
 
   #another(pick: () => Lease | undefined): Turn | undefined {

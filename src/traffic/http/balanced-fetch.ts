@@ -1,4 +1,4 @@
-import { wasNotSent } from '../../base/core/error-meaning.js';
+import { wasNotSent, wasNotSentTo } from '../../base/core/error-meaning.js';
 import { TimeoutError } from '../../base/core/errors.js';
 import { checkFunction, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { causesOf, isShortage } from '../../base/core/reason.js';
@@ -100,10 +100,13 @@ export class BalancedFetch implements AsyncDisposable {
     const until = pool.clock.now() + pool.timeoutMs;
     pool.budget.deposit();
     let attempts: Attempts | undefined;
-    for (let turn: Turn | undefined = pool.pick(request); turn !== undefined;) {
+    let turn: Turn | undefined =
+      pool.queue === undefined ? pool.pick(request) : await pool.acquire(request, pool.timeoutMs, signal);
+    while (turn !== undefined) {
       const attempt: FetchAttempt = new FetchAttempt(turn, signal);
       try {
-        const response = await this.#send(attempt, request, pool.attemptMs(request, attempts?.leftMs));
+        const leftMs = attempts?.leftMs ?? pool.leftAtFirst(until);
+        const response = await this.#send(attempt, request, pool.attemptMs(request, leftMs));
         if (response.status < 400) return this.#answers.watch(response, attempt);
         const errorField = response.headers.get(ERROR_FIELD);
         if (isFailure(response.status, errorField)) attempt.turn.done(FAILED); // many never read the body of an error
@@ -117,9 +120,10 @@ export class BalancedFetch implements AsyncDisposable {
         attempts ??= new Attempts(pool, request, until, attempt.turn);
         const notSent = await this.#wasNotSent(error, attempt.turn.server.url, request, attempts.leftMs);
         signal?.throwIfAborted();
-        turn = attempts.afterError(attempt.turn, error, notSent);
+        turn = await attempts.afterError(attempt.turn, error, notSent, signal);
       }
     }
+    signal?.throwIfAborted();
     throw attempts!.error();
   };
 
@@ -145,15 +149,16 @@ export class BalancedFetch implements AsyncDisposable {
   }
 
   /**
-   * Whether a server saw nothing of a request. Errors of TLS name no host, so they may come from the target of a
-   * redirect, after the server has done its work. Where that decides whether the request is repeated, a harmless one
-   * finds out whose error it is.
+   * Whether a server saw nothing of a request. An error of TLS names no host, and a refused connection only an IP
+   * address. So they may come from the target of a redirect, after the server has done its work. If that decides whether
+   * the request is repeated, a harmless request checks that the server itself fails in this way.
    */
   async #wasNotSent(error: unknown, server: string, request: BalancedRequest, timeoutMs: number): Promise<boolean> {
-    if (!wasNotSent(error, server)) return isShortage(error);
+    if (!wasNotSent(error, server)) return isShortage(error) && !hasField(error, 'syscall');
     const { init, original, signal } = request;
-    if (!isOfTls(error) || (init?.redirect ?? original?.redirect ?? 'follow') !== 'follow') return true;
-    if (!server.startsWith('https:')) return false;
+    const mayBeElsewhere = isOfTls(error) || (hasField(error, 'address', 'errors') && !wasNotSentTo(error, server));
+    if (!mayBeElsewhere || (init?.redirect ?? original?.redirect ?? 'follow') !== 'follow') return true;
+    if (isOfTls(error) && !server.startsWith('https:')) return false;
     if (isRepeatable(request)) return true;
     const probe = { ...init, method: 'OPTIONS', headers: {}, body: null, redirect: 'manual' } as const;
     try {
@@ -161,7 +166,7 @@ export class BalancedFetch implements AsyncDisposable {
       discard(await withLimit(limit, (own) => this.#fetch(`${server}/`, { ...probe, signal: own })));
       return false;
     } catch (again) {
-      return wasNotSent(again) && isOfTls(again);
+      return wasNotSent(again) && isOfTls(again) === isOfTls(error);
     }
   }
 
@@ -249,6 +254,10 @@ function afterAttempts(response: Response, attempts: Attempts): Response {
   const corrected = new Response(response.body, response);
   corrected.headers.set(ERROR_FIELD, attempts.errorField(field));
   return corrected;
+}
+
+function hasField(error: unknown, ...names: string[]): boolean {
+  return causesOf(error).some((cause) => names.some((name) => name in cause));
 }
 
 function isOfTls(error: unknown): boolean {

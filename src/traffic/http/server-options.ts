@@ -106,7 +106,8 @@ export interface ServersOptions extends LogOptions {
    */
   readonly ejection?: OutlierDetectorOptions | false;
   /**
-   * The balancer that picks a server for each request. Pass a balancer that has no servers yet.
+   * The balancer that picks a server for each request. Pass a balancer that has no servers yet. With a
+   * `ConnectionLimits` in it, requests wait in its queue while all servers are full.
    *
    * @defaultValue `NginxLeastConnections`, which picks the server with the fewest requests in flight relative to its
    * weight. Servers that tie take turns by weight

@@ -17,6 +17,7 @@ import type { HttpRequest } from '../balancer/keys/http-request.js';
 import { budgetOf } from '../balancer/layers/attempts.js';
 import { HealthGate } from '../balancer/layers/health-gate.js';
 import { OutlierEjection } from '../balancer/layers/outlier-ejection.js';
+import { queues, type ServerQueue } from '../balancer/layers/server-queue.js';
 import { SessionTable } from '../balancer/layers/sessions/session-table.js';
 import { NginxLeastConnections } from '../balancer/nginx-least-connections.js';
 import { replaceNodes } from '../balancer/replace-nodes.js';
@@ -38,6 +39,8 @@ import { Servers, Turn, type Server, type ServerStatus } from './server.js';
 interface PoolOptions<Context> extends Omit<ServersOptions, 'balancer' | 'checks'> {
   readonly balancer?: Balancer<Context> | Balancer | undefined;
 }
+
+type Picker<Context> = Pick<Balancer<Context>, 'pick'>;
 
 /** What a pool is made with besides the options. */
 export interface PoolParts<Context> {
@@ -62,6 +65,8 @@ export class ServerPool<Context = HttpRequest> {
   readonly budget: RetryBudget;
   /** With all its layers. */
   readonly balancer: Balancer<Context>;
+  /** The queue of a `ConnectionLimits` among the layers. */
+  readonly queue: ServerQueue | undefined;
   readonly #name: string;
   readonly #parseName: ParseName;
   readonly #random: () => number;
@@ -99,6 +104,7 @@ export class ServerPool<Context = HttpRequest> {
     }
     if (stickyKey !== undefined) balancer = new SessionTable(balancer, { key: stickyKey, now });
     this.balancer = balancer;
+    this.queue = queues.get(balancer);
     this.#servers = new Servers(balancer, this.#checks);
     if (isSource(servers)) {
       const report = sourceReporter(options, servers);
@@ -151,19 +157,30 @@ export class ServerPool<Context = HttpRequest> {
     return this.#closed !== undefined;
   }
 
+  /** The time that is left at the first attempt. Only a queue can have used some. */
+  leftAtFirst(deadline: number): number {
+    return this.queue === undefined ? this.timeoutMs : Math.max(0, deadline - this.clock.now());
+  }
+
   /** How long the next attempt of a request may take, of the time that is left for all. */
   attemptMs(request: Repeatable, leftMs = this.timeoutMs): number {
     return isRepeatable(request) ? Math.min(leftMs, this.#attemptTimeoutMs) : leftMs;
   }
 
   /** A server for the first attempt of a request. @throws NoServerError, ClosedError, and what else a balancer throws */
-  pick(request: Context, picker: { pick(request: Context): Lease } = this.balancer): Turn {
+  pick(request: Context, picker: Picker<Context> = this.balancer): Turn {
     if (this.#closed !== undefined) throw new ClosedError(this.#name);
     try {
       return this.turnOf(picker.pick(request));
     } catch (error) {
       throw isQuorateError(error, 'no-node') ? new NoServerError(this.#whyNone(), { cause: error }) : error;
     }
+  }
+
+  /** As `pick`, but waits in the queue, at most for the time that the request has left. Only for a pool with a queue. */
+  acquire(request: Context, leftMs: number, signal: AbortSignal | undefined, picker?: Picker<Context>): Promise<Turn> {
+    const queue = this.queue!;
+    return queue.acquire(() => this.pick(request, picker), { signal, timeoutMs: Math.min(leftMs, queue.timeoutMs) });
   }
 
   /** An attempt on a server that was picked from the balancer. */
@@ -210,7 +227,7 @@ export class ServerPool<Context = HttpRequest> {
     const server = this.#servers.find(this.#parseName('server', url));
     server.isDraining = true;
     this.balancer.setAvailable(server.url, false);
-    await whileHeld(this.clock, idle(server));
+    await whileHeld(this.clock, server.whenIdle());
   }
 
   /** Gives a server requests again. @throws InvalidOptionError */
@@ -232,8 +249,9 @@ export class ServerPool<Context = HttpRequest> {
     this.#unwatch?.();
     this.#closing.abort(new ClosedError(this.#name));
     this.#gate?.close();
+    this.queue?.serveSoon(); // `pick` now rejects the waiting requests
     await this.#checks?.close();
-    await waitAtMost({ clock: this.clock, timeoutMs: this.timeoutMs }, Promise.all(this.#servers.all().map(idle)));
+    await waitAtMost({ clock: this.clock, timeoutMs: this.timeoutMs }, this.#servers.whenIdle());
   }
 }
 
@@ -251,11 +269,7 @@ export function pathChecks(
 }
 
 /** Resolves when a server has nothing in flight. */
-export async function idle(server: Server): Promise<void> {
-  if (server.inFlight > 0) await (server.idle ??= deferred()).promise;
-}
-
-/** Servers that come as one list after another. */
+export /** Servers that come as one list after another. */
 type Source = AsyncIterable<Iterable<HttpServer>>;
 
 function isSource(servers: ServersOptions['servers']): servers is Source {

@@ -1,5 +1,5 @@
 import { InvalidOptionError } from '../../base/core/errors.js';
-import type { Deferred } from '../../base/waiting/index.js';
+import { deferred, type Deferred } from '../../base/waiting/index.js';
 import type { Balancer, Lease, RequestResult } from '../balancer/balancer.js';
 import type { HealthChecks } from '../health/health-checks.js';
 
@@ -41,6 +41,11 @@ export class Server {
     this.host = url.replace(/^https?:\/\//, '');
     this.weight = weight;
   }
+
+  /** Resolves when it has no open request. */
+  async whenIdle(): Promise<void> {
+    if (this.inFlight > 0) await (this.idle ??= deferred()).promise;
+  }
 }
 
 /** A server for one attempt of a request. */
@@ -73,6 +78,8 @@ export class Turn {
 /** The servers that there are, by their URLs. What is added or removed here is so in the balancer and the checks as well. */
 export class Servers {
   readonly #servers = new Map<string, Server>();
+  /** Removed servers whose requests are still open. */
+  readonly #leaving = new Set<Server>();
   readonly #balancer: Balancer<never>;
   readonly #checks: HealthChecks | undefined;
 
@@ -97,7 +104,16 @@ export class Servers {
   remove(url: string): void {
     this.#balancer.remove(url); // first, since checks say of a node that leaves them that it is well
     this.#checks?.remove(url);
+    const server = this.#servers.get(url);
+    if (server === undefined) return;
     this.#servers.delete(url);
+    this.#leaving.add(server);
+    void server.whenIdle().then(() => this.#leaving.delete(server));
+  }
+
+  /** Resolves when no request is open, not even on a removed server. */
+  async whenIdle(): Promise<void> {
+    await Promise.all([...this.all(), ...this.#leaving].map((server) => server.whenIdle()));
   }
 
   /** Puts those that there are into the order of a list, whatever order they were added in. */

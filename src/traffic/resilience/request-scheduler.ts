@@ -100,6 +100,7 @@ export class RequestScheduler implements Policy, AsyncDisposable {
    */
   async acquire(options: WaitOptions = {}): Promise<() => void> {
     queuedSignalOf(options);
+    this.#queue.checkOpen();
     if (this.#queue.length === 0 && this.#underWay < this.#maxConcurrent) return this.#begin();
     this.#shedIfStanding();
     return await this.#queue.wait(null, options);
@@ -122,7 +123,7 @@ export class RequestScheduler implements Policy, AsyncDisposable {
     return { underWay: this.#underWay, queued: this.#queue.length };
   }
 
-  /** Refuses all requests that wait. Open requests go on. May be called twice. */
+  /** Refuses all waiting and later requests. Open requests go on. May be called twice. */
   close(): Promise<void> {
     this.#queue.close();
     return Promise.resolve();

@@ -1,6 +1,7 @@
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { systemNow } from '../../base/core/system.js';
 import { TimeWindow } from './breaker/outcome-window.js';
+import { numberSource } from './mistakes.js';
 
 /** Options of {@link RetryBudget}. */
 export interface RetryBudgetOptions {
@@ -35,13 +36,13 @@ export class RetryBudget {
   constructor(options: RetryBudgetOptions = {}) {
     checkOptions('options', options);
     checkOptionKeys('RetryBudget', options, 'ratio minPerSecond windowMs now');
-    const { ratio = 0.2, minPerSecond = 10, windowMs = 10_000, now = systemNow } = options;
+    const { ratio = 0.2, minPerSecond = 10, windowMs = 10_000, now } = options;
     this.#ratio = checkNumber('ratio', ratio, { min: 0, max: 1000, integer: false });
     checkNumber('minPerSecond', minPerSecond, { min: 0, integer: false });
     checkNumber('windowMs', windowMs, { min: 1, integer: false });
     this.#reserve = (minPerSecond * windowMs) / 1000;
     this.#window = new TimeWindow(windowMs);
-    this.#now = checkFunction('now', now);
+    this.#now = numberSource('now', now, systemNow);
   }
 
   /** How many retries may be made now. */

@@ -3,8 +3,9 @@ import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../..
 import { checkClock, systemRandom } from '../../base/core/system.js';
 import { TimeWindow } from './breaker/outcome-window.js';
 import { failureIn, tryToJudge } from './http-answers.js';
+import { numberSource } from './mistakes.js';
 import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from './policy.js';
-import { verdictOf, type Verdict } from './verdict.js';
+import { checkVerdict, verdictOf, type Verdict } from './verdict.js';
 
 /** Options of {@link AdaptiveThrottle}. */
 export interface AdaptiveThrottleOptions {
@@ -63,7 +64,7 @@ export class AdaptiveThrottle implements Policy {
     this.#calls = new TimeWindow(windowMs);
     this.#accepted = new TimeWindow(windowMs);
     this.#judge = checkFunction('judge', options.judge ?? verdictOf);
-    this.#random = checkFunction('random', options.random ?? systemRandom);
+    this.#random = numberSource('random', options.random, systemRandom);
     this.#clock = checkClock(options.clock);
   }
 
@@ -96,10 +97,10 @@ export class AdaptiveThrottle implements Policy {
     try {
       const result = await task(signal);
       const failure = failureIn(result);
-      isAccepted = failure === undefined || tryToJudge(() => this.#judge(failure, signal)) !== 'failed';
+      isAccepted = failure === undefined || tryToJudge(() => checkVerdict(this.#judge(failure, signal))) !== 'failed';
       return result;
     } catch (error) {
-      isAccepted = this.#judge(error, signal) === 'ignored';
+      isAccepted = checkVerdict(this.#judge(error, signal)) === 'ignored';
       throw error;
     } finally {
       if (isAccepted) this.accept();

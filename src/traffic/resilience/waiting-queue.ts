@@ -77,7 +77,7 @@ export class WaitingQueue<Request, T> {
     checkNumber('priority', priority, { min: 0, max: PRIORITIES - 1 });
     checkNumber('timeoutMs', timeoutMs, { min: 0, integer: false });
     checkSignal(signal);
-    if (this.#closed) throw new ClosedError(this.#what);
+    this.checkOpen();
     if (this.#length >= this.#limit && !this.shed(priority)) throw new OverloadedError(this.#what, this.#limit);
     return new Promise<T>((resolve, reject) => {
       const leave = (reason: unknown): void => this.#refuse(waiter, reason);
@@ -128,6 +128,11 @@ export class WaitingQueue<Request, T> {
       return true;
     }
     return false;
+  }
+
+  /** Call it also for a request that need not wait. @throws ClosedError @internal */
+  checkOpen(): void {
+    if (this.#closed) throw new ClosedError(this.#what);
   }
 
   /** Rejects all waiting and future requests. */

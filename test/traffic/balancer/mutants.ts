@@ -132,7 +132,7 @@ export const balancerMutants: readonly Mutant[] = [
   {
     name: 'only the first new server serves a waiting request at once',
     suite: 'test/traffic/balancer/layers/connection-limits.test.ts',
-    file: 'traffic/balancer/layers/connection-limits.ts',
+    file: 'traffic/balancer/layers/server-queue.ts',
     find: 'this.#willServe = false;',
     replace: '',
   },

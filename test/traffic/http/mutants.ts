@@ -209,8 +209,8 @@ export const httpMutants: readonly Mutant[] = [
     name: 'the proxy sends a POST again that may have arrived',
     suite: guards,
     file: 'traffic/http/node/proxied.ts',
-    find: 'error, !call.isSent)',
-    replace: 'error, true)',
+    find: 'error, !call.isSent,',
+    replace: 'error, true,',
   },
   {
     name: 'a value that cannot be sent is not checked',

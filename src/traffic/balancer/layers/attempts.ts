@@ -1,4 +1,5 @@
 import type { Clock } from '../../../base/core/clock.js';
+import { wasNotSent } from '../../../base/core/error-meaning.js';
 import { InvalidOptionError, isQuorateError } from '../../../base/core/errors.js';
 import { checkFunction, checkNumber } from '../../../base/core/options.js';
 import { checkClock } from '../../../base/core/system.js';
@@ -10,6 +11,7 @@ import { checkBalancer } from '../checks.js';
 import { withAllInside, type Layer } from './layer.js';
 import type { OutlierEjection } from './outlier-ejection.js';
 import { pickExcept } from './pick-except.js';
+import { queues } from './server-queue.js';
 import type { CookiePick } from './sessions/cookie-sessions.js';
 
 /** One attempt to send a request. */
@@ -121,7 +123,7 @@ export interface AttemptRules {
 export interface Repeating<T> extends BackOff {
   readonly send: (lease: Lease, attempt: number) => T | Promise<T>;
   /** Whether it is safe and useful to send the request again. */
-  readonly mayRepeat: (error: unknown) => boolean;
+  readonly mayRepeat: (error: unknown, node: string) => boolean;
   readonly random?: (() => number) | undefined;
   readonly onRetry?: ((node: string, error: unknown, attempt: number) => void) | undefined;
   /**
@@ -140,6 +142,8 @@ export interface Repeating<T> extends BackOff {
  */
 export class AttemptNodes<Context> {
   readonly rules: AttemptRules;
+  /** The servers that an attempt did not reach. */
+  readonly unreachable = new Set<string>();
   readonly #balancer: Balancer<Context>;
   readonly #context: Context;
   readonly #tried = new Set<string>();
@@ -191,7 +195,7 @@ export class AttemptNodes<Context> {
     const { mayRepeat, onRetry, onNoneLeft } = repeating;
     signal?.throwIfAborted();
     const isFree = wasNotTaken?.(error) === true;
-    if (!(isFree ? this.leftMs > 0 : this.#mayTryAgain()) || !mayRepeat(error)) throw error;
+    if (!(isFree ? this.leftMs > 0 : this.#mayTryAgain()) || !mayRepeat(error, this.#lastNode)) throw error;
     if (!isFree) budget.withdraw();
     onRetry?.(this.#lastNode, error, this.#begun);
     noteError(signal, error);
@@ -201,6 +205,7 @@ export class AttemptNodes<Context> {
         if (other !== undefined) return other;
         onNoneLeft();
         this.#tried.clear();
+        this.unreachable.clear();
       }
       if (!(await this.#pause(repeating))) throw error;
       try {
@@ -241,6 +246,7 @@ export class AttemptNodes<Context> {
   failed(lease: Lease, error: unknown, isFirst = this.#begun === 1): void {
     const { signal, isAnswer, wasNotTaken } = this.rules;
     if (wasNotTaken?.(error) === true) this.#counted--;
+    if (wasNotSent(error)) this.unreachable.add(lease.node);
     const result = resultOf(error, signal, isFirst);
     lease.done(result === FAILED && signal?.aborted !== true && isAnswer?.(error) === true ? ANSWERED : result);
   }
@@ -250,6 +256,11 @@ export class AttemptNodes<Context> {
     const lease = this.#mayTryAgain() ? pick() : undefined;
     if (lease !== undefined) this.rules.budget.withdraw();
     return lease;
+  }
+
+  /** Whether a further attempt may wait in a queue. If so, it is paid for. */
+  payToWait(): boolean {
+    return queues.has(this.#balancer) && this.#mayTryAgain() && this.rules.budget.withdraw();
   }
 
   #mayTryAgain(): boolean {
@@ -263,7 +274,25 @@ export class AttemptNodes<Context> {
     if (other !== undefined) return other;
     const { signal, deadline } = this.rules;
     const limit = { signal, ...(deadline !== undefined && { timeoutMs: Math.max(1, Math.ceil(this.leftMs)) }) };
+    const queue = this.unreachable.size === 0 ? undefined : queues.get(this.#balancer);
+    if (queue !== undefined) return queue.acquire(() => this.pickReachable(), limit);
     const lease = await (this.#balancer.acquire?.(this.#context, limit) ?? this.#balancer.pick(this.#context));
+    this.note(lease.node);
+    return lease;
+  }
+
+  /**
+   * The pick of a retry that waits in a queue. A dead server is never full, and would get every attempt. So it is picked
+   * again only if there is no other to wait for.
+   */
+  pickReachable(): Lease {
+    let lease: Lease;
+    try {
+      lease = pickExcept(this.#balancer, this.#context, this.unreachable);
+    } catch (error) {
+      if (isQuorateError(error, 'overloaded')) throw error;
+      lease = this.#balancer.pick(this.#context);
+    }
     this.note(lease.node);
     return lease;
   }

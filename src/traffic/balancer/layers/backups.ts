@@ -1,5 +1,6 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { readFlag } from '../../resilience/mistakes.js';
 import type { Lease } from '../balancer.js';
 import { checkFunction } from '../checks.js';
 import { Grouped, isLease, type Group, type GroupedOptions } from './grouped.js';
@@ -40,7 +41,7 @@ export class Backups<Context = void> extends Grouped<boolean, Context> {
     const { make, isBackup, all = false } = checkOptions('options', options, 'an object with make and isBackup');
     super(make);
     this.#isBackup = checkFunction('isBackup', isBackup);
-    this.#all = all;
+    this.#all = readFlag('all', all);
   }
 
   /**

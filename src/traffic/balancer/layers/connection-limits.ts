@@ -1,20 +1,14 @@
-import type { Cancel, Clock } from '../../../base/core/clock.js';
+import type { Clock } from '../../../base/core/clock.js';
 import { isQuorateError, OverloadedError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { checkClock } from '../../../base/core/system.js';
-import { checkSignal } from '../../../base/waiting/index.js';
 import type { WaitOptions } from '../../resilience/policy.js';
-import { WaitingQueue } from '../../resilience/waiting-queue.js';
 import { heardLease, type Balancer, type Lease } from '../balancer.js';
 import { Layer, refuseInside, withAllInside } from './layer.js';
 import { pickExcept } from './pick-except.js';
 import { PriorityLevels } from './priority-levels.js';
+import { queues, ServerQueue } from './server-queue.js';
 import { SlowStart } from './slow-start.js';
-
-/**
- * How often servers are tried while requests wait, in milliseconds: that an ejection is over, for instance, only a pick notices.
- */
-const TRY_EVERY_MS = 100;
 
 /** Options of {@link ConnectionLimits}. */
 export interface ConnectionLimitsOptions {
@@ -36,8 +30,7 @@ export interface ConnectionLimitsOptions {
  * Limits each server to `maxPerNode` concurrent requests. Every strategy skips full servers, including hashing. When
  * all servers are full, `acquire` waits, and `pick` throws.
  *
- * Make it the outermost layer, or put it directly inside `CookieSessions`: other layers do not pass on `acquire`. To
- * limit all servers together, or by priority, use `RequestScheduler`.
+ * The layers around it have `acquire` too. To limit all servers together, or by priority, use `RequestScheduler`.
  *
  * O(1) per request; when a server becomes full or free, O(servers) for most strategies. So choose a limit that is
  * seldom reached.
@@ -49,16 +42,14 @@ export class ConnectionLimits<Context = void> extends Layer<Context> implements 
   }
 
   readonly #maxPerNode: number;
-  readonly #clock: Clock;
-  /** Whether what is inside may panic, and then gives requests to nodes of which it was told that they are not available. */
+  /** Whether an inner `PriorityLevels` may panic, and then pick unavailable servers. */
   readonly #mayPanic: boolean;
-  readonly #queue: WaitingQueue<Context, Lease>;
-  /** Requests of nodes, 0 or more; of those that were removed while they have any. */
+  /** If there is one inside, it blocks the full servers. It would take `setAvailable` for a recovery. */
+  readonly #slowStart: SlowStart<Context> | undefined;
+  readonly #queue: ServerQueue;
+  /** The open requests of each server. A removed server stays until it has none. */
   readonly #inFlight = new Map<string, { count: number }>();
-  /** Nodes that have as many as they may. */
   readonly #full = new Set<string>();
-  #willServe = false;
-  #stopTrying: Cancel | undefined;
 
   /** @throws InvalidOptionError, LayerOrderError */
   constructor(inner: Balancer<Context>, options: ConnectionLimitsOptions) {
@@ -68,16 +59,15 @@ export class ConnectionLimits<Context = void> extends Layer<Context> implements 
     const { maxPerNode, maxQueued = 1000, queueTimeoutMs = 5000 } = options;
     const clock = checkClock(options.clock);
     refuseInside(ConnectionLimits, inner, ConnectionLimits, 'only the lower limit would apply; remove one of them');
-    const harm = 'a server that was full for a moment would start slowly';
-    refuseInside(ConnectionLimits, inner, SlowStart, `${harm}; use SlowStart around ConnectionLimits`);
+    this.#slowStart = slowStartIn(inner);
     const within = [...withAllInside(inner)];
     this.#mayPanic = within.some((inside) => inside instanceof PriorityLevels);
-    for (const inside of within) if (inside instanceof Layer) inside.onTold = () => this.#serveSoon();
+    for (const inside of within) if (inside instanceof Layer) inside.onTold = () => this.#queue.serveSoon();
     this.#maxPerNode = checkNumber('maxPerNode', maxPerNode, { min: 1 });
     checkNumber('maxQueued', maxQueued, { min: 0 });
     checkNumber('queueTimeoutMs', queueTimeoutMs, { min: 0 });
-    this.#clock = clock;
-    this.#queue = new WaitingQueue('the queue of the balancer', maxQueued, queueTimeoutMs, clock);
+    this.#queue = new ServerQueue(maxQueued, queueTimeoutMs, clock);
+    queues.set(this, this.#queue);
   }
 
   /** How many requests wait. */
@@ -112,35 +102,29 @@ export class ConnectionLimits<Context = void> extends Layer<Context> implements 
    * displaces this one; TimeoutError with outcome `failed` if the wait takes too long; ClosedError after `close`; the
    * signal's reason if it aborts
    */
-  async acquire(context: Context, options: WaitOptions = {}): Promise<Lease> {
-    checkSignal(checkOptionKeys('acquire', options, 'signal timeoutMs priority').signal);
-    const free = this.#queue.length === 0 ? this.#pickIfFree(context) : undefined;
-    if (free) return free;
-    const waiting = this.#queue.wait(context, options);
-    this.#keepTrying();
-    return await waiting;
+  acquire(context: Context, options: WaitOptions = {}): Promise<Lease> {
+    return this.#queue.acquire(() => this.pick(context), options);
   }
 
   override add(node: string, weight?: number): void {
     super.add(node, weight);
-    this.#serveSoon();
+    this.#queue.serveSoon();
   }
 
   override remove(node: string): boolean {
     const removed = super.remove(node);
-    this.#serveSoon();
+    this.#queue.serveSoon();
     return removed;
   }
 
   override setAvailable(node: string, available: boolean): void {
     super.setAvailable(node, available);
-    this.#serveSoon();
+    this.#queue.serveSoon();
   }
 
-  /** Rejects all queued requests. Open requests continue. Safe to call twice. */
+  /** Rejects all queued requests, and later calls of `acquire`. Open requests continue. Safe to call twice. */
   close(): Promise<void> {
     this.#queue.close();
-    this.#stopTrying?.();
     return Promise.resolve();
   }
 
@@ -158,56 +142,25 @@ export class ConnectionLimits<Context = void> extends Layer<Context> implements 
   }
 
   protected override allows(node: string): boolean {
-    return !this.#full.has(node);
+    return this.#slowStart !== undefined || !this.#full.has(node);
   }
 
   protected override given(lease: Lease): Lease {
     const { node } = lease;
     const requests = this.#inFlight.get(node)!;
-    if (++requests.count === this.#maxPerNode) {
-      this.#full.add(node);
-      this.tell(node);
-    }
+    if (++requests.count === this.#maxPerNode) this.#setFull(node, true);
     return heardLease(lease, () => {
-      if (requests.count-- === this.#maxPerNode) {
-        this.#full.delete(node);
-        this.tell(node);
-      }
+      if (requests.count-- === this.#maxPerNode) this.#setFull(node, false);
       if (requests.count === 0 && !this.has(node)) this.#inFlight.delete(node);
-      this.#serve();
+      this.#queue.released();
     });
   }
 
-  /** When all has been said: a list of nodes comes as many changes, and is taken back if one of them is refused. */
-  #serveSoon(): void {
-    if (this.#willServe || this.#queue.length === 0) return;
-    this.#willServe = true;
-    queueMicrotask(() => {
-      this.#willServe = false;
-      this.#serve();
-    });
-  }
-
-  #keepTrying(): void {
-    this.#stopTrying ??= this.#clock.after(TRY_EVERY_MS, () => {
-      this.#stopTrying = undefined;
-      this.#serve();
-      if (this.#queue.length > 0) this.#keepTrying();
-    });
-  }
-
-  #serve(): void {
-    this.#queue.serve((context) => this.#pickIfFree(context));
-  }
-
-  /** Undefined when there is no node for anybody, null when what is inside refuses this request only. */
-  #pickIfFree(context: Context): Lease | undefined | null {
-    try {
-      return this.pick(context);
-    } catch (error) {
-      if (!isQuorateError(error, 'overloaded')) throw error;
-      return isQuorateError(error.cause, 'no-node') ? undefined : null;
-    }
+  #setFull(node: string, isFull: boolean): void {
+    if (isFull) this.#full.add(node);
+    else this.#full.delete(node);
+    if (this.#slowStart === undefined) this.tell(node);
+    else this.#slowStart.setFull(node, isFull);
   }
 
   /** Whether there is a node for which to wait. */
@@ -215,4 +168,13 @@ export class ConnectionLimits<Context = void> extends Layer<Context> implements 
     for (const node of this.#full) if (this.wasToldAvailable(node)) return true;
     return false;
   }
+}
+
+/** @throws LayerOrderError if each group has its own */
+function slowStartIn<Context>(balancer: Balancer<Context>): SlowStart<Context> | undefined {
+  if (balancer instanceof SlowStart) return balancer as SlowStart<Context>;
+  if (balancer instanceof Layer) return slowStartIn((balancer as Layer<Context>).inside[0]!);
+  const harm = 'in a group, a server that was full for a moment would start slowly';
+  refuseInside(ConnectionLimits, balancer, SlowStart, `${harm}; use SlowStart around ${balancer.constructor.name}`);
+  return undefined;
 }

@@ -2,6 +2,7 @@ import { InvalidOptionError, isQuorateError, type QuorateError } from '../../../
 import { NoNodeError, type Balancer, type Lease, type NodeState } from '../balancer.js';
 import { checkFunction, checkNode, isEmpty, MAX_WEIGHT } from '../checks.js';
 import { LayerOrderError, withAllInside, type Layer } from './layer.js';
+import { shareQueue } from './server-queue.js';
 
 /**
  * How many groups are chosen for a request by their weight or load. Each choice may look at all groups; when so many have no node
@@ -159,9 +160,10 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
 
   #made(): Balancer<Context> {
     const balancer = checkFunction('make', this.#make)();
-    if (isEmpty(balancer)) return balancer;
     const allowed = 'a function that returns a new balancer without servers';
-    throw new InvalidOptionError('make', this.#make, allowed);
+    if (!isEmpty(balancer)) throw new InvalidOptionError('make', this.#make, allowed);
+    shareQueue(this, balancer);
+    return balancer;
   }
 }
 

@@ -1,5 +1,6 @@
 import { checkBoolean, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import type { HealthSource } from '../../health/health-source.js';
+import { readFlag, warnIfAsync } from '../../resilience/mistakes.js';
 import type { Balancer } from '../balancer.js';
 import { Layer, withAllInside } from './layer.js';
 import type { OutlierEjection } from './outlier-ejection.js';
@@ -50,8 +51,9 @@ export class HealthGate<Context = void> extends Layer<Context> implements Dispos
 
   /** Marks a server as healthy or unhealthy. Ignored for unknown servers. */
   setHealthy(node: string, healthy: boolean): void {
-    const recovers = healthy && this.#unhealthy.delete(node);
-    if (!healthy && this.has(node)) this.#unhealthy.add(node);
+    const isHealthy = readFlag('healthy', healthy);
+    const recovers = isHealthy && this.#unhealthy.delete(node);
+    if (!isHealthy && this.has(node)) this.#unhealthy.add(node);
     this.tell(node);
     if (recovers) this.#endEjection(node);
   }
@@ -79,7 +81,7 @@ export class HealthGate<Context = void> extends Layer<Context> implements Dispos
   }
 
   protected override added(node: string): void {
-    if (this.#source?.isHealthy(node) === false) this.#unhealthy.add(node);
+    if (warnIfAsync('isHealthy', this.#source?.isHealthy(node)) === false) this.#unhealthy.add(node);
   }
 
   protected override removed(node: string): void {

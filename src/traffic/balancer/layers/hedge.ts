@@ -1,6 +1,7 @@
 import type { Cancel, Clock } from '../../../base/core/clock.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { deferred, watchLimit } from '../../../base/waiting/index.js';
+import { readFlag, warnOfValue } from '../../resilience/mistakes.js';
 import type { RetryBudget } from '../../resilience/retry-budget.js';
 import { isSameEverywhere } from '../../resilience/verdict.js';
 import type { Balancer, Lease } from '../balancer.js';
@@ -74,7 +75,9 @@ export async function hedged<Context, T>(
   checkOptionKeys('hedged', options, 'idempotent budget delayMs maxAttempts signal clock');
   const delayMs = checkNumber('delayMs', options.delayMs, { min: 0, integer: false });
   const nodes = beginAttempts(balancer, context, send, options, 2);
-  const { maxAttempts } = nodes.rules;
+  const idempotent: unknown = options.idempotent;
+  if (idempotent !== true) warnOfValue('idempotent of hedged', idempotent, 'true; use retrying for other requests');
+  const maxAttempts = readFlag('idempotent of hedged', idempotent ?? true) ? nodes.rules.maxAttempts : 1;
   return new Hedge(nodes, { send, delayMs, maxAttempts, mayRepeat: (error) => !isSameEverywhere(error) }).run();
 }
 
@@ -154,10 +157,23 @@ export class Hedge<Context, T> {
     this.#nodes.failed(lease, error, isFirst);
     if (this.#ended) return;
     const mayRepeat = this.#hedging.mayRepeat(error);
-    const pick = (): Lease | undefined =>
-      this.#hedging.mayRepeatThere?.(error) === false ? this.#nodes.tryUntried() : this.#nodes.tryAny();
+    const needsOther = this.#hedging.mayRepeatThere?.(error) === false;
+    if (mayRepeat && !needsOther && this.#retryFromQueue(error)) return;
+    const pick = (): Lease | undefined => (needsOther ? this.#nodes.tryUntried() : this.#nodes.tryAny());
     if (mayRepeat && this.#beginAnother(pick)) return;
     if (this.#underWay.size === 0 || (!mayRepeat && isAnswer?.(error) === true)) this.#fail(error);
+  }
+
+  /** When no attempt is left running, the next one may wait for a free server. Returns whether it does. */
+  #retryFromQueue(error: unknown): boolean {
+    if (this.#underWay.size > 0 || this.#attempts >= this.#hedging.maxAttempts || !this.#nodes.payToWait())
+      return false;
+    this.#stopTimer();
+    this.#nodes
+      .acquireNext()
+      .then((lease) => (this.#ended ? lease.done(ABORTED) : this.#begin(lease)))
+      .catch(() => this.#fail(error));
+    return true;
   }
 
   #fail(error: unknown): void {

@@ -1,6 +1,7 @@
 import { QuorateError } from '../../../base/core/errors.js';
 import type { Balancer, Lease, NodeState } from '../balancer.js';
 import { checkEmpty, checkNode } from '../checks.js';
+import { shareQueue } from './server-queue.js';
 
 /** What a layer was told of a node. */
 interface Told {
@@ -13,7 +14,7 @@ interface Told {
 /**
  * A balancer that wraps another one, and can override the availability and weight of servers. A server can be picked
  * only if every layer allows it, and its weight is multiplied by each layer's factor. Add servers to the outermost
- * layer.
+ * layer. If a `ConnectionLimits` is inside, the layer has the optional method `acquire` of `Balancer`.
  *
  * To write your own layer, override the `protected` methods, and call `tell` when their results change.
  *
@@ -44,6 +45,7 @@ export abstract class Layer<Context = void> implements Balancer<Context> {
   constructor(inner: Balancer<Context>) {
     const allowed = 'an empty balancer: create it without servers, and add them to the outermost layer';
     this.inner = checkEmpty('inner', inner, allowed);
+    shareQueue(this, inner);
   }
 
   /** Whether this layer lets the server be picked. @defaultValue `true` */

@@ -1,7 +1,10 @@
 import type { Clock } from '../../../base/core/clock.js';
+import { wasNotSentTo } from '../../../base/core/error-meaning.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { systemRandom } from '../../../base/core/system.js';
 import { whileHeld } from '../../../base/waiting/index.js';
 import { canRepeat, isSafeToRepeat, type RepeatRules } from '../../resilience/calls/repeating.js';
+import { numberSource, warnIfAsync } from '../../resilience/mistakes.js';
 import type { RetryBudget } from '../../resilience/retry-budget.js';
 import type { Balancer } from '../balancer.js';
 import type { HttpRequest } from '../keys/http-request.js';
@@ -50,6 +53,9 @@ const KEYS = 'idempotent wasNotDone budget maxAttempts isRetryable backoffMs max
  * Sends a request, and retries it on other servers if it fails. It retries only if that is safe and the budget allows
  * it. The balancer learns how each attempt ended.
  *
+ * A request that is not idempotent is also retried if the error shows that the picked server took no connection. If
+ * `send` makes several requests to that server, pass `wasNotDone`, which replaces this rule.
+ *
  * Call `retrying(balancer, send)`, or `retrying(balancer, key, send)` if the strategy needs a key. With
  * `CookieSessions`, pass the request: `retrying(sessions, request, (node, { forward, respond }) => ...)`. If servers
  * are slow rather than broken, use `hedged`.
@@ -77,19 +83,26 @@ export async function retrying<Context, T>(
 ): Promise<T> {
   const [context, send, options = {}] = withContext(call) as [Context, Send<T>, RetryOptions?];
   checkOptionKeys('retrying', checkOptions('options', options), KEYS);
-  const { onRetry, random, isRetryable } = options;
+  const { onRetry } = options;
+  const random = numberSource('random', options.random, systemRandom);
   const backoffMs = checkNumber('backoffMs', options.backoffMs ?? 0, { min: 0, integer: false });
   const maxBackoffMs = checkNumber('maxBackoffMs', options.maxBackoffMs ?? 1000, { min: 0, integer: false });
   const nodes = beginAttempts(balancer, context, send, options, 3);
   const { clock, signal } = nodes.rules;
   const answer = nodes.run({
     send: (lease, attempt) => send(lease.node, attemptOf(lease, attempt, signal ?? new AbortController().signal)),
-    mayRepeat: (error) =>
-      isRetryable === undefined ? isSafeToRepeat(error, options) : canRepeat(error, options) && isRetryable(error),
+    mayRepeat: (error, node) => mayRepeat(error, node, options),
     backoffMs,
     maxBackoffMs,
     random,
     onRetry,
   });
   return whileHeld(clock, answer);
+}
+
+function mayRepeat(error: unknown, node: string, options: RetryOptions): boolean {
+  const { idempotent = false, isRetryable, wasNotDone = () => wasNotSentTo(error, node) } = options;
+  const rules = { idempotent, wasNotDone };
+  if (isRetryable === undefined) return isSafeToRepeat(error, rules);
+  return canRepeat(error, rules) && warnIfAsync('isRetryable', isRetryable(error));
 }

@@ -1,7 +1,7 @@
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { systemNow } from '../../../base/core/system.js';
+import { numberSource } from '../../resilience/mistakes.js';
 import type { Balancer } from '../balancer.js';
-import { checkFunction } from '../checks.js';
 import type { Grouped } from './grouped.js';
 import { Layer, LayerOrderError, refuseInside, withAllInside } from './layer.js';
 
@@ -68,6 +68,7 @@ export class SlowStart<Context = void> extends Layer<Context> {
   readonly #now: () => number;
   /** Nodes that start, and since when. */
   readonly #starting = new Map<string, number>();
+  readonly #full = new Set<string>();
   #toldAt = -Infinity;
   /** Whether there was a request. */
   #inUse = false;
@@ -81,11 +82,11 @@ export class SlowStart<Context = void> extends Layer<Context> {
     refuseWhatCannotStart(inner);
     checkOptionKeys('SlowStart', options, 'windowMs aggression minWeight now');
     checkOptions('options', options);
-    const { windowMs = 60_000, aggression = 1, minWeight = 0.1, now = systemNow } = options;
+    const { windowMs = 60_000, aggression = 1, minWeight = 0.1, now } = options;
     this.#windowMs = checkNumber('windowMs', windowMs, { min: 1, integer: false });
     this.#exponent = 1 / checkNumber('aggression', aggression, { min: 0.1, integer: false });
     this.#minWeight = checkNumber('minWeight', minWeight, { min: 0.01, max: 1, integer: false });
-    this.#now = checkFunction('now', now);
+    this.#now = numberSource('now', now, systemNow);
     for (const inside of withAllInside(inner))
       if ('partOf' in inside) (inside as Grouped<unknown, Context>).partOf = (node) => this.factor(node);
   }
@@ -99,6 +100,17 @@ export class SlowStart<Context = void> extends Layer<Context> {
   override update(): void {
     this.#inUse = true;
     if (this.#starting.size > 0) this.#grow();
+  }
+
+  /** Blocks a server for a `ConnectionLimits` around, without ending or restarting its slow start. @internal */
+  setFull(node: string, isFull: boolean): void {
+    if (isFull) this.#full.add(node);
+    else this.#full.delete(node);
+    this.tell(node);
+  }
+
+  protected override allows(node: string): boolean {
+    return !this.#full.has(node);
   }
 
   protected override added(node: string): void {

@@ -5,6 +5,7 @@ import { checkEmpty, checkFunction } from '../checks.js';
 import { Grouped, isLease, MAX_CHOICES, type Group, type GroupedOptions } from './grouped.js';
 import { refuseInside } from './layer.js';
 import { PriorityLevels } from './priority-levels.js';
+import { shareQueue } from './server-queue.js';
 
 /** Options of {@link TwoLevels}. */
 export interface TwoLevelsOptions<Context = void> extends GroupedOptions<Context> {
@@ -54,6 +55,7 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
       'in panic mode it would pick groups that have no available server; use PriorityLevels around TwoLevels';
     refuseInside(TwoLevels, groups, PriorityLevels, reason);
     this.#groups = groups;
+    shareQueue(this, groups);
     this.#groupOf = groupOf;
     this.#weightOf = weightOf;
   }

@@ -35,6 +35,8 @@ export abstract class Proxied implements Repeatable, CallListener, Placed {
   /** What becomes of the cookies, where these name the server. */
   #session: CookiePick | undefined;
   #changes: Changes | undefined;
+  /** Takes the request out of the queue. Only if the pool has one. */
+  #leaveQueue: AbortController | undefined;
   #attempts: Attempts | undefined;
   /** When there is no time left for an answer to begin. */
   #until = 0;
@@ -92,11 +94,31 @@ export abstract class Proxied implements Repeatable, CallListener, Placed {
       this.#changes = requestHeaders?.(this.request);
       this.#until = pool.clock.now() + pool.timeoutMs;
       pool.budget.deposit();
-      turn = pool.pick(this, sessions && { pick: () => (this.#session = sessions.pick(this)) });
+      const picker = sessions && { pick: () => (this.#session = sessions.pick(this)) };
+      if (pool.queue !== undefined) {
+        this.#leaveQueue = new AbortController();
+        return this.#sendLater(pool.acquire(this, pool.timeoutMs, this.#leaveQueue.signal, picker));
+      }
+      turn = pool.pick(this, picker);
     } catch (error) {
       return this.fail(ABORTED, error);
     }
     this.send(turn);
+  }
+
+  /** Waits in the queue, which has its own time limit. */
+  #sendLater(waiting: Promise<Turn | undefined>): void {
+    this.due = Infinity;
+    if (this.body) this.request.pause();
+    waiting.then(
+      (turn) => (this.isOver ? turn?.done(ABORTED) : this.#sendOrFail(turn)),
+      (error: unknown) => this.isOver || this.fail(ABORTED, error),
+    );
+  }
+
+  #sendOrFail(turn: Turn | undefined): void {
+    if (turn === undefined) this.fail(FAILED, this.attempts.error());
+    else this.send(turn);
   }
 
   /** Sends the request to the server of a turn. */
@@ -117,7 +139,7 @@ export abstract class Proxied implements Repeatable, CallListener, Placed {
     } catch (error) {
       return this.fail(ABORTED, error);
     }
-    this.awaitAnswer(pool.attemptMs(this, this.#attempts?.leftMs));
+    this.awaitAnswer(pool.attemptMs(this, this.#attempts?.leftMs ?? pool.leftAtFirst(this.#until)));
     this.call.begin(Boolean(this.body) || !isRepeatable(this));
   }
 
@@ -134,9 +156,9 @@ export abstract class Proxied implements Repeatable, CallListener, Placed {
     if (this.isAnswered) return this.fail(FAILED, error);
     if (call.wasStale && this.canRepeat) return this.send(turn);
     turn.done(isShortage(error) || call.isTooLarge ? ABORTED : FAILED);
-    const next = this.attempts.afterError(turn, error, !call.isSent);
-    if (next === undefined) this.fail(FAILED, this.attempts.error());
-    else this.send(next);
+    const next = this.attempts.afterError(turn, error, !call.isSent, this.#leaveQueue?.signal);
+    if (next instanceof Promise) this.#sendLater(next);
+    else this.#sendOrFail(next);
   }
 
   /** Judges an answer. Returns whether the request goes to another server. */
@@ -216,6 +238,7 @@ export abstract class Proxied implements Repeatable, CallListener, Placed {
   /** Frees the server. More than once is harmless. */
   protected end(result: RequestResult): void {
     this.isOver = true;
+    this.#leaveQueue?.abort();
     this.call = undefined;
     this.due = Infinity;
     this.turn?.done(result);

@@ -10,6 +10,7 @@ import {
   checkRecord,
 } from '../../../base/core/options.js';
 import { checkClock } from '../../../base/core/system.js';
+import { readFlag } from '../mistakes.js';
 import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
 
 /** The settings of one feature that can be switched off under high load. */
@@ -123,8 +124,8 @@ export class Degradation implements Policy {
   /** Switches a feature on or off regardless of the level; `null` makes it automatic again. */
   setFeature(name: string, isOn: boolean | null): void {
     this.#featureOf(name);
-    if (isOn === null) this.#switches.delete(name);
-    else this.#switches.set(name, isOn);
+    if (isOn === null || isOn === undefined) this.#switches.delete(name);
+    else this.#switches.set(name, readFlag('isOn', isOn));
   }
 
   /** Whether a feature is on. */

@@ -5,6 +5,7 @@ import { checkSignal } from '../../../base/waiting/index.js';
 import { CircuitBreaker, type BreakerState, type CircuitBreakerOptions } from '../breaker/circuit-breaker.js';
 import { canRepeat, isWorthRepeating, type RepeatRules } from '../calls/repeating.js';
 import { discard, failureIn, tryToJudge } from '../http-answers.js';
+import { readFlag } from '../mistakes.js';
 import type { CallOptions } from '../policy.js';
 
 /** Options of {@link Failover}. */
@@ -132,7 +133,7 @@ export class Failover {
    * gets no calls until you pass `true`.
    */
   setAvailable(target: string, isAvailable: boolean): void {
-    this.#breakers[this.#placeOf(target)]!.force(isAvailable ? null : 'open');
+    this.#breakers[this.#placeOf(target)]!.force(readFlag('isAvailable', isAvailable) ? null : 'open');
     if (this.#isStandby) this.#choose();
   }
 

@@ -5,8 +5,9 @@ import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../..
 import { checkClock, systemRandom } from '../../../base/core/system.js';
 import { doubled } from '../../../base/waiting/index.js';
 import { failureIn, tryToJudge } from '../http-answers.js';
+import { numberSource } from '../mistakes.js';
 import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
-import { breakerVerdictOf, type Verdict } from '../verdict.js';
+import { breakerVerdictOf, checkVerdict, type Verdict } from '../verdict.js';
 import { CountWindow, TimeWindow, type OutcomeWindow } from './outcome-window.js';
 
 /**
@@ -105,7 +106,7 @@ function checkBreaker(options: CircuitBreakerOptions): BreakerSettings {
     probeTimeoutMs: checkNumber('probeTimeoutMs', options.probeTimeoutMs ?? 10_000, positive),
     slowCallMs: options.slowCallMs === undefined ? Infinity : checkNumber('slowCallMs', options.slowCallMs, positive),
     judge: checkFunction('judge', options.judge ?? breakerVerdictOf),
-    random: checkFunction('random', options.random ?? systemRandom),
+    random: numberSource('random', options.random, systemRandom),
     ...(onStateChange !== undefined && { onStateChange: checkFunction('onStateChange', onStateChange) }),
   };
 }
@@ -184,6 +185,7 @@ export class CircuitBreaker implements Policy {
 
   /** Ends a call that {@link CircuitBreaker.enter} began. */
   leave(pass: number, result: 'succeeded' | Verdict, now = this.#clock.now()): void {
+    checkVerdict(result);
     if (pass !== this.#generation) return;
     if (this.#state === 'half-open') return this.#judgeProbe(result, now);
     if (result === 'ignored') return;

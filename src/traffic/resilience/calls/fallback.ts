@@ -1,5 +1,6 @@
 import { meaningOf } from '../../../base/core/error-meaning.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { warnIfAsync } from '../mistakes.js';
 import { signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
 import { isSameEverywhere } from '../verdict.js';
 
@@ -72,7 +73,12 @@ export class Fallback<Result> implements Policy {
     try {
       return await task(signal);
     } catch (error) {
-      if (signal?.aborted === true || this.#inFlight >= this.#maxConcurrent || !this.#applies(error)) throw error;
+      if (
+        signal?.aborted === true ||
+        this.#inFlight >= this.#maxConcurrent ||
+        !warnIfAsync('applies', this.#applies(error))
+      )
+        throw error;
       const { fault, duration, outcome } = meaningOf(error);
       const isRefused = fault === 'caller' && duration === 'temporary' && outcome === 'failed';
       this.#inFlight++;

@@ -4,6 +4,7 @@ import { isQuorateError } from '../../../base/core/errors.js';
 import { causesOf } from '../../../base/core/reason.js';
 import { checkClock, systemRandom } from '../../../base/core/system.js';
 import { checkSignal, pause } from '../../../base/waiting/index.js';
+import { readFlag, warnIfAsync } from '../mistakes.js';
 import { isBadArgument, isCallersMistake, isSameEverywhere } from '../verdict.js';
 
 /** The options that decide whether a request may be sent again. */
@@ -19,7 +20,7 @@ export interface RepeatRules {
    * Returns true for additional errors that mean the request had no effect, such as a refused connection. These errors
    * are retried even if they have an application's own code or a status such as 400.
    *
-   * @defaultValue none
+   * @defaultValue none; in `retrying`, a failed connection whose error names the picked server
    */
   readonly wasNotDone?: (error: unknown) => boolean;
 }
@@ -34,13 +35,17 @@ export function canRepeat(error: unknown, { idempotent = false, wasNotDone }: Re
   if (isBadArgument(error)) return false;
   // A refused connection alone is not enough: the task may have sent other requests before.
   const own = causesOf(error).find((cause) => isQuorateError(cause));
-  return idempotent || own?.outcome === 'failed' || wasNotDone?.(error) === true;
+  return (
+    readFlag('idempotent', idempotent) ||
+    own?.outcome === 'failed' ||
+    warnIfAsync('wasNotDone', wasNotDone?.(error)) === true
+  );
 }
 
 /** Whether another attempt may end better, as `Retry` and `Failover` see it by default. */
 export function isWorthRepeating(error: unknown, { idempotent = false, wasNotDone }: RepeatRules): boolean {
   const wrapsFinalError = !isQuorateError(error) && isFinal(error); // the task has seen it, and has given up
-  const isLastWord = isCallersMistake(error) || (wrapsFinalError && !idempotent);
+  const isLastWord = isCallersMistake(error) || (wrapsFinalError && !readFlag('idempotent', idempotent));
   return !isLastWord || wasNotDone?.(error) === true;
 }
 

@@ -5,6 +5,7 @@ import { warn } from '../../../base/core/report.js';
 import { checkClock, systemRandom } from '../../../base/core/system.js';
 import { backOffMs, noteError, pause, type BackOff } from '../../../base/waiting/index.js';
 import { askedWaitOf, discard, failureIn, ReturnedFailure, tryToJudge } from '../http-answers.js';
+import { numberSource, warnIfAsync } from '../mistakes.js';
 import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
 import { RetryBudget } from '../retry-budget.js';
 import { canRepeat, isWorthRepeating, type RepeatRules } from './repeating.js';
@@ -86,7 +87,7 @@ export class Retry implements Policy {
       backoffMs: checkNumber('backoffMs', options.backoffMs ?? 100, { min: 0, integer: false }),
       maxBackoffMs: checkNumber('maxBackoffMs', options.maxBackoffMs ?? 2000, { min: 0, integer: false }),
     };
-    this.#random = checkFunction('random', options.random ?? systemRandom);
+    this.#random = numberSource('random', options.random, systemRandom);
   }
 
   /**
@@ -130,7 +131,7 @@ export class Retry implements Policy {
     const isTooLong = leastMs > this.#backOff.maxBackoffMs;
     if (signal?.aborted === true || attempt >= this.#maxAttempts || (isTooLong && isWaitBinding(error)))
       return undefined;
-    if (!canRepeat(error, this.#rules) || !this.#isRetryable(error)) return undefined;
+    if (!canRepeat(error, this.#rules) || !warnIfAsync('isRetryable', this.#isRetryable(error))) return undefined;
     if (!this.#budget.withdraw()) return undefined;
     noteError(signal, error);
     this.#retries++;

@@ -1,5 +1,6 @@
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { systemRandom } from '../../../base/core/system.js';
+import { numberSource } from '../mistakes.js';
 
 /** Measurements of the calls in one window. */
 export interface ConcurrencySample {
@@ -133,7 +134,7 @@ const [MEASURE_AFTER, MEASURE_SPREAD] = [15, 15];
 export function vegas(options: VegasOptions = {}): ConcurrencyAlgorithm {
   const { initial, min, max } = checkRange(checkOptions('options', options), 1000);
   checkOptionKeys('vegas', options, 'initial min max random');
-  const random = checkFunction('random', options.random ?? systemRandom);
+  const random = numberSource('random', options.random, systemRandom);
   let limit = initial;
   let shortestMs = Infinity;
   let windows = 0;

@@ -1,5 +1,6 @@
 import { OverloadedError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { warnIfObject } from '../mistakes.js';
 import { signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
 
 /** Options of {@link Bulkhead}. */
@@ -47,6 +48,7 @@ export class Bulkhead implements Policy {
    * {@link Bulkhead.leave}.
    */
   enter(key = ''): boolean {
+    warnIfObject(key);
     const ofKey = this.#perKey.get(key) ?? 0;
     if (this.#inFlight >= this.#maxConcurrent || ofKey >= this.#maxPerKey) {
       this.#refused++;

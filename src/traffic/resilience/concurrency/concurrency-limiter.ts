@@ -5,6 +5,7 @@ import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../..
 import { isShortage } from '../../../base/core/reason.js';
 import { checkClock } from '../../../base/core/system.js';
 import { failureIn, statusOf, tryToJudge } from '../http-answers.js';
+import { warnIfAsync, warnOfValue } from '../mistakes.js';
 import { signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
 import { isOutOfTime } from '../verdict.js';
 import { gradient2, type ConcurrencyAlgorithm } from './algorithm.js';
@@ -101,7 +102,8 @@ export class ConcurrencyLimiter implements Policy {
     this.#inFlight--;
     if (result === 'ignored') return;
     this.#calls++;
-    this.#sumMs += rttMs;
+    if (rttMs >= 0) this.#sumMs += Number(rttMs);
+    else warnOfValue('rttMs', rttMs, 'the duration of the call in milliseconds');
     if (result === 'dropped') this.#dropped = true;
     if (this.#calls >= this.#minCalls && now >= this.#windowEndsAt) this.#endWindow(now);
   }
@@ -121,10 +123,10 @@ export class ConcurrencyLimiter implements Policy {
       const value = await task(signal);
       const failure = failureIn(value);
       if (failure === undefined) result = 'succeeded';
-      else if (tryToJudge(() => this.#isDrop(failure, signal))) result = 'dropped';
+      else if (tryToJudge(() => warnIfAsync('isDrop', this.#isDrop(failure, signal)))) result = 'dropped';
       return value;
     } catch (error) {
-      if (this.#isDrop(error, signal)) result = 'dropped';
+      if (warnIfAsync('isDrop', this.#isDrop(error, signal))) result = 'dropped';
       throw error;
     } finally {
       const now = this.#clock.now();

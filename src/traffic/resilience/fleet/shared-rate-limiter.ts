@@ -7,6 +7,7 @@ import type { RateRule } from '../limits/algorithm.js';
 import { KeyedNumbers } from '../limits/keyed-numbers.js';
 import { ruleOf } from '../limits/rate-limiter.js';
 import { resultOf, type RateLimitResult, type RateLimitState } from '../limits/result.js';
+import { warnIfObject } from '../mistakes.js';
 import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
 import { DIVIDED_KEYS, DividedRateLimiter, type DividedRateLimiterOptions } from './divided-rate-limiter.js';
 import { JoinedRequests, type Answer } from './joined-requests.js';
@@ -199,6 +200,7 @@ export abstract class SharedRateLimiter implements Policy {
 
   /** Programs in JavaScript also give numbers as keys: 7 and '7' must be one key in a request. */
   #ask(key: unknown, calls: number, signal?: AbortSignal): Promise<Answer | undefined> {
+    warnIfObject(key);
     return this.#requests.ask(String(key), calls * this.#pace, signal);
   }
 

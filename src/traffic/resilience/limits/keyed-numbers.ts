@@ -1,3 +1,5 @@
+import { warnIfObject } from '../mistakes.js';
+
 /** A part of the table: where the numbers of each key begin, and the numbers. */
 interface Generation {
   readonly places: Map<string, number>;
@@ -77,6 +79,7 @@ export class KeyedNumbers {
   }
 
   #add(key: string, now: number): number {
+    warnIfObject(key);
     if (this.#newer.places.size >= this.#maxPerGeneration) {
       this.forgotten += this.#older.places.size;
       this.#turn(now);

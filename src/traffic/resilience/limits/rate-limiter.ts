@@ -1,4 +1,5 @@
 import type { Clock } from '../../../base/core/clock.js';
+import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { checkClock } from '../../../base/core/system.js';
 import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
@@ -114,6 +115,8 @@ export class RateLimiter implements Policy {
    */
   allow(key = '', calls = 1, now = this.#clock.now()): boolean {
     const { burst } = this.#rule;
+    if (typeof calls === 'string') calls = Number(calls);
+    if (Number.isNaN(now)) throw new InvalidOptionError('now', now, 'a time in milliseconds');
     if (!(calls >= 0 && calls <= burst)) checkNumber('calls', calls, { min: 0, max: burst });
     const at = this.#keys.placeOf(key, now);
     const { numbers } = this.#keys;
@@ -144,7 +147,7 @@ export class RateLimiter implements Policy {
       limit: this.#rule.burst,
       remaining: Math.max(0, Math.floor(this.#algorithm.remaining(numbers, 0, now))),
       resetMs: this.#algorithm.resetMs(numbers, 0, now),
-      retryAfterMs: this.#algorithm.waitMs(numbers, 0, calls, now),
+      retryAfterMs: this.#algorithm.waitMs(numbers, 0, Number(calls), now),
     };
   }
 

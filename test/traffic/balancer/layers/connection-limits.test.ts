@@ -7,7 +7,6 @@ import {
   HealthGate,
   LayerOrderError,
   OutlierEjection,
-  SlowStart,
   type ConnectionLimitsOptions,
 } from 'quorate/balancer/layers';
 import { VirtualClock } from 'quorate/testing';
@@ -254,12 +253,9 @@ describe('ConnectionLimits', () => {
     );
   });
 
-  it('refuses another one inside, and slow starts, which would see nodes that are full as gone', () => {
+  it('refuses another one inside', () => {
     const inner = new ConnectionLimits(new RoundRobin(), { maxPerNode: 1 });
     expect(() => new ConnectionLimits(inner, { maxPerNode: 2 })).toThrow(LayerOrderError);
-    expect(() => new ConnectionLimits(new SlowStart(new LeastConnections()), { maxPerNode: 2 })).toThrow(
-      LayerOrderError,
-    );
   });
 
   it.each([

@@ -2,10 +2,12 @@ import { InvalidOptionError } from '../../../../base/core/errors.js';
 import { checkList } from '../../../../base/core/options.js';
 import { systemClock } from '../../../../base/core/system.js';
 import { checkSignal } from '../../../../base/waiting/index.js';
+import { numberSource, readFlag } from '../../../resilience/mistakes.js';
 import type { WaitOptions } from '../../../resilience/policy.js';
 import type { Balancer, Lease } from '../../balancer.js';
 import { checkBalancer, checkFunction, hasNode } from '../../checks.js';
 import { cookiePairs, fieldValue, type CookiePair, type HttpRequest } from '../../keys/http-request.js';
+import { queues } from '../server-queue.js';
 import {
   checkCookieOptions,
   cookieAttributes,
@@ -103,15 +105,17 @@ export class CookieSessions<Context = void> {
     checkCookieOptions(options);
     const { name, mode = 'insert', signer, maxIdleMs = Infinity, maxLifeMs = Infinity } = options;
     this.#balancer = checkBalancer('balancer', balancer);
+    const queue = queues.get(balancer);
+    if (queue !== undefined) queues.set(this, queue);
     this.#name = name;
     this.#mode = mode;
     this.#refuse = options.whenUnavailable === 'refuse';
-    this.#indirect = options.indirect ?? true;
-    this.#preserve = options.preserve ?? false;
+    this.#indirect = readFlag('indirect', options.indirect ?? true);
+    this.#preserve = readFlag('preserve', options.preserve);
     this.#maxIdleMs = maxIdleMs;
     this.#maxLifeMs = maxLifeMs;
     this.#attributes = mode === 'insert' ? cookieAttributes(options) : '';
-    this.#wall = options.wall ?? (() => systemClock.wall());
+    this.#wall = numberSource('wall', options.wall, () => systemClock.wall());
     this.#ids = new NodeIds(balancer, checkFunction('idOf', options.idOf ?? nameAsId));
     const dated = maxIdleMs < Infinity || maxLifeMs < Infinity;
     this.#tokens = new CookieTokens(`quorate ${mode} ${name}`, dated, signer);
@@ -141,6 +145,7 @@ export class CookieSessions<Context = void> {
   /** As {@link CookieSessions.pick}, but waits while all servers are full, if the inner balancer has a queue. */
   async acquire(context: Context | Pick<HttpRequest, 'headers'>, options?: WaitOptions): Promise<CookiePick> {
     checkSignal(options?.signal);
+    queues.get(this)?.checkOpen();
     const visit = this.#visit(context);
     const balancer = this.#balancer;
     const next = async (): Promise<Lease> =>

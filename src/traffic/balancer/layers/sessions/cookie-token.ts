@@ -1,4 +1,5 @@
 import { InvalidOptionError } from '../../../../base/core/errors.js';
+import { warnOfValue } from '../../../resilience/mistakes.js';
 import type { Balancer } from '../../balancer.js';
 import type { Member, Members } from '../../members.js';
 
@@ -55,7 +56,8 @@ export class CookieTokens {
     const match = this.#match(text);
     if (match === null) return undefined;
     const [, signed = '', id = '', lastUsed, began, signature = ''] = match;
-    if (this.#signer?.verify(this.#signed(signed), signature) === false) return undefined;
+    if (this.#signer !== undefined && !isVerified(this.#signer.verify(this.#signed(signed), signature)))
+      return undefined;
     return { id, lastUsed: this.#seconds(lastUsed), began: this.#seconds(began) };
   }
 
@@ -75,6 +77,13 @@ export class CookieTokens {
   #seconds(text = ''): number {
     return this.#dated ? parseInt(text, 36) : 0;
   }
+}
+
+/** Some libraries return the verified text for a yes. A promise or another object may hold a no. */
+function isVerified(result: unknown): boolean {
+  if (typeof result === 'boolean') return result;
+  warnOfValue('the result of verify', result, 'true or false');
+  return typeof result !== 'object' && Boolean(result);
 }
 
 /** Whether a text can be the id of a node in a token, or a signature. */
@@ -106,7 +115,7 @@ export function splitPrefix(value: string): { readonly token: string; readonly r
 export interface Signer {
   /** Returns the signature of a string. The signature may use any characters allowed in cookies, except `|` and `~`. */
   sign(text: string): string;
-  /** Whether a signature matches the string. It must compare in constant time, and never throw. */
+  /** Whether a signature matches the string. It must compare in constant time, never throw, and not be async. */
   verify(text: string, signature: string): boolean;
 }
 

@@ -1,6 +1,9 @@
 import { LinkedMap } from '../../../../base/collections/linked-map.js';
+import { InvalidOptionError } from '../../../../base/core/errors.js';
 import { checkBoolean, checkNumber, checkOptionKeys, checkOptions } from '../../../../base/core/options.js';
+import { checkSync } from '../../../../base/core/returned.js';
 import { systemNow } from '../../../../base/core/system.js';
+import { numberSource } from '../../../resilience/mistakes.js';
 import { heardLease, type Balancer, type Lease, type RequestResult } from '../../balancer.js';
 import { checkFunction } from '../../checks.js';
 import { Layer, refuseInside } from '../layer.js';
@@ -12,7 +15,7 @@ export interface SessionTableOptions<Context> {
    * Returns the key of a request's session. Use `cookieKey`, `headerKey`, `urlParameter`, `clientAddress`, or any
    * function. Requests without a key, or with one of more than 1024 characters, have no session.
    */
-  readonly key: (context: Context) => string | undefined;
+  readonly key: (context: Context) => string | number | null | undefined;
   /**
    * How long a session lasts without a request, in milliseconds.
    *
@@ -99,7 +102,7 @@ export class SessionTable<Context> extends Layer<Context> {
 
   /** @internal */
   override readonly remembersNodes = true;
-  readonly #key: (context: Context) => string | undefined;
+  readonly #key: (context: Context) => string | number | null | undefined;
   readonly #idleMs: number;
   readonly #keepWhileOpen: boolean;
   readonly #maxSessions: number;
@@ -120,14 +123,14 @@ export class SessionTable<Context> extends Layer<Context> {
     refuseInside(SessionTable, inner, SessionTable, reason);
     checkOptionKeys('SessionTable', options, 'key idleMs keepWhileOpen maxSessions whenUnavailable now');
     checkOptions('options', options);
-    const { key, idleMs = 1_800_000, maxSessions = 100_000, whenUnavailable = 'another', now = systemNow } = options;
+    const { key, idleMs = 1_800_000, maxSessions = 100_000, whenUnavailable = 'another', now } = options;
     const { keepWhileOpen = false } = options;
     this.#key = checkFunction('key', key, 'a function that returns the key of a request');
     this.#idleMs = checkNumber('idleMs', idleMs, { min: 1, integer: false });
     this.#maxSessions = checkNumber('maxSessions', maxSessions, { min: 1 });
     this.#keepWhileOpen = checkBoolean('keepWhileOpen', keepWhileOpen);
     this.#refuse = checkWhenUnavailable(whenUnavailable) === 'refuse';
-    this.#now = now;
+    this.#now = numberSource('now', now, systemNow);
   }
 
   /**
@@ -138,8 +141,8 @@ export class SessionTable<Context> extends Layer<Context> {
   override pick(context: Context): Lease {
     const now = this.#now();
     this.#expire(now, EXPIRED_A_PICK);
-    const key = this.#key(context);
-    if (key === undefined || key === '' || key.length > MAX_KEY_LENGTH) return super.pick(context);
+    const key = keyOf(this.#key(context));
+    if (key === '' || key.length > MAX_KEY_LENGTH) return super.pick(context);
     const session = this.#alive(key, now);
     const lease = (session && this.#again(session)) ?? super.pick(context);
     if (session === undefined) return this.#keep(this.#start(key, lease.node, now), lease);
@@ -148,14 +151,14 @@ export class SessionTable<Context> extends Layer<Context> {
   }
 
   /** The server of a session; undefined when there is none. O(1). */
-  nodeOf(key: string): string | undefined {
-    const session = this.#find(key);
+  nodeOf(key: string | number): string | undefined {
+    const session = this.#find(String(key));
     return session === undefined || this.#isOver(session, this.#now()) ? undefined : session.node;
   }
 
   /** Ends a session, for instance when a user logs out. Returns whether there was one. O(1). */
-  forget(key: string): boolean {
-    const session = this.#alive(key, this.#now());
+  forget(key: string | number): boolean {
+    const session = this.#alive(String(key), this.#now());
     if (session !== undefined) this.#delete(session);
     return session !== undefined;
   }
@@ -273,6 +276,14 @@ export class SessionTable<Context> extends Layer<Context> {
     if (count === 0) this.#counts.delete(node);
     else this.#counts.set(node, count);
   }
+}
+
+/** The result of the option `key` as a string, which is empty for no key. @throws InvalidOptionError */
+function keyOf(key: unknown): string {
+  if (typeof key === 'string') return key;
+  if (key === undefined || key === null) return '';
+  if (typeof key === 'bigint' || (typeof key === 'number' && !Number.isNaN(key))) return String(key);
+  throw new InvalidOptionError('the result of key', checkSync('key', key), 'a string, a number or undefined');
 }
 
 function isAnswer(result: RequestResult | undefined): boolean {

@@ -1,0 +1,106 @@
+import type { Cancel, Clock } from '../../../base/core/clock.js';
+import { isQuorateError } from '../../../base/core/errors.js';
+import { checkOptionKeys } from '../../../base/core/options.js';
+import { checkSignal } from '../../../base/waiting/index.js';
+import type { WaitOptions } from '../../resilience/policy.js';
+import { WaitingQueue } from '../../resilience/waiting-queue.js';
+import type { Balancer } from '../balancer.js';
+
+/** How often waiting requests try again, in milliseconds. Only a pick notices that an ejection is over. */
+const TRY_EVERY_MS = 100;
+
+/** The queue of each `ConnectionLimits`, and of each layer around one. */
+export const queues = /* @__PURE__ */ new WeakMap<object, ServerQueue>();
+
+/**
+ * Gives a layer the queue of a balancer inside it, and with it `acquire`. If several have a queue, as groups may,
+ * requests wait in the first, and the others wake it.
+ */
+export function shareQueue<Context>(layer: Balancer<Context>, inner: Balancer<Context>): void {
+  const queue = queues.get(inner);
+  if (queue === undefined) return;
+  queue.outer = queues.get(layer) ?? queue;
+  if (queues.has(layer)) return;
+  queues.set(layer, queue);
+  layer.acquire ??= (context, options) => queue.acquire(() => layer.pick(context), options);
+}
+
+/**
+ * The requests that wait while all servers are full. Each brings the `pick` of the outermost layer, so that all layers
+ * see it as they see a request that did not wait.
+ */
+export class ServerQueue {
+  readonly timeoutMs: number;
+  /** The queue that the layers around use, which may be this one; undefined if there are no such layers. */
+  outer: ServerQueue | undefined;
+  readonly #clock: Clock;
+  readonly #waiting: WaitingQueue<() => object, object>;
+  #willServe = false;
+  #stopTrying: Cancel | undefined;
+
+  constructor(limit: number, timeoutMs: number, clock: Clock) {
+    this.timeoutMs = timeoutMs;
+    this.#clock = clock;
+    this.#waiting = new WaitingQueue('the queue of the balancer', limit, timeoutMs, clock);
+  }
+
+  get length(): number {
+    return this.#waiting.length;
+  }
+
+  /** Resolves with the result of `pick`, as soon as that finds a free server and no other request is ahead. */
+  async acquire<T extends object>(pick: () => T, options: WaitOptions = {}): Promise<T> {
+    checkSignal(checkOptionKeys('acquire', options, 'signal timeoutMs priority').signal);
+    this.checkOpen();
+    const free = this.length === 0 ? pickIfFree(pick) : undefined;
+    if (free) return free;
+    const waiting = this.#waiting.wait(pick, options) as Promise<T>;
+    this.#keepTrying();
+    return await waiting;
+  }
+
+  /** A request has ended. Layers around must learn its result before the next pick: they may eject its server. */
+  released(): void {
+    if (this.outer === undefined) this.#waiting.serve(pickIfFree);
+    else this.serveSoon();
+  }
+
+  /** Serves in a microtask: a new list of servers comes as many changes, and is undone if one of them is refused. */
+  serveSoon(): void {
+    if (this.outer !== this) this.outer?.serveSoon();
+    if (this.#willServe || this.length === 0) return;
+    this.#willServe = true;
+    queueMicrotask(() => {
+      this.#waiting.serve(pickIfFree);
+      this.#willServe = false; // only now, or a pick that changes availability would repeat for ever
+    });
+  }
+
+  /** @throws ClosedError after `close` */
+  checkOpen(): void {
+    this.#waiting.checkOpen();
+  }
+
+  close(): void {
+    this.#waiting.close();
+    this.#stopTrying?.();
+  }
+
+  #keepTrying(): void {
+    this.#stopTrying ??= this.#clock.after(TRY_EVERY_MS, () => {
+      this.#stopTrying = undefined;
+      this.#waiting.serve(pickIfFree);
+      if (this.length > 0) this.#keepTrying();
+    });
+  }
+}
+
+/** Returns undefined if all servers are full, and null if the strategy refuses only this request. */
+function pickIfFree<T>(pick: () => T): T | undefined | null {
+  try {
+    return pick();
+  } catch (error) {
+    if (!isQuorateError(error, 'overloaded')) throw error;
+    return isQuorateError(error.cause, 'no-node') ? undefined : null;
+  }
+}

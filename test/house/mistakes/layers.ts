@@ -1,0 +1,139 @@
+import { EarliestDeadlineFirst, type Balancer } from 'quorate/balancer';
+import * as layers from 'quorate/balancer/layers';
+import { balancedFetch } from 'quorate/http';
+import { untyped, type Mistake, type Mistakes } from '../mistake.js';
+
+const make = (): Balancer => new EarliestDeadlineFirst();
+const no = untyped(() => Promise.resolve(false));
+
+function filled<Filled extends Balancer>(balancer: Filled): Filled {
+  for (const node of ['a', 'b', 'c']) balancer.add(node);
+  return balancer;
+}
+
+/** A function that returns nothing, and an async one. */
+const wrongResults = (use: (given: never) => unknown, outcome: Mistake[2]): Mistake[] => [
+  ['returns undefined', () => use(untyped(() => {})), outcome],
+  ['is async', () => use(no), outcome],
+];
+
+function withCookie(options: object): string {
+  const sessions = new layers.CookieSessions(filled(make()), { name: 's', ...options });
+  sessions.pick(undefined, 's=c|signature').respond();
+  return sessions.status().kept === 1 ? 'accepted' : 'rejected';
+}
+const verifying = (verify: unknown): string => withCookie({ signer: { sign: () => 'x', verify } });
+
+function sessionsOf(...keys: unknown[]): number {
+  const table = filled(new layers.SessionTable<void>(make(), { key: untyped(() => keys.shift()) }));
+  while (keys.length > 0) table.pick();
+  return table.status().sessions;
+}
+
+async function attemptsOf(call: 'retrying' | 'hedged', options: object): Promise<number> {
+  let attempts = 0;
+  const send = (): Promise<never> => Promise.reject(new Error(`attempt ${++attempts}`));
+  await (layers[call] as typeof layers.retrying)(filled(make()), send, options).catch(() => {});
+  return attempts;
+}
+
+const limits = (): layers.ConnectionLimits => new layers.ConnectionLimits(make(), { maxPerNode: 1 });
+
+export default {
+  'Signer.verify': [
+    ...wrongResults(verifying, { gives: 'rejected' }),
+    ['is async, and that is reported', () => verifying(no), { warns: 'verify is a promise' }],
+    ['returns an object', () => verifying(() => ({ valid: false })), { gives: 'rejected' }],
+    ['returns the verified text', () => verifying((text: string) => text), { gives: 'accepted' }],
+  ],
+  'Signer.sign': wrongResults((sign) => withCookie({ signer: { sign, verify: () => false } }), { refused: 'signer' }),
+  'CookieSessions idOf': wrongResults((idOf) => withCookie({ idOf }), { refused: 'id of a' }),
+  'CookieSessions wall': wrongResults((wall) => withCookie({ wall }), { warns: 'wall' }),
+  'SessionTable key': [
+    ['returns nothing', () => sessionsOf(null, undefined, ''), { gives: 0 }],
+    ['returns numbers', () => sessionsOf(7, '7', 0), { gives: 2 }],
+    ['returns NaN', () => sessionsOf(NaN), { refused: 'result of key' }],
+    ['is async', () => sessionsOf(Promise.resolve('ann')), { refused: 'key must not be async' }],
+  ],
+  'SessionTable now': wrongResults((now) => new layers.SessionTable(make(), { key: String, now }).status(), {
+    warns: 'now',
+  }),
+  'SlowStart now': wrongResults(
+    (now) => {
+      const slow = filled(new layers.SlowStart(make(), { now }));
+      slow.pick();
+      slow.add('d');
+    },
+    { refused: 'weight of d' },
+  ),
+  make: wrongResults((given) => new layers.Backups({ make: given, isBackup: () => false }), { refused: 'make' }),
+  isBackup: wrongResults((isBackup) => filled(new layers.Backups({ make, isBackup })), { refused: 'isBackup' }),
+  priorityOf: wrongResults((priorityOf) => filled(new layers.PriorityLevels({ make, priorityOf })), {
+    refused: 'priority of a',
+  }),
+  zoneOf: wrongResults((zoneOf) => filled(new layers.PreferLocal({ make, zone: 'a', zoneOf })), {
+    refused: 'zone of a',
+  }),
+  groupOf: wrongResults((groupOf) => filled(new layers.TwoLevels({ make, groups: make(), groupOf })), {
+    refused: 'group of a',
+  }),
+  weightOf: [
+    [
+      'is async',
+      () => filled(new layers.TwoLevels({ make, groups: make(), groupOf: String, weightOf: no })),
+      { refused: 'weight of a' },
+    ],
+  ],
+  random: wrongResults((random) => new layers.PriorityLevels({ make, priorityOf: () => 0, random }).pick(), {
+    refused: 'random',
+  }),
+  priorityLoads: [
+    ['a text', () => layers.priorityLoads(untyped(['1'])), { refused: 'healthShares[0]' }],
+    ['no levels', () => layers.priorityLoads([]), { gives: [] }],
+  ],
+  HealthGate: [
+    [
+      'a promise for setHealthy',
+      () => new layers.HealthGate(make()).setHealthy('a', untyped(Promise.resolve(false))),
+      { warns: 'healthy is a promise' },
+    ],
+    [
+      'an async isHealthy',
+      () => filled(new layers.HealthGate(make(), { source: { isHealthy: no, subscribe: () => () => {} } })),
+      { warns: 'isHealthy' },
+    ],
+  ],
+  add: [['a text for a weight', () => limits().add('a', untyped('2')), { refused: 'weight of a' }]],
+  acquire: [['no servers', () => limits().acquire(), { refused: 'no servers' }]],
+  done: [
+    [
+      'an error',
+      () => {
+        const ejection = filled(new layers.OutlierEjection(limits(), { consecutiveFailures: 1 }));
+        ejection.pickNode('b')!.done(untyped(new Error('down')));
+        return ejection.isEjected('b');
+      },
+      { gives: true },
+    ],
+  ],
+  pickExcept: [['a name for a list', () => layers.pickExcept(filled(make()), 'a'), { refused: 'except' }]],
+  retrying: [
+    ['a promise for send', () => layers.retrying(make(), untyped(Promise.resolve())), { refused: 'send' }],
+    ['the text false for idempotent', () => attemptsOf('retrying', { idempotent: 'false' }), { gives: 1 }],
+    [
+      'an async isRetryable',
+      () => attemptsOf('retrying', { idempotent: true, isRetryable: no }),
+      { warns: 'isRetryable' },
+    ],
+  ],
+  wasNotDone: wrongResults((wasNotDone) => attemptsOf('retrying', { wasNotDone }), { gives: 1 }),
+  hedged: [
+    ['not idempotent', () => attemptsOf('hedged', { delayMs: 1, idempotent: false }), { gives: 1 }],
+    ['without idempotent', () => attemptsOf('hedged', { delayMs: 1 }), { warns: 'idempotent' }],
+  ],
+  'servers of balancedFetch': [
+    ['none', () => balancedFetch({ servers: [] }).fetch('/'), { refused: 'no servers' }],
+    ['undefined among them', () => balancedFetch({ servers: [untyped(undefined)] }), { refused: 'servers[0]' }],
+    ['a promise', () => balancedFetch({ servers: untyped(Promise.resolve([])) }), { refused: 'servers' }],
+  ],
+} satisfies Mistakes;

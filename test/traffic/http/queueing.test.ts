@@ -1,0 +1,65 @@
+import { createServer } from 'node:http';
+import { text } from 'node:stream/consumers';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { RoundRobin } from 'quorate/balancer';
+import { ConnectionLimits } from 'quorate/balancer/layers';
+import { balancedFetch } from 'quorate/http';
+import { reverseProxy } from 'quorate/http/node';
+import { VirtualClock } from 'quorate/testing';
+import { deferred } from '../../../src/base/waiting/index.js';
+import { listen, send, serveListener } from './serve-listener.js';
+
+function busyFetch(queueTimeoutMs = 5000) {
+  const clock = new VirtualClock();
+  const answer = deferred<Response>();
+  const balancer = new ConnectionLimits(new RoundRobin(), { maxPerNode: 1, queueTimeoutMs, clock });
+  const api = balancedFetch({ servers: ['a.test'], balancer, clock, timeoutMs: 1000, fetch: () => answer.promise });
+  return { api, answer, balancer, clock };
+}
+
+it.each([300, 5000])('a fetch waits for the shorter of its own limit and a queue timeout of %d', async (ms) => {
+  const { api, balancer, clock } = busyFetch(ms);
+  balancer.pick();
+  const failed = api.fetch('/').catch((error: unknown) => error);
+  await clock.run(Math.min(ms, 1000) - 1);
+  expect(balancer.queued).toBe(1);
+  await clock.run(2);
+  expect(await failed).toMatchObject({ code: 'timeout', outcome: 'failed' });
+});
+
+it('close rejects a waiting fetch', async () => {
+  const { api, balancer } = busyFetch();
+  balancer.pick();
+  await Promise.all([expect(api.fetch('/')).rejects.toMatchObject({ code: 'closed' }), api.close()]);
+});
+
+it('close waits for a request to a removed server', async () => {
+  const { api, answer } = busyFetch();
+  const open = api.fetch('/');
+  api.setServers(['b.test']);
+  const onClosed = vi.fn();
+  const closed = api.close().then(onClosed);
+  await nextTurn();
+  expect(onClosed).not.toHaveBeenCalled();
+  answer.resolve(new Response(null));
+  await Promise.all([open, closed]);
+});
+
+it('a proxy queues requests with their bodies beside a dead server, and forgets a client that leaves', async () => {
+  const live = await serveListener((request, response) => void text(request).then((body) => response.end(body)));
+  const dead = createServer();
+  const balancer = new ConnectionLimits(new RoundRobin(), { maxPerNode: 1, clock: new VirtualClock() });
+  const proxy = reverseProxy({ servers: [live, `127.0.0.1:${await listen(dead)}`], balancer });
+  onTestFinished(() => proxy.close());
+  const url = await serveListener(proxy);
+  dead.close();
+  const lease = balancer.pickNode(live)!;
+  const answers = ['a', 'b', 'c'].map(async (body) => (await fetch(url, { method: 'POST', body })).text());
+  const leaving = send(url, 'GET / HTTP/1.1\r\nHost: x\r\n\r\n');
+  await expect.poll(() => balancer.queued).toBe(4);
+  leaving.destroy();
+  await expect.poll(() => balancer.queued).toBe(3);
+  lease.done();
+  expect(await Promise.all(answers)).toEqual(['a', 'b', 'c']);
+});
