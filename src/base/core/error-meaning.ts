@@ -33,7 +33,7 @@ const matches = (patterns: readonly RegExp[], text: string): boolean => patterns
 /** A connection broke or fell silent. */
 const LOST = /^(ECONN(RESET|ABORTED)|EPIPE|ETIMEDOUT|E(HOST|NET)(UNREACH|DOWN)|UND_ERR_(SOCKET|\w+_TIMEOUT))$/;
 
-/** Deeper than errors are nested, and an end for those that contain themselves. */
+/** Limits the recursion, since an error may contain itself. */
 const MAX_DEPTH = 4;
 
 /**

@@ -61,7 +61,7 @@ export class AnswerWatch {
   /** Answers of which nobody is reading anything, each with the time at which its server stops counting as busy. */
   readonly #unread = new Map<FetchAttempt, number>();
   readonly #deadlines: Deadlines<FetchAttempt>;
-  /** Those of the last response, and so of the next one. */
+  /** The prototype of the last response and its wrapper, cached for the next. */
   #original: object | null = null;
   #listening: object | null = null;
 
@@ -106,7 +106,7 @@ export class AnswerWatch {
     attempt.turn.done();
   }
 
-  /** Waits for bodies no longer that nobody reads. */
+  /** Stops waiting for unread bodies. */
   close(): void {
     this.#deadlines.close();
     for (const attempt of this.#unread.keys()) this.#expire(attempt);
@@ -166,7 +166,7 @@ function listening(original: Response, answers: AnswerWatch): object {
   return Object.setPrototypeOf(prototype, original) as object;
 }
 
-/** A response with the same body, whose stream is heard of. */
+/** A response with the same body, which ends the attempt when its stream ends. */
 function substituteFor(response: Answered, original: Response, answers: AnswerWatch): Response {
   const attempt = reading(response);
   const end = (failure?: { readonly error: unknown }): void => {

@@ -49,7 +49,7 @@ export interface PoolParts<Context> {
   readonly checks: HealthChecksOptions | undefined;
   /** @defaultValue `parseOrigin` */
   readonly parseName?: ParseName;
-  /** By what of a request it stays with its server; undefined when none does. */
+  /** Returns the session key of a request; undefined without sticky sessions. */
   readonly stickyKey: ((request: Context) => string | undefined) | undefined;
 }
 

@@ -10,7 +10,7 @@ export type Token = string | Readonly<Record<string, string>>;
 /** Who gave a command, where there is one token for all. */
 const OPERATOR = 'operator';
 
-/** What cannot be tried out, if it is random. */
+/** Long enough that a random token cannot be guessed. */
 const MIN_LENGTH = 16;
 
 const HMAC = { name: 'HMAC', hash: 'SHA-256' };
@@ -46,7 +46,7 @@ export class Tokens {
     return owners.find((name) => name !== null) ?? null;
   }
 
-  /** By a code with a key that nobody knows: `verify` of the platform compares in constant time. */
+  /** Compares by HMAC with a random key, because the platform's `verify` takes constant time. */
   async #isSame(token: string, given: string): Promise<boolean> {
     const { subtle } = crypto;
     const key = await (this.#key ??= newKey());

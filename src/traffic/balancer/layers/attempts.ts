@@ -45,7 +45,7 @@ export function withContext(call: readonly unknown[]): readonly unknown[] {
   return typeof call[0] === 'function' && typeof call[1] !== 'function' ? [undefined, ...call] : call;
 }
 
-/** What an attempt is told: which it is, and what `CookieSessions` say of the request beside its lease. */
+/** The second argument of `send`, with `forward` and `respond` if the lease is from `CookieSessions`. */
 export function attemptOf(lease: Lease, attempt: number, signal: AbortSignal): Attempt {
   const { node: _, done: __, ...more } = lease;
   return { ...more, attempt, signal };
@@ -318,7 +318,7 @@ export class AttemptNodes<Context> {
     return this.tryUntried() ?? this.#try(() => this.#balancer.pick(this.#context));
   }
 
-  /** Whatever a balancer says against a further attempt: the request has had one already, and goes on without. */
+  /** Picks for a further attempt. Errors are dropped, since the caller gets the result of an earlier attempt. */
   #try(pick: () => Lease): Lease | undefined {
     const within = [...withAllInside(this.#balancer)] as Partial<Layer<Context>>[];
     const sessions = within.filter(({ remembersNodes }) => remembersNodes);

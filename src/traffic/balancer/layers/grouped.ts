@@ -25,7 +25,7 @@ export interface GroupedOptions<Context> {
  */
 export abstract class Grouped<Key, Context> implements Balancer<Context> {
   readonly #make: () => Balancer<Context>;
-  /** Stands for those of groups while there are none. */
+  /** A balancer from `make`, by which the order of layers is checked before any group exists. */
   readonly #sample: Balancer<Context>;
   readonly #groups = new Map<Key, Group<Key, Context>>();
   /** In the order in which nodes came. */
@@ -71,7 +71,7 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
     return this.#groupOf.get(node);
   }
 
-  /** A request for a node of this group; or that it is full; or undefined when none can be picked. @internal */
+  /** Returns a lease, the error of a full group, or undefined if no server is available. @internal */
   protected attempt(group: Group<Key, Context> | undefined, context: Context): Lease | QuorateError | undefined {
     if (group === undefined || (group.available === 0 && !group.panics)) return undefined;
     try {
@@ -167,16 +167,16 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
   }
 }
 
-/** Whether something that was found is a request. */
+/** Whether the result of `attempt` is a lease. */
 export function isLease(found: Lease | Error | undefined): found is Lease {
   return found !== undefined && 'done' in found;
 }
 
-/** What a group was told of a node. */
+/** A server's weight and availability as set from outside. */
 interface Told {
   weight: number;
   available: boolean;
-  /** How much of a node it is, from 0 to 1, while it starts slowly: in whole 128ths, so that sums are exact. */
+  /** Its slow-start factor, rounded up to 128ths so that sums are exact. */
   part: number;
 }
 

@@ -121,7 +121,7 @@ export class Hedge<Context, T> {
     return this.#answer.promise.finally(unwatch);
   }
 
-  /** The delay counts from here: what waits for a node is not helped by waiting twice. */
+  /** Starts an attempt and the timer of the next hedge. Time in the queue does not count towards the delay. */
   #begin(lease: Lease): void {
     this.#stopTimer();
     const hedge = (): void => void this.#beginAnother(() => this.#nodes.tryUntried());

@@ -3,7 +3,7 @@ import type { Balancer, Lease, NodeState } from '../balancer.js';
 import { checkEmpty, checkNode } from '../checks.js';
 import { shareQueue } from './server-queue.js';
 
-/** What a layer was told of a node. */
+/** A server's weight and availability as set from outside. */
 interface Told {
   weight: number;
   available: boolean;
@@ -27,10 +27,7 @@ export abstract class Layer<Context = void> implements Balancer<Context> {
   readonly judgesHealth: boolean = false;
   /** Whether this layer remembers the server of each session. @internal */
   readonly remembersNodes: boolean = false;
-  /**
-   * Set while a node is picked for a further attempt of a request, which may be given up for an earlier one: what is remembered of
-   * the request changes when the attempt is answered, not now. Only in layers that remember nodes. @internal
-   */
+  /** Set during the pick of a retry or hedge. A session then moves only when that attempt is answered. @internal */
   isFurtherAttempt = false;
   /** Called after this layer has updated a server in the inner balancer. @internal */
   onTold: (() => void) | undefined;

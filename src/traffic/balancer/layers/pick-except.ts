@@ -19,7 +19,7 @@ export function pickExcept<Context>(
   const [context, except] = (call.length === 1 ? [undefined, call[0]] : call) as [Context, Iterable<string>];
   const closing = checkList('except', except, 'names');
   const within = [...withAllInside(checkBalancer('balancer', balancer, 'pick'))];
-  // Layers do what is due first, for instance take back who was ejected: done in the pick, that would open what is closed now.
+  // Update the layers first: an ejection that ended during the pick would make an excluded server available.
   for (const inside of within) (inside as Partial<Layer>).update?.();
   const closed: [Balancer<Context>, string][] = [];
   for (const inside of within) {

@@ -140,7 +140,7 @@ export class PreferLocal<Context = void> extends Grouped<string, Context> {
   }
 }
 
-/** Who is at a place from 0 to 1 when each is as wide as its weight; of those with a weight. */
+/** Chooses an item in proportion to its weight, by a number from 0 to 1. */
 function byWeight<T>(weights: ReadonlyMap<T, number>, place: number): T | undefined {
   let total = 0;
   for (const weight of weights.values()) total += weight;

@@ -41,8 +41,8 @@ export function priorityLoads(healthShares: readonly number[], options: Priority
 }
 
 /**
- * The loads of levels and who panics: with less than `panicThreshold` of it available a level uses all of its nodes, as long
- * as the healths of all levels together are below 100. When all panic they share by numbers of nodes.
+ * The load of each level, and whether it panics. It does if less than `panicThreshold` of it is available, and all
+ * levels together cannot take the load. If all panic, they share by their numbers of servers.
  */
 export function divideLoad(
   levels: readonly Pick<Group<number, never>, 'hosts' | 'available' | 'ready'>[],
@@ -67,8 +67,7 @@ export function checkOverprovisioning(overprovisioning = 1.4): number {
 
 /** A whole number from 0 to 100. */
 function healthOf(share: number, overprovisioning: number): number {
-  // A little more, lest what is whole falls below by the rounding of numbers; with fewer than a billion nodes nothing else is
-  // that close.
+  // The epsilon keeps a whole number from being rounded down by a floating-point error.
   return Math.min(100, Math.floor(100 * overprovisioning * share + 1e-9));
 }
 

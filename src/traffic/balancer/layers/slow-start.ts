@@ -5,7 +5,7 @@ import type { Balancer } from '../balancer.js';
 import type { Grouped } from './grouped.js';
 import { Layer, LayerOrderError, refuseInside, withAllInside } from './layer.js';
 
-/** Weights are set again after each such part of the window: the strategy then looks at all servers. */
+/** How often weights are updated in one window. Each update costs O(servers). */
 const STEPS = 100;
 
 /** Options of {@link SlowStart}. */

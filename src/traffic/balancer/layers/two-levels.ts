@@ -40,7 +40,7 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
   readonly #groups: Balancer<Context>;
   readonly #groupOf: (node: string) => string;
   readonly #weightOf: ((group: string) => number) | undefined;
-  /** What the balancer of groups must be told of. */
+  /** Groups whose weight or availability must be updated in `#groups`. */
   readonly #stale = new Set<string>();
 
   /** @throws InvalidOptionError, LayerOrderError */
@@ -99,7 +99,7 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
     this.#stale.add(key);
   }
 
-  /** Closes groups that were chosen and have no node to give. */
+  /** Picks groups until one has a free server. The others are made unavailable, and listed in `closed`. */
   #pickOpen(context: Context, closed: string[]): Lease {
     let full: QuorateError | undefined;
     for (let group = this.#pickGroup(context); group !== undefined; group = this.#pickGroup(context)) {
@@ -115,7 +115,7 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
     throw full ?? new NoNodeError(this.nodes.length);
   }
 
-  /** Picks in the next group behind the last one that was tried which has a node to give. */
+  /** Tries all groups in order, starting after `last`. */
   #pickBehind(last: string, context: Context, full: QuorateError | undefined): Lease {
     const groups = Array.from(this.groups);
     const next = groups.findIndex(({ key }) => key === last) + 1;
@@ -159,5 +159,5 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
   }
 }
 
-/** Of a group that had no node to give: nothing is learned, and it does not look quick to whom knows failures only. */
+/** The result for a group without a free server. `failed` is for balancers that ignore `aborted`. */
 const NOT_MADE = { failed: true, aborted: true };

@@ -25,7 +25,7 @@ export interface AnswerHead {
   flaw?: string;
 }
 
-/** Parts what a server says to the client from what it says to the proxy. */
+/** Separates the headers for the client from those for the proxy. */
 export function answerHead(answer: IncomingMessage | InformationEvent): AnswerHead {
   const { statusCode: status = 0, statusMessage: message = '', rawHeaders } = answer;
   const fields: string[] = [];

@@ -17,7 +17,7 @@ export class PatientSocket extends Socket {
   }
 }
 
-/** Nothing is hidden: reading ends too, behind what has come. */
+/** Ignores a write error of a closed connection. The reader still sees the end, after the remaining data. */
 function patiently(done: Done): Done {
   return (error) => done(error?.code === 'EPIPE' || error?.code === 'ECONNRESET' ? null : error);
 }

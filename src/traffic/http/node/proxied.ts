@@ -15,7 +15,7 @@ import type { Placed } from './open-list.js';
 import type { ProxyHost } from './proxy-host.js';
 import { requestHead, type RequestBody } from './request.js';
 
-/** A request that has come, with what both kinds share: its time limit, its attempts, and how it ends. */
+/** The base of `Exchange` and `Upgrade`: the time limit, the attempts and the end of a request. */
 export abstract class Proxied implements Repeatable, CallListener, Placed {
   readonly request: IncomingMessage;
   /** When it is given up, by the clock of the pool. */
@@ -32,7 +32,7 @@ export abstract class Proxied implements Repeatable, CallListener, Placed {
   protected result = ANSWERED;
   protected turn: Turn | undefined;
   protected call: Call | undefined;
-  /** What becomes of the cookies, where these name the server. */
+  /** The cookie session, if the proxy is sticky by cookie. */
   #session: CookiePick | undefined;
   #changes: Changes | undefined;
   /** Takes the request out of the queue. Only if the pool has one. */
@@ -222,7 +222,7 @@ export abstract class Proxied implements Repeatable, CallListener, Placed {
     this.host.report(error, this.request);
   }
 
-  /** Cuts the connection for a reason that is part of everyday life, so that only `onError` hears of it. */
+  /** Cuts the connection for a routine reason, which goes to `onError` but not to the log. */
   drop(error: unknown): void {
     this.abandon(ABORTED);
     this.cut(error);

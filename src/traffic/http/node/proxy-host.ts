@@ -58,7 +58,7 @@ export class ProxyHost {
   readonly #clients = new WeakMap<Socket, Client>();
   readonly #trusted: (address: string) => boolean;
   readonly #page: NonNullable<ReverseProxyOptions['errorPage']>;
-  /** Whether the program wants to hear of what any stranger can cause, too. */
+  /** Whether `onError` is set, which also gets errors that any client can cause. */
   readonly #hearsAll: boolean;
   readonly #unwatch: Cancel | undefined;
   readonly #exchanges = new OpenList<Proxied>();

@@ -45,7 +45,7 @@ export interface RequestHead {
   readonly own: Fields;
 }
 
-/** What says where the body ends; the proxy has read it, and writes it anew. */
+/** The framing of the body, which the proxy writes itself. */
 export type RequestBody = number | 'chunked' | undefined;
 
 /** Fields that the proxy writes itself, or that are meant for it. */
@@ -56,7 +56,7 @@ const OWN = [
   ...[':authority', ':method', ':path', ':scheme'],
 ];
 
-/** Fields by which proxies say where a request comes from; of others than trusted ones they are lies. */
+/** Headers that name a request's origin. They are dropped unless a trusted proxy sent them. */
 const OF_PROXIES = [
   ...['x-forwarded-port', 'x-forwarded-prefix', 'x-forwarded-server', 'x-forwarded-ssl', 'x-forwarded-scheme'],
   ...['x-real-ip', 'x-client-ip', 'x-original-url', 'x-rewrite-url'],
@@ -68,7 +68,7 @@ const DROPPED: ReadonlyMap<string, boolean> = new Map([
   ...OF_PROXIES.map((name) => [name, false] as const),
 ]);
 
-/** Where a target may not be read in two ways. */
+/** The characters that are unambiguous in a request target. */
 const TARGET = /^[\x21-\x7e\x80-\xff]+$/;
 
 /** For other methods `node:http` would announce chunks when it is given no length. */
@@ -161,7 +161,7 @@ function isDropped(name: string, { isTrusted }: Client): boolean {
   return ofAll !== undefined && (ofAll || !isTrusted);
 }
 
-/** What is believed of what others say. */
+/** Replaces the forwarding headers of an untrusted client. */
 const NOTHING: IncomingMessage['headers'] = {};
 
 /** Where the request comes from: what a trusted proxy says, and behind it what is seen here. */

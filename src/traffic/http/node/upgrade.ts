@@ -24,7 +24,7 @@ const ONLY_GET =
 export class Upgrade extends Proxied {
   protected isAnswered = false;
   readonly #socket: Duplex;
-  /** What the client has sent before the server agrees. It is read, since only who reads notices that a client leaves. */
+  /** Bytes that came before the upgrade. Without reading them, the proxy would not notice that the client leaves. */
   readonly #early: Buffer[];
   #earlyBytes = 0;
   /** Whether one side has said all, so that only the end is awaited. */
@@ -138,7 +138,7 @@ export class Upgrade extends Proxied {
     this.host.refused(failure, this.request);
   }
 
-  /** What else the client sends is for nobody. */
+  /** Discards further bytes from the client. */
   #dropRest(): void {
     this.#socket.off('data', this.#keep).resume();
   }

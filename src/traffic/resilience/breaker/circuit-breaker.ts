@@ -161,7 +161,7 @@ export class CircuitBreaker implements Policy {
   #ended = 0;
   #failed = 0;
   #probesEndAt = 0;
-  /** That of calls without a signal and a time, as long as the state stays. */
+  /** Shared by calls without a signal or `slowCallMs`, until the state changes. */
   #plainEnd: CallEnd | undefined;
 
   /** @throws InvalidOptionError */
@@ -209,7 +209,7 @@ export class CircuitBreaker implements Policy {
     }
   }
 
-  /** Without `await`, which makes a call a fifth dearer. */
+  /** Avoids `await`, which makes a call a fifth slower. */
   #begin<T>(task: Task<T>, signal: AbortSignal | undefined): Promise<T> {
     const pass = this.enter();
     if (pass === 0)

@@ -81,7 +81,7 @@ export function aimd(options: AimdOptions = {}): ConcurrencyAlgorithm {
 /** Options of {@link gradient2}. */
 export type Gradient2Options = LimitRange;
 
-/** Over so many windows the long average goes. */
+/** The number of windows in the long-term average. */
 const LONG = 600;
 
 /**

@@ -214,7 +214,7 @@ export abstract class SharedRateLimiter implements Policy {
     };
   }
 
-  /** What one call must wait for, all must. */
+  /** Caches a refusal for as long as a single call would be refused. */
   #remember(key: string, debt: number): void {
     const now = this.#clock.now();
     const { retryAfterMs, resetMs } = this.#stateOf(debt, 1);

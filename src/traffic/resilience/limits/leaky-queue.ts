@@ -56,7 +56,7 @@ export class LeakyQueue implements Policy, AsyncDisposable {
   readonly #maxWaitMs: number;
   readonly #maxQueued: number;
   readonly #clock: Clock;
-  /** The next turn of each key that has a line. */
+  /** When the next call may pass, for each key with waiting calls. */
   readonly #turns: Deadlines<string>;
   /** When the next call of a key may pass, and until when new calls may take the turns that a late timer has left over. */
   readonly #nextAt: KeyedNumbers;
@@ -161,7 +161,7 @@ export class LeakyQueue implements Policy, AsyncDisposable {
     return Math.max(0, this.#nextAt.get(key, now) - now);
   }
 
-  /** Lets the calls of a line pass whose turn has come, and ends a line that has a turn to spare. */
+  /** Releases the key's calls that are due, and deletes its queue if none is left. */
   #letPass(key: string): void {
     const line = this.#lines.get(key)!;
     const now = this.#clock.now();

@@ -56,7 +56,7 @@ export class RateLimiter implements Policy {
   #rule: RateRule;
   #algorithm: LimitAlgorithm;
   #keys: KeyedNumbers;
-  /** By the tables of former limits. */
+  /** Keys that were forgotten before the last `setLimit`. */
   #forgotten = 0;
   #allowed = 0;
   #refused = 0;

@@ -62,7 +62,7 @@ interface Visit {
   readonly found: Found | undefined;
 }
 
-/** Cookies of one name that are looked at in a request: those of several paths, not a field full of them. */
+/** How many cookies of our name are checked. A browser may send one for each path. */
 const MAX_COOKIES = 8;
 
 /**
@@ -180,7 +180,7 @@ export class CookieSessions<Context = void> {
     return { ...this.#counters };
   }
 
-  /** What the first cookie says that is valid. */
+  /** The session in the first valid cookie. */
   #find(pairs: readonly CookiePair[]): Found | undefined {
     let looked = 0;
     for (const { name, value } of pairs) {
@@ -205,13 +205,13 @@ export class CookieSessions<Context = void> {
     this.#counters[why]++;
   }
 
-  /** Whichever way the clock is set meanwhile: what is as far in the future is over as well. */
+  /** Dates too far in the future count as expired too, since the clock may have been set back. */
   #isOver({ lastUsed, began }: CookieToken): boolean {
     const now = this.#wall();
     return Math.abs(now - lastUsed * 1000) > this.#maxIdleMs || Math.abs(now - began * 1000) > this.#maxLifeMs;
   }
 
-  /** A request for the session's node, if it can be given one. */
+  /** A lease on the session's server, if that is available. */
   #again(found: Found | undefined): Lease | undefined {
     if (found === undefined) return undefined;
     const lease = this.#balancer.pickNode(found.node);
@@ -220,7 +220,7 @@ export class CookieSessions<Context = void> {
     return lease;
   }
 
-  /** The field without what is the balancer's. As it came when nothing of it is. */
+  /** The `Cookie` header without the balancer's cookie or prefix. */
   #forward(cookies: string, pairs: readonly CookiePair[]): string {
     const taken = this.#mode === 'prefix' || (this.#mode === 'insert' && this.#indirect);
     if (!taken || !pairs.some(({ name }) => name === this.#name)) return cookies;

@@ -18,14 +18,14 @@ const MAX_TOKEN_LENGTH = 4096;
 /** The longest name of a node in a cookie: dates and a signature have room beside it. */
 const MAX_ID_LENGTH = 1024;
 
-/** Of RFC 6265's cookie-octet, without what separates. */
+/** The characters of a cookie value (RFC 6265), without our two separators. */
 const OCTETS = '[!#-+\\--:<-[\\]-{}]+';
 const PART = new RegExp(`^${OCTETS}$`);
 const SECONDS = '([0-9a-z]{1,9})';
 
 /** Tokens as texts: `id`, `id|lastUsed|began`, and each with `|signature`. */
 export class CookieTokens {
-  /** What a token is valid for, and nothing else with the same secret. */
+  /** Signed with each token, so that the signature is valid for no other use of the secret. */
   readonly #purpose: string;
   /** Whether it says when the session was last used and when it began. */
   readonly #dated: boolean;
@@ -119,13 +119,13 @@ export interface Signer {
   verify(text: string, signature: string): boolean;
 }
 
-/** What stands for nodes in cookies, in both directions. Holds as many as there are nodes. */
+/** Maps servers to their ids in cookies, and back. */
 export class NodeIds {
   readonly #balancer: Pick<Balancer<never>, 'nodes'>;
   readonly #make: (node: string) => string;
   #ids = new Map<string, string>();
   #byId = new Map<string, string>();
-  /** That of the balancer when they were made. */
+  /** The balancer's revision when the maps were built. */
   #revision: number | undefined;
 
   constructor(balancer: Pick<Balancer<never>, 'nodes'>, make: (node: string) => string) {

@@ -69,16 +69,16 @@ interface Session {
   node: string;
   /** When it was last used. */
   usedAt: number;
-  /** The request for which it has moved, until another one is given to its new node. */
+  /** The request that moved the session. Cleared when another request reaches the new server. */
   mover: object | undefined;
-  /** Requests that are open, where these keep it. */
+  /** The number of open requests; counted only with `keepWhileOpen`. */
   open: number;
 }
 
-/** Longer ones would make memory of what anybody sends. */
+/** Limits the memory that a client can take. */
 const MAX_KEY_LENGTH = 1024;
 
-/** More than can be added in a pick, so that those that have expired become fewer. */
+/** How many expired sessions a pick deletes. It adds at most one, so the table shrinks. */
 const EXPIRED_A_PICK = 2;
 
 /**
@@ -200,7 +200,7 @@ export class SessionTable<Context> extends Layer<Context> {
     (session.open > 0 ? this.#kept : this.#sessions).set(session.key, session);
   }
 
-  /** A request of a session, which lasts until that is done. */
+  /** With `keepWhileOpen`, keeps the session until the lease is done. */
   #keep(session: Session, lease: Lease): Lease {
     if (!this.#keepWhileOpen) return lease;
     if (session.open++ === 0) {
@@ -214,7 +214,7 @@ export class SessionTable<Context> extends Layer<Context> {
     });
   }
 
-  /** Those that are over are the oldest. */
+  /** Deletes up to `most` expired sessions, oldest first. */
   #expire(now: number, most: number): void {
     for (let i = 0; i < most; i++) {
       const { first } = this.#sessions;
@@ -224,7 +224,7 @@ export class SessionTable<Context> extends Layer<Context> {
     }
   }
 
-  /** A request for the session's node, if it can be given one. */
+  /** A lease on the session's server, if that is available. */
   #again(session: Session): Lease | undefined {
     const { node } = session;
     const lease = super.pickNode(node);
@@ -233,7 +233,7 @@ export class SessionTable<Context> extends Layer<Context> {
     return lease;
   }
 
-  /** A request of a session that another node was given than its own: the session is where it was answered. */
+  /** Handles a request that went to another server than its session's. The move lasts only if that server answers. */
   #elsewhere(session: Session, lease: Lease): Lease {
     const { node: home } = session;
     const mover = {};
@@ -290,7 +290,7 @@ function isAnswer(result: RequestResult | undefined): boolean {
   return result?.failed !== true && result?.aborted !== true;
 }
 
-/** A part of a text keeps all of it in memory: of a header field, for as long as the session. */
+/** Copies a substring, which would otherwise keep its whole header in memory. */
 function copied(key: string): string {
   return key.split('').join('');
 }
