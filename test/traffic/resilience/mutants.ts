@@ -217,7 +217,7 @@ export const resilienceMutants: readonly Mutant[] = [
     name: 'a fallback hides that the caller gave up',
     suite: 'test/traffic/resilience/calls/fallback.test.ts',
     file: 'traffic/resilience/calls/fallback.ts',
-    find: 'signal?.aborted === true || ',
+    find: 'signal?.aborted === true ||',
     replace: '',
   },
   {
