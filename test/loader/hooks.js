@@ -20,7 +20,9 @@ const resolved = new Map();
 export async function resolve(specifier, context, next) {
   const { parentURL = '' } = context;
   if (parentURL.includes('/node_modules/')) return next(specifier, context);
-  const url = /^(\.{0,2}\/|file:)/.test(specifier) ? new URL(specifier, parentURL).href : sources.get(specifier);
+  const url = /^(\.{0,2}\/|file:)/.test(specifier)
+    ? new URL(specifier, context.parentURL).href
+    : sources.get(specifier);
   // Elsewhere, as in bench and test/orms, the same name may be another package.
   const isOwn = ownFolders.some((folder) => parentURL.startsWith(folder)) && !parentURL.includes('/test/orms/');
   if (url === undefined && !isOwn) return next(specifier, context);
