@@ -1,4 +1,4 @@
-import { EarliestDeadlineFirst, type Balancer } from 'quorate/balancer';
+import { EarliestDeadlineFirst, replaceNodes, type Balancer } from 'quorate/balancer';
 import * as layers from 'quorate/balancer/layers';
 import { balancedFetch } from 'quorate/http';
 import { untyped, type Mistake, type Mistakes } from '../mistake.js';
@@ -104,6 +104,22 @@ export default {
     ],
   ],
   add: [['a text for a weight', () => limits().add('a', untyped('2')), { refused: 'weight of a' }]],
+  setAvailable: [limits(), new layers.Backups({ make, isBackup: () => false })].map((layer): Mistake => [
+    `a promise for ${layer.constructor.name}`,
+    () => layer.setAvailable('a', untyped(Promise.resolve(false))),
+    { refused: 'available' },
+  ]),
+  replaceNodes: [
+    [
+      'weights as an object',
+      () => {
+        const layer = limits();
+        replaceNodes(layer, { a: 1, b: 2 });
+        return layer.stateOf('b')?.weight;
+      },
+      { gives: 2 },
+    ],
+  ],
   acquire: [['no servers', () => limits().acquire(), { refused: 'no servers' }]],
   done: [
     [

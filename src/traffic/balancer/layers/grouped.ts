@@ -1,6 +1,6 @@
 import { InvalidOptionError, isQuorateError, type QuorateError } from '../../../base/core/errors.js';
 import { NoNodeError, type Balancer, type Lease, type NodeState } from '../balancer.js';
-import { checkFunction, checkNode, isEmpty, MAX_WEIGHT } from '../checks.js';
+import { checkAvailable, checkFunction, checkNode, isEmpty, MAX_WEIGHT } from '../checks.js';
 import { LayerOrderError, withAllInside, type Layer } from './layer.js';
 import { shareQueue } from './server-queue.js';
 
@@ -142,6 +142,7 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
   }
 
   setAvailable(node: string, available: boolean): void {
+    available = checkAvailable(available);
     const group = this.#groupOf.get(node);
     if (group?.setAvailable(node, available)) this.changed(group);
   }

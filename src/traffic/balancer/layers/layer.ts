@@ -1,6 +1,6 @@
 import { QuorateError } from '../../../base/core/errors.js';
 import type { Balancer, Lease, NodeState } from '../balancer.js';
-import { checkEmpty, checkNode } from '../checks.js';
+import { checkAvailable, checkEmpty, checkNode } from '../checks.js';
 import { shareQueue } from './server-queue.js';
 
 /** A server's weight and availability as set from outside. */
@@ -141,6 +141,7 @@ export abstract class Layer<Context = void> implements Balancer<Context> {
   }
 
   setAvailable(node: string, available: boolean): void {
+    available = checkAvailable(available);
     const told = this.#told.get(node);
     if (told === undefined || told.available === available) return;
     told.available = available;
