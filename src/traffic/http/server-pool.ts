@@ -275,3 +275,8 @@ type Source = AsyncIterable<Iterable<HttpServer>>;
 function isSource(servers: ServersOptions['servers']): servers is Source {
   return typeof (Object(servers) as Partial<Source>)[Symbol.asyncIterator] === 'function';
 }
+
+/** Resolves when a server has no open request. */
+export function idle(server: Server): Promise<void> {
+  return server.whenIdle();
+}
