@@ -96,8 +96,9 @@ export abstract class Detector implements FailureDetector {
 
   /** Checks the time of a query, which may be a little before the last heartbeat. @internal */
   protected readNow(now: number): number {
+    const from = this.memory[this.start + Slot.From]!;
+    if (isSoonAfter(now, from)) return now;
     const ms = readTime('now', now);
-    const from = this.at(Slot.From);
     if (from - ms > CLOCKS_APART_MS)
       throw new InvalidOptionError('now', now, `on the clock of the last heartbeat, ${from}`);
     checkSameClock(ms, from);
@@ -122,8 +123,14 @@ export abstract class Detector implements FailureDetector {
   }
 }
 
+/** The usual case, which needs no further check. */
+function isSoonAfter(time: number, last: number): boolean {
+  return typeof time === 'number' && time >= last && time - last < CLOCKS_APART_MS;
+}
+
 /** @throws InvalidOptionError unless `at` is a finite time, `last` or later */
 function checkTime(at: number, last: number): void {
+  if (isSoonAfter(at, last)) return;
   if (!(at >= last && at < Infinity)) throw new InvalidOptionError('at', at, `a finite time, ${last} or later`);
   checkSameClock(readTime('at', at), last);
 }
