@@ -137,13 +137,13 @@ export const ERRORS = /* @__PURE__ */ tableOf(() => ({
   'journal-inconsistent': BROKEN, // The records contradict each other. Replace the member.
   'journal-key': BROKEN, // The key of an encrypted journal is missing or wrong. Pass it in `keys`.
   'journal-locked': OTHER, // Another open journal holds the directory. Close it, or use another directory.
-  'journal-lost': BROKEN, // This member no longer has the journal that it joined with. Delete its folder, and let it rejoin.
+  'journal-lost': BROKEN, // This member no longer has the journal that it joined with. Let it rejoin with an empty journal.
   'journal-mismatch': { ...BROKEN, exit: 2 }, // The journal belongs to another member, cluster or version. Check the directory.
   'journal-missing-file': BROKEN, // A file of the journal is gone. Replace the member, or restore a backup.
   'journal-permission': { ...BROKEN, exit: 2 }, // The operating system denied access. Check the owner, the mode and the mount.
   'journal-plain': BROKEN, // An encrypted journal has a record that is not encrypted. See the storage guide.
   'journal-read': BROKEN, // A read failed. Check the disk, then read again.
-  'journal-reverted': BROKEN, // A member restarted without entries that it had acknowledged. Delete its folder, and let it rejoin.
+  'journal-reverted': BROKEN, // A member restarted without entries that it had acknowledged. Let it rejoin with an empty journal.
   'journal-stalled': unknown(BROKEN), // The disk did not answer in time. Check it.
 
   // ## Health, balancing and HTTP

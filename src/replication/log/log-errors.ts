@@ -135,18 +135,21 @@ export function applyError(cause: unknown, commands: readonly CommittedCommand[]
   return new QuorateError('state-machine', `${found}; ${remedy}`, { cause });
 }
 
+const MEMORY_IS_LOST = '(a MemoryJournal does not outlast its process or page: see docs/guide/storage.md)';
+
 /** Another member remembers a different journal for this member. Code `journal-lost`. */
 export function journalLostError(id: NodeId, by: NodeId): QuorateError {
   const found = `${id} has a new journal, but ${by} remembers a different journal for it`;
   const why = 'the old journal holds votes and acknowledgements that the member must not forget';
-  const remedy = `put that journal back; if it is lost, ${rejoinRemedy(id, 'lost-disk')}`;
+  const remedy = `put that journal back ${MEMORY_IS_LOST}; if it is lost, ${rejoinRemedy(id, 'lost-disk')}`;
   return new QuorateError('journal-lost', `${found}: ${why}; ${remedy}`);
 }
 
 /** What to do with a member whose journal cannot be trusted. */
 export function rejoinRemedy(id: NodeId, page: 'lost-disk' | 'old-copy'): string {
+  const ofNode = 'remove it with changeMembers, open it with an empty journal and without members, and add it again';
   const start = 'start it with "quorate cluster start --rejoin" or the option rejoin: true of openMember';
-  return `stop ${id}, move its folder away, and ${start} ${seePage(page)}`;
+  return `stop ${id}, ${ofNode}; for a store or a state, just move its folder away, and ${start} ${seePage(page)}`;
 }
 
 /** Names the page of the guide that has the steps for a disaster. */

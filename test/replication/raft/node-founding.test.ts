@@ -38,7 +38,7 @@ it('a member whose journal is gone ends with an error that says what to do, and 
   await cluster.until('the failure', () => heard.length > 0);
   expect(heard).toMatchObject([['failed', { code: 'journal-lost' }]]);
   expect(String((heard[0] as unknown[])[1])).toMatch(/has a new journal, but . remembers a different journal for it/);
-  expect(String((heard[0] as unknown[])[1])).toMatch(/put that journal back/);
+  expect(String((heard[0] as unknown[])[1])).toMatch(/put that journal back.*MemoryJournal.*changeMembers.*--rejoin/);
   await write(cluster, leader, 'two');
 });
 

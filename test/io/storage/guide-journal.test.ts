@@ -1,0 +1,114 @@
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { transformSync } from 'esbuild';
+import { describe, expect, it } from 'vitest';
+import type { Journal } from '../../../src/base/core/journal.js';
+import { MemoryNetwork } from '../../../src/io/transport/memory.js';
+import { RaftNode } from '../../../src/replication/raft/node.js';
+import { entries, entry, replayed, source } from '../../../src/tools/testing/conformance/journal-bench.js';
+import { journalCases } from '../../../src/tools/testing/conformance/journal.js';
+
+type Pair = [string, Uint8Array];
+
+/** A key-value store whose batches take a turn of the event loop. */
+class Store {
+  readonly pairs: Map<string, Uint8Array>;
+  isFull = false;
+
+  constructor(pairs: Iterable<Pair> = []) {
+    this.pairs = new Map(pairs);
+  }
+
+  async entries(): Promise<Pair[]> {
+    return [...this.pairs].sort(([a], [b]) => (a < b ? -1 : 1));
+  }
+
+  async batch(put: Pair[], remove: string[]): Promise<void> {
+    await new Promise(setImmediate);
+    if (this.isFull) throw new Error('full');
+    for (const [key, value] of put) this.pairs.set(key, value.slice());
+    for (const key of remove) this.pairs.delete(key);
+  }
+}
+
+async function importFromGuide(): Promise<{ KeyValueJournal: { open(store: Store): Promise<Journal> } }> {
+  const [, code] = /## A journal of your own[^]*?```ts\n([^]*?)```/.exec(
+    readFileSync('docs/guide/storage.md', 'utf8'),
+  )!;
+  const folder = mkdtempSync(join(tmpdir(), 'quorate-guide-'));
+  try {
+    writeFileSync(join(folder, 'journal.mjs'), transformSync(code!, { loader: 'ts' }).code);
+    return await import(join(folder, 'journal.mjs'));
+  } finally {
+    rmSync(folder, { recursive: true });
+  }
+}
+
+const { KeyValueJournal } = await importFromGuide();
+
+function place() {
+  let store = new Store();
+  return { open: () => KeyValueJournal.open(store), crash: () => void (store = new Store(store.pairs)) };
+}
+
+function counter() {
+  let count = 0;
+  return {
+    apply: (commands: readonly unknown[]) => commands.map(() => ++count),
+    snapshot: () => [Uint8Array.of(count)],
+    async restore(chunks: AsyncIterable<Uint8Array>) {
+      for await (const chunk of chunks) count = chunk[0] ?? count;
+    },
+  };
+}
+
+describe('the journal of the storage guide', () => {
+  for (const { name, run } of journalCases({ place }, { persistent: true, exclusive: false, crashes: true }))
+    it(name, run);
+
+  it('does not bring back replaced entries when a checkpoint drops their replacement', async () => {
+    const { open } = place();
+    const journal = await open();
+    await journal.append([...entries('g', 1, 5), entry('g', 2, 'new')]);
+    await journal.checkpoint('g', source('state'), { keepFrom: 3, carry: [] });
+    expect(await replayed(await open())).toEqual(['g=state']);
+  });
+
+  it('opens a log that begins above keepFrom', async () => {
+    const { open } = place();
+    const journal = await open();
+    await journal.checkpoint('g', source('old'), { keepFrom: Infinity, carry: [] });
+    await journal.append([entry('g', 50)]);
+    await journal.checkpoint('g', source('new'), { keepFrom: 3, carry: [] });
+    expect(await replayed(await open())).toEqual(['g=new', 'g50:g50']);
+  });
+
+  it('neither writes nor reads after a failed write', async () => {
+    const store = new Store();
+    await using journal = await KeyValueJournal.open(store);
+    store.isFull = true;
+    await expect(journal.append([entry('g', 1)])).rejects.toThrow('full');
+    store.isFull = false;
+    await expect(journal.append([entry('g', 2)])).rejects.toThrow('full');
+    await expect(journal.read('g', 1, 2)).rejects.toThrow('full');
+    expect(store.pairs.size).toBe(0);
+  });
+
+  it('keeps the state of a Raft node through restarts, and shrinks at its snapshots', async () => {
+    const store = new Store();
+    let count = 0;
+    for (let start = 0; start < 4; start++) {
+      await using transport = new MemoryNetwork().transport('a');
+      await using journal = await KeyValueJournal.open(store);
+      const options = { transport, journal, stateMachine: counter(), members: { a: null }, trailingEntries: 3 };
+      await using node = await RaftNode.open(options);
+      await node.ready();
+      for (let i = 0; i < 30; i++) {
+        expect(await node.propose(Uint8Array.of(1))).toBe(++count);
+        if (i === 26) await node.snapshot();
+      }
+      expect(store.pairs.size).toBeLessThan(10);
+    }
+  });
+});
