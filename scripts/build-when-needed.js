@@ -14,6 +14,7 @@ import { entries } from './entries.js';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 const settings = ['package.json', 'package-lock.json', 'tsconfig.json', 'tsconfig.build.json', 'tsup.config.ts'];
+const scripts = ['scripts/entries.js', 'scripts/declare-platform.js'];
 /** Has the process that builds now: others wait for it, and find the package built. */
 const lock = join(tmpdir(), `quorate-build-${root.replaceAll(/\W+/g, '-')}`);
 const { npm_lifecycle_event: event, npm_command: command, npm_config_local_prefix: project } = process.env;
@@ -29,7 +30,7 @@ function isBuilt() {
   // Folders count too: they show that a file is gone.
   const sources = readdirSync(`${root}/src`, { recursive: true, encoding: 'utf8' }).map((path) => `src/${path}`);
   const outputs = entries.flatMap(({ output }) => (isCodeEnough ? output : [output, output.replace(/\.js$/, '.d.ts')]));
-  const changed = Math.max(...[...settings, 'scripts/entries.js', 'src', ...sources].map(changedAt));
+  const changed = Math.max(...[...settings, ...scripts, 'src', ...sources].map(changedAt));
   return Math.min(...outputs.map(changedAt)) > changed;
 }
 

@@ -1,4 +1,3 @@
-/// <reference lib="esnext.disposable" preserve="true" />
 /**
  * What all primitives share: the Machine, Clock, Transport and Journal interfaces, errors, node ids, seeded random
  * numbers and the system clock.

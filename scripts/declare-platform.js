@@ -1,0 +1,29 @@
+/**
+ * The last step of the build. It makes the declarations of each entry name what they need of the platform, so that they
+ * compile without a special `lib` or `@types/node`.
+ */
+import { readFileSync, writeFileSync } from 'node:fs';
+import { posix } from 'node:path';
+import { entries } from './entries.js';
+
+const PLATFORM = 'dist/platform.d.ts';
+
+writeFileSync(
+  PLATFORM,
+  `/// <reference lib="esnext.disposable" />
+
+// These merge with the types of the DOM or of Node.js, and stand in for them in a project that has neither.
+interface AbortController {}
+interface AbortSignal {}
+interface Request {}
+interface RequestInit {}
+interface Response {}
+interface URL {}
+`,
+);
+
+for (const { key } of entries) {
+  const file = `dist/${key}.d.ts`;
+  const path = posix.relative(posix.dirname(file), PLATFORM);
+  writeFileSync(file, `/// <reference path="${path}" />\n${readFileSync(file, 'utf8')}`);
+}

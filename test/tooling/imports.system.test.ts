@@ -1,0 +1,55 @@
+import { resolve } from 'node:path';
+import { build } from 'esbuild';
+import ts from 'typescript';
+import { beforeAll, describe, expect, it } from 'vitest';
+import * as root from '../../src/index.js';
+import { isThorough } from '../budget.js';
+import { run } from './installed-package.js';
+import { portable } from './portable-entries.js';
+
+beforeAll(() => void run('.', process.execPath, ['scripts/build-when-needed.js']), 600_000);
+
+/** The minified size of a bundle with one name of a built file. */
+async function bytesOf(name: string, output: string): Promise<number> {
+  const stdin = { contents: `export { ${name} } from './${output}';`, resolveDir: resolve('.') };
+  const options = { bundle: true, minify: true, write: false, format: 'esm', logLevel: 'error' } as const;
+  const { outputFiles } = await build({ stdin, ...options });
+  return outputFiles[0]!.contents.length;
+}
+
+/** The names of the root that a subpath has too: one for each subpath, and all in the long run. */
+async function sharedNames(): Promise<{ name: string; output: string }[]> {
+  const found = [];
+  for (const { name: subpath, output } of portable.filter(({ name }) => name !== 'quorate')) {
+    const module = (await import(subpath)) as Record<string, unknown>;
+    const shared = Object.entries(root).filter(([name, value]) => module[name] === value);
+    found.push(...shared.slice(isThorough ? 0 : -1).map(([name]) => ({ name, output })));
+  }
+  return found;
+}
+
+it.each(await sharedNames())('$name weighs no more from the root than from $output', async ({ name, output }) => {
+  // The minifier may choose other short names.
+  expect(await bytesOf(name, 'dist/index.js')).toBeLessThan(1.01 * (await bytesOf(name, output)));
+});
+
+describe('without @types/node and skipLibCheck', () => {
+  function errorsOf(keys: readonly string[], lib: string[]): string[] {
+    const options = { strict: true, module: ts.ModuleKind.NodeNext, lib, types: [], skipDefaultLibCheck: true };
+    const files = keys.map((key) => `dist/${key}.d.ts`);
+    const errors = ts.getPreEmitDiagnostics(ts.createProgram(files, options));
+    return errors.map(
+      ({ file, messageText }) => `${file?.fileName}: ${ts.flattenDiagnosticMessageText(messageText, ' ')}`,
+    );
+  }
+  const all = portable.map(({ key }) => key);
+  const alone = isThorough ? all : ['entries/raft', 'entries/quorum', 'entries/storage/memory'];
+
+  it.each(alone)('the types of %s compile alone', (key) => {
+    expect(errorsOf([key], ['lib.es2022.d.ts'])).toEqual([]);
+  });
+
+  it.each(['lib.es2022.d.ts', 'lib.es2022.full.d.ts'])('the types of all portable entries compile with %s', (lib) => {
+    expect(errorsOf(all, [lib])).toEqual([]);
+  });
+});
