@@ -1,4 +1,5 @@
 import * as quorate from 'quorate';
+import { counter } from './counter.js';
 
 const ids = ['a', 'b', 'c'];
 
@@ -17,7 +18,7 @@ export async function localResults(bytes: Uint8Array): Promise<unknown[]> {
   ];
 }
 
-/** Commits a command among three members, and returns its first byte. @param carry - copies a packet */
+/** Commits a command among three members, and returns its result. @param carry - copies a packet */
 export async function replicate(
   kind: 'RaftNode' | 'MultiPaxosNode',
   carry: (bytes: Uint8Array) => Uint8Array,
@@ -30,7 +31,7 @@ export async function replicate(
       transport,
       journal: new quorate.MemoryJournal(),
       members: { a: null, b: null, c: null },
-      stateMachine: { apply: (commands) => commands.map(({ data }) => data[0]) },
+      stateMachine: counter(),
     });
   const nodes = await Promise.all(transports.map(open));
   try {

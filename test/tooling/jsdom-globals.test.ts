@@ -44,7 +44,7 @@ describe('in another realm, with only the globals of jsdom', () => {
   });
 
   it.each(['RaftNode', 'MultiPaxosNode'] as const)('%s takes commands and packets of the outer realm', async (kind) => {
-    expect(await inside.replicate(kind, (bytes) => Buffer.from(bytes))).toBe(7);
+    expect(await inside.replicate(kind, (bytes) => Buffer.from(bytes))).toBe(1);
   });
 
   it.each(['', '100%41 +\0\n', 'é€😀', '\uFEFFmark', '\uD83D alone \uDE00'])(

@@ -8,6 +8,7 @@ import { MemoryNetwork } from '../../../src/io/transport/memory.js';
 import { RaftNode } from '../../../src/replication/raft/node.js';
 import { entries, entry, replayed, source } from '../../../src/tools/testing/conformance/journal-bench.js';
 import { journalCases } from '../../../src/tools/testing/conformance/journal.js';
+import { counter } from '../../tooling/counter.js';
 
 type Pair = [string, Uint8Array];
 
@@ -50,17 +51,6 @@ const { KeyValueJournal } = await importFromGuide();
 function place() {
   let store = new Store();
   return { open: () => KeyValueJournal.open(store), crash: () => void (store = new Store(store.pairs)) };
-}
-
-function counter() {
-  let count = 0;
-  return {
-    apply: (commands: readonly unknown[]) => commands.map(() => ++count),
-    snapshot: () => [Uint8Array.of(count)],
-    async restore(chunks: AsyncIterable<Uint8Array>) {
-      for await (const chunk of chunks) count = chunk[0] ?? count;
-    },
-  };
 }
 
 describe('the journal of the storage guide', () => {

@@ -42,15 +42,15 @@ const MAX_BYTES = 256 * 1024 * 1024;
 const REMEDY = 'list fewer keys at once';
 
 /** The whole text of an answer. @throws QuorateError with code `too-large` */
-export async function readAnswerText({ body }: Response, maxBytes = MAX_BYTES): Promise<string> {
-  return new TextDecoder().decode(await readBody(body, maxBytes, REMEDY));
+export async function readAnswerText(response: Response, maxBytes = MAX_BYTES): Promise<string> {
+  return new TextDecoder().decode(await readBody(response.body, maxBytes, REMEDY));
 }
 
 /** The lines of an answer as they arrive, without empty ones. @throws QuorateError with code `too-large` */
-export async function* readLines({ body }: Response, most = MAX_BYTES): AsyncGenerator<string, void, undefined> {
+export async function* readLines(response: Response, most = MAX_BYTES): AsyncGenerator<string, void, undefined> {
   const decoder = new TextDecoder();
   let begun = '';
-  for await (const piece of piecesOf(body)) {
+  for await (const piece of piecesOf(response.body)) {
     const [first, ...others] = decoder.decode(piece, { stream: true }).split('\n');
     begun += first!;
     for (const next of others) {
