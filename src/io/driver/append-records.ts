@@ -1,6 +1,6 @@
 import type { Journal, JournalRecord } from '../../base/core/journal.js';
 
-/** What one call brings to a journal at most, a single larger record excepted: what a slow disk writes in a part of a second. */
+/** The size limit of one append, unless a single record is larger. A slow disk writes this in under a second. */
 const MAX_CALL_BYTES = 1024 * 1024;
 
 /**

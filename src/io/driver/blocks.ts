@@ -3,7 +3,7 @@ import { MalformedError } from '../../base/core/errors.js';
 
 const LENGTH_BYTES = 4;
 
-/** Bytes behind their length, which takes four: a part of a snapshot or checkpoint that can be told from the next one. */
+/** Prefixes a block with its length in four bytes, so that a snapshot or checkpoint can be split into blocks again. */
 export function encodeBlock(block: Uint8Array): Uint8Array {
   const bytes = new Uint8Array(LENGTH_BYTES + block.length);
   new DataView(bytes.buffer).setUint32(0, block.length);
@@ -12,10 +12,11 @@ export function encodeBlock(block: Uint8Array): Uint8Array {
 }
 
 /**
- * The blocks in chunks that may be cut anywhere. Holds no more than one of them and a chunk, and joins the pieces of a block once.
+ * Yields the blocks in a stream of chunks, whose boundaries may fall anywhere. Buffers at most one block and one chunk,
+ * and joins the pieces of a block only once.
  *
- * @param what - whose they are, for the error
- * @throws MalformedError when the last one is cut off
+ * @param what - names the data in the error message
+ * @throws MalformedError if the last block is truncated
  */
 export async function* blocksIn(chunks: AsyncIterable<Uint8Array>, what: string): AsyncGenerator<Uint8Array> {
   let pieces: Uint8Array[] = [];
@@ -35,7 +36,7 @@ export async function* blocksIn(chunks: AsyncIterable<Uint8Array>, what: string)
   if (held > 0) throw new MalformedError(`${what} is cut off`);
 }
 
-/** Where the first block ends, as far as that is known. */
+/** The end offset of the first block, or of its length prefix if that prefix is still incomplete. */
 function endOfBlock(bytes: Uint8Array): number {
   if (bytes.length < LENGTH_BYTES) return LENGTH_BYTES;
   return LENGTH_BYTES + new DataView(bytes.buffer, bytes.byteOffset).getUint32(0);

@@ -15,7 +15,7 @@ export function checkStateMachine(stateMachine: unknown): void {
   );
 }
 
-/** A program without types may leave an option out, or forget to await what opens it. */
+/** Checks that an option has these methods. A JavaScript caller may omit the option, or forget an `await`. */
 export function checkMethods(option: string, value: unknown, methods: readonly string[], allowed: string): void {
   const given = Object(value) as Readonly<Record<string, unknown>>;
   if (methods.every((method) => typeof given[method] === 'function')) return;

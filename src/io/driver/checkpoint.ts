@@ -1,7 +1,7 @@
 import { QuorateError } from '../../base/core/errors.js';
 import type { CheckpointOptions, CheckpointPiece, Journal } from '../../base/core/journal.js';
 
-/** By journal and group: resolves when all that nodes have begun there has ended. */
+/** For each journal and group, a promise that resolves when all checkpoints started so far have ended. */
 const underWay = new WeakMap<Journal, Map<string, Promise<void>>>();
 
 /** Calls `Journal.checkpoint` and records the call for {@link checkpointUnderWay}. @group Inner */
@@ -30,7 +30,7 @@ export function checkpointUnderWay(journal: Journal, group: string): Promise<voi
   return underWay.get(journal)?.get(group);
 }
 
-/** How much of a checkpoint is read from the journal at a time, in bytes, and worked on in one turn of the event loop. */
+/** How many bytes of a checkpoint are read from the journal and processed in one turn of the event loop. */
 const READ_BYTES = 64 * 1024;
 
 /** Yields the bytes of a group's current checkpoint. Throws if a newer checkpoint replaces it during the read. */

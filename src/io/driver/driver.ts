@@ -10,7 +10,7 @@ import {
 import type { NodeId } from '../../base/core/node-id.js';
 import { soon } from '../../base/waiting/index.js';
 
-/** How many messages may wait for the disk: what a machine answers in a second under heavy load. */
+/** How many messages may wait for the disk: about one second of a machine's replies under heavy load. */
 const MAX_HELD_MESSAGES = 65_536;
 
 /** What a {@link Driver} needs to run a machine. */
@@ -51,7 +51,7 @@ export class Driver<Message, Command, Output, Write, State> {
   #over = false;
   #written = 0;
   #stored = 0;
-  /** When writes last began to wait for the disk, or some of them were done. */
+  /** When the disk last completed a write, or got a new write while idle. */
   #storedAt = 0;
   #heldMessages: Outgoing<Message>[] = [];
   #droppedMessages = 0;
@@ -117,7 +117,7 @@ export class Driver<Message, Command, Output, Write, State> {
     this.#scheduled = false;
   };
 
-  /** Goes on with a turn whose outputs have let the writes go first. */
+  /** Continues a turn that paused for one microtask so that its writes could start before its outputs. */
   readonly #resume = (): void => {
     try {
       this.#release();
@@ -136,12 +136,13 @@ export class Driver<Message, Command, Output, Write, State> {
   }
 
   /**
-   * Journals and transports begin in a microtask. So outputs that come with writes wait for one as well: then disk and network work while the
-   * state machine does. Returns false when they wait.
+   * Carries out effects. Journals and transports start their work in a microtask, so outputs that come with writes are
+   * deferred by a microtask too. Disk and network then work in parallel with the state machine. Returns `false` if
+   * outputs were deferred in this way.
    */
   #carryOut(effects: Effects<Message, Output, Write>): boolean {
     if (effects.writes.length > 0) this.#store(effects.writes);
-    // By index: an iterator over lists that are sometimes the shared empty one is not optimised away.
+    // Indexed loops: the engine does not optimise an iterator away if the array is sometimes the shared empty array.
     for (let i = 0; i < effects.messages.length; i++) {
       const outgoing = effects.messages[i]!;
       if (outgoing.after <= this.#stored) this.#send(outgoing);
@@ -159,7 +160,7 @@ export class Driver<Message, Command, Output, Write, State> {
     return isDone;
   }
 
-  /** What was delivered may have closed the driver. */
+  /** Checks `#over` for each message, because an earlier effect may have closed the driver. */
   #send({ to, message }: Outgoing<Message>): void {
     if (!this.#over) this.#options.send(to, message);
   }
@@ -191,7 +192,7 @@ export class Driver<Message, Command, Output, Write, State> {
     this.input({ type: 'stored', upTo });
   }
 
-  /** Lets go what waited for the writes that are durable now. */
+  /** Sends the held messages and delivers the held outputs whose writes are now durable. */
   #release(): void {
     const waits = (effect: { readonly after: number }): boolean => effect.after > this.#stored;
     const messages = this.#heldMessages;
@@ -206,7 +207,7 @@ export class Driver<Message, Command, Output, Write, State> {
     if (this.#over) return;
     const { machine, clock } = this.#options;
     const { wakeAt } = machine;
-    if (wakeAt >= this.#timerAt) return; // the timer that runs fires early, and arms again then
+    if (wakeAt >= this.#timerAt) return; // the current timer fires first, and is then set again
     this.#cancelTimer?.();
     this.#timerAt = wakeAt;
     this.#cancelTimer = clock.after(wakeAt - clock.now(), () => {

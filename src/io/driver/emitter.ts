@@ -19,7 +19,7 @@ export interface NodeEmitter {
   setMaxListeners(count: number): this;
 }
 
-/** How a listener was added, which `listeners` does not say. */
+/** A listener with its context and `once` flag, which `listeners()` does not return. */
 interface Added {
   readonly listener: EventEmitter.ListenerFn;
   readonly context: unknown;
@@ -29,7 +29,7 @@ interface Added {
 type EventName = string | symbol;
 
 class CompleteEmitter extends EventEmitter implements NodeEmitter {
-  /** In the order of the calls. To put a listener first, all are added again. */
+  /** The listeners of each event, in calling order. Prepending removes all listeners and adds them again. */
   readonly #added = new Map<EventName, Added[]>();
 
   override on(event: EventName, listener: EventEmitter.ListenerFn, context?: unknown): this {
@@ -44,7 +44,7 @@ class CompleteEmitter extends EventEmitter implements NodeEmitter {
     return this.on(event, listener, context);
   }
 
-  /** `emit` calls this for listeners of `once`. */
+  /** `emit` also calls this method, to remove listeners that were added with `once`. */
   override removeListener(event: EventName, listener?: EventEmitter.ListenerFn, context?: unknown, once = false): this {
     const stays = (one: Added): boolean =>
       one.listener !== listener || (once && !one.once) || (Boolean(context) && one.context !== context);
@@ -92,7 +92,7 @@ class CompleteEmitter extends EventEmitter implements NodeEmitter {
     return this;
   }
 
-  /** A call of `emit` that is under way goes on with the list as it was. */
+  /** Moves the newest listener to the front. An `emit` in progress continues with the old list. */
   #putLastFirst(event: EventName): this {
     const all = this.#added.get(event)!;
     this.removeListener(event);
@@ -102,9 +102,9 @@ class CompleteEmitter extends EventEmitter implements NodeEmitter {
 }
 
 /**
- * What all nodes extend: events with typed names and arguments, on any platform, with the methods of {@link NodeEmitter}. By its type
- * it is the class of `eventemitter3`, which programs see as the one that nodes extend.
+ * The base class of all nodes: an event emitter for any platform, with typed names and arguments and the methods of
+ * {@link NodeEmitter}. Its declared type is the class of `eventemitter3`, so users see that class as the base.
  *
- * In a file of its own, since whoever imports `eventemitter3` has it in the bundle.
+ * This file is separate because any import of `eventemitter3` adds that package to the bundle.
  */
 export const Emitter = CompleteEmitter as unknown as typeof EventEmitter;

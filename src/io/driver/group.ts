@@ -28,7 +28,7 @@ export function newIdentity(member?: NodeId): string {
 }
 
 /**
- * Refuses the journal of another member: two that have one journal between them vote twice.
+ * Refuses the journal of another member. If two members used the same journal, its votes would count twice.
  *
  * @throws QuorateError with code `journal-mismatch`
  */
@@ -37,7 +37,7 @@ export function requireOwn(identity: string | null, member: NodeId): void {
   if (owner !== '' && owner !== checksumOf(member)) throw notOwn(member);
 }
 
-/** The journal is that of another member. */
+/** The error for a journal that belongs to another member. */
 export function notOwn(member: NodeId): QuorateError {
   const remedy = 'give each member a journal of its own; if this member lost its journal, replace it with a new member';
   return new QuorateError('journal-mismatch', `the journal belongs to another member, not to ${member}; ${remedy}`);
@@ -51,7 +51,7 @@ function hex(word: number): string {
   return word.toString(16).padStart(8, '0');
 }
 
-/** The room that a message needs besides its payload. */
+/** The bytes reserved in a message for everything but the payload. */
 const ENVELOPE_BYTES = 4096;
 
 /**
@@ -75,11 +75,11 @@ export function smallestMessage(channel: Channel, to: readonly NodeId[] = []): s
 }
 
 /**
- * The value of a size option: the given one, or else its default, lowered to what fits into a message.
+ * Returns the user's value of a size option, or else the default, capped to fit into one message.
  *
  * @param resolved - the checked options, with their usual defaults
- * @param most - the room in a message
- * @throws InvalidOptionError if the given value does not fit, or if a message has no room at all
+ * @param most - the largest payload of a message, in bytes
+ * @throws InvalidOptionError if the user's value does not fit, or if a message has no room for any payload
  */
 export function fittedSize<Option extends string>(
   option: Option,

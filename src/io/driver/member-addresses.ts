@@ -3,11 +3,11 @@ import type { NodeId } from '../../base/core/node-id.js';
 import type { Transport } from '../../base/core/transport.js';
 import type { Member } from './members.js';
 
-/** What is known of one transport, which several groups may share. */
+/** The state shared by all groups that use one transport. */
 interface Shared {
-  /** The groups whose members it is to reach. */
+  /** The groups that use the transport. */
   readonly groups: Set<MemberAddresses>;
-  /** The addresses that came from groups and not from the program, in the form in which the transport has them. */
+  /** The addresses set by groups rather than by the user, in the form that the transport reports. */
   readonly given: Map<NodeId, string>;
 }
 
@@ -46,8 +46,8 @@ export class MemberAddresses {
   }
 
   /**
-   * Stops dialing all other members, unless another group on the transport has them or the program set their address.
-   * Open connections stay, and removed members may still dial in, to learn of their removal.
+   * Stops dialing the members that are not in `ids`, unless another group on the transport includes them or the user
+   * set their address. Open connections stay, and removed members may still dial in, to learn of their removal.
    */
   keep(ids: readonly NodeId[]): void {
     const former = this.#members;
@@ -62,7 +62,7 @@ export class MemberAddresses {
     }
   }
 
-  /** Call it when the node stops. Its addresses stay set until another group removes the member. */
+  /** Call this when the node stops. A member's address stays set until another group removes that member. */
   close(): void {
     this.#shared.groups.delete(this);
   }
@@ -73,7 +73,7 @@ export class MemberAddresses {
   }
 }
 
-/** One for all groups of a transport whose members never change, so that nodes that come and go leave nothing behind. */
+/** A transport's groups with fixed members share one instance, so that opening and closing nodes leaks no memory. */
 const unchanging = new WeakMap<Transport, MemberAddresses>();
 
 /** Gives a transport the addresses of a fixed set of members: see {@link MemberAddresses.add}. */

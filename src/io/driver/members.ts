@@ -38,7 +38,7 @@ export function parseMembers(value: unknown): Member[] | undefined {
     const { id, address } = Object(item) as Record<string, unknown>;
     if (!isNodeId(id)) return undefined;
     if (address !== null && (typeof address !== 'string' || address.length > MAX_ADDRESS_LENGTH)) return undefined;
-    if (members.length > 0 && members.at(-1)!.id >= id) return undefined; // ascending, so each at most once
+    if (members.length > 0 && members.at(-1)!.id >= id) return undefined; // strict order rules out duplicates
     members.push({ id, address });
   }
   return members;
@@ -68,7 +68,7 @@ export function checkMembers(
   return list;
 }
 
-/** One member, with an address that the transport understands. @throws InvalidOptionError */
+/** Checks a member's id, and that the transport accepts the member's address. @throws InvalidOptionError */
 export function checkMember(option: string, member: Member, transport: Transport | null): Member {
   const { id, address } = Object(member) as Member;
   const name = `${option}.${checkNodeId(option, id)}`;
@@ -77,7 +77,7 @@ export function checkMember(option: string, member: Member, transport: Transport
     throw new InvalidOptionError(name, address, `an address of at most ${MAX_ADDRESS_LENGTH} characters, or null`);
   }
   try {
-    transport?.setAddress(transport.id, address); // only checks it
+    transport?.setAddress(transport.id, address); // with the transport's own id, this only validates the address
   } catch (error) {
     throw error instanceof InvalidOptionError ? new InvalidOptionError(name, address, error.allowed) : error;
   }

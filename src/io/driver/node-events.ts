@@ -16,15 +16,15 @@ export function tellFailure(error: unknown, emit: () => boolean, onError?: (erro
   });
 }
 
-/** What calls under way reject with when the node is over. Code `node-failed`, outcome `unknown`. */
+/** The error that rejects pending calls when the node fails. Code `node-failed`, outcome `unknown`. */
 export function nodeFailedError(error: unknown): QuorateError {
   const why = error instanceof Error ? error.message : String(error);
-  const remedy = isQuorateError(error) ? '' : '; restart this server'; // ours say themselves what to do
+  const remedy = isQuorateError(error) ? '' : '; restart this server'; // a QuorateError names its own remedy
   const message = `the node has failed: ${why}${remedy}`;
   return new QuorateError('node-failed', message, { cause: error, outcome: 'unknown' });
 }
 
-/** Whether a call in the background may fail like this in a healthy cluster: a member is away, or is being closed. */
+/** Whether this error of a background call is normal in a healthy cluster, as when a member is down or closing. */
 export function isRoutine(error: unknown): boolean {
   const { duration, kind } = meaningOf(error);
   return duration === 'temporary' || kind === 'stopped' || kind === 'outdated';

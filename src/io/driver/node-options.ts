@@ -26,9 +26,9 @@ export interface NodeOptions {
 }
 
 /**
- * Checks options, and the members that the node was given, and fills in the defaults.
+ * Checks the options, including `members`, and fills in the defaults.
  *
- * @param protocol - the group by default
+ * @param protocol - the default group name
  * @throws InvalidOptionError naming the option, the value and what is allowed
  */
 export function resolveNodeOptions(
@@ -48,7 +48,7 @@ export function resolveNodeOptions(
   };
 }
 
-/** Those of `onError` and `log` that are given and valid. Warns of the others. */
+/** Returns the options `onError` and `log`, if set. An invalid value is left out, with a warning. */
 export function checkReporting({ onError, log }: ReportOptions): ReportOptions {
   return { ...(onErrorIn({ onError }) && { onError }), ...(logIn({ log }) && { log }) };
 }

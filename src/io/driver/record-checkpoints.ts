@@ -5,10 +5,10 @@ import { encodeBlock } from './blocks.js';
 import { checkpoint } from './checkpoint.js';
 import { isRoutine } from './node-events.js';
 
-/** How much of a checkpoint is handed over at a time: little enough that messages do not wait for long. */
+/** The target size of a checkpoint chunk: small enough that encoding a chunk does not delay messages for long. */
 const CHUNK_BYTES = 64 * 1024;
 
-/** Records as the chunks of a checkpoint, each record behind its length. They are asked for while the checkpoint is written. */
+/** Packs length-prefixed records into checkpoint chunks. Reads `records` lazily, while the checkpoint is written. */
 export async function* recordChunks(records: Iterable<Uint8Array>): AsyncGenerator<Uint8Array> {
   let parts: Uint8Array[] = [];
   let bytes = 0;
@@ -24,19 +24,19 @@ export async function* recordChunks(records: Iterable<Uint8Array>): AsyncGenerat
   yield joinBytes(parts);
 }
 
-/** What {@link RecordCheckpoints} are made with. */
+/** Options of {@link RecordCheckpoints}. */
 export interface RecordCheckpointsOptions {
   readonly journal: Journal;
   readonly group: string;
-  /** After how many bytes of records there is a checkpoint; or after as many as the last one had, if that is more. */
+  /** How many appended bytes trigger a checkpoint. If the last checkpoint was larger, its size applies instead. */
   readonly everyBytes: number;
-  /** The present state, for a checkpoint. */
+  /** Encodes the current state as the chunks of a checkpoint. */
   readonly chunks: () => AsyncIterable<Uint8Array>;
-  /** Gets the error of a checkpoint that failed: the journal grows meanwhile. Default: a warning of the process. */
+  /** Reports a failed checkpoint. The journal grows until a checkpoint succeeds. Default: a process warning. */
   readonly report?: Report;
 }
 
-/** Keeps the journal of a group without a log short: replaces it by a checkpoint of the state from time to time. */
+/** Compacts the journal of a group that has no log, by periodically replacing its records with a checkpoint. */
 export class RecordCheckpoints {
   readonly #options: RecordCheckpointsOptions;
   readonly #report: Report;
@@ -49,7 +49,7 @@ export class RecordCheckpoints {
     this.#report = options.report ?? reporter({}, 'a checkpoint of the journal failed');
   }
 
-  /** Records were handed to the journal, and the state has them: begins a checkpoint when it is time for one. */
+  /** Starts a checkpoint when due. Call this after the records were applied to the state and passed to the journal. */
   appended(records: readonly JournalRecord[]): void {
     const { journal, group, everyBytes } = this.#options;
     for (const { data } of records) this.#bytesSince += data.length;
@@ -60,7 +60,7 @@ export class RecordCheckpoints {
       this.#isWriting = false;
       if (error !== undefined && !isRoutine(error)) this.#report(error);
     };
-    // One that fails leaves the journal as it is, or ends it: then the next append says so.
+    // After a failed checkpoint the journal is either unchanged or has failed too, which the next append reports.
     checkpoint(journal, group, this.#chunks(), { keepFrom: Infinity, carry: [] }).then(() => end(), end);
   }
 

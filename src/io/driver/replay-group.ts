@@ -4,8 +4,8 @@ import { isSealed } from '../../base/core/sealed.js';
 import { checkpointUnderWay } from './checkpoint.js';
 
 /**
- * Reads what a journal holds of a group: its checkpoint, if it has one, and the records behind it. Waits for a checkpoint that a
- * node which was closed had begun.
+ * Replays a group from the journal: first its checkpoint, if any, then the later records. Before reading, waits for any
+ * checkpoint that a closed node left in progress.
  */
 export async function replayGroup(
   journal: Journal,
@@ -24,7 +24,7 @@ export async function replayGroup(
   }
 }
 
-/** Protocols read what is decrypted. @throws QuorateError with code `journal-key` for the data of an encrypted record */
+/** Refuses data that is still encrypted, which no protocol can read. @throws QuorateError with code `journal-key` */
 export function refuseSealed(group: string, data: Uint8Array): void {
   if (!isSealed(data)) return;
   const remedy = 'open it with its keys: the option encryption of openMember, an EncryptedJournal, or --key-file';

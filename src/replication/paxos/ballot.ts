@@ -11,7 +11,8 @@ export interface Ballot {
 }
 
 /**
- * Positive when `a` is higher than `b`, negative when it is lower, 0 for the same ballot. `null`, for none, is lowest.
+ * Positive when `a` is higher than `b`, negative when `a` is lower, 0 for the same ballot. `null` (no ballot) is
+ * lowest.
  *
  * @group Inner
  */
@@ -34,7 +35,7 @@ export function ballotAbove(proposer: NodeId, ...others: readonly (Ballot | null
   return highest < Number.MAX_SAFE_INTEGER ? { round: highest + 1, proposer } : null;
 }
 
-/** As {@link parseBallot}, or `null` where there is no ballot. */
+/** Like {@link parseBallot}, but also accepts `null`, which means no ballot. */
 export function parseBallotOrNone(value: unknown): Ballot | null | undefined {
   return value === null ? null : parseBallot(value);
 }

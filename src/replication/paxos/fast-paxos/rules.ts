@@ -7,8 +7,8 @@ import { accept, type Acceptor, type Proposal } from '../single-decree/acceptor.
 import type { Promises } from '../single-decree/proposer.js';
 
 /**
- * Phase 2 (b) where values come from proposers at once: an acceptor accepts the first one in the fast round, and no other
- * there ("Fast Paxos", section 2.2). Other ballots are as in plain Paxos.
+ * Phase 2 (b) of Fast Paxos, where proposers send values directly to the acceptors. In the fast round an acceptor
+ * accepts only the first value that it receives ("Fast Paxos", section 2.2). Other ballots work as in classic Paxos.
  */
 export function acceptFast(acceptor: Acceptor, proposal: Proposal): Acceptor | null {
   const { accepted } = acceptor;
@@ -17,12 +17,12 @@ export function acceptFast(acceptor: Acceptor, proposal: Proposal): Acceptor | n
 }
 
 /**
- * The value that a coordinator must propose after a quorum Q has promised ("Fast Paxos", section 2.2, figure 1). Of the
- * highest ballot in which any of them accepted it is the only value; or, if there are several, the one for which observation
- * O4 holds: it may have been chosen, since there is a fast quorum all of whose members that are in Q accepted it. Quorums
- * are so large that this holds for one value at most.
+ * The value that a coordinator must propose after a quorum Q has promised ("Fast Paxos", section 2.2, figure 1). Only
+ * the highest ballot in which a member of Q has voted counts. If all votes in that ballot are for one value, that value
+ * is kept. Otherwise the value that satisfies observation O4 is kept: there is a fast quorum whose members in Q all
+ * voted for the value, so it may be chosen. The quorum sizes ensure that at most one value satisfies O4.
  *
- * @returns that value; `null` when any may be proposed
+ * @returns that value; `null` if any value may be proposed
  */
 export function fastValueToKeep(promises: Promises, members: readonly NodeId[], fast: QuorumSystem): Uint8Array | null {
   const votes = highestVotes(promises);
@@ -37,7 +37,7 @@ export function fastValueToKeep(promises: Promises, members: readonly NodeId[], 
   return votes.find(([, value]) => mayBeChosen(value))?.[1] ?? null;
 }
 
-/** Who accepted what in the highest ballot in which any of them did. */
+/** The votes, as acceptor and value, of the highest ballot that the promises report. */
 function highestVotes(promises: Promises): readonly [NodeId, Uint8Array][] {
   const votes = Object.entries(promises).filter((vote): vote is [NodeId, Proposal] => vote[1] !== null);
   const isHighest = ([, { ballot }]: [NodeId, Proposal]): boolean =>

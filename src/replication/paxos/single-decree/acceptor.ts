@@ -20,10 +20,10 @@ export interface Acceptor {
 }
 
 /**
- * Phase 1 (b): a prepare request that is not below any to which it has already responded is answered "with a promise not
- * to accept any more proposals numbered less" than it, and with the highest-numbered proposal that it has accepted.
+ * Phase 1 (b): unless the acceptor has promised a higher ballot, it answers a prepare request "with a promise not to
+ * accept any more proposals numbered less" than this ballot, and with its highest-numbered accepted proposal.
  *
- * @returns the acceptor after its promise; `null` when it refuses
+ * @returns the acceptor's new state; `null` if the acceptor refuses
  */
 export function promise(acceptor: Acceptor, ballot: Ballot): Acceptor | null {
   if (compareBallots(ballot, acceptor.promised) < 0) return null;
@@ -31,10 +31,11 @@ export function promise(acceptor: Acceptor, ballot: Ballot): Acceptor | null {
 }
 
 /**
- * Phase 2 (b): it accepts a proposal "unless it has already responded to a prepare request having a number greater". It
- * need not have promised this very ballot. Accepting promises the ballot too: what it accepts next is not below.
+ * Phase 2 (b): an acceptor accepts a proposal "unless it has already responded to a prepare request having a number
+ * greater". The acceptor need not have promised this ballot before. Accepting also promises the ballot, so that no
+ * lower ballot is accepted later.
  *
- * @returns the acceptor after it has accepted; `null` when it refuses
+ * @returns the acceptor's new state; `null` if the acceptor refuses
  */
 export function accept(acceptor: Acceptor, proposal: Proposal): Acceptor | null {
   if (compareBallots(proposal.ballot, acceptor.promised) < 0) return null;

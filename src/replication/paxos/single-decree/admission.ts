@@ -4,32 +4,35 @@ import { othersOf, output, sendDurably, write, type Paxos } from './context.js';
 import type { Inquiry, InquiryReply } from './messages.js';
 
 /*
- * A node votes and proposes only once every other member knows it by the journal that it has. So whoever voted before comes back
- * with another journal in vain as long as a single other member still has its own, whatever the quorums are. Whoever is denied
- * still learns: when a value is chosen there is nothing left to vote about.
+ * A node votes and proposes only after every other member has recorded the identity of its journal. So a node that has
+ * voted and then restarts with a new journal is denied, whatever the quorums are, as long as one other member still has
+ * that record. A denied node remains a learner, because learning the chosen value needs no vote.
  */
 
-/** Asks all others what is chosen, and introduces this node; again after a while, until a value is known. */
+/**
+ * Asks all other members for the chosen value, and sends them this node's journal identity. Repeats every `inquiryMs`
+ * until the value is known.
+ */
 export function inquire(paxos: Paxos): void {
   const { state, options, now } = paxos;
   state.timers.inquiry = now + options.inquiryMs;
   for (const other of othersOf(options)) inquireOf(paxos, other);
 }
 
-/** Asks one that came into reach. */
+/** Sends an inquiry to one member, unless the chosen value is already known. */
 export function inquireOf(paxos: Paxos, other: NodeId): void {
   const { identity, chosen } = paxos.state;
   if (identity !== null && chosen === null) sendDurably(paxos, other, { type: 'inquiry', identity });
 }
 
-/** Keeps whose journal that is, the first time, and answers what is kept, once that is durable. */
+/** Records the sender's journal identity at first contact. Replies with the recorded identity once that is durable. */
 export function answerInquiry(paxos: Paxos, from: NodeId, { identity }: Inquiry): void {
   const note = (): void => write(paxos, { type: 'introduced', member: from, identity });
   const known = knownJournal(paxos.state, from, identity, note);
   sendDurably(paxos, from, { type: 'inquiryReply', identity, known });
 }
 
-/** Another member says by which journal it knows this node. */
+/** Handles the reply to an inquiry. This node is denied if the sender has recorded a different journal for it. */
 export function noteIntroduction(paxos: Paxos, from: NodeId, reply: InquiryReply): void {
   const { state } = paxos;
   if (noteAnswer(state, from, reply) !== false) return;
@@ -39,12 +42,12 @@ export function noteIntroduction(paxos: Paxos, from: NodeId, reply: InquiryReply
   output(paxos, { type: 'denied', by: from });
 }
 
-/** Whether every other member knows this node by its journal. */
+/** Whether every other member has confirmed this node's journal identity. */
 export function isIntroduced({ state, options }: Paxos): boolean {
   return state.identity !== null && othersOf(options).every((other) => state.introductions[other] === true);
 }
 
-/** Lets this node vote and propose, or not. */
+/** Sets whether this node may vote and propose, and writes any change to the journal. */
 export function setAdmitted(paxos: Paxos, admitted: boolean): void {
   const { state } = paxos;
   if (state.admitted === admitted) return;

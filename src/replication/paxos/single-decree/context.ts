@@ -13,15 +13,15 @@ import type { PaxosState } from './state.js';
 export interface PaxosRules {
   /** Phase 2 (b). */
   readonly accept: (acceptor: Acceptor, proposal: Proposal) => Acceptor | null;
-  /** Phase 2 (a): the value that must be proposed after these promises; `null` when any may be. */
+  /** Phase 2 (a): the value that must be proposed after these promises; `null` if any value may be proposed. */
   readonly valueToKeep: (promises: Promises) => Uint8Array | null;
-  /** Who must accept in a ballot. */
+  /** The phase 2 quorums of a ballot. */
   readonly acceptors: (ballot: Ballot | null) => QuorumSystem;
   /** Whether a proposer may begin in the fast round. */
   readonly hasFastRound: boolean;
 }
 
-/** What a machine has at hand when it takes a step. */
+/** The context of a step: the machine's options, rules, state and pending effects. */
 export interface Paxos extends EffectsInTheMaking<PaxosMessage, PaxosOutput, PaxosRecord> {
   readonly options: ResolvedPaxosOptions;
   readonly rules: PaxosRules;
@@ -30,15 +30,15 @@ export interface Paxos extends EffectsInTheMaking<PaxosMessage, PaxosOutput, Pax
   now: number;
 }
 
-/** Makes a record durable. */
+/** Queues a record to be written to the journal. */
 export function write(paxos: Paxos, record: PaxosRecord): void {
   paxos.writes = addEffect(paxos.writes, record);
   paxos.state.writeCount++;
 }
 
 /**
- * Sends a message that may leave once all that was written up to now is durable. What a node tells itself waits just so:
- * its own promise counts no earlier than that of another.
+ * Sends a message once all earlier writes are durable. Messages from a node to itself wait too: its own promise, like
+ * any other, must be durable before it counts.
  */
 export function sendDurably(paxos: Paxos, to: NodeId, message: PaxosMessage): void {
   const after = paxos.state.writeCount;
@@ -46,7 +46,7 @@ export function sendDurably(paxos: Paxos, to: NodeId, message: PaxosMessage): vo
   else paxos.messages = addEffect(paxos.messages, { to, message, after });
 }
 
-/** Sends a message that speaks of nothing that is not durable yet to all other nodes. */
+/** Sends a message to all other members at once. The message must not depend on a pending write. */
 export function tellOthers(paxos: Paxos, message: PaxosMessage): void {
   for (const to of othersOf(paxos.options)) paxos.messages = addEffect(paxos.messages, { to, message, after: 0 });
 }
@@ -56,7 +56,7 @@ export function othersOf({ id, members }: ResolvedPaxosOptions): NodeId[] {
   return members.filter((member) => member !== id);
 }
 
-/** Tells the host something that does not depend on the disk. */
+/** Emits an output to the host without waiting for pending writes. */
 export function output(paxos: Paxos, told: PaxosOutput): void {
   paxos.outputs = addEffect(paxos.outputs, { output: told, after: 0 });
 }

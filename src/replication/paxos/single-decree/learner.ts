@@ -6,14 +6,14 @@ import { compareBallots, type Ballot } from '../ballot.js';
 /** For each acceptor, the highest ballot in which it is known to have accepted a value. @group Machine */
 export type Acceptances = Record<NodeId, Ballot | null>;
 
-/** An acceptor says that it has accepted in a ballot. Late word of a lower one changes nothing. */
+/** Records that an acceptor has accepted a ballot's proposal. A late reply for a lower ballot is ignored. */
 export function noteAccepted(acceptances: Acceptances, acceptor: NodeId, ballot: Ballot | null): void {
   if (compareBallots(ballot, acceptances[acceptor] ?? null) >= 0) acceptances[acceptor] = ballot;
 }
 
 /**
- * Whether the proposal of a ballot is chosen: a quorum has accepted it ("Paxos Made Simple", sections 2.2 and 2.3). Each
- * ballot counts for itself: acceptances in several ballots, even of one value, do not add up.
+ * Whether the proposal of a ballot is chosen, that is, accepted by a quorum ("Paxos Made Simple", sections 2.2 and
+ * 2.3). Each ballot is counted separately: votes in different ballots do not add up, even for the same value.
  */
 export function isChosen(acceptances: Acceptances, ballot: Ballot | null, phase2: QuorumSystem): boolean {
   const acceptors = Object.keys(acceptances);

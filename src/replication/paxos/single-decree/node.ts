@@ -58,7 +58,7 @@ export interface PaxosNodeOptions extends NodeOptions, ReportOptions, Omit<Paxos
 const KEYS = `transport journal clock group onError log members newCluster callTimeoutMs maxPendingCalls quorums
   attemptMs inquiryMs seed`;
 
-/** {@link PaxosNodeOptions}, checked and complete. */
+/** {@link PaxosNodeOptions} after validation, with the defaults filled in. */
 interface ResolvedNodeOptions extends Required<NodeOptions>, ReportOptions {
   readonly members: readonly Member[];
   readonly paxos: ResolvedPaxosOptions;
@@ -68,7 +68,7 @@ interface ResolvedNodeOptions extends Required<NodeOptions>, ReportOptions {
   readonly maxPendingCalls: number;
 }
 
-/** @throws InvalidOptionError, and DisjointQuorumsError when quorums of the two phases do not meet */
+/** @throws InvalidOptionError, or DisjointQuorumsError if the quorums of the two phases do not intersect */
 function resolveNodeOptions(options: PaxosNodeOptions): ResolvedNodeOptions {
   checkOptionKeys('PaxosNode.open', options, KEYS);
   const node = resolveCommon(options, 'paxos');
@@ -123,9 +123,9 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
   readonly #state: PaxosState;
   readonly #driver: ChannelDriver<PaxosMessage, PaxosCommand, PaxosOutput, PaxosRecord, PaxosState>;
   readonly #proposals: OpenCalls<number, OpenCall<Uint8Array>>;
-  /** Callers that wait for the value and propose none. */
+  /** Calls that wait for the chosen value without proposing a value. */
   readonly #learners = new Set<OpenCall<Uint8Array>>();
-  /** A copy, which callers may change without a harm. */
+  /** A copy of the chosen value, so that callers cannot modify the machine's state. */
   #chosen: Uint8Array | null;
   #lastCall = 0;
   #deniedBy: NodeId | null = null;
@@ -257,7 +257,7 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
     this.#driver.close();
   }
 
-  /** Closes it: for `await using`. */
+  /** Closes the node, for `await using`. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
   }
@@ -275,7 +275,7 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
 
   #deliver(output: PaxosOutput): void {
     if (output.type === 'denied') return this.#denied(output.by);
-    if (this.#chosen !== null) return; // a proposal came when the value was known
+    if (this.#chosen !== null) return; // the machine repeats the output for each late proposal
     const value = copyBytes(output.value);
     this.#chosen = value;
     for (const call of [...this.#proposals.takeAll(), ...this.#learners]) call.resolve(value);

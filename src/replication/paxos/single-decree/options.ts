@@ -33,13 +33,13 @@ export interface PaxosOptions {
   readonly seed?: number;
 }
 
-/** {@link PaxosOptions}, checked and complete. */
+/** {@link PaxosOptions} after validation, with the defaults filled in. */
 export type ResolvedPaxosOptions = Required<PaxosOptions>;
 
-/** The most members that a decree may have. */
+/** The maximum number of members. */
 const MAX_MEMBERS = 64;
 
-/** @throws InvalidOptionError, and DisjointQuorumsError when quorums of the two phases do not meet */
+/** @throws InvalidOptionError, or DisjointQuorumsError if the quorums of the two phases do not intersect */
 export function resolveOptions(options: PaxosOptions): ResolvedPaxosOptions {
   const { members, attemptMs = 100, inquiryMs = 1000, seed = 0 } = options;
   const id = checkNodeId('id', options.id);

@@ -13,7 +13,7 @@ export function parsePaxosMessage(value: unknown): PaxosMessage | undefined {
   return parseWith(value, parseBallot);
 }
 
-/** As {@link parsePaxosMessage}, with the ballots that `ballot` knows wherever values are accepted. */
+/** Like {@link parsePaxosMessage}, but `ballot` parses the ballots that may be `null` in Fast Paxos. */
 export function parseWith(value: unknown, ballot: Parse<Ballot | null>): PaxosMessage | undefined {
   const proposal = { ballot, value: bytes };
   return parseKind<PaxosMessage>(value, {

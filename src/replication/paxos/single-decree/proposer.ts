@@ -18,10 +18,10 @@ export interface Attempt {
 export type Promises = Record<NodeId, Proposal | null>;
 
 /**
- * Phase 2 (a): a proposer may propose "the value of the highest-numbered proposal among the responses", for it may have
- * been chosen.
+ * Phase 2 (a): the proposer must propose "the value of the highest-numbered proposal among the responses", because that
+ * value may already be chosen.
  *
- * @returns that value; `null` when the responses report none, so that it may propose "any value"
+ * @returns that value; `null` if the responses report no proposal, so that "any value" may be proposed
  */
 export function valueToKeep(promises: Promises): Uint8Array | null {
   let highest: Proposal | null = null;

@@ -15,15 +15,15 @@ const KINDS: Kinds<PaxosRecord> = {
   introduced: { member: nodeId, identity },
 };
 
-/** The bytes of a record, as it goes into the journal of a group. */
+/** Encodes a record for the journal of a group. */
 export function encodeRecord(group: string, record: PaxosRecord): JournalRecord {
   return { group, index: 0, data: codec.encode(record) };
 }
 
 /**
- * The record of bytes from a journal. A value aliases them.
+ * Decodes a journal record. The decoded value shares memory with `data`.
  *
- * @throws MalformedError when they are no record of a decree
+ * @throws MalformedError if the data is not a record of single-decree Paxos
  */
 export function decodeRecord({ group, data }: JournalRecord): PaxosRecord {
   const record = parseKind(codec.decode(data), KINDS);

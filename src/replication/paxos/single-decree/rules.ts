@@ -9,10 +9,10 @@ import { othersOf, output, sendDurably, tellOthers, write, type Paxos } from './
 import { isChosen, noteAccepted } from './learner.js';
 import type { Accept, Accepted, PaxosMessage, Prepare, PromiseReply, Refused } from './messages.js';
 
-/** How often the time for an attempt doubles. */
+/** The maximum number of times that the timeout of an attempt doubles. */
 const MAX_DOUBLINGS = 6;
 
-/** A message of a member arrived. */
+/** Handles a message from a member. */
 export function receive(paxos: Paxos, from: NodeId, message: PaxosMessage): void {
   if (message.type === 'chosen') return learn(paxos, message.value);
   if (paxos.state.chosen !== null) return tellChosen(paxos, from, message);
@@ -34,21 +34,21 @@ export function receive(paxos: Paxos, from: NodeId, message: PaxosMessage): void
   }
 }
 
-/** Every question has the same answer once a value is known to be chosen. */
+/** Once the chosen value is known, answers every request with that value. */
 function tellChosen(paxos: Paxos, to: NodeId, { type }: PaxosMessage): void {
   const { chosen } = paxos.state;
   const asks = type === 'prepare' || type === 'accept' || type === 'inquiry';
   if (asks) sendDurably(paxos, to, { type: 'chosen', value: chosen! });
 }
 
-/** The host asks that a value be chosen. Of several values that it asks for, the first counts. */
+/** Handles a proposal from the host. If the host proposes several values, only the first is used. */
 export function propose(paxos: Paxos, value: Uint8Array): void {
   const { state } = paxos;
   if (state.chosen !== null) return output(paxos, { type: 'chosen', value: state.chosen });
   state.wanted ??= value;
 }
 
-/** What is due: at the end of each step. */
+/** Runs at the end of each step: delivers this node's messages to itself, and starts a due inquiry or attempt. */
 export function proceed(paxos: Paxos): void {
   const { state, options, now } = paxos;
   while (state.toSelf.length > 0 && state.toSelf[0]!.after <= state.storedCount) {
@@ -68,9 +68,9 @@ export function proceed(paxos: Paxos): void {
 }
 
 /**
- * An acceptor has accepted a value and does not hear what came of it: its proposer may be gone, and the value be chosen
- * without anybody knowing. To find out, "it can have a proposer issue a proposal" (section 2.3). One that has just started
- * asks first.
+ * Proposes the value that this acceptor accepted, if no decision has arrived in time. The original proposer may have
+ * crashed, and the value may be chosen although no node knows that. To find out, a learner "can have a proposer issue a
+ * proposal" (section 2.3). A node that has just started sends an inquiry first.
  */
 function finishWhatWasBegun({ state }: Paxos): void {
   const { acceptor, timers } = state;
@@ -78,12 +78,12 @@ function finishWhatWasBegun({ state }: Paxos): void {
 }
 
 /**
- * Phase 1 (a): chooses a ballot above all that it knows of, and asks all acceptors for a promise. The first to promise is
- * this node itself, and nobody hears of the ballot before that is durable: so no later run of it uses the ballot again.
+ * Phase 1 (a): picks a ballot above all known ballots, and sends a prepare request to all acceptors. This node promises
+ * first, and the requests wait until that promise is durable, so the node never reuses a ballot after a restart.
  */
 function attempt(paxos: Paxos): void {
   const { state, options, rules, now } = paxos;
-  const diskHangs = state.toSelf.length > 0; // then it gets no more to write
+  const diskHangs = state.toSelf.length > 0; // add no writes while the disk is stalled
   if (!diskHangs) state.attempts++;
   state.timers.attempt = now + longestAttempt(paxos);
   if (diskHangs) return;
@@ -96,7 +96,10 @@ function attempt(paxos: Paxos): void {
   for (const other of othersOf(options)) sendDurably(paxos, other, { type: 'prepare', ballot });
 }
 
-/** The fast round needs no phase 1. Its vote for itself is durable first, so that it proposes one value there, ever. */
+/**
+ * Starts the fast round, which needs no phase 1. The requests wait until this node's own vote is durable, so the node
+ * never proposes a second value in the fast round.
+ */
 function attemptFast(paxos: Paxos): void {
   const { state, options } = paxos;
   const value = state.wanted!;
@@ -120,7 +123,10 @@ function answerPrepare(paxos: Paxos, from: NodeId, { ballot }: Prepare): void {
   sendDurably(paxos, from, { type: 'promise', ballot, accepted: promised.accepted });
 }
 
-/** Phase 2 (a): when a quorum has promised this very ballot, proposes the value that may have been chosen, or its own. */
+/**
+ * Phase 2 (a): once a quorum has promised the current ballot, proposes the value that may already be chosen, or else
+ * this node's own value.
+ */
 function countPromise(paxos: Paxos, from: NodeId, promised: PromiseReply): void {
   const { state, options, rules } = paxos;
   const { attempt } = state;
@@ -144,11 +150,14 @@ function answerAccept(paxos: Paxos, from: NodeId, { ballot, value }: Accept): vo
   const isNew = before === null || compareBallots(ballot, before.ballot) > 0;
   if (isNew) write(paxos, { type: 'accepted', ballot, value });
   state.acceptor = accepted;
-  state.timers.inquiry = now + options.inquiryMs; // its proposer is at work
+  state.timers.inquiry = now + options.inquiryMs; // a proposer is active, so do not compete yet
   sendDurably(paxos, from, { type: 'accepted', ballot });
 }
 
-/** The proposer is the distinguished learner of its ballots (section 2.3): it counts, and tells the others. */
+/**
+ * Counts a vote, and announces the value once it is chosen. The proposer is the distinguished learner of its own
+ * ballots (section 2.3).
+ */
 function countAccepted(paxos: Paxos, from: NodeId, { ballot }: Accepted): void {
   const { state, rules } = paxos;
   const { attempt, acceptances } = state;
@@ -164,8 +173,8 @@ function refuse(paxos: Paxos, to: NodeId, ballot: Refused['ballot']): void {
 }
 
 /**
- * Another proposer has outbid this one. The next attempt comes after a random part of the time that this one has, and this
- * one may still succeed meanwhile, if other acceptors are a quorum.
+ * Handles a refusal: another proposer has preempted this ballot. The next attempt starts after a random fraction of the
+ * current timeout. Until then the current attempt can still succeed, if the other acceptors form a quorum.
  */
 function backOff(paxos: Paxos, { ballot, promised }: Refused): void {
   const { state, now } = paxos;
@@ -175,7 +184,7 @@ function backOff(paxos: Paxos, { ballot, promised }: Refused): void {
   timers.attempt = Math.min(timers.attempt, now + nextRandom(state.random) * longestAttempt(paxos));
 }
 
-/** A value is chosen: nothing is left to do but to tell whoever asks. */
+/** Records the chosen value. From now on the node only answers requests with that value. */
 function learn(paxos: Paxos, value: Uint8Array): void {
   const { state } = paxos;
   if (state.chosen !== null) return;

@@ -51,7 +51,7 @@ export function initialPaxosState({ id, seed = 0 }: Pick<PaxosOptions, 'id' | 's
     storedCount: 0,
     toSelf: [],
     timers: { attempt: Infinity, inquiry: -Infinity },
-    random: seedRandom(seed, streamOf(id)), // else two that outbid each other would go on for ever
+    random: seedRandom(seed, streamOf(id)), // differs per node, or two proposers could duel forever
   };
 }
 

@@ -110,7 +110,7 @@ export const paxosMutants: readonly Mutant[] = [
     name: 'Paxos proposes what it accepted though its proposer has just been heard',
     suite: machine,
     file: 'replication/paxos/single-decree/rules.ts',
-    find: '  state.timers.inquiry = now + options.inquiryMs; // its proposer is at work\n',
+    find: '  state.timers.inquiry = now + options.inquiryMs; // a proposer is active, so do not compete yet\n',
     replace: '',
   },
   {
