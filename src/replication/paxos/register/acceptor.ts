@@ -6,12 +6,12 @@ import { fail } from './round.js';
 import { observe, promisedFor } from './state.js';
 import { getOwn, sizeOf } from './value.js';
 
-/** Tells what was accepted, and promises nothing. */
+/** Reports the accepted value without making a promise. */
 export function handleRead(registers: Context, from: NodeId, { key, ballot }: OfRegister): void {
   report(registers, from, key, ballot);
 }
 
-/** Phase 1: promises the ballot, unless a higher one was promised, and tells what was accepted. */
+/** Phase 1: promises the ballot, unless a higher ballot was promised, and reports the accepted value. */
 export function handlePrepare(registers: Context, from: NodeId, { key, ballot }: OfRegister): void {
   const { state } = registers;
   observe(state, ballot);
@@ -23,7 +23,7 @@ export function handlePrepare(registers: Context, from: NodeId, { key, ballot }:
     if (isBehind(registers)) return;
     write(registers, { type: 'promised', key, ballot });
   }
-  report(registers, from, key, ballot); // also when asked again: the answer may have been lost
+  report(registers, from, key, ballot); // also for a repeated request: the first reply may have been lost
 }
 
 /** Phase 2: accepts the value, unless a higher ballot was promised. */
@@ -46,18 +46,18 @@ function report(registers: Context, to: NodeId, key: string, ballot: Ballot): vo
   send(registers, to, 'report', { key, ballot, accepted, value, applied });
 }
 
-/** Says what was promised, so that the proposer can go above it. */
+/** Refuses a request. The reply carries the promised ballot, so that the proposer can pick a higher ballot. */
 function refuse(registers: Context, to: NodeId, key: string, ballot: Ballot): void {
   send(registers, to, 'refused', { key, ballot, promised: promisedFor(registers.state, key)! });
 }
 
-/** There is no room for a register here, and there will be none on the other nodes, so its round need not go on. */
+/** Fails the round of a new register that does not fit on this node. The other nodes are assumed to be full too. */
 function giveUpFor(registers: Context, key: string): void {
   const round = getOwn(registers.state.rounds, key);
   if (round !== undefined) fail(registers, key, round, 'full');
 }
 
-/** Whether there is room for a register: it is there already, or there are not too many. */
+/** Whether the register already exists, or can be created within `maxRegisters`. */
 function hasRoom({ state, options }: Context, key: string): boolean {
   return state.registerCount < options.maxRegisters || getOwn(state.registers, key) !== undefined;
 }

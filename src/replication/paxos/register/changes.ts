@@ -9,15 +9,15 @@ import { copyOf, getOwn, sizeOf } from './value.js';
 
 /** An operation on a register, requested by the host or by the node itself. @group Machine */
 export interface Change {
-  /** The id that the host gave it; 0 if no caller is waiting. */
+  /** The id that the host gave the operation; 0 if no caller is waiting. */
   id: number;
-  /** `spread` changes nothing, but has what there is accepted by all. */
+  /** `spread` proposes the current value unchanged, so that all members accept it. */
   readonly kind: 'change' | 'read' | 'delete' | 'spread';
   /** The name of the change function; empty for other kinds. */
   readonly name: string;
   readonly argument: unknown;
   readonly once: Once | null;
-  /** When it is given up. */
+  /** The time at which the operation times out. */
   readonly deadline: number;
 }
 
@@ -41,7 +41,7 @@ export interface Attempt extends Changed {
   readonly round: number;
 }
 
-/** Makes changes one after the other, beginning with what was found. Those that fail leave it as it is. */
+/** Applies a batch of changes in order, starting from `found`. A failed change leaves the value unchanged. */
 export function applyChanges(registers: Context, found: Accepted, batch: readonly Change[]): Changed {
   const { options } = registers;
   const limit = smallestLimit(registers);
@@ -58,7 +58,7 @@ export function applyChanges(registers: Context, found: Accepted, batch: readonl
   return { value, applied, results };
 }
 
-/** A value that a member does not take could not be agreed on, nor could any behind it. */
+/** Fails a change whose value exceeds a member's message limit. Such a value could block all later changes. */
 function fitting(result: Result, before: unknown, maxBytes: number): Result {
   if (result.value === before || maxBytes === Infinity || sizeOf(result.value) <= maxBytes) return result;
   return { value: before, failure: 'too-large', cause: `${maxBytes}` };

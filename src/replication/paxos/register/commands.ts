@@ -34,7 +34,7 @@ export type RegisterCommand =
     }
   /** Read the value of a register. */
   | { readonly type: 'read'; readonly id: number; readonly key: string }
-  /** Delete a register: its value is `null` then, and it is forgotten once all nodes know. */
+  /** Delete a register. Its value becomes `null`, and it is forgotten once all nodes have accepted the deletion. */
   | { readonly type: 'delete'; readonly id: number; readonly key: string };
 
 /**

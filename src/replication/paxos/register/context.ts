@@ -9,7 +9,7 @@ import type { ResolvedRegisterOptions } from './options.js';
 import { replayRegister, type RegisterRecord, type RegisterState, type UnstoredTurn } from './state.js';
 import { sizeOf } from './value.js';
 
-/** Items of one kind for one node, which leave together. */
+/** Items of one type for one receiver, sent as one message. */
 interface Bundle {
   readonly to: NodeId;
   readonly type: ItemType;
@@ -17,43 +17,43 @@ interface Bundle {
   bytes: number;
 }
 
-/** An item that this node sends itself. */
+/** An item that this node sends to itself. */
 export interface OwnItem {
   readonly type: ItemType;
   readonly item: RegisterItems[ItemType];
 }
 
-/** What the inputs since the last take have led to. */
+/** The effects and pending work of the inputs since the last `take`. */
 export interface Turn {
   writes: RegisterRecord[];
   outputs: Decision<RegisterOutput>[];
   messages: Outgoing<RegisterMessage>[];
-  /** The last one for a node and of a kind is the one that is being filled. */
+  /** A new item goes into the last bundle with the same receiver and type. */
   bundles: Bundle[];
-  /** Questions to this node's own acceptor. */
+  /** Requests to this node's own acceptor. */
   ownQuestions: OwnItem[];
   /** The keys of registers whose next round may begin. */
   ready: string[];
-  /** What was written. */
+  /** This turn's entry in `state.unstored`; `null` until the turn calls `write`. */
   unstored: UnstoredTurn | null;
 }
 
-/** What the rules of a {@link RegisterMachine} work on. */
+/** The context that is passed to every rule of a {@link RegisterMachine}. */
 export interface Context {
   readonly options: ResolvedRegisterOptions;
   readonly state: RegisterState;
   turn: Turn;
   now: number;
-  /** While another member is told all registers. */
+  /** The sorted keys, cached while this node sends its registers to a recovering member. */
   order: KeyOrder | null;
 }
 
-/** A turn in which nothing has happened. */
+/** Returns an empty turn. */
 export function newTurn(): Turn {
   return { writes: [], outputs: [], messages: [], bundles: [], ownQuestions: [], ready: [], unstored: null };
 }
 
-/** Writes a record, and does what it says. */
+/** Applies a record to the state, and queues the record for the journal. */
 export function write(registers: Context, record: RegisterRecord): void {
   const { state, turn } = registers;
   replayRegister(state, record);
@@ -72,7 +72,7 @@ function keepOrder(registers: Context, order: KeyOrder, key: string): void {
   else order.add(key);
 }
 
-/** Writes are durable up to this one. */
+/** Records that all writes up to number `upTo` are durable. */
 export function noteStored({ state }: Context, upTo: number): void {
   state.stored = upTo;
   while (state.unstored.length > 0 && state.unstored[0]!.write <= upTo) state.storedBytes = state.unstored.shift()!.end;
@@ -83,47 +83,47 @@ function writtenBytes({ storedBytes, unstored }: RegisterState): number {
 }
 
 /**
- * Whether too much waits for the disk to take more. The others go on without this node, and nothing else bounds what they
- * send it; what it does not take counts as lost, and is asked again.
+ * Whether the pending writes have reached `maxUnstoredBytes`. A quorum can proceed without this node, so nothing else
+ * limits its backlog. Messages that the node ignores for this reason count as lost, and are retried.
  */
 export function isBehind({ state, options }: Context): boolean {
   return writtenBytes(state) - state.storedBytes >= options.maxUnstoredBytes;
 }
 
-/** There is a register without a value: after a while it is to be forgotten, if it is still there. */
+/** Schedules garbage collection of the registers without a value, unless it is already scheduled. */
 export function collectLater({ state, options, now }: Context): void {
   if (state.timers.collect < Infinity) return;
   state.timers.collect = now + options.collectEveryMs * (1 + nextRandom(state.random));
 }
 
-/** Tells the host something. */
+/** Emits an output to the host without waiting for pending writes. */
 export function output({ turn }: Context, message: RegisterOutput): void {
   turn.outputs.push({ output: message, after: 0 });
 }
 
 const ANSWERS: Readonly<Partial<Record<ItemType, true>>> = { report: true, accepted: true, refused: true };
 
-/** Whether items of that kind are answers: to a ballot of whoever gets them. Else they are about one of the sender. */
+/** Whether items of this type are replies. A reply carries the receiver's ballot, and a request the sender's. */
 export function isAnswer(type: ItemType): boolean {
   return ANSWERS[type] === true;
 }
 
-/** What an item takes in a message, or a record in a journal, besides what was accepted. */
+/** The estimated size of a message item or journal record, excluding `value` and `applied`. */
 const ITEM_BYTES = 512;
 
-/** About what an item takes in a message, or a record in a journal. */
+/** The estimated size of a message item or journal record, in bytes. */
 export function bytesOf(item: RegisterItems[ItemType] | RegisterRecord): number {
   return ITEM_BYTES + ('value' in item ? sizeOf(item.value) + sizeOf(item.applied) : 0);
 }
 
-/** What a message to any member may carry. */
+/** The smallest message size limit among the members; `Infinity` if no limit is known. */
 export function smallestLimit({ state }: Context): number {
   return Math.min(...Object.values(state.limits ?? {}));
 }
 
 /**
- * Sends an item, together with all others of its kind that this turn has for that node. What an acceptor answers leaves once
- * all is durable that was written so far, also where the proposer is on the same node.
+ * Sends an item, batched with this turn's other items of the same type and receiver. An acceptor's reply waits until
+ * all earlier writes are durable, even if the proposer is on the same node.
  */
 export function send<Type extends ItemType>(
   { options, state, turn }: Context,
@@ -149,7 +149,10 @@ export function send<Type extends ItemType>(
   bundle.bytes += bytes;
 }
 
-/** All messages of the turn. Questions wait until their ballots are reserved, answers until what they say is durable. */
+/**
+ * Returns all messages of the turn. Requests wait until the reservation of their ballots is durable. Replies wait until
+ * all writes so far are durable.
+ */
 export function takeMessages({ state, turn }: Context): Outgoing<RegisterMessage>[] {
   const messages = turn.messages;
   for (const { to, type, items } of turn.bundles) {
@@ -163,8 +166,8 @@ export function takeMessages({ state, turn }: Context): Outgoing<RegisterMessage
 const RESERVED_ROUNDS = 1_000_000;
 
 /**
- * A ballot of this node that is above all it has used or seen, also before it was restarted; `null` when there is none. Its
- * messages wait until it is durable that such a ballot may have been used.
+ * Returns a ballot above all ballots that this node has seen in this run or has ever used; `null` if no ballot is left.
+ * Requests with this ballot wait until its reservation is durable, so that a restart cannot reuse the ballot.
  */
 export function newBallot({ options, state, turn }: Context): Ballot | null {
   const ballot = ballotAbove(options.id, state.highest);

@@ -6,16 +6,19 @@ import { submit, type FastPath } from './round.js';
 import { getOwn } from './value.js';
 
 /*
- * A deleted register has the value null, and is forgotten (section 3.1) only when every member has accepted that: else one
- * that still has an older value could bring it back together with others that have forgotten. Nor while a member does not know
- * whether a change of its own came before the deletion: it would make the change once more. What a register had promised stays
- * behind as the floor for all registers that are not there, so that messages which were long under way find it closed.
+ * A deleted register stays as a tombstone, with the value null. The tombstone is garbage-collected (section 3.1) only
+ * after every member has accepted it. Otherwise a member with an older value could form a quorum with members that have
+ * removed the register, and bring that value back. The tombstone also stays while any member is unsure whether its own
+ * change took effect before the deletion, because that member would apply the change twice.
+ *
+ * The promise of a removed register is merged into `floor`, the promise for all absent registers, so that delayed
+ * requests with lower ballots are still refused.
  */
 
-/** How many deleted registers are spread in one go. */
+/** The maximum number of tombstones that one sweep proposes again. */
 const MAX_SPREAD = 1000;
 
-/** Lets all members forget a register, once each of them has accepted that it is deleted. */
+/** Asks all members to remove a tombstone, once every member has accepted it and no member still needs it. */
 export function collectWhenAllKnow(registers: Context, key: string, fastPath: FastPath): void {
   const { found, votes, mustStay } = fastPath;
   const { state, options } = registers;
@@ -24,7 +27,7 @@ export function collectWhenAllKnow(registers: Context, key: string, fastPath: Fa
   for (const member of options.members) send(registers, member, 'collect', { key, ballot: found.accepted! });
 }
 
-/** Forgets a register that was deleted under this ballot, unless something newer is known of it. */
+/** Removes the tombstone that was accepted in this ballot, unless a later proposal has replaced it. */
 export function handleCollect(registers: Context, _from: NodeId, { key, ballot }: OfRegister): void {
   const register = getOwn(registers.state.registers, key);
   if (register?.value === null && compareBallots(register.accepted, ballot) === 0) forget(registers, key);
@@ -33,12 +36,12 @@ export function handleCollect(registers: Context, _from: NodeId, { key, ballot }
 function forget(registers: Context, key: string): void {
   const { accepted, promised } = registers.state.registers[key]!;
   write(registers, { type: 'collected', key, accepted, floor: promised });
-  delete registers.state.fastPaths[key]; // its promises count no more
+  delete registers.state.fastPaths[key]; // the promises of the fast path are no longer valid
 }
 
 /**
- * Looks for registers without a value. Those of which nothing was ever accepted here are forgotten; deletions that are still
- * there did not reach everybody, and are accepted anew by all.
+ * Garbage-collects registers without a value. A register that holds only a promise is removed at once. A remaining
+ * tombstone may not have reached every member, so it is proposed again.
  */
 export function sweep(registers: Context): void {
   const { state, options, now } = registers;

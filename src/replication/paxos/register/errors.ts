@@ -21,15 +21,15 @@ export class ChangeRejectedError extends QuorateError {
   }
 }
 
-/** What a node is called for. */
+/** The operations that a caller can request. */
 export type CallType = 'change' | 'read' | 'delete';
 
 const CALLS: Readonly<Record<CallType, string>> = { change: 'the change', read: 'the read', delete: 'the deletion' };
 
 /**
- * The error for a call that came to nothing, or of which nobody knows what came.
+ * The error for a call that failed, or whose outcome is unknown.
  *
- * @param limits - what members take in a message, as far as that is known
+ * @param limits - the known message size limits of the members, in bytes
  */
 export function callError(
   type: CallType,

@@ -10,20 +10,20 @@ import { parseRecord } from './parse.js';
 import { initialRegisterState, recordsOf, replayRegister, type RegisterRecord, type RegisterState } from './state.js';
 
 /*
- * A record is a MessagePack value. A checkpoint has the records that lead to the state as it is then, each behind its length
- * in four bytes.
+ * A record is a MessagePack value. A checkpoint is a sequence of records that rebuild the state, each prefixed with its
+ * length in four bytes.
  */
 const codec = messagePackCodec();
 
-/** The bytes of records, as they go into the journal of a group. */
+/** Encodes records for the journal of a group. */
 export function encodeRecords(group: string, records: readonly RegisterRecord[]): JournalRecord[] {
   return records.map((record) => ({ group, index: 0, data: codec.encode(record) }));
 }
 
 /**
- * The record of bytes from a journal.
+ * Decodes a journal record.
  *
- * @throws MalformedError when they are none
+ * @throws MalformedError if the data is not a register record
  */
 export function decodeRecord(data: Uint8Array): RegisterRecord {
   const record = parseRecord(codec.decode(data));
@@ -32,10 +32,10 @@ export function decodeRecord(data: Uint8Array): RegisterRecord {
 }
 
 /**
- * Brings the state back that a group of a journal holds.
+ * Rebuilds the state from a group of the journal.
  *
- * @throws MalformedError when it holds what registers did not write
- * @throws QuorateError with code `journal-mismatch` when another member wrote the journal
+ * @throws MalformedError if the group holds data that a `RegisterNode` did not write
+ * @throws QuorateError with code `journal-mismatch` if another member wrote the journal
  */
 export async function recoverRegisters(
   journal: Journal,
@@ -53,8 +53,8 @@ export async function recoverRegisters(
 }
 
 /**
- * A checkpoint of a state, which may change meanwhile: what it says of a register is as old as the call, or newer. Records
- * that are appended during the checkpoint are kept behind it, and change nothing that is newer than they are.
+ * Yields a fuzzy checkpoint: the state may change meanwhile, so each register is captured at the time of the call or
+ * later. The journal keeps the records appended during the checkpoint. Replaying them never overwrites newer state.
  */
 export function checkpointOf(state: RegisterState): AsyncGenerator<Uint8Array> {
   return recordChunks(encodedRecords(state));

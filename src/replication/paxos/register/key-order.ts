@@ -1,6 +1,6 @@
 /**
- * The keys of all registers in order, so that they can be told in parts without sorting them for each. Made when it is first
- * needed, and kept up to date while it is.
+ * The sorted keys of all registers, so that recovery can send the registers in pages without sorting for each page.
+ * Built on first use, and kept up to date while in use.
  */
 export class KeyOrder {
   readonly #keys: string[];
@@ -11,19 +11,19 @@ export class KeyOrder {
     this.#usedAt = now;
   }
 
-  /** The keys behind one. Of some the register may be gone. */
+  /** Yields the keys that sort after `after`. May include keys of registers that have been removed. */
   *behind(after: string, now: number): Generator<string> {
     this.#usedAt = now;
     for (let place = this.#placeBehind(after); place < this.#keys.length; place++) yield this.#keys[place]!;
   }
 
-  /** There is a register of that key. */
+  /** Inserts a key, unless it is already present. */
   add(key: string): void {
     const place = this.#placeBehind(key);
     if (this.#keys[place - 1] !== key) this.#keys.splice(place, 0, key);
   }
 
-  /** Whether nobody has asked for so long. */
+  /** Whether the keys were last read more than `ms` milliseconds ago. */
   isUnused(ms: number, now: number): boolean {
     return now - this.#usedAt > ms;
   }

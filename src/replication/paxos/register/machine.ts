@@ -11,7 +11,7 @@ const RULES: TurnRules<Context, RegisterMessage, RegisterCommand> = {
   receive,
   runCommand,
   stored: noteStored,
-  peerChanged: () => {}, // questions are repeated anyway
+  peerChanged: () => {}, // a timer resends unanswered requests anyway
   wake,
 };
 

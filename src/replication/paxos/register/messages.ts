@@ -18,7 +18,7 @@ export interface Accepted {
   readonly applied: Readonly<Record<string, number>>;
 }
 
-/** What an acceptor says that has accepted nothing. */
+/** The report of an acceptor that has accepted nothing. */
 export const NOTHING_ACCEPTED: Accepted = { accepted: null, value: null, applied: {} };
 
 /** A request or an answer about one register. An answer carries the ballot of its request. @group Machine */
@@ -35,16 +35,16 @@ export interface Proposal extends OfRegister, Omit<Accepted, 'accepted'> {
   readonly next: Ballot | null;
 }
 
-/** Yes: the value is accepted. @group Machine */
+/** Phase 2: an acceptor confirms that it has accepted the value. @group Machine */
 export interface Acceptance extends OfRegister {
   /**
-   * Whether this node has proposed other changes to the register and does not know yet what became of them. `applied` will
-   * tell, so the register must not be forgotten.
+   * Whether the sender has proposed its own changes to the register and does not know their outcome yet. The sender
+   * needs `applied` to find out, so the register must not be garbage-collected.
    */
   readonly undecided: boolean;
 }
 
-/** What an acceptor has accepted; after `prepare` also its promise. @group Machine */
+/** Reports an acceptor's accepted value. As the reply to `prepare`, it is also a promise. @group Machine */
 export interface Report extends OfRegister, Accepted {}
 
 /** An acceptor refuses a request, because it has promised a higher ballot. @group Machine */

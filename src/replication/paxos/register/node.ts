@@ -63,7 +63,7 @@ const KEYS = `transport journal clock group onError log members changes callTime
   checkpointEveryBytes quorums repeatMs backoffMs backOffMs collectEveryMs maxRegisters maxValueBytes maxClients
   maxPendingChanges maxMessageBytes maxUnstoredBytes seed`;
 
-/** {@link RegisterNodeOptions}, checked and complete. */
+/** {@link RegisterNodeOptions} after validation, with the defaults filled in. */
 interface ResolvedRegisterNodeOptions extends Required<NodeOptions>, ReportOptions {
   readonly registers: ResolvedRegisterOptions;
   readonly channel: Channel;
@@ -102,7 +102,7 @@ function resolveRegisterNodeOptions(options: RegisterNodeOptions): ResolvedRegis
   return { ...node, ...checkReporting(options), registers, channel, checkpointEveryBytes };
 }
 
-/** What the last change of a client or a member takes in a message. */
+/** The bytes reserved in a message for each entry of `applied`: the last change of a client or member. */
 const APPLIED_BYTES = 160;
 
 type OpenRegisterCall = OpenCall<unknown> & { readonly type: CallType };
@@ -162,7 +162,7 @@ export class RegisterNode<Changes extends ChangeFunctions = ChangeFunctions>
   readonly #options: ResolvedRegisterNodeOptions;
   readonly #state: RegisterState;
   readonly #driver: ChannelDriver<RegisterMessage, RegisterCommand, RegisterOutput, RegisterRecord, RegisterState>;
-  /** The machine answers each in time. */
+  /** The pending calls, by command id. */
   readonly #calls: OpenCalls<number, OpenRegisterCall>;
   #lastCall = 0;
   #stopping = false;
@@ -188,7 +188,7 @@ export class RegisterNode<Changes extends ChangeFunctions = ChangeFunctions>
     this.#options = options;
     this.#state = state;
     const { journal, group, registers, checkpointEveryBytes } = options;
-    this.#calls = new OpenCalls(options.clock, 'the call', Infinity); // the machine answers each in time
+    this.#calls = new OpenCalls(options.clock, 'the call', Infinity); // the machine enforces the timeouts
     const checkpoints = new RecordCheckpoints({
       journal,
       group,
@@ -214,7 +214,7 @@ export class RegisterNode<Changes extends ChangeFunctions = ChangeFunctions>
     this.#tellLimits();
   }
 
-  /** Members may take smaller messages than this node. What one takes is known while it is connected. */
+  /** Gives the machine the message size limit of each connected member, which may be lower than this node's limit. */
   #tellLimits(): void {
     const { channel, registers } = this.#options;
     for (const member of registers.members) {
@@ -308,7 +308,7 @@ export class RegisterNode<Changes extends ChangeFunctions = ChangeFunctions>
     this.#driver.close();
   }
 
-  /** Closes it: for `await using`. */
+  /** Closes the node, for `await using`. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
   }
@@ -355,5 +355,5 @@ function checkOnce(once: Once | undefined): Once | null {
 }
 
 /** Further methods inherited from `Emitter`. */
-// eslint-disable-next-line @typescript-eslint/no-unused-vars -- as the class that it belongs to
+// eslint-disable-next-line @typescript-eslint/no-unused-vars -- must match the type parameter of the class
 export interface RegisterNode<Changes extends ChangeFunctions = ChangeFunctions> extends NodeEmitter {}

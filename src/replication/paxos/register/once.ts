@@ -5,10 +5,10 @@ import { getOwn } from './value.js';
 
 type Applied = Accepted['applied'];
 
-/** What stands before the names of clients, so that none is taken for a proposer: a node id has no space. */
+/** The prefix of client names in `applied`. Node ids have no spaces, so a client cannot collide with a proposer. */
 export const CLIENT = 'client ';
 
-/** What came of a change that a client asks for again; `null` for a new one. */
+/** The result for a change that the client has already made; `null` if the change is new. */
 export function earlierResult(value: unknown, applied: Applied, { client, sequence }: Once): Result | null {
   const last = getOwn(applied, CLIENT + client) ?? 0;
   if (Math.abs(last) < sequence) return null;
@@ -18,8 +18,8 @@ export function earlierResult(value: unknown, applied: Applied, { client, sequen
 }
 
 /**
- * Notes a client's change behind those of all others, with a minus where it failed: an earlier question that is still under
- * way must not succeed after that. Beyond the limit, the client that was quiet for longest is forgotten.
+ * Records a client's sequence number as the newest entry. The number is negated if the change failed, so that a delayed
+ * duplicate cannot succeed later. At `maxClients`, the least recently active client is evicted.
  */
 export function remember(applied: Applied, { client, sequence }: Once, failed: boolean, maxClients: number): Applied {
   const others = Object.entries(applied).filter(([name]) => name !== CLIENT + client);

@@ -83,7 +83,7 @@ export interface RegisterOptions {
   readonly seed?: number;
 }
 
-/** {@link RegisterOptions} with nothing left open. */
+/** {@link RegisterOptions} after validation, with the defaults filled in. */
 export type ResolvedRegisterOptions = Required<Omit<RegisterOptions, 'backOffMs'>>;
 
 /** The most members that a set of registers may have. */
@@ -92,11 +92,11 @@ const MAX_MEMBERS = 64;
 /** The longest time that may be set: a day. */
 export const MAX_MS = 86_400_000;
 
-/** @throws InvalidOptionError, and DisjointQuorumsError when quorums of the two phases do not meet */
+/** @throws InvalidOptionError, or DisjointQuorumsError if the quorums of the two phases do not intersect */
 export function resolveRegisterOptions(options: RegisterOptions): ResolvedRegisterOptions {
   const { members, changes } = checkOptions('options', options, 'an object with an id, members and changes');
   const id = checkNodeId('id', options.id);
-  const all = majority(members); // which checks them
+  const all = majority(members); // also validates the members
   if (!members.includes(id) || members.length > MAX_MEMBERS) {
     throw new InvalidOptionError('members', members.join(), `a list of at most ${MAX_MEMBERS} ids that includes ${id}`);
   }

@@ -31,7 +31,7 @@ export function isRegisterKey(value: unknown): value is string {
 }
 
 const key: Parse<string> = (given) => (isRegisterKey(given) ? given : undefined);
-/** A key behind which to go on, or the beginning. */
+/** Parses a paging cursor: the key after which to continue, or an empty string for the first page. */
 const place: Parse<string> = (given) => (given === '' ? given : key(given));
 const value: Parse<unknown> = (given) => (sizeOf(given) < Infinity ? given : undefined);
 
@@ -43,7 +43,8 @@ function applied(given: unknown): Accepted['applied'] | undefined {
   return entries.length <= MAX_APPLIED && entries.every(fits) ? Object.fromEntries(entries) : undefined;
 }
 
-// Without `...`: bundlers keep an object that is spread together, with all that it names, for those who use no registers too.
+// No spread syntax here: bundlers cannot tree-shake an object that uses it, so programs without registers would include
+// these objects and their parsers.
 const QUESTION: Fields<OfRegister> = { key, ballot: parseBallot };
 const PROPOSAL: Fields<RegisterItems['accept']> = { key, ballot: parseBallot, value, applied, next: parseBallotOrNone };
 const REPORT: Fields<RegisterItems['report']> = {
@@ -99,7 +100,7 @@ export function parseRegisterMessage(given: unknown): RegisterMessage | undefine
   return parseKind(given, MESSAGES);
 }
 
-/** The record that a value from a journal is; `undefined` when it is none. */
+/** Parses a decoded journal value. Returns `undefined` if it is not a valid record. */
 export function parseRecord(given: unknown): RegisterRecord | undefined {
   return parseKind(given, RECORDS);
 }

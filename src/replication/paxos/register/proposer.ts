@@ -9,7 +9,7 @@ import { fail, finish, retryTimer, type FastPath, type Question, type Round } fr
 import { promisedFor } from './state.js';
 import { getOwn } from './value.js';
 
-/** Begins the next round of a register, unless one is under way. */
+/** Starts the next round of a register, unless a round is in progress. */
 export function begin(registers: Context, key: string): void {
   const { state } = registers;
   const round = getOwn(state.rounds, key);
@@ -25,13 +25,13 @@ export function begin(registers: Context, key: string): void {
   propose(registers, key, round, { key, ballot: fastPath.ballot! });
 }
 
-/** Whether phase 1 is done: a quorum has promised, and this node has not promised another proposer since. */
+/** Whether phase 1 can be skipped: a quorum has promised the ballot, and this node has made no later promise. */
 function isUsable({ state, options }: Context, key: string, { ballot, votes }: FastPath): boolean {
   if (ballot === null || compareBallots(promisedFor(state, key), ballot) !== 0) return false;
   return tally(options.quorums.phase1, votes) === 'won';
 }
 
-/** Phase 1: asks for promises, and for what was accepted. */
+/** Phase 1: asks all acceptors for a promise and for their accepted value. */
 export function prepare(registers: Context, key: string, round: Round): void {
   askForAccepted(registers, key, round, 'prepare');
 }
@@ -44,7 +44,7 @@ function askForAccepted(registers: Context, key: string, round: Round, type: 're
   ask(registers, round, { type, item: { key, ballot } });
 }
 
-/** Asks all members. */
+/** Sends a new request to all members, and resets the votes. */
 function ask(registers: Context, round: Round, question: Question): void {
   round.question = question;
   round.votes = {};
@@ -55,13 +55,13 @@ function ask(registers: Context, round: Round, question: Question): void {
   for (const member of registers.options.members) send(registers, member, question.type, question.item, bytes);
 }
 
-/** The round in which a question was asked, unless it is over: answers count for the ballot that they were given to. */
+/** The round whose current request has this reply's ballot, if any. A reply counts only for its own ballot. */
 export function roundOf({ state }: Context, { key, ballot }: OfRegister): Round | undefined {
   const round = getOwn(state.rounds, key);
   return compareBallots(round?.question?.item.ballot ?? null, ballot) === 0 ? round : undefined;
 }
 
-/** A member tells what it has accepted, in answer to a read or with its promise. */
+/** Handles an acceptor's report of its accepted value: the reply to a read or prepare request. */
 export function handleReport(registers: Context, from: NodeId, report: Report): void {
   const { key, accepted, value, applied } = report;
   const round = roundOf(registers, report);
@@ -81,18 +81,18 @@ export function handleReport(registers: Context, from: NodeId, report: Report): 
 }
 
 /**
- * Whether what was found is chosen, so that no later read can miss it: all have it who can accept together. Or there is
- * nothing where anything that was chosen would have been found.
+ * Whether the value found is chosen, so that no later read can miss it: a phase 2 quorum has reported the value. Also
+ * true if no value was found, because a phase 1 quorum would have reported any chosen value.
  */
 function isChosen({ options }: Context, { found, holders }: Round): boolean {
   return found.accepted === null || tally(options.quorums.phase2, holders) === 'won';
 }
 
-/** Phase 2: changes what was accepted last, and has that accepted. */
+/** Phase 2: applies the batch to the value with the highest ballot, and proposes the result. */
 function propose(registers: Context, key: string, round: Round, { ballot }: OfRegister): void {
   const { options } = registers;
   const { found, attempts, batch } = round;
-  // An earlier proposal was refused or lost, and has yet become a part of the value: it must not be applied once more.
+  // An earlier attempt that seemed refused or lost may have taken effect. If so, do not apply the batch twice.
   const earlier = attempts.find((attempt) => attempt.round === found.applied[options.id]);
   const changed = earlier ?? applyChanges(registers, found, batch);
   const { results } = changed;
@@ -109,14 +109,19 @@ function propose(registers: Context, key: string, round: Round, { ballot }: OfRe
 }
 
 /**
- * Whether a value must be accepted anew though it does not change and is chosen: when all are to have it; and when an earlier
- * proposal, which is not part of it, could still be found by others if nothing were accepted above it.
+ * Whether phase 2 is needed although the value is chosen and unchanged. There are two cases:
+ * - a `spread` needs every member to accept the value;
+ * - an earlier attempt is not part of the value, and another proposer could still adopt that attempt unless a higher
+ *   ballot is accepted.
  */
 function mustBeAccepted({ batch, attempts }: Round, isPart: boolean): boolean {
   return batch.some(({ kind }) => kind === 'spread') || (attempts.length > 0 && !isPart);
 }
 
-/** A member has accepted: with a quorum of them the value is chosen. Later ones still promise the next ballot. */
+/**
+ * Counts a phase 2 vote. The value is chosen once a quorum has voted. Later votes still count as promises of the next
+ * ballot.
+ */
 export function handleAccepted(registers: Context, from: NodeId, acceptance: Acceptance): void {
   const { key, ballot, undecided } = acceptance;
   const { state, options } = registers;

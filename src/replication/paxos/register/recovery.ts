@@ -8,33 +8,35 @@ import { observe } from './state.js';
 import { getOwn, sizeOf } from './value.js';
 
 /*
- * A node without its journal has forgotten what it promised and accepted, and votes of it may still count. Before it takes
- * part, every other member must close all ballots so far, and then tell what it has accepted. Whatever was chosen with a
- * vote of the lost journal was accepted by one of the others too, so it is among that; and nothing more can be chosen with
- * such a vote, since it belongs to a ballot that is closed. A new cluster begins in the same way, with nothing to tell.
+ * A node that lost its journal has forgotten its promises and votes, but proposers may still count them. Before the
+ * node takes part again, every other member must fence off all earlier ballots, and then send its accepted values. Any
+ * value chosen with a forgotten vote was also accepted by another member, so the node receives that value. No further
+ * value can be chosen with a forgotten vote, because the vote's ballot is fenced off. A new cluster starts in the same
+ * way, with no values to send.
  *
- * All others must answer, since each may have used a ballot that nobody but the lost journal had promised. One that lost its
- * own journal as well cannot tell which it had used. But those on which a quorum had agreed are known to somebody else by
- * the time at which it is heard of the loss: so from then on all are asked again.
+ * Every other member must reply, because each may have used a ballot whose only promise was in the lost journal. A
+ * member that has also lost its journal cannot report the ballots that it used. But by the time this node learns of
+ * that loss, any such ballot that reached a quorum is known to some other member. So the node then restarts recovery
+ * and asks all members again.
  */
 
-/** What is asked of the others before a node takes part. @group Machine */
+/** The progress of recovery, in which a node fetches the others' registers before it takes part. @group Machine */
 export interface Recovery {
   /** The others accept nothing below this ballot. */
   readonly ballot: Ballot;
   /** The members that have not sent all their registers yet, each with the key after which to continue. */
   readonly waiting: Record<NodeId, string>;
-  /** Who else did not take part when this was begun. */
+  /** The other members that were known not to be admitted when this recovery attempt started. */
   readonly blank: readonly NodeId[];
 }
 
 /**
- * How many rounds are left out above those that the others have seen. This node may have used some of them before it lost its
- * journal, in messages that are still under way; and far fewer than so many can be.
+ * How many rounds recovery skips above the highest known ballot. Before losing its journal, this node may have used
+ * higher rounds in messages that are still in flight. Far fewer rounds than this can be in flight.
  */
 const SKIPPED_ROUNDS = 1_000_000;
 
-/** Asks all others from the beginning. */
+/** Starts or restarts recovery: picks a new ballot, and asks all other members for their first page of registers. */
 export function recover(registers: Context): void {
   const { state, options } = registers;
   observe(state, { round: (state.highest?.round ?? 0) + SKIPPED_ROUNDS, proposer: options.id });
@@ -47,7 +49,7 @@ export function recover(registers: Context): void {
   else askOn(registers);
 }
 
-/** Asks those who have not told everything, and again after a while. */
+/** Requests the next page from each member that has not sent all its registers, and sets the timer to ask again. */
 export function askOn(registers: Context): void {
   const { state } = registers;
   for (const member of Object.keys(state.recovery!.waiting)) askOne(registers, member);
@@ -63,13 +65,13 @@ function askOne({ state, turn }: Context, to: NodeId): void {
   turn.messages.push({ to, message: { type: 'recover', ballot, after: waiting[to]! }, after: state.reservedWrite });
 }
 
-/** Closes all ballots below that one, and tells what was accepted, one part after the other. */
+/** Fences off all ballots below the request's ballot, and replies with one page of accepted values. */
 export function handleRecover(registers: Context, from: NodeId, { ballot, after }: Recover): void {
   const { state, turn } = registers;
   const { admitted, highest } = state;
   const isClosed = after !== '' || compareBallots(state.floor, ballot) === 0;
   const isHighest = compareBallots(ballot, highest) > 0;
-  // One that does not take part has used no ballot but to ask the same.
+  // A node that is not admitted never refuses: it has used ballots only for its own recovery.
   const refusedBy = isClosed || isHighest || !admitted ? null : highest;
   if (refusedBy === null && !isClosed) write(registers, { type: 'fence', ballot });
   observe(state, ballot);
@@ -78,7 +80,7 @@ export function handleRecover(registers: Context, from: NodeId, { ballot, after 
   turn.messages.push({ to: from, message, after: state.writeCount });
 }
 
-/** As many registers behind a key as fit into a message. */
+/** The page that starts after the key `after`: as many registers as fit into one message. */
 function partBehind(registers: Context, to: NodeId, after: string): Pick<Registers, 'registers' | 'next'> {
   const { state, options, now } = registers;
   const order = (registers.order ??= new KeyOrder(Object.keys(state.registers), now));
@@ -96,7 +98,7 @@ function partBehind(registers: Context, to: NodeId, after: string): Pick<Registe
   return { registers: part, next: null };
 }
 
-/** Takes over what another member had accepted; takes part once all have told everything. */
+/** Stores a page of another member's accepted values. Admits this node once all members have sent all pages. */
 export function handleRegisters(registers: Context, from: NodeId, message: Registers): void {
   const { state, options } = registers;
   const { recovery } = state;
@@ -108,9 +110,9 @@ export function handleRegisters(registers: Context, from: NodeId, message: Regis
     state.recovery = { ...recovery, blank: [...recovery.blank, from] };
     return recover(registers);
   }
-  // The others have no more together. One that tells of more, without end, shall not fill this node.
+  // All members together cannot hold more registers. The limit stops a faulty member from filling this node.
   if (state.registerCount + message.registers.length > options.members.length * options.maxRegisters) return;
-  if (isBehind(registers)) return; // it is asked for again
+  if (isBehind(registers)) return; // the timer requests this page again
   for (const { key, accepted, value, applied } of message.registers) {
     write(registers, { type: 'accepted', key, accepted, value, applied, next: null });
   }
@@ -122,7 +124,7 @@ export function handleRegisters(registers: Context, from: NodeId, message: Regis
   if (Object.keys(recovery.waiting).length === 0) admit(registers, recovery.ballot);
 }
 
-/** Takes part, bound to promise nothing below the ballot, and begins what was asked meanwhile. */
+/** Admits this node: fences off all lower ballots, and starts the operations that were queued during recovery. */
 function admit(registers: Context, ballot: Ballot): void {
   const { state, turn } = registers;
   write(registers, { type: 'fence', ballot });

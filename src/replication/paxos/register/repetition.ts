@@ -8,13 +8,13 @@ import { prepare, roundOf } from './proposer.js';
 import { endRound, giveUp, isProposed, RETRY, retryTimer, type Round } from './round.js';
 import { observe } from './state.js';
 
-/** After how many refusals the time to wait grows no more. */
+/** The maximum number of times that the back-off doubles. */
 const MAX_DOUBLINGS = 6;
 
 /**
- * A member has promised a higher ballot to another proposer. Unless a quorum agrees all the same, the round begins anew above
- * it, with phase 1, since the other may have changed the value; after a random time, so that two proposers do not refuse each
- * other for ever.
+ * Handles a refusal: an acceptor has promised a higher ballot to another proposer. Unless a quorum still agrees, the
+ * round restarts above that ballot. It restarts with phase 1, because the other proposer may have changed the value. A
+ * random back-off keeps two proposers from preempting each other forever.
  */
 export function handleRefused(registers: Context, _from: NodeId, refusal: Refusal): void {
   const { state, options, now } = registers;
@@ -22,14 +22,15 @@ export function handleRefused(registers: Context, _from: NodeId, refusal: Refusa
   observe(state, refusal.promised);
   const timer = retryTimer(refusal.key);
   if (round === undefined || state.timers[timer] !== undefined) return;
-  if (refusal.promised.proposer === options.id) return; // an old question came late, when a newer one had been answered
+  // No competing proposer: a newer request of this node overtook the refused request.
+  if (refusal.promised.proposer === options.id) return;
   const backOff = { backoffMs: options.backoffMs, maxBackoffMs: doubled(options.backoffMs, MAX_DOUBLINGS) };
   const pauseMs = backOffMs(backOff, ++round.refusals, () => nextRandom(state.random));
-  // In whole milliseconds, so that many that were refused together go on together.
+  // Round up to whole milliseconds, so that rounds that were refused together are retried in batches.
   state.timers[timer] = Math.ceil(now + pauseMs);
 }
 
-/** Goes on with refused rounds whose time has come. */
+/** Restarts the refused rounds whose back-off has ended. */
 export function retry(registers: Context): void {
   const { state, now } = registers;
   for (const [name, at] of Object.entries(state.timers)) {
@@ -40,7 +41,7 @@ export function retry(registers: Context): void {
   }
 }
 
-/** Repeats questions to those who have not answered for long, and gives up what has waited too long. */
+/** Resends requests that have been unanswered for a full `repeatMs`, and times out overdue changes. */
 export function repeat(registers: Context): void {
   const { state, options, now } = registers;
   state.timers.repeat = Infinity;
@@ -60,8 +61,8 @@ function repeatQuestion(registers: Context, { question, votes }: Round): void {
 }
 
 /**
- * Gives up changes whose deadline has come; returns whether the whole round is over. Those that were not proposed are taken
- * out, so that they never take effect; the others stay with their batch, which may have been accepted as a whole.
+ * Times out the overdue changes, and returns whether the whole round has ended. Changes that were never proposed are
+ * removed, so that they cannot take effect. Proposed changes stay in their batch, which may have been accepted whole.
  */
 function expire(registers: Context, key: string, round: Round): boolean {
   const { now } = registers;
@@ -74,7 +75,7 @@ function expire(registers: Context, key: string, round: Round): boolean {
   keep(registers, round, 'queue', (change) => !isLate(change));
   if (!wasProposed) keep(registers, round, 'batch', (change) => !isLate(change));
   if (!round.batch.every(isLate)) return false;
-  endRound(registers, key, round); // also when it had not begun: then it is forgotten if nothing waits
+  endRound(registers, key, round); // also for a round that never started, which is removed if its queue is empty
   return true;
 }
 

@@ -5,57 +5,57 @@ import { output, type Context } from './context.js';
 import { NOTHING_ACCEPTED, type Accepted, type RegisterItems } from './messages.js';
 import { getOwn } from './value.js';
 
-/** What a proposer asks all members, and repeats to those that do not answer. @group Machine */
+/** A request that a proposer sends to all members, and resends to members that do not reply. @group Machine */
 export type Question = {
   readonly [Type in 'read' | 'prepare' | 'accept']: { readonly type: Type; readonly item: RegisterItems[Type] };
 }['read' | 'prepare' | 'accept'];
 
 /** The proposer's state for a register with pending operations. @group Machine */
 export interface Round {
-  /** What waits for the next round. */
+  /** The changes that wait for the next round. */
   queue: Change[];
-  /** What this round is for. It stays together until it is decided; empty between two rounds. */
+  /** The changes of this round. They stay together until they are decided. Empty between rounds. */
   batch: Change[];
   /**
-   * What came of the batch under each ballot under which it was proposed. Any of these proposals may have been accepted by
-   * somebody, and taken on by another proposer.
+   * The results of the batch, for each ballot in which it was proposed. An acceptor may have accepted any of these
+   * proposals, and another proposer may have adopted it.
    */
   attempts: readonly Attempt[];
-  /** What to tell if the present proposal is accepted. */
+  /** The results to report if the current proposal is chosen. */
   results: readonly Result[];
-  /** `null` while nothing is asked: before the first question, and after a refusal until it is time to try again. */
+  /** The current request; `null` until the round starts. */
   question: Question | null;
-  /** Who has answered the question. */
+  /** The members that have granted the current request. */
   votes: Record<NodeId, boolean>;
-  /** Of what was reported in answer to the question, what was accepted under the highest ballot ... */
+  /** The value with the highest ballot among the acceptors' reports. */
   found: Accepted;
-  /** ... and who reported it. */
+  /** The members that reported `found`. */
   holders: Record<NodeId, boolean>;
-  /** Whether somebody who accepted needs to know what was applied: see `undecided` of what it answers. */
+  /** Whether an acceptor replied with `undecided`, so that the register must not be garbage-collected yet. */
   mustStay: boolean;
-  /** How often it began anew after refusals. */
+  /** How many times this round has backed off after a refusal. */
   refusals: number;
-  /** Whether the question was asked before the last time when questions were repeated. */
+  /** Whether the request was sent before the last tick of the `repeat` timer. If so, the next tick resends it. */
   isOld: boolean;
 }
 
 /**
- * What a proposer knows of a register after its last phase 2, so that it can go on without phase 1 (section 2.2.1).
+ * A proposer's cached result of its last phase 2 for a register. The next change can then skip phase 1 (section 2.2.1).
  *
  * @group Machine
  */
 export interface FastPath {
-  /** What was promised together with the acceptance; `null` for a register that was deleted. */
+  /** The next ballot, which the acceptors promised with their votes; `null` if the register was deleted. */
   readonly ballot: Ballot | null;
-  /** What was accepted. */
+  /** The chosen value and its ballot. */
   readonly found: Accepted;
-  /** Who accepted it, and thereby promised. */
+  /** The members that accepted `found`, and thereby promised `ballot`. */
   readonly votes: Record<NodeId, boolean>;
-  /** As in the {@link Round} that led to it. */
+  /** Whether the register must not be garbage-collected yet: see {@link Round}. */
   mustStay: boolean;
 }
 
-/** Takes a change in hand. It goes out at the end of the turn, together with others of that register. */
+/** Queues a change for the register's next round. Rounds start at the end of a turn, so that changes are batched. */
 export function submit({ state, options, turn, now }: Context, key: string, change: Change): void {
   let round = getOwn(state.rounds, key);
   if (round === undefined) state.rounds[key] = round = newRound();
@@ -81,11 +81,11 @@ function newRound(): Round {
   };
 }
 
-/** The batch is decided: tells what came of each change, and lets the next round begin. */
+/** Reports the result of each change in a decided batch, and ends the round. */
 export function finish(registers: Context, key: string, round: Round, results: readonly Result[]): void {
   round.batch.forEach(({ id }, i) => {
     const { value, failure, cause } = results[i]!;
-    if (id === 0) return; // nobody waits
+    if (id === 0) return; // no caller is waiting
     if (failure === null) output(registers, { type: 'done', id, value });
     else if (failure === 'superseded') output(registers, { type: 'unknown', id, reason: failure });
     else output(registers, { type: 'failed', id, reason: failure, cause });
@@ -93,23 +93,23 @@ export function finish(registers: Context, key: string, round: Round, results: r
   endRound(registers, key, round);
 }
 
-/** Why a change is given up that was never decided. */
+/** The reasons for abandoning an undecided change. */
 type Surrender = 'timeout' | 'exhausted' | 'full';
 
-/** Nothing of the batch can be proposed. */
+/** Abandons every change in the batch, and ends the round. */
 export function fail(registers: Context, key: string, round: Round, reason: Surrender): void {
   for (const change of round.batch) giveUp(registers, change, reason, isProposed(round));
   endRound(registers, key, round);
 }
 
-/** Whether somebody may have accepted the batch, or may yet. */
+/** Whether an acceptor may have accepted the batch, or may still do so. */
 export function isProposed({ attempts, question }: Round): boolean {
   return attempts.length > 0 || question?.type === 'accept';
 }
 
 /**
- * Tells whoever waits for a change that nothing more will be said of it. Once it was proposed nobody knows whether it takes
- * effect: another proposer may take it on at any time.
+ * Reports to the caller that a change is abandoned. If the change was proposed, its outcome is unknown: another
+ * proposer may adopt it at any time.
  */
 export function giveUp(registers: Context, change: Change, reason: Surrender, wasProposed: boolean): void {
   const { id } = change;
@@ -118,7 +118,7 @@ export function giveUp(registers: Context, change: Change, reason: Surrender, wa
   output(registers, wasProposed ? { type: 'unknown', id, reason } : { type: 'failed', id, reason, cause: null });
 }
 
-/** Makes room for the next round, if anything waits for one. */
+/** Ends a round. Resets the state for the next round if changes are queued, and removes the state otherwise. */
 export function endRound({ state, turn }: Context, key: string, round: Round): void {
   state.pending -= round.batch.length;
   if (round.refusals > 0) delete state.timers[retryTimer(key)];
@@ -135,10 +135,10 @@ export function endRound({ state, turn }: Context, key: string, round: Round): v
   turn.ready.push(key);
 }
 
-/** The name of the timer after which a refused round goes on. */
+/** The name of the timer that restarts a refused round. */
 export function retryTimer(key: string): string {
   return `${RETRY}${key}`;
 }
 
-/** What the names of such timers begin with. */
+/** The prefix of the names of retry timers. */
 export const RETRY = 'retry ';

@@ -24,7 +24,7 @@ const HANDLERS: Handlers = {
   refused: handleRefused,
 };
 
-/** A message arrived. Only members are heard. */
+/** Handles a message. Ignores senders that are not members. */
 export function receive(registers: Context, from: NodeId, message: RegisterMessage): void {
   const { members, id } = registers.options;
   if (from === id || !members.includes(from)) return;
@@ -33,18 +33,18 @@ export function receive(registers: Context, from: NodeId, message: RegisterMessa
     if (message.ballot.proposer === from) handleRecover(registers, from, message);
     return;
   }
-  if (!registers.state.admitted) return; // what it had promised or accepted may be lost
+  if (!registers.state.admitted) return; // this node may have lost promises and votes
   for (const item of message.items) handle(registers, from, message.type, item);
 }
 
-/** Questions must be about a ballot of whoever asks, answers about one of this node. */
+/** Dispatches an item. A request must carry a ballot of its sender, and a reply a ballot of this node. */
 function handle(registers: Context, from: NodeId, type: ItemType, item: RegisterItems[ItemType]): void {
   if (item.ballot.proposer !== (isAnswer(type) ? registers.options.id : from)) return;
   const handler = HANDLERS[type] as (registers: Context, from: NodeId, item: RegisterItems[ItemType]) => void;
   handler(registers, from, item);
 }
 
-/** The host asks for something. */
+/** Handles a command from the host. */
 export function runCommand(registers: Context, command: RegisterCommand): void {
   const { state, options, now } = registers;
   if (command.type === 'limit') {
@@ -59,7 +59,7 @@ export function runCommand(registers: Context, command: RegisterCommand): void {
   submit(registers, key, { id, kind, name, argument, once, deadline: now + options.changeTimeoutMs });
 }
 
-/** Does what the timers that have come due are for. */
+/** Runs the timers that are due. */
 export function wake(registers: Context): void {
   const { state, now } = registers;
   const { timers } = state;
@@ -74,7 +74,7 @@ export function wake(registers: Context): void {
   retry(registers);
 }
 
-/** Does what follows from all inputs of a turn together, until nothing follows any more. */
+/** Ends a turn: starts the ready rounds and delivers this node's items to itself, until no work is left. */
 export function finishTurn(registers: Context): void {
   const { options, turn } = registers;
   let items: readonly OwnItem[];
@@ -88,7 +88,7 @@ export function finishTurn(registers: Context): void {
   } while (items.length + turn.ready.length + turn.ownQuestions.length > 0);
 }
 
-/** What this node's acceptor answers its proposer, once it is durable like any other answer. */
+/** Takes the local acceptor's replies to the local proposer. Like all replies, they wait for their writes. */
 function takeOwnAnswers({ state }: Context): OwnAnswer[] {
   const { ownAnswers, stored } = state;
   if (ownAnswers.length === 0 || ownAnswers[0]!.after > stored) return [];

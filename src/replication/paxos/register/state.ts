@@ -41,11 +41,14 @@ export interface OwnAnswer {
   readonly after: number;
 }
 
-/** What one turn wrote that is not durable yet. @group Machine */
+/** The writes of one turn that are not durable yet. @group Machine */
 export interface UnstoredTurn {
-  /** Its last write. */
+  /** The number of the turn's last write. */
   write: number;
-  /** About how many bytes this run has written up to that one: one subtraction tells what waits, however many turns do. */
+  /**
+   * The approximate bytes written in this run, up to and including `write`. With a running total, one subtraction gives
+   * the pending bytes of any number of turns.
+   */
   end: number;
 }
 
@@ -121,7 +124,7 @@ export function initialRegisterState(options: RegisterOptions): RegisterState {
   };
 }
 
-/** What is promised for a register. */
+/** The ballot promised for a register; `floor` if the register does not exist. */
 export function promisedFor(state: RegisterState, key: string): Ballot | null {
   return getOwn(state.registers, key)?.promised ?? state.floor;
 }
@@ -151,7 +154,7 @@ export function replayRegister(state: RegisterState, record: RegisterRecord): vo
       return;
     case 'reserved':
       state.reserved = record.ballot;
-      return observe(state, record.ballot); // what an earlier incarnation may have used is never used again
+      return observe(state, record.ballot); // never reuse a ballot that an earlier run may have used
     case 'admitted':
       state.admitted = true;
   }
@@ -170,7 +173,7 @@ function accept(state: RegisterState, record: RegisterRecord & { type: 'accepted
   const register = getOwn(state.registers, key);
   if (register !== undefined && compareBallots(register.accepted, accepted) >= 0) return;
   if (register === undefined) state.registerCount++;
-  const promised = higher(next, higher(register?.promised ?? null, accepted!)); // accepting is promising, too
+  const promised = higher(next, higher(register?.promised ?? null, accepted!)); // accepting implies a promise
   state.registers[key] = { promised, accepted, value, applied };
 }
 
@@ -192,7 +195,7 @@ export function* recordsOf(state: RegisterState): Generator<RegisterRecord> {
   if (state.admitted) yield { type: 'admitted' };
   if (state.reserved !== null) yield { type: 'reserved', ballot: state.reserved };
   for (const key of Object.keys(state.registers)) {
-    const register = getOwn(state.registers, key); // it may be gone by now: whoever writes a checkpoint takes his time
+    const register = getOwn(state.registers, key); // may have been removed while the checkpoint is written
     if (register === undefined) continue;
     const { promised, accepted, value, applied } = register;
     if (accepted === null) yield { type: 'promised', key, ballot: promised };
@@ -200,7 +203,7 @@ export function* recordsOf(state: RegisterState): Generator<RegisterRecord> {
   }
 }
 
-/** Takes note of a ballot, so that the next one of this node is above it. */
+/** Records a ballot, so that this node's next ballot is higher. */
 export function observe(state: RegisterState, ballot: Ballot): void {
   state.highest = higher(state.highest, ballot);
 }

@@ -1,17 +1,17 @@
 import { isBytes } from '../../../base/core/bytes.js';
 import { isPlain } from '../../../base/core/is-plain.js';
 
-/** What an object has under a key, and not what all objects have. */
+/** Returns an object's own property, ignoring inherited properties such as `constructor`. */
 export function getOwn<T>(object: Readonly<Record<string, T>>, key: string): T | undefined {
   return Object.hasOwn(object, key) ? object[key] : undefined;
 }
 
-/** How deep a value may be nested. Transports refuse messages that are nested deeper than 64, and messages take some. */
+/** The maximum nesting depth of a value. Transports allow 64 levels, and the enclosing message uses some of them. */
 const MAX_DEPTH = 50;
 
 /**
- * About how many bytes a value takes in a message, rather too many than too few; `Infinity` for what is no plain data: null,
- * booleans, finite numbers, well-formed strings, bytes, arrays and plain objects are. O(size).
+ * Estimates the bytes of a value in a message, erring on the high side. Returns `Infinity` unless the value is plain
+ * data: null, booleans, finite numbers, well-formed strings, bytes, arrays and plain objects. O(size).
  */
 export function sizeOf(value: unknown, depth = 0): number {
   switch (typeof value) {
@@ -43,7 +43,7 @@ function sizeOfObject(value: object, depth: number): number {
   return Object.hasOwn(value, '__proto__') ? Infinity : size; // codecs refuse that name
 }
 
-/** The length in UTF-8; `Infinity` with half a pair of surrogates, which would arrive as another character. */
+/** The length in UTF-8; `Infinity` if the text has a lone surrogate, which would arrive as a different character. */
 function utf8Length(text: string): number {
   let length = text.length;
   for (let i = 0; i < text.length; i++) {
@@ -51,7 +51,7 @@ function utf8Length(text: string): number {
     if (unit < 0x80) continue;
     length += unit < 0x800 ? 1 : 2;
     if (unit < 0xd800 || unit > 0xdfff) continue;
-    const next = text.charCodeAt(++i); // NaN behind the end
+    const next = text.charCodeAt(++i); // NaN past the end
     if (unit > 0xdbff || !(next >= 0xdc00 && next <= 0xdfff)) return Infinity;
   }
   return length;
