@@ -53,6 +53,7 @@ export {
   type NginxIpHashOptions,
   type NodeState,
   type Nodes,
+  type NodesLike,
   type PeakEwmaOptions,
   type PowerOfTwoChoicesOptions,
   type RandomOptions,
@@ -123,6 +124,7 @@ export {
   type KetamaRingOptions,
   type Key,
   type KeyHash,
+  type KeyLike,
   type MaglevOptions,
   type MementoHashOptions,
   type MultiProbeOptions,
@@ -255,6 +257,7 @@ export {
 export { ZabNode, type ZabNodeEvents, type ZabNodeOptions, type ZabNodeStatus } from './entries/zab.js';
 export {
   NotReadyError,
+  type AnyStateMachine,
   type CommittedCommand,
   type Member,
   type MemberProblem,

@@ -1,5 +1,5 @@
 import { MalformedError } from '../../../base/core/errors.js';
-import { decoder } from '../../../base/core/utf8.js';
+import { decoder, encoder } from '../../../base/core/utf8.js';
 import { canonicalIp } from '../../../base/id/ip.js';
 import { ipBytes } from './client-address.js';
 
@@ -154,5 +154,5 @@ export function formatProxyHeader(
 }
 
 function formatV1(fields: readonly (string | number)[]): Uint8Array {
-  return new TextEncoder().encode(`PROXY ${fields.join(' ')}\r\n`);
+  return encoder.encode(`PROXY ${fields.join(' ')}\r\n`);
 }
