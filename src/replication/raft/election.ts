@@ -28,10 +28,10 @@ import type { RaftState, Role } from './state.js';
 
 type Raft = Server<RaftState, ResolvedRaftOptions>;
 
-/** Raft elects a leader by votes, one from each server in each term, and commits what a majority has. */
+/** Raft elects a leader with one vote per server and term, and commits the entries that a majority has stored. */
 export const RAFT: Protocol<Raft, VoteMessage> = { receive, electionTimeout, campaign, quorum: majorityOf };
 
-/** Rules for all servers (figure 2): first settle the term, then do what the message asks. */
+/** Rules for all servers (figure 2): first compare the terms, then handle the message. */
 function receive(raft: Raft, from: NodeId, message: VoteMessage): void {
   const { type, term } = message;
   const { currentTerm } = raft.state;
@@ -41,7 +41,8 @@ function receive(raft: Raft, from: NodeId, message: VoteMessage): void {
   if (term < currentTerm && type === 'requestVoteReply') return;
   if (term > currentTerm) {
     if (type === 'requestVote' && !message.transfer && leaderIsAlive(raft)) return; // thesis, section 4.2.3
-    if (type !== 'requestVote' && !memberIds(raft).includes(from)) return; // a candidate may have been added since
+    // Only a candidate may be a new member that this server does not know yet.
+    if (type !== 'requestVote' && !memberIds(raft).includes(from)) return;
     becomeFollower(raft, term, null);
   }
   if (type === 'requestVote') handleRequestVote(raft, from, message);
@@ -50,8 +51,9 @@ function receive(raft: Raft, from: NodeId, message: VoteMessage): void {
 }
 
 /**
- * The election timeout elapsed without a word from a leader: followers and candidates start anew (section 5.2). A learner asks
- * as well, and who may have been removed, though no answer counts: if it was, it hears so.
+ * No leader was heard from for an election timeout: followers and candidates start a new election (section 5.2).
+ * Learners and servers that may have been removed send a pre-vote too. They ignore the votes, but a removed server
+ * learns of its removal this way.
  */
 function electionTimeout(raft: Raft): void {
   if (isEligible(raft)) {
@@ -59,20 +61,21 @@ function electionTimeout(raft: Raft): void {
   } else if (mayBeRemoved(raft)) {
     askVoters(raft, preVote(raft.state));
   }
-  raft.state.leader = null; // as far as can be told here, so that reads do not wait for it
+  raft.state.leader = null; // presume the leader gone, so that reads do not wait for it
   drawElectionTimeout(raft);
 }
 
-/** Campaigns; on a leader's behalf without asking first (thesis, section 3.10). */
+/** Starts an election. A leadership transfer skips the pre-vote (thesis, section 3.10). */
 function campaign(raft: Raft, transfer: boolean): void {
   drawElectionTimeout(raft);
-  if (raft.state.currentTerm >= Number.MAX_SAFE_INTEGER) return; // only forged messages lead there: no term follows
+  // There is no next term; only forged messages can raise the term this far.
+  if (raft.state.currentTerm >= Number.MAX_SAFE_INTEGER) return;
   if (isOfThePast(raft, lastEntry(raft.state))) return;
   if (raft.options.preVote && !transfer) becomePreCandidate(raft);
   else becomeCandidate(raft, transfer);
 }
 
-/** Asks whether a campaign could win, without raising the term (thesis, section 9.6). */
+/** Asks whether this server could win an election, without raising the term (thesis, section 9.6). */
 function becomePreCandidate(raft: Raft): void {
   askForVotes(raft, 'preCandidate', preVote(raft.state));
 }
@@ -113,14 +116,14 @@ function countVotes(raft: Raft): void {
   }
 }
 
-/** Answers a {@link PreVote}: yes if this server would vote and misses a leader itself. Changes nothing. */
+/** Grants a {@link PreVote} if this server would vote for the sender and has no live leader. Changes no state. */
 function handlePreVote(raft: Raft, from: NodeId, message: PreVote): void {
   const term = raft.state.currentTerm;
   const granted = message.term > term && mayVote(raft) && isUpToDate(raft, message) && !leaderIsAlive(raft);
   send<VoteMessage>(raft, from, { type: 'preVoteReply', term, campaignTerm: message.term, granted });
 }
 
-/** Counts an answer to this server's own question, if it is still asking it. */
+/** Counts a pre-vote, if this server is still a pre-candidate for that term. */
 function handlePreVoteReply(raft: Raft, from: NodeId, message: PreVoteReply): void {
   const { state } = raft;
   if (state.role === 'preCandidate' && message.campaignTerm === state.currentTerm + 1) {
@@ -128,7 +131,7 @@ function handlePreVoteReply(raft: Raft, from: NodeId, message: PreVoteReply): vo
   }
 }
 
-/** RequestVote RPC, receiver (figure 2): one vote a term, first come first served, only for an up-to-date log. */
+/** RequestVote RPC, receiver (figure 2): one vote per term, for the first candidate with an up-to-date log. */
 function handleRequestVote(raft: Raft, from: NodeId, message: RequestVote): void {
   const { state } = raft;
   const free = state.votedFor === null || state.votedFor === from;
@@ -137,7 +140,7 @@ function handleRequestVote(raft: Raft, from: NodeId, message: RequestVote): void
   if (voteGranted) {
     if (state.votedFor === null) raft.turn.hardStateChanged = true;
     state.votedFor = from;
-    if (state.timers.election < Infinity) resetElectionTimer(raft); // who was removed must not begin to campaign again
+    if (state.timers.election < Infinity) resetElectionTimer(raft); // a removed server's timer stays off
   }
   answerCandidate(raft, from, voteGranted);
 }
@@ -152,7 +155,7 @@ function handleRequestVoteReply(raft: Raft, from: NodeId, message: RequestVoteRe
   if (raft.state.role === 'candidate') noteVote(raft, from, message.voteGranted);
 }
 
-/** Votes of others would not count, and could be of any number. */
+/** Records a voter's answer. Other senders are ignored: they do not count, and `votes` could grow without limit. */
 function noteVote(raft: Raft, from: NodeId, granted: boolean): void {
   if (!voterIds(raft).includes(from)) return;
   raft.state.votes[from] = granted;

@@ -25,7 +25,10 @@ export interface RaftPeerStatus extends FollowerStatus {}
 /** The queue sizes of a {@link RaftNode}. */
 export interface RaftQueues extends LeaderLogQueues {}
 
-/** By its type a {@link RaftNode} extends the emitter directly, as it did in the releases. The interface below adds the rest. */
+/**
+ * Keeps the released type, in which {@link RaftNode} extends the emitter directly. The interface below adds the other
+ * methods.
+ */
 const Base = LeaderLogNode as unknown as new (
   options: ResolvedNodeOptions<unknown>,
   protocol: NodeProtocol,

@@ -11,7 +11,7 @@ export interface RaftOptions extends LeaderLogOptions {
   readonly preVote?: boolean;
 }
 
-/** {@link RaftOptions} with nothing left open. */
+/** {@link RaftOptions} with all defaults filled in. */
 export type ResolvedRaftOptions = Required<RaftOptions>;
 
 /** @throws InvalidOptionError */

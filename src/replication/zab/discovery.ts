@@ -9,12 +9,13 @@ import type { AckEpoch, FollowerInfo, LeaderInfo, Vote } from './messages.js';
 import { isAhead, lastZxid, newElection, ownVote, type Zab } from './state.js';
 
 /*
- * Discovery, on which all safety rests. A server leads an epoch once a majority has promised that epoch to it, and none of these has a more
- * recent history. It then appends NEWLEADER, an empty entry of the epoch. A follower takes that entry only behind the leader's whole
- * history, and its journal keeps the order. So no server ever has the epoch without the history.
+ * Discovery, the phase on which safety depends. A server leads an epoch once a majority has promised it that epoch, and
+ * no server of that majority has a more recent history. The leader then appends NEWLEADER, an empty entry of the epoch.
+ * A follower accepts that entry only after the leader's whole history, and the journal keeps this order. So no server
+ * ever has the new `currentEpoch` without the history.
  */
 
-/** Settles on a server, and gives it an election timeout to become the leader. */
+/** Chooses the server to follow, and gives that server an election timeout to become the leader. */
 export function join(zab: Zab, vote: Vote): void {
   const { state } = zab;
   state.role = 'joining';
@@ -24,12 +25,12 @@ export function join(zab: Zab, vote: Vote): void {
   drawElectionTimeout(zab);
 }
 
-/** Step f.1.1: tells the elected server the last promise. */
+/** Step f.1.1: sends the elected server the last epoch that this server has promised. */
 export function sendFollowerInfo(zab: Zab, to: NodeId): void {
   send<FollowerInfo>(zab, to, { type: 'followerInfo', acceptedEpoch: zab.state.currentTerm });
 }
 
-/** This server has won the election, and is the first to follow itself. */
+/** Starts discovery after this server has won the election. The winner counts as its own first follower. */
 export function becomeElected(zab: Zab): void {
   begin(zab, 'elected');
   noteEpoch(zab, zab.options.id, zab.state.currentTerm);
@@ -44,7 +45,10 @@ function begin(zab: Zab, role: 'elected' | 'prospective'): void {
   drawElectionTimeout(zab);
 }
 
-/** Counts the promises of voters. Who has promised more than this server proposes will never follow it. */
+/**
+ * Collects the last promised epoch of each voter. A voter that has promised a greater epoch than the proposed epoch
+ * would never follow, so this server then proposes again.
+ */
 export function handleFollowerInfo(zab: Zab, from: NodeId, { acceptedEpoch }: FollowerInfo): void {
   const { role, currentTerm } = zab.state;
   if (!voterIds(zab).includes(from)) return;
@@ -59,9 +63,13 @@ function noteEpoch(zab: Zab, from: NodeId, acceptedEpoch: number): void {
   if (tally(majorityOf(zab), votes) === 'won') proposeEpoch(zab, election.greatestEpoch, false);
 }
 
-/** Step l.1.1: promises the epoch after the greatest one to itself, and proposes it. Nothing leaves before the promise is durable. */
+/**
+ * Step l.1.1: this server promises `greatestEpoch + 1` to itself, and proposes that epoch to the voters. No message is
+ * sent before the promise is durable.
+ */
 export function proposeEpoch(zab: Zab, greatestEpoch: number, isHandover: boolean): void {
-  if (greatestEpoch >= Number.MAX_SAFE_INTEGER) return; // only forged messages lead there: no epoch follows
+  // There is no next epoch; only forged messages can raise the epoch this far.
+  if (greatestEpoch >= Number.MAX_SAFE_INTEGER) return;
   begin(zab, 'prospective');
   promise(zab, greatestEpoch + 1, zab.options.id);
   zab.state.election.isHandover = isHandover;
@@ -84,7 +92,10 @@ export function sendLeaderInfo(zab: Zab): void {
   for (const id of voterIds(zab)) if (id !== options.id && votes[id] === undefined) send<LeaderInfo>(zab, id, message);
 }
 
-/** Step f.1.2: promises a greater epoch, and answers when that is durable. It answers again to the same server, since answers get lost. */
+/**
+ * Step f.1.2: promises a greater epoch, and replies once the promise is durable. A repeated proposal from the same
+ * server is acknowledged again, since replies can be lost.
+ */
 export function handleLeaderInfo(zab: Zab, from: NodeId, message: LeaderInfo): void {
   const { state } = zab;
   const { newEpoch, isHandover, epoch, index } = message;
@@ -96,13 +107,17 @@ export function handleLeaderInfo(zab: Zab, from: NodeId, message: LeaderInfo): v
   if (isFree) {
     becomeFollower(zab, newEpoch, null);
     promise(zab, newEpoch, from);
-    if (state.timers.election !== Infinity) join(zab, { leader: from, epoch, index }); // who was removed must not begin to look again
+    // A removed server must not take part in elections again.
+    if (state.timers.election !== Infinity) join(zab, { leader: from, epoch, index });
   }
   if (newEpoch !== state.currentTerm || state.votedFor !== from) return sendFollowerInfo(zab, from);
   send<AckEpoch>(zab, from, { type: 'ackEpoch', newEpoch, ...lastZxid(zab) });
 }
 
-/** Step l.1.2: a follower with a more recent history does not count, since it may have committed entries that this server lacks. */
+/**
+ * Step l.1.2: a follower with a more recent history does not count, since it may have committed entries that this
+ * server lacks.
+ */
 export function handleAckEpoch(zab: Zab, from: NodeId, message: AckEpoch): void {
   const { role, currentTerm } = zab.state;
   if (role !== 'prospective' || message.newEpoch !== currentTerm || !voterIds(zab).includes(from)) return;

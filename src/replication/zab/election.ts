@@ -10,23 +10,24 @@ import type { Notification, Vote } from './messages.js';
 import { isAhead, lastZxid, newElection, ownVote, type Zab } from './state.js';
 
 /*
- * Fast leader election. It stores nothing and guarantees nothing: it only makes it likely that one server tries discovery, and that
- * it is one that will succeed. `state.votes` has those whose vote equals that of this server.
+ * Fast leader election. It stores nothing and guarantees nothing. It only makes it likely that a single server starts
+ * discovery, and that this server succeeds. `state.votes` is true for the servers that vote as this server does.
  */
 
-/** Whether this server takes part in elections. One that was told of its removal has no election timer. */
+/** Whether this server takes part in elections. A server that was notified of its removal has no election timer. */
 export function mayLook(zab: Zab): boolean {
   return isEligible(zab) && !diskStalled(zab) && zab.state.timers.election !== Infinity;
 }
 
-/** Begins a round, by default the next one: votes for itself, and tells all. */
+/** Starts an election round, by default the next: this server votes for itself and notifies all voters. */
 export function look(zab: Zab, round = Math.min(zab.state.election.round + 1, Number.MAX_SAFE_INTEGER)): void {
   const { state } = zab;
-  // The best history may be that of a server that can send and not hear, or that reaches no majority itself.
+  // Pass over a winner that failed to lead. The server with the best history may be able to send but not receive, or
+  // may reach no majority.
   const passedOver = state.role === 'joining' ? state.election.vote!.leader : null;
   const hasFailedTwice = passedOver !== null && state.election.passedOver !== null;
   state.election = { ...newElection(round), passedOver };
-  // The votes lead nowhere, but this server hears a majority, and may be the only one that does.
+  // Two winners in a row failed to lead. This server hears from a majority, and may be the only server that does.
   if (hasFailedTwice) return claim(zab);
   state.role = 'looking';
   state.leader = null;
@@ -43,7 +44,7 @@ function adopt(zab: Zab, vote: Vote): void {
   spreadVote(zab);
 }
 
-/** Tells the voters, and the server that the vote is for: that may have been added since. */
+/** Sends this server's vote to the voters and to the candidate, which may be a new member not known here yet. */
 export function spreadVote(zab: Zab): void {
   const { state, options, now } = zab;
   state.election.resendAt = now + options.heartbeatIntervalMs;
@@ -61,7 +62,7 @@ function isBetter(one: Vote, other: Vote): boolean {
   return isAhead(one, other) || (!isAhead(other, one) && one.leader > other.leader);
 }
 
-/** Takes a vote in. While a leader is heard none counts: the sender will hear it too. */
+/** Handles a vote. Votes are ignored while a leader is alive: the sender will hear from that leader too. */
 export function handleNotification(zab: Zab, from: NodeId, message: Notification): void {
   const { state } = zab;
   if (state.role === 'leader' || leaderIsAlive(zab) || !mayVote(zab)) return;
@@ -74,20 +75,23 @@ export function handleNotification(zab: Zab, from: NodeId, message: Notification
   else if (state.role !== 'follower' && message.state === 'looking') notify(zab, from);
 }
 
-/** Whether the sender is the server that this one waits for, and has gone on to another round or another vote. */
+/** Whether the sender is the winner that this server waits for, and has moved on to a later round or another vote. */
 function hasGivenUp({ state }: Zab, from: NodeId, { round, leader }: Notification): boolean {
   const { role, election } = state;
   return role === 'joining' && election.vote!.leader === from && (round > election.round || leader !== from);
 }
 
-/** A server that may not lead has no vote of its own. It agrees to any that its history allows, since it may be a voter by now. */
+/**
+ * A server that may not lead proposes no candidate. It supports any candidate whose history is at least as recent as
+ * its own, because it may have become a voter without knowing.
+ */
 function second(zab: Zab, from: NodeId, message: Notification): void {
   if (isAhead(lastZxid(zab), message)) return;
   if (message.state === 'leading') sendFollowerInfo(zab, from);
   if (message.state === 'looking') send<Notification>(zab, from, { ...message, state: 'following' });
 }
 
-/** The sender says that it has won. A latecomer follows it without counting votes. */
+/** Handles the sender's claim to have won. A server that is late for the election follows without counting votes. */
 function handleElected(zab: Zab, from: NodeId, { round, leader, epoch, index }: Notification): void {
   const { role, election } = zab.state;
   if (role === 'joining' && election.vote!.leader === from) return sendFollowerInfo(zab, from);
@@ -98,21 +102,25 @@ function handleElected(zab: Zab, from: NodeId, { round, leader, epoch, index }: 
   sendFollowerInfo(zab, from);
 }
 
-/** A higher round clears the tally, a lower one does not count, and a better vote is adopted and spread. */
+/**
+ * Compares a vote with this server's vote. A higher round clears the tally, a vote of a lower round does not count, and
+ * a better vote is adopted and broadcast.
+ */
 function weigh(zab: Zab, from: NodeId, { round, state: senderState, leader, epoch, index }: Notification): void {
   const { state, options } = zab;
   if (round < state.election.round) return senderState === 'looking' ? notify(zab, from) : undefined;
   if (round > state.election.round) look(zab, round);
-  if (state.role !== 'looking') return; // it is the only voter
+  if (state.role !== 'looking') return; // this server is the only voter, and has already won
   const vote = { leader, epoch, index };
-  const isExcluded = leader === state.election.passedOver || leader === options.id; // its own history it knows best
+  // Never adopt a vote for this server, which knows its own history better than the sender does.
+  const isExcluded = leader === state.election.passedOver || leader === options.id;
   if (!isExcluded && isBetter(vote, state.election.vote!)) adopt(zab, vote);
   if (!voterIds(zab).includes(from)) return;
   state.votes[from] ||= leader === state.election.vote!.leader;
   countVotes(zab);
 }
 
-/** With a majority of equal votes it waits for a better one, unless nobody is left who could have one. */
+/** Decides at once if all voters agree. If only a majority agrees, waits `finalizeWaitMs` for a better vote. */
 function countVotes(zab: Zab): void {
   const { state, options, now } = zab;
   const agreeing = voterIds(zab).filter((id) => state.votes[id] === true);
@@ -129,7 +137,7 @@ export function decide(zab: Zab): void {
   sendFollowerInfo(zab, vote.leader);
 }
 
-/** Tells all that this server has won. */
+/** Declares this server the winner, and notifies the voters. */
 function claim(zab: Zab): void {
   becomeElected(zab);
   if (zab.state.role === 'elected') spreadVote(zab);

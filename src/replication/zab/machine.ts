@@ -9,8 +9,8 @@ import type { ZabRole, ZabState } from './state.js';
 export type ZabOutput = LeaderLogOutput<ZabRole>;
 
 /**
- * One Zab server as a `Machine`: "Zab: High-performance broadcast for primary-backup systems" by Junqueira, Reed and Serafini, with the fast
- * leader election of ZooKeeper.
+ * One Zab server as a `Machine`: "Zab: High-performance broadcast for primary-backup systems" by Junqueira, Reed and
+ * Serafini, with the fast leader election of ZooKeeper.
  *
  * It does no I/O. Use a `ZabNode` to run it; use the machine directly to simulate, check or embed the protocol.
  *

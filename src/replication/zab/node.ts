@@ -28,9 +28,9 @@ export type ZabNodeStatus = LeaderLogStatus<ZabRole>;
 const KEYS = `${LOG_TUNING_KEYS} ${LOG_NODE_KEYS} ${FLOW_KEYS} checkQuorum finalizeWaitMs forwardProposals` as const;
 
 /**
- * One server of a Zab ensemble: runs a {@link ZabMachine} on a transport, a journal and a clock, and drives a state machine. Made by
- * {@link ZabNode.open}. It has the calls, events and errors of a `RaftNode`; `term` is the epoch. It does not speak the protocol of
- * ZooKeeper's servers or clients.
+ * One server of a Zab ensemble: runs a {@link ZabMachine} on a transport, a journal and a clock, and drives a state
+ * machine. Made by {@link ZabNode.open}. It has the calls, events and errors of a `RaftNode`; `term` is the epoch. It
+ * does not speak the protocol of ZooKeeper's servers or clients.
  */
 export class ZabNode<Result = unknown> extends LeaderLogNode<Result, ZabRole, ZabNodeEvents> {
   /**

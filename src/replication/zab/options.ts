@@ -14,7 +14,7 @@ export interface ZabOptions extends Omit<LeaderLogOptions, 'electionPriority'> {
   readonly finalizeWaitMs?: number;
 }
 
-/** {@link ZabOptions} with nothing left open. */
+/** {@link ZabOptions} with all defaults filled in. */
 export type ResolvedZabOptions = Required<ZabOptions & LeaderLogOptions>;
 
 /** @throws InvalidOptionError */

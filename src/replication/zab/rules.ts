@@ -10,7 +10,7 @@ import { decide, handleNotification, look, mayLook, spreadVote } from './electio
 import type { ElectionMessage, ObserverInfo } from './messages.js';
 import { newElection, type Zab } from './state.js';
 
-/** Zab finds a leader by election and discovery, and commits what a majority has. */
+/** Zab finds a leader by election and discovery, and commits the entries that a majority has stored. */
 export const ZAB: Protocol<Zab, ElectionMessage> = {
   receive,
   electionTimeout,
@@ -37,7 +37,7 @@ function receive(zab: Zab, from: NodeId, message: ElectionMessage): void {
   }
 }
 
-/** The leader is silent, or a round has not led to one: the next round begins. */
+/** Starts the next election round, because the leader is silent or the last round produced no leader. */
 function electionTimeout(zab: Zab): void {
   if (mayLook(zab)) return look(zab);
   becomeFollower(zab, zab.state.currentTerm, null);
@@ -46,7 +46,7 @@ function electionTimeout(zab: Zab): void {
   for (const id of voterIds(zab)) if (id !== zab.options.id) send<ObserverInfo>(zab, id, { type: 'observerInfo' });
 }
 
-/** Who is to lead is settled, so there is no election. */
+/** Skips the election and proposes an epoch: this server is the only voter, or the leader's chosen successor. */
 function campaign(zab: Zab, isHandover: boolean): void {
   if (isEligible(zab)) proposeEpoch(zab, zab.state.currentTerm, isHandover);
 }
@@ -67,7 +67,7 @@ function wake(zab: Zab): void {
   else spreadVote(zab);
 }
 
-/** A message of an established leader ends an election at any step. */
+/** Clears the state of a finished election. A message from an established leader can end an election at any step. */
 function finishTurn(zab: Zab): void {
   const { state } = zab;
   if (state.election.vote !== null && !isElecting(zab)) state.election = newElection(state.election.round);

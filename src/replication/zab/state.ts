@@ -49,10 +49,10 @@ export interface Election {
   decideAt: number;
 }
 
-/** What the rules work on. */
+/** One Zab server, as the rules see it. */
 export type Zab = Server<ZabState, ResolvedZabOptions>;
 
-/** A round in which nothing has happened. */
+/** The initial state of an election round. */
 export function newElection(round: number): Election {
   return {
     round,
@@ -75,7 +75,7 @@ export function initialState(options: ZabOptions): ZabState {
   return Object.assign(blankState(resolveOptions(options)), { election: newElection(0) });
 }
 
-/** Where the history of this server ends. */
+/** The zxid of the last entry in this server's history. */
 export function lastZxid({ state: { log } }: Zab): Zxid {
   return { epoch: lastTerm(log), index: log.lastIndex };
 }
