@@ -1,10 +1,11 @@
 import type { NodeId } from '../../base/core/node-id.js';
 
 /*
- * A member that lost its journal has forgotten what it promised, voted for and acknowledged, and must not take part as if it were
- * new. It cannot know this by itself: a lost journal looks like that of a new member. So each journal has an identity, which a
- * founding member tells to the others, and each of them durably keeps the first one that it was told. A member takes part once
- * enough others have confirmed the identity of its journal. One that comes back with another journal is refused.
+ * A member that lost its journal has forgotten its promises, votes and acknowledgements, and must not take part as if
+ * it were new. The member cannot detect the loss itself: a lost journal looks like a new member's journal. So each
+ * journal has an identity. A founding member announces that identity to the other members, and each of them durably
+ * stores the first identity that it receives. A member takes part once enough others have confirmed its identity. A
+ * member that returns with a different journal is refused.
  */
 
 /** A founding member announces the identity of its journal before it takes part. @group Machine */
@@ -46,10 +47,10 @@ export interface Identities {
   acquaintances: Record<NodeId, string>;
 }
 
-/** Of so many ids the journals are noted. Only a cluster whose members keep coming with new ids gets there. */
+/** The most journal identities that a member stores. Reached only if members keep joining under new ids. */
 export const MAX_ACQUAINTANCES = 1024;
 
-/** By which journal a member is known: the first one that it told, which `note` makes durable. */
+/** Returns the first journal identity that a member announced. Calls `note` to make a new identity durable. */
 export function knownJournal(
   { acquaintances }: Identities,
   member: NodeId,
@@ -64,7 +65,10 @@ export function knownJournal(
   return identity;
 }
 
-/** Another member says by which journal it knows this one. Returns whether it is this one; `null` when that is no news. */
+/**
+ * Records a reply to this member's introduction. Returns whether the sender knows this member by its current journal,
+ * or `null` for a stale or duplicate reply.
+ */
 export function noteAnswer(state: Identities, from: NodeId, answer: Omit<IntroductionReply, 'type'>): boolean | null {
   if (answer.identity !== state.identity || state.introductions[from] !== undefined) return null;
   return (state.introductions[from] = answer.known === answer.identity);

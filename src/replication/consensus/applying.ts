@@ -1,19 +1,19 @@
 import type { LogMachineState } from './state.js';
 
-/** What a protocol does in its own way. */
+/** The protocol-specific parts of {@link ApplyRules}. */
 export interface ApplyProtocol<Node, Entry> {
-  /** Up to where this member knows the log to be committed. */
+  /** The highest index that this member knows to be committed. */
   readonly committedIndex: (node: Node) => number;
-  /** Whether a snapshot of another member is about to replace what the state machine has. */
+  /** Whether another member's snapshot is about to replace the state of the state machine. */
   readonly isInstalling: (node: Node) => boolean;
-  /** Committed entries from this one on, as many as are handed over at once; `null` when they are not in memory. */
+  /** One batch of committed entries, starting at `index`; `null` if they are not in memory. */
   readonly entriesFrom: (node: Node, index: number) => readonly Entry[] | null;
-  /** Has the host read them from the journal. */
+  /** Asks the host to read entries from the journal, starting at `index`. */
   readonly readFrom: (node: Node, index: number) => void;
   readonly output: (node: Node, value: { type: 'apply'; entries: readonly Entry[] }) => void;
 }
 
-/** Hands what is committed to the state machine, in order and without gaps, one batch at a time. */
+/** Passes committed entries to the state machine, in order and without gaps, one batch at a time. */
 export class ApplyRules<Node extends { readonly state: LogMachineState }, Entry extends { readonly index: number }> {
   readonly #protocol: ApplyProtocol<Node, Entry>;
 
@@ -21,7 +21,7 @@ export class ApplyRules<Node extends { readonly state: LogMachineState }, Entry 
     this.#protocol = protocol;
   }
 
-  /** Hands the next batch over, if the state machine has applied the one before. */
+  /** Passes on the next batch, if the state machine has applied the previous batch. */
   advance(node: Node): void {
     const { state } = node;
     const { isInstalling, entriesFrom, readFrom } = this.#protocol;
@@ -32,7 +32,7 @@ export class ApplyRules<Node extends { readonly state: LogMachineState }, Entry 
     readFrom(node, state.applying + 1);
   }
 
-  /** Entries came from the journal. */
+  /** Handles the entries that the host has read from the journal. */
   read(node: Node, entries: readonly Entry[]): void {
     const { state } = node;
     const { committedIndex, isInstalling } = this.#protocol;

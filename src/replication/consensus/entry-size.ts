@@ -1,15 +1,15 @@
-/** An allowance for the objects around an entry, in limits by bytes. It is more than what messages need besides the data. */
+/** The bytes added to each entry's size for the objects that hold it. An entry's overhead in a message is smaller. */
 export const ENTRY_OVERHEAD_BYTES = 64;
 
-/** What the entry of a payload counts for in limits by bytes. */
+/** The size of an entry with this payload, as byte limits count it. */
 export function payloadBytes(data: Uint8Array): number {
   return data.length + ENTRY_OVERHEAD_BYTES;
 }
 
 /**
- * Those of these entries, from the first on, that fit into one message of so many bytes: none when the first is larger.
+ * The longest prefix of `entries` that fits into a message of `maxBytes`; empty if the first entry is too large.
  *
- * @param bytesOf - what an entry counts for, with {@link ENTRY_OVERHEAD_BYTES}
+ * @param bytesOf - the size of an entry, including {@link ENTRY_OVERHEAD_BYTES}
  */
 export function fittingOf<Entry>(
   entries: readonly Entry[],

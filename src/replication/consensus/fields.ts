@@ -2,13 +2,13 @@ import { isBytes } from '../../base/core/bytes.js';
 import { isNodeId, type NodeId } from '../../base/core/node-id.js';
 import { isCount, isIdentity } from '../../base/core/parsing.js';
 
-/** Checks a value from outside. Returns it, objects as copies of their known fields; `undefined` when it is not valid. */
+/** Returns an untrusted value if it is valid, else `undefined`. Objects are copied, without unknown fields. */
 export type Parse<Value> = (value: unknown) => Value | undefined;
 
-/** What the fields of a value must be, but for its type. */
+/** A parser for each field of `Value`, except `type`. */
 export type Fields<Value> = { readonly [Name in Exclude<keyof Value, 'type'>]: Parse<Value[Name]> };
 
-/** The fields that each kind of value has, by its type. */
+/** The field parsers for each member of a union, keyed by `type`. */
 export type Kinds<Value extends { readonly type: string }> = {
   readonly [Kind in Value as Kind['type']]: Fields<Kind>;
 };
@@ -19,12 +19,12 @@ export const bytes: Parse<Uint8Array> = (value) => (isBytes(value) ? value : und
 export const nodeId: Parse<NodeId> = (value) => (isNodeId(value) ? value : undefined);
 export const identity: Parse<string> = (value) => (isIdentity(value) ? value : undefined);
 
-/** Copies these fields of an object and leaves out all others; `undefined` when one is missing or not valid. */
+/** Copies only the listed fields of an object. Returns `undefined` if a field is missing or invalid. */
 export function parseFields<Value>(value: unknown, fields: Fields<Value>): Value | undefined {
   return addFields({}, value, fields) as Value | undefined;
 }
 
-/** As {@link parseFields}, where the type says which fields there are. */
+/** Like {@link parseFields}, but the value's `type` selects the fields. */
 export function parseKind<Value extends { readonly type: string }>(
   value: unknown,
   kinds: Kinds<Value>,
@@ -45,7 +45,7 @@ function addFields(made: Record<string, unknown>, value: unknown, fields: unknow
   return made;
 }
 
-/** A list of such items, of at most so many. */
+/** Parses an array of at most `most` items. Returns `undefined` if the array or any item is invalid. */
 export function parseList<Item>(value: unknown, parse: Parse<Item>, most = Infinity): Item[] | undefined {
   if (!Array.isArray(value) || value.length > most) return undefined;
   const items: Item[] = [];

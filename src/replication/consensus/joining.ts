@@ -2,13 +2,14 @@ import type { NodeId } from '../../base/core/node-id.js';
 import type { Identities } from './admission.js';
 
 /*
- * A member may join under the id of one that was removed. While it catches up, its log names that former member as a voter, and so
- * may the log of a member that is far behind. Together they would be a majority of the past, without what the former member had
- * acknowledged. So a blank member notes where the cluster stood when it joined, and helps no log that ends before that to lead.
- * This holds up no election: the entry that makes it a voter comes later.
+ * A new member may join under the id of a removed member. While the new member catches up, its log lists that id as a
+ * voter, and so may the log of a member that lags far behind. Together they could form a majority of an old
+ * configuration, without the entries that the removed member had acknowledged. So a member with an empty log records
+ * the cluster's log position when it joins, and supports no candidate whose log ends before that position. This blocks
+ * no election, because the entry that makes the new member a voter comes later in the log.
  *
- * The note is kept among the identities of journals, under the member's own id. Every version stores these and carries them through
- * checkpoints, and none reads that one.
+ * The position is stored as a note among the journal identities, under the member's own id. Every version stores these
+ * identities and carries them through checkpoints, and no version reads that note as an identity.
  */
 
 /** A position in a log. Multi-Paxos compares only chosen entries, and sets `term` to 0. */
@@ -21,17 +22,17 @@ type Notes = Pick<Identities, 'acquaintances'>;
 
 const NOTE = /^joined (\d+) (\d+)$/;
 
-/** The term of the leader and its commit index, when it first filled the journal of this member. */
+/** The leader's term and commit index at the time when the leader began to fill this member's journal. */
 function joinedAt({ acquaintances }: Notes, id: NodeId): Position {
   return positionIn(acquaintances[id] ?? '') ?? { term: 0, index: 0 };
 }
 
-/** The note of a member that joins at this position. */
+/** Encodes the position at which a member joins as a note. */
 export function joiningNote({ term, index }: Position): string {
   return `joined ${term} ${index}`;
 }
 
-/** `null` for the identity of a journal. */
+/** Decodes the position in a note. Returns `null` if the text is a journal identity instead. */
 export function positionIn(note: string): Position | null {
   const [, term = NaN, index = NaN] = NOTE.exec(note)?.map(Number) ?? [];
   return Number.isSafeInteger(term) && Number.isSafeInteger(index) ? { term, index } : null;
@@ -41,17 +42,23 @@ function isBefore(one: Position, other: Position): boolean {
   return one.term === other.term ? one.index < other.index : one.term < other.term;
 }
 
-/** Whether a position lies before the one at which this member joined. Never for a founding member. */
+/** Whether `position` is before the position at which this member joined. Always false for a founding member. */
 export function isBeforeJoining(state: Notes, id: NodeId, position: Position): boolean {
   return isBefore(position, joinedAt(state, id));
 }
 
-/** Whether an entry was in the log when this member joined: if it removes the id, it is about a former member. */
+/**
+ * Whether an entry was already in the log when this member joined. If such an entry removes this member's id, it refers
+ * to a former member.
+ */
 export function precedesJoining(state: Notes, id: NodeId, entry: Position): boolean {
   return !isBefore(joinedAt(state, id), entry);
 }
 
-/** A leader turns to a member that has no log yet. `save` makes the note durable, if it is news. */
+/**
+ * Records the position of a leader that contacts a member with an empty log, if that position is later than the
+ * recorded position. `save` makes the note durable.
+ */
 export function noteJoining(state: Notes, id: NodeId, leader: Position, save: (note: string) => void): void {
   if (precedesJoining(state, id, leader)) return;
   save((state.acquaintances[id] = joiningNote(leader)));

@@ -10,19 +10,19 @@ const general = /* @__PURE__ */ messagePackCodec();
 const NO_BYTES = /* @__PURE__ */ new Uint8Array(0);
 
 /**
- * The codec of a protocol whose messages with entries have a form of their own. All others are MessagePack, whose maps begin with a
- * byte from 0x80 on.
+ * The codec of a protocol that has its own binary format for replication messages. All other messages are MessagePack
+ * maps, whose first byte is 0x80 or higher.
  */
 export class LogCodec<Message> implements Codec {
-  /** Any general codec holds these messages too, so a transport that does without this one need not warn. */
+  /** Any general codec can encode these messages too, so a transport that ignores this codec need not warn. */
   readonly onlySavesTime = true;
   readonly #writer = new ByteWriter();
   readonly #write: (writer: ByteWriter, message: Message) => boolean;
   readonly #read: (reader: ByteReader, kind: number) => unknown;
 
   /**
-   * @param write - returns false for a message that has no form of its own
-   * @param read - what should be a message that begins with this byte, which a parser is still to check
+   * @param write - encodes a message; returns false if the message has no binary format of its own
+   * @param read - decodes a message whose first byte is `kind`; a parser must still validate the result
    */
   constructor(
     write: (writer: ByteWriter, message: Message) => boolean,
@@ -60,28 +60,28 @@ interface AnyEntry {
   readonly data: unknown;
 }
 
-/** The byte for a kind of entry, below 8: a command, nothing, or who the members are. */
+/** The code of an entry's kind: command, no-op or membership. Always below 8. */
 export function kindOfEntry({ type }: AnyEntry): number {
   if (type === 'command') return COMMAND;
   return type === 'noop' ? NOOP : MEMBERS;
 }
 
-/** The type of an entry by its byte. The protocol says how it calls one that says who the members are. */
+/** The entry type for a kind code. `members` is the protocol's name for membership entries. */
 export function typeOfEntry<Members extends string>(kind: number, members: Members): 'command' | 'noop' | Members {
   if (kind === COMMAND) return 'command';
   return kind === NOOP ? 'noop' : members;
 }
 
-/** The data of an entry as bytes; those of a command are the same ones. */
+/** Encodes the data of an entry. A command's bytes are returned without a copy. */
 export function encodeEntryData({ type, data }: AnyEntry): Uint8Array {
   if (type === 'command') return data as Uint8Array;
   return type === 'noop' ? NO_BYTES : general.encode(data);
 }
 
 /**
- * What should be the data of an entry of this kind, which a parser is still to check; that of a command aliases the bytes.
+ * Decodes the data of an entry; a parser must still validate the result. A command's data aliases `bytes`.
  *
- * @throws MalformedError when there is no such kind, or when one that says nothing has data
+ * @throws MalformedError if the kind is unknown, or a no-op entry has data
  */
 export function decodeEntryData(kind: number, bytes: Uint8Array): unknown {
   if (kind === COMMAND) return bytes;

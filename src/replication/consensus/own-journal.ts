@@ -4,15 +4,15 @@ import type { Journal, JournalRecord } from '../../base/core/journal.js';
 import { recoverLog, type RecoveryOptions } from '../log/snapshot-header.js';
 import { PROTOCOLS, type ProtocolName } from './leader-log/protocol.js';
 
-/** The protocols that keep a log in a journal. In lower case, each name is its default group. */
+/** The protocols that keep a log in a journal. A protocol's default group is its name in lower case. */
 type LogProtocol = ProtocolName | 'Multi-Paxos';
 
 const LOG_PROTOCOLS: readonly LogProtocol[] = [...PROTOCOLS, 'Multi-Paxos'];
 
 /**
- * As {@link recoverLog}, but refuses the log of another protocol, and says whose it is. Writes nothing.
+ * Like {@link recoverLog}, but refuses a log that another protocol wrote, and names that protocol. Writes nothing.
  *
- * @throws what {@link otherProtocolError} returns, and what `recoverLog` throws
+ * @throws the error of {@link otherProtocolError}, and any error of `recoverLog`
  */
 export async function recoverOwnLog<Header>(protocol: LogProtocol, options: RecoveryOptions<Header>): Promise<void> {
   const { journal, group } = options;
@@ -24,7 +24,7 @@ export async function recoverOwnLog<Header>(protocol: LogProtocol, options: Reco
   try {
     await recoverLog({ ...options, replay });
   } catch (error) {
-    const found = await writerOf(journal, group).catch(() => undefined); // the first error says more
+    const found = await writerOf(journal, group).catch(() => undefined); // the original error is more useful
     throw found === undefined || found === protocol ? error : otherProtocolError(group, found, protocol);
   }
   if (isBlank && group === protocol.toLowerCase()) await refuseNeighbours(journal, protocol);
@@ -36,7 +36,10 @@ export function otherProtocolError(group: string, found: LogProtocol, wanted: Lo
   return areRaftAndPaxos(found, wanted) ? new MalformedError(message) : new QuorateError('journal-mismatch', message);
 }
 
-/** Default groups differ, so a program that has changed its protocol would begin an empty log beside its data. */
+/**
+ * Throws if the journal has a log in another protocol's default group. Otherwise a program that changed its protocol
+ * would start an empty log beside its data.
+ */
 async function refuseNeighbours(journal: Journal, wanted: LogProtocol): Promise<void> {
   for (const other of LOG_PROTOCOLS) {
     const group = other.toLowerCase();
@@ -46,7 +49,10 @@ async function refuseNeighbours(journal: Journal, wanted: LogProtocol): Promise<
   }
 }
 
-/** Released behaviour: these two share a journal by their default groups, and find each other's records `malformed`. */
+/**
+ * Released behaviour: Raft and Multi-Paxos can share a journal under their default groups, and each reports the other's
+ * records as `malformed`.
+ */
 function areRaftAndPaxos(...protocols: readonly LogProtocol[]): boolean {
   return protocols.includes('Raft') && protocols.includes('Multi-Paxos');
 }
@@ -55,7 +61,10 @@ function writtenBy(group: string, found: LogProtocol, wanted: LogProtocol): stri
   return `the group ${group} of the journal was written by ${found}, not by ${wanted}; open it with a node of ${found}`;
 }
 
-/** Goes by the records without an index: every log has some, and their first bytes differ between the protocols. */
+/**
+ * Detects which protocol wrote a group, from the records without an index. Every log has such records, and their first
+ * bytes differ between the protocols.
+ */
 async function writerOf(journal: Journal, group: string): Promise<LogProtocol | undefined> {
   for await (const item of journal.replay({ group })) {
     if (item.type !== 'record' || item.record.group !== group || item.record.index > 0) continue;

@@ -54,7 +54,7 @@ export interface AskedRead {
   ask: number;
 }
 
-/** A machine at one moment, as far as reads are concerned. */
+/** The parts of a machine that the rules for reads use, and the current time. */
 export interface Reading {
   readonly options: {
     readonly id: NodeId;

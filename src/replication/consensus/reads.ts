@@ -7,16 +7,16 @@ interface Question {
   readonly ask: number;
 }
 
-/** What a protocol does in its own way. */
+/** The protocol-specific parts of {@link ReadRules}. */
 export interface ReadProtocol<Node> {
-  /** Up to where the log is committed; `null` while a new leader does not know. */
+  /** The commit index; `null` while a new leader does not know it yet. */
   readonly committedIndex: (node: Node) => number | null;
   /** The last round of heartbeats that a quorum has answered. */
   readonly confirmedRound: (node: Node) => number;
   readonly startRound: (node: Node) => void;
-  /** Whether nobody else can lead, so that no round is needed. */
+  /** Whether the leader's lease is valid, so that no heartbeat round is needed. */
   readonly leaseHolds: (node: Node) => boolean;
-  /** There is something to do at the end of the turn. */
+  /** Marks the pending reads for processing at the end of the turn. */
   readonly changed: (node: Node) => void;
   readonly refuse: (node: Node, id: number, reason?: 'overloaded') => void;
   readonly output: (node: Node, value: { type: 'readable'; id: number; index: number }) => void;
@@ -25,8 +25,8 @@ export interface ReadProtocol<Node> {
 }
 
 /**
- * Linearizable reads without the log (Ongaro's thesis, section 6.4): leaders have them wait for a round of heartbeats, others ask
- * their leader.
+ * Linearizable reads that bypass the log (Ongaro's thesis, section 6.4). On the leader, a read waits for a heartbeat
+ * round. Other members ask the leader for a read index.
  */
 export class ReadRules<Node extends Reading> {
   readonly #protocol: ReadProtocol<Node>;
@@ -35,7 +35,7 @@ export class ReadRules<Node extends Reading> {
     this.#protocol = protocol;
   }
 
-  /** The host wants to read. */
+  /** Queues a read that the host requests. */
   read(node: Node, id: number): void {
     const { state, options } = node;
     const leads = state.leader === options.id;
@@ -47,13 +47,13 @@ export class ReadRules<Node extends Reading> {
     this.#protocol.changed(node);
   }
 
-  /** Another member asks for an index. If there is no room it asks again. */
+  /** Queues another member's request for a read index. A full queue drops the request, and the member retries. */
   handleQuestion(node: Node, from: NodeId, { incarnation, ask }: Question): void {
     const { state, options } = node;
     if (state.leader !== options.id) return;
     const waiting = state.reads.findLast((pending) => pending.from === from && pending.round === 0);
     if (waiting?.incarnation === incarnation) {
-      waiting.id = Math.max(waiting.id, ask); // one answer will do for both
+      waiting.id = Math.max(waiting.id, ask); // one reply answers both requests
       return;
     }
     if (state.reads.length >= options.maxPendingReads) return;
@@ -62,8 +62,8 @@ export class ReadRules<Node extends Reading> {
   }
 
   /**
-   * Leaders: a read is linearizable at what is committed when it comes, if this node still leads after that: if a quorum answers
-   * a heartbeat that was sent later; or at once while a lease holds.
+   * Leaders: confirms pending reads. A read is linearizable at the commit index at its arrival, if this node was still
+   * the leader afterwards. A quorum's replies to a later heartbeat prove that, and a valid lease proves it at once.
    */
   confirm(node: Node): void {
     const { state, options } = node;
@@ -86,8 +86,8 @@ export class ReadRules<Node extends Reading> {
   }
 
   /**
-   * Nodes that do not lead: one question for all reads since the last one. Those that were meant for another leader are refused,
-   * also where this node leads now: nobody will answer them.
+   * Sends the leader one request for all reads that arrived since the last request. Reads that waited for a previous
+   * leader would never be answered, so they are refused, even if this node is now the leader.
    */
   askLeader(node: Node): void {
     const { state } = node;
@@ -105,17 +105,17 @@ export class ReadRules<Node extends Reading> {
     this.#protocol.ask(node, leader, { incarnation: options.incarnation, ask });
   }
 
-  /** A heartbeat came, so the leader is there; a question that it has not answered since the one before may be lost. */
+  /** On a heartbeat: repeats a request that has had no reply for a heartbeat interval, since it may have been lost. */
   askAgain(node: Node, leader: NodeId): void {
     const { state, options, now } = node;
     if (state.asked.length > 0 && now - state.askedAt >= options.heartbeatIntervalMs) this.#ask(node, leader);
   }
 
-  /** The leader confirmed an index: good for all reads that came before the question. */
+  /** Handles the leader's read index, which is valid for all reads that arrived before the request was sent. */
   handleAnswer(node: Node, from: NodeId, { incarnation, ask, index }: Question & { readonly index: number }): void {
     const { state, options } = node;
     if (from !== state.leader || incarnation !== options.incarnation) return;
-    // They are in the order of the questions; for the last ones none was sent yet.
+    // The reads are in request order. Reads at the end may have no request yet (`ask` is 0).
     const answered = state.asked.findLastIndex((pending) => pending.ask > 0 && pending.ask <= ask) + 1;
     for (const { id } of state.asked.splice(0, answered)) this.#protocol.output(node, { type: 'readable', id, index });
   }

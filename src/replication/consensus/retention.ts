@@ -1,9 +1,9 @@
-/** How much of the log may be in memory before it is looked at what is of use there. */
+/** Once the log in memory is larger than this, the entries that are no longer needed there are evicted. */
 export const RECENT_BYTES = 256 * 1024;
 
 /**
- * How far back the log stays behind a snapshot at `index`: for members that are a little behind and, on leaders, for those that
- * answer and need it from one of these entries on; but never without a bound.
+ * The first index to keep after a snapshot at `index`. Keeps `trailingEntries` for members that lag slightly. A leader
+ * keeps more, up to `maxTrailingEntries`, for responsive members; `needed` has the next index of each.
  */
 export function firstToKeep(
   index: number,

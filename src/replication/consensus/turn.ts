@@ -1,17 +1,17 @@
 import { NOTHING, type Decision, type Effects, type Input, type Outgoing } from '../../base/core/machine.js';
 import type { NodeId } from '../../base/core/node-id.js';
 
-/** How a protocol takes each kind of input in. */
+/** A protocol's handler for each kind of input. A turn is all the inputs between two calls of `take`. */
 export interface TurnRules<Node, Message, Command> {
   readonly receive: (node: Node, from: NodeId, message: Message) => void;
   readonly runCommand: (node: Node, command: Command) => void;
-  /** Writes up to this one are durable. */
+  /** Called when all writes up to number `upTo` are durable. */
   readonly stored: (node: Node, upTo: number) => void;
   readonly peerChanged: (node: Node, id: NodeId) => void;
   readonly wake: (node: Node) => void;
 }
 
-/** Takes one input in. */
+/** Passes one input to its handler. */
 export function takeIn<Node extends { now: number }, Message, Command>(
   node: Node,
   rules: TurnRules<Node, Message, Command>,
@@ -33,14 +33,14 @@ export function takeIn<Node extends { now: number }, Message, Command>(
   }
 }
 
-/** Effects in the making. They begin as those of `NOTHING`, and are added by `addEffect`. */
+/** The effects collected so far in a turn. The lists start as the empty lists of `NOTHING`, and grow by `addEffect`. */
 export interface EffectsInTheMaking<Message, Output, Write> {
   writes: readonly Write[];
   messages: readonly Outgoing<Message>[];
   outputs: readonly Decision<Output>[];
 }
 
-/** Hands the effects of a turn over; the next one begins without any. */
+/** Returns the effects of a turn, and resets the lists for the next turn. */
 export function takeEffects<Message, Output, Write>(
   turn: EffectsInTheMaking<Message, Output, Write>,
 ): Effects<Message, Output, Write> {
