@@ -12,9 +12,9 @@ import { becomeFollower, memberIds, resetElectionTimer, voterIds } from './roles
 import { configurationAt, configurationIndex } from './state.js';
 
 /**
- * How many of the others must have noted a member's identity before it takes part: so many that any two such groups
- * share one server that still has its journal, as long as a minority of all has lost theirs. All others of three, three
- * others of five.
+ * How many other members must store a member's identity before that member takes part. Any two groups of this size
+ * share a server that still has its journal, as long as only a minority of all members has lost theirs. The result is 2
+ * for three members, and 3 for five.
  */
 export function introductionsNeeded(members: number): number {
   const others = members - 1;
@@ -22,20 +22,20 @@ export function introductionsNeeded(members: number): number {
   return Math.ceil((others + minority) / 2);
 }
 
-/** Tells those who have not answered yet, and tries again after a heartbeat interval. */
+/** Sends the introduction to the voters that have not replied yet, and retries after a heartbeat interval. */
 export function introduce(server: Server): void {
   server.state.timers.introduction = server.now + server.options.heartbeatIntervalMs;
   for (const voter of voterIds(server)) introduceTo(server, voter);
 }
 
-/** Tells one that came into reach, unless there is no need. */
+/** Sends the introduction to one voter, if its reply is still needed. */
 export function introduceTo(server: Server, id: NodeId): void {
   const { identity, introduced, introductions } = server.state;
   if (identity === null || introduced || introductions[id] !== undefined) return;
   if (id !== server.options.id && voterIds(server).includes(id)) send(server, id, { type: 'introduction', identity });
 }
 
-/** Notes whose journal that is, the first time, and answers what is noted, once that is durable. */
+/** Stores the first journal identity that a member announces, and replies with that identity once it is durable. */
 export function handleIntroduction(server: Server, from: NodeId, { identity }: Introduction): void {
   if (!memberIds(server).includes(from)) return; // a founding member may be a learner by now
   const isAnother = (server.state.acquaintances[from] ?? identity) !== identity;
@@ -46,8 +46,9 @@ export function handleIntroduction(server: Server, from: NodeId, { identity }: I
 }
 
 /**
- * Whether nothing that this server knows of counts on a member's former journal: it is a learner that has acknowledged nothing. A follower
- * leaves the answer to the leader, unless that is no founder and is not asked.
+ * Whether a member may rejoin with a new journal, as far as this server knows. Nothing depends on the former journal of
+ * a learner that has acknowledged nothing. A follower leaves the reply to the leader, unless the leader is not a
+ * founding member and so receives no introduction.
  */
 function mayBeReleased(server: Server, id: NodeId): boolean {
   const { state } = server;
@@ -57,8 +58,9 @@ function mayBeReleased(server: Server, id: NodeId): boolean {
 }
 
 /**
- * Leaders: tells a learner where the log stands without its former journal. As for a read, a quorum must have answered a heartbeat that
- * was sent after the new journal was heard of: a leader that was replaced does not know whether the member has had a vote since.
+ * Leaders: lets a learner rejoin with a new journal, and sends it the log position at which it joins. As for a read, a
+ * quorum must first answer a heartbeat that was sent after the introduction arrived: a deposed leader cannot know
+ * whether the member has been a voter since.
  */
 function release(server: Server, id: NodeId, identity: string): void {
   const { currentTerm: term, commitIndex: index, termStartIndex, round } = server.state;
@@ -70,11 +72,11 @@ function release(server: Server, id: NodeId, identity: string): void {
     send(server, id, { type: 'introductionReply', identity, known: joiningNote({ term, index }) });
 }
 
-/** Joins as a new member does, and in the leader's term, so that it acknowledges nothing to an earlier one. */
+/** Rejoins as a new member. Adopts the leader's term, so that this server acknowledges nothing to an earlier leader. */
 function acceptRelease(server: Server, identity: string, position: Position): void {
   const { state, options } = server;
   if (position.term > state.currentTerm) becomeFollower(server, position.term, null);
-  saveHardState(server); // a torn append must not leave the admission without the term
+  saveHardState(server); // first, so that a torn append cannot store the admission without the term
   noteJoining(state, options.id, position, (note) =>
     write(server, { type: 'introduced', member: options.id, identity: note }),
   );
@@ -82,8 +84,8 @@ function acceptRelease(server: Server, identity: string, position: Position): vo
 }
 
 /**
- * Admits this server once enough members know its journal, or the leader has released its former one. Refuses it if any of them counts on
- * another journal.
+ * Admits this server once enough members know its journal, or the leader lets it rejoin with a new journal. Denies this
+ * server if any voter knows it by a different journal.
  */
 export function handleIntroductionReply(server: Server, from: NodeId, reply: IntroductionReply): void {
   const { state } = server;
@@ -99,14 +101,15 @@ export function handleIntroductionReply(server: Server, from: NodeId, reply: Int
 }
 
 /**
- * Whether this server leads the cluster that it founded alone, and never added anybody. No other leader can know of it then, unless it
- * has lost the journal with which it added members. Its entries look like those of that journal, so the logs would differ unnoticed.
+ * Whether this server leads a cluster that it founded alone, and has never added a member. Another leader can then know
+ * this server only if it added members earlier and lost that journal. The new entries look like the lost entries by
+ * index and term, so the logs would diverge unnoticed.
  */
 export function hasAlwaysLedAlone(server: Server): boolean {
   return server.state.role === 'leader' && configurationIndex(server.state) === 1 && memberIds(server).length === 1;
 }
 
-/** Somebody knew this member with another journal: it takes part in nothing. */
+/** Stops this server from taking part, because the member `by` knows it by a different journal. */
 export function deny(server: Server, by: NodeId): void {
   const { state } = server;
   if (state.admitted) becomeFollower(server, state.currentTerm, null);
@@ -130,7 +133,7 @@ function identityRecord(identity: string, { state }: Server): Identity {
   return { type: 'identity', identity, admitted: state.admitted, introduced: state.introduced };
 }
 
-/** Everything durable that is no log entry: what a checkpoint must carry. */
+/** The records that a checkpoint must carry: all durable state except the log entries. */
 export function carriedRecords(server: Server): LeaderLogRecord[] {
   const { identity, acquaintances } = server.state;
   const own: LeaderLogRecord[] = identity === null ? [] : [identityRecord(identity, server)];

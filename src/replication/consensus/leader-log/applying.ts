@@ -9,12 +9,12 @@ import { compact, memoryFrom, sliceEntries, termAt } from './log.js';
 import { isHeard } from './progress.js';
 import { configurationAt } from './state.js';
 
-/** Up to where the state machine may apply the log. */
+/** The highest index that the state machine may apply. */
 export function appliableIndex(server: Server): number {
   return server.protocol.appliableIndex?.(server) ?? server.state.commitIndex;
 }
 
-/** All servers: if commitIndex > lastApplied, apply what is between (figure 2). */
+/** All servers: if commitIndex > lastApplied, apply the entries in between (figure 2). */
 export const applying: ApplyRules<Server, Entry> = /* @__PURE__ */ new ApplyRules<Server, Entry>({
   committedIndex: appliableIndex,
   isInstalling: ({ state }) => state.install?.finishing === true,
@@ -38,16 +38,17 @@ export function applied(server: Server, index: number): void {
   settleBacklog(server.state);
 }
 
-/** The host took a snapshot at `index`, where its state machine stands. */
+/** Records that the host took a snapshot at `index`, the last index that its state machine has applied. */
 export function snapshotTaken(server: Server, index: number): void {
   applied(server, index);
   server.state.snapshotTaken = index;
 }
 
 /**
- * Asks the host to store the snapshot that it took. Not before the log is committed and durable that far, since what follows would leave a
- * gap, nor while one from the leader comes in, which may make it pointless. The term and vote that it carries are those of
- * this moment, not older than any record that it replaces.
+ * Asks the host to store the snapshot that it took. Waits until the log is committed and durable up to the snapshot,
+ * since later entries would otherwise leave a gap. Also waits while the leader's snapshot is being received, which may
+ * make the local snapshot obsolete. The checkpoint carries the current term and vote, so they are at least as recent as
+ * any record that it replaces.
  */
 export function storeSnapshot(server: Server): void {
   const { state } = server;
@@ -80,7 +81,8 @@ export function compacted({ state }: Server, { index, firstIndex }: LeaderLogCom
   state.snapshotAsked = false;
   if (index < state.log.snapshotIndex || termAt(state.log, index) === undefined) return;
   const configuration = configurationAt(state, index);
-  // What an earlier checkpoint has not kept is gone, also when this one, asked for meanwhile, would have kept it.
+  // Entries that an earlier checkpoint dropped are gone, even if this checkpoint, requested in the meantime, would have
+  // kept them.
   compact(state.log, index, Math.max(firstIndex, state.log.firstIndex));
   const later = state.configurations.filter((known) => known.index > index);
   state.configurations = [{ index, configuration }, ...later];

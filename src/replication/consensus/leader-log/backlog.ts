@@ -4,23 +4,23 @@ import { entryAt, release, releaseMemory } from './log.js';
 import type { LeaderLogState } from './state.js';
 
 /*
- * What a leader has taken on and not finished: bytes of its own entries that are not committed, not durable on its own
- * disk, or not applied. All are bounded together, because the followers may commit what the leader's disk or its state
- * machine is far behind with.
+ * The backlog is the size of the leader's own entries that are not settled. An entry is settled once it is committed,
+ * durable on the leader's disk, and applied. One limit covers all three, because the followers can commit entries while
+ * the leader's disk or state machine lags far behind.
  */
 
-/** A new leader has taken nothing on: entries of older terms do not count. */
+/** A new leader starts with an empty backlog: entries of older terms do not count. */
 export function emptyBacklog(state: LeaderLogState): void {
   state.backlogBytes = 0;
   state.settledIndex = state.log.lastIndex;
 }
 
-/** The leader appends an entry. */
+/** Counts an entry that the leader appends. */
 export function addToBacklog(state: LeaderLogState, entry: Entry): void {
   state.backlogBytes += entryBytes(entry);
 }
 
-/** More is committed, durable, or applied. */
+/** Subtracts the entries that are now committed, durable and applied. */
 export function settleBacklog(state: LeaderLogState): void {
   if (state.role !== 'leader') return;
   const settled = Math.min(state.commitIndex, state.storedIndex, state.lastApplied);
@@ -30,8 +30,9 @@ export function settleBacklog(state: LeaderLogState): void {
 }
 
 /**
- * Says that proposals are taken again, once half of the room is free, not for each small piece of it; and once there is
- * room for what was refused, or whoever proposes it again would be refused and told so in turns.
+ * Reports that proposals are accepted again. Waits until half of the limit is free, to avoid a report for each small
+ * gain. Also waits until the largest refused proposal fits, or its caller would alternate between `drained` and another
+ * refusal.
  */
 export function tellDrained(server: Server): void {
   const { state, options } = server;
@@ -43,9 +44,10 @@ export function tellDrained(server: Server): void {
 }
 
 /**
- * Takes entries out of memory that can be read back from the journal: on followers what is committed and durable, on
- * leaders what is settled. What is applied, and on all followers, goes as soon as that is most of it: the engine's garbage
- * collection costs as much as there is to keep. The rest stays while there is room.
+ * Evicts entries from memory that can be read back from the journal: committed and durable entries on followers,
+ * settled entries on leaders. Entries that are applied and on all followers are evicted as soon as they are more than
+ * half of the entries in memory, because garbage collection costs more with each live object. The other entries stay
+ * while there is room.
  */
 export function releaseSettled({ state }: Server): void {
   const { role, log, peers, settledIndex, commitIndex, storedIndex, applying } = state;

@@ -7,22 +7,23 @@ import { lastTerm } from './log.js';
 import { isVoter, mayCampaign, memberIds, voterIds } from './roles.js';
 import { configurationBefore, configurationIndex, currentConfiguration, type LeaderLogState } from './state.js';
 
-/* Who may lead, and who may help another server to: what all ways of choosing a leader have in common. */
+/* Which servers may lead, and which may vote: the rules that the elections of all protocols share. */
 
-/** Whether this server may lead, by what its log says. */
+/** Whether this server may lead, according to its own log. */
 export function isEligible(server: Server): boolean {
   return mayCampaign(server) && !isOfThePast(server, lastEntry(server.state));
 }
 
-/** Whether a server that may not lead and misses a leader should call the voters all the same: if it was removed, it hears so. */
+/** Whether an ineligible server without a leader should still contact the voters, to learn if it was removed. */
 export function mayBeRemoved(server: Server): boolean {
   const { state, options } = server;
   return memberIds(server).includes(options.id) || configurationIndex(state) > state.commitIndex;
 }
 
 /**
- * The only voter has no leader to wait for. With `leaseReads` it waits all the same while it does not know that the removal of other
- * voters is committed: one of them may still lead, and read by a lease that this server granted before it restarted.
+ * Starts an election at once if this server is the only voter. With `leaseReads`, the server must first know that the
+ * removal of the other voters is committed. Until then a removed voter may still lead, and serve reads under a lease
+ * that this server granted before it restarted.
  */
 export function leadIfAlone(server: Server): void {
   const { state, options } = server;
@@ -32,25 +33,25 @@ export function leadIfAlone(server: Server): void {
     server.protocol.campaign(server, false);
 }
 
-/** The leader hands over: campaign at once, though the others still hear the leader. */
+/** Leadership transfer: starts an election at once, although the other servers still hear from the leader. */
 export function handleTimeoutNow(server: Server, from: NodeId): void {
   const { state } = server;
   if (state.role === 'leader' || !isVoter(server) || diskStalled(server) || state.install !== null) return;
   if (state.leader === from || state.leader === null) server.protocol.campaign(server, true);
 }
 
-/** Where a log ends. */
+/** The index and term of a log's last entry. */
 export interface LastEntry {
   readonly lastLogIndex: number;
   readonly lastLogTerm: number;
 }
 
-/** Where the log of this server ends. */
+/** The index and term of this server's last entry. */
 export function lastEntry({ log }: LeaderLogState): LastEntry {
   return { lastLogIndex: log.lastIndex, lastLogTerm: lastTerm(log) };
 }
 
-/** Whether a log ends before this server joined: a voter with its id there is a former member. */
+/** Whether a log ends before this server joined. In such a log, a voter with this server's id is a former member. */
 export function isOfThePast(
   { state, options }: Server,
   { lastLogTerm: term, lastLogIndex: index }: LastEntry,
@@ -58,7 +59,7 @@ export function isOfThePast(
   return isBeforeJoining(state, options.id, { term, index });
 }
 
-/** The candidate's log is at least as up-to-date as this one (section 5.4.1). */
+/** Whether the candidate's log is at least as up-to-date as this server's log (section 5.4.1). */
 export function isUpToDate(server: Server, message: LastEntry): boolean {
   const { log } = server.state;
   if (isOfThePast(server, message)) return false;
@@ -67,8 +68,8 @@ export function isUpToDate(server: Server, message: LastEntry): boolean {
 }
 
 /**
- * Whether a leader was heard from so recently that nobody should campaign (thesis, section 4.2.3). Only where leaders
- * that lost their majority step down, or one that can send but not hear would block elections for ever.
+ * Whether a leader was heard from so recently that no server should start an election (thesis, section 4.2.3). Always
+ * false without `checkQuorum`: a leader that can send but not receive would then block elections for ever.
  */
 export function leaderIsAlive(server: Server): boolean {
   const { state, options } = server;
@@ -76,10 +77,7 @@ export function leaderIsAlive(server: Server): boolean {
   return state.role === 'leader' || server.now - state.leaderContact < options.electionTimeoutMs;
 }
 
-/**
- * A server that knows no configuration has lost its journal, or never was a member: it must not vote as if nothing had
- * happened.
- */
+/** A server that knows no configuration must not vote: it has lost its journal, or never was a member. */
 export function mayVote(server: Server): boolean {
   return currentConfiguration(server.state).voters.length > 0;
 }

@@ -9,7 +9,7 @@ import type { SnapshotHeader } from './state.js';
 /** How much of a checkpoint is read from the journal at a time, in bytes. */
 const READ_BYTES = 256 * 1024;
 
-/** A snapshot as it is stored and sent: its header, then what the state machine gave. */
+/** A snapshot as it is stored and sent: the header, then the state machine's chunks. */
 export async function* withHeader(
   header: SnapshotHeader,
   chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
@@ -18,7 +18,7 @@ export async function* withHeader(
   yield* chunks;
 }
 
-/** Reads pieces of the checkpoint for followers, and knows by its sequence number which snapshot it is. */
+/** Reads chunks of the checkpoint for followers. The checkpoint's sequence number identifies the snapshot. */
 export class CheckpointReader {
   readonly #journal: Journal;
   readonly #group: string;
@@ -30,7 +30,7 @@ export class CheckpointReader {
     this.#group = group;
   }
 
-  /** A piece of the checkpoint at `index`; `null` when the journal has another one. */
+  /** Reads a chunk of the checkpoint at `index`. Returns `null` if the journal no longer has that checkpoint. */
   async read(index: number, offset: number, maxBytes: number): Promise<{ data: Uint8Array; done: boolean } | null> {
     const piece = await this.#journal.readCheckpoint(this.#group, offset, maxBytes);
     if (piece === null) return null;
@@ -55,11 +55,11 @@ export class CheckpointReader {
   }
 }
 
-/** A snapshot on its way from the leader into the journal, piece by piece and never whole in memory. */
+/** Streams the leader's snapshot into the journal chunk by chunk, so that it is never in memory as a whole. */
 export class IncomingSnapshot {
-  /** The index that it covers. */
+  /** The last index that the snapshot covers. */
   readonly index: number;
-  /** Resolves when it is durable; rejects when it was abandoned or the journal failed. */
+  /** Resolves when the snapshot is durable. Rejects if the snapshot is abandoned or the journal fails. */
   readonly stored: Promise<void>;
   #offered: { readonly data: Uint8Array; readonly done: boolean } | null = null;
   #taken: (() => void) | null = null;
@@ -73,20 +73,20 @@ export class IncomingSnapshot {
     protocol?: ProtocolName,
   ) {
     this.index = index;
-    // The log here does not contain the snapshot's last entry, so nothing of it may be kept (figure 13, rule 7).
+    // The local log does not contain the snapshot's last entry, so the whole log is discarded (figure 13, rule 7).
     const options = { keepFrom: Infinity, carry: encodeRecords(group, carry, protocol) };
     this.stored = checkpoint(journal, group, this.#pieces(), options);
-    this.stored.catch(() => {}); // the node looks at it once it has added the first piece
+    this.stored.catch(() => {}); // the node handles a rejection once it has added the first chunk
   }
 
-  /** Hands over the next piece; `taken` is called once the journal has taken it. */
+  /** Adds the next chunk. Calls `taken` once the journal has consumed the chunk. */
   add(data: Uint8Array, done: boolean, taken: () => void): void {
     this.#offered = { data, done };
     this.#taken = taken;
     this.#wakeReader?.();
   }
 
-  /** Gives it up: the journal stays as it was. */
+  /** Abandons the snapshot, and leaves the journal unchanged. */
   abandon(): void {
     this.#abandoned = true;
     this.#wakeReader?.();

@@ -15,9 +15,9 @@ export function configurationOf(voters: readonly Member[], learners: readonly Me
   return { voters: inOrder(voters), outgoing: [], learners: inOrder(learners) };
 }
 
-/** What can be told of a configuration, which never changes, so that it is found out once. */
+/** Values derived from a configuration. Configurations are immutable, so the values are computed once. */
 interface Roster {
-  /** Who decides: a majority of the voters and, while the cluster changes, of those from before too (section 6). */
+  /** A majority of the voters and, during joint consensus, also a majority of the old voters (section 6). */
   readonly quorum: QuorumSystem;
   /** The ids of all members, ascending. */
   readonly ids: readonly NodeId[];
@@ -42,12 +42,12 @@ function makeRoster(configuration: Configuration): Roster {
   return roster;
 }
 
-/** Who decides in a configuration. */
+/** The quorum system of a configuration. */
 export function quorumIn(configuration: Configuration): QuorumSystem {
   return rosterOf(configuration).quorum;
 }
 
-/** The ids of all whose votes count. */
+/** The ids of all voters, including the old voters of a joint configuration. */
 export function voterIdsIn(configuration: Configuration): readonly NodeId[] {
   return quorumIn(configuration).members;
 }
@@ -62,7 +62,7 @@ export function membersIn(configuration: Configuration): readonly Member[] {
   return rosterOf(configuration).members;
 }
 
-/** Whether a configuration is one on the way from one set of voters to another (section 6). */
+/** Whether a configuration is joint: the transition from one set of voters to another (section 6). */
 export function isJoint(configuration: Configuration): boolean {
   return configuration.outgoing.length > 0;
 }

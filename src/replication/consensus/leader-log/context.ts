@@ -9,18 +9,18 @@ import type { ResolvedLeaderLogOptions } from './options.js';
 import type { Protocol } from './protocol.js';
 import { currentConfiguration, noteConfiguration, type LeaderLogState } from './state.js';
 
-/** What the rules work on: one server, at one moment. */
+/** One server as the rules see it, with the current time. */
 export interface Server<State extends LeaderLogState = LeaderLogState, Options = ResolvedLeaderLogOptions> {
   readonly protocol: Protocol;
   readonly options: Options;
   readonly state: State;
-  /** What was recorded since the last take. */
+  /** The effects and pending work recorded since the last `take`. */
   readonly turn: Turn;
   /** The time of the current step. */
   now: number;
 }
 
-/** What was recorded for the end of a turn; empty after each take. */
+/** The effects and pending work of a turn, which is all the inputs between two calls of `take`. `take` resets them. */
 export interface Turn extends EffectsInTheMaking<unknown, unknown, LeaderLogRecord> {
   /** The term or the vote changed and is not in `writes` yet. */
   hardStateChanged: boolean;
@@ -28,26 +28,26 @@ export interface Turn extends EffectsInTheMaking<unknown, unknown, LeaderLogReco
   matchChanged: boolean;
   /** A heartbeat was answered or a read came in. */
   readsChanged: boolean;
-  /** What a follower has to acknowledge: one answer for all appends of the turn. */
+  /** On followers: the pending acknowledgement. One reply covers all appends of the turn. */
   ack: Acknowledgement | null;
-  /** On leaders, while followers are sent what they lack: the last entries sent. */
+  /** On leaders, during `replicate`: the last batch of entries sent, for reuse with the next follower. */
   sending: readonly Entry[] | null;
-  /** On leaders: whether an entry fits into no message to a follower that lacks it. */
+  /** On leaders: whether a follower lacks an entry that is too large to send to it. */
   heldUp: boolean;
-  /** Whether somebody said that this server is no member any more: it counts if no leader turned to it in the same turn. */
+  /** Whether a member reported this server's removal. Ignored if a leader contacts this server later in the turn. */
   removed: boolean;
-  /** A piece of a snapshot that the host is to take in. */
+  /** The snapshot chunk to pass to the host. */
   piece: InstallSnapshot | null;
 }
 
-/** What a follower says yes to: its log equals that of the leader of `term` up to `matchIndex`. */
+/** A follower's confirmation that its log matches the log of the leader of `term` up to `matchIndex`. */
 export interface Acknowledgement {
   readonly to: NodeId;
   readonly term: number;
   readonly matchIndex: number;
 }
 
-/** A turn in which nothing happened yet. */
+/** An empty turn. */
 export function newTurn(): Turn {
   return {
     ...NOTHING,
@@ -63,10 +63,10 @@ export function newTurn(): Turn {
 }
 
 /**
- * Sends a message, once the write numbered `after` is durable. Term and vote are made durable before anything leaves
- * that could depend on them: this is the one place from which messages leave.
+ * Sends a message once the write numbered `after` is durable. All of the machine's messages pass through here, so the
+ * term and vote are always durable before a message that could depend on them is sent.
  *
- * @typeParam Message - name it for those that a protocol adds
+ * @typeParam Message - specify it to send a protocol-specific message
  */
 export function send<Message = LeaderLogMessage>(
   server: Server,
@@ -79,7 +79,7 @@ export function send<Message = LeaderLogMessage>(
   turn.messages = addEffect(turn.messages, { to, message, after: Math.max(after, server.state.hardStateWrite) });
 }
 
-/** Tells the host something, once the write numbered `after` is durable. */
+/** Emits an output to the host once the write numbered `after` is durable. */
 export function output<Output = LeaderLogOutput>(server: Server, value: NoInfer<Output>, after = 0): void {
   server.turn.outputs = addEffect(server.turn.outputs, { output: value, after });
 }
@@ -105,7 +105,7 @@ export function hardState({ state }: Server): HardState {
 
 /** Appends an entry to the log and issues its write. */
 export function appendToLog(server: Server, entry: Entry): void {
-  saveHardState(server); // an entry of a term must not be durable before the term is
+  saveHardState(server); // the term must be durable before any entry of that term
   const { state } = server;
   appendEntry(state.log, entry);
   noteConfiguration(state, entry);
@@ -113,12 +113,12 @@ export function appendToLog(server: Server, entry: Entry): void {
   write(server, entry);
 }
 
-/** Tells the host who is in force now: a new configuration, or the one before where the log was cut. */
+/** Reports the current configuration to the host, after a configuration entry was appended or truncated. */
 export function tellConfiguration(server: Server): void {
   output(server, { type: 'configuration', configuration: currentConfiguration(server.state) });
 }
 
-/** Remembers that the log is durable up to its end once the last write is: one note for all entries of a turn. */
+/** Records that the whole log is durable once the latest write completes. One item covers all entries of a turn. */
 export function noteUnstored({ state, now }: Server): void {
   const { lastIndex } = state.log;
   if (lastIndex <= (state.unstored.at(-1)?.index ?? state.storedIndex)) return;

@@ -3,15 +3,15 @@ import type { Server } from './context.js';
 import { voterIds } from './roles.js';
 import type { LeaderLogState } from './state.js';
 
-/** The write that must be durable for the log to be durable up to `index`; 0 when it is already. */
+/** The number of the write that makes the log durable up to `index`; 0 if the log is already durable that far. */
 export function durableAfter(state: LeaderLogState, index: number): number {
   if (index <= state.storedIndex) return 0;
   return state.unstored.find((batch) => batch.index >= index)?.write ?? state.writeCount;
 }
 
 /**
- * The log from `index` on is about to be replaced. The outstanding writes of those entries no longer count: their
- * answers must not confirm the entries that take their places.
+ * Forgets the pending writes of the entries from `index` on, which are about to be replaced. The completion of those
+ * writes must not mark the new entries as durable.
  */
 export function forgetUnstoredFrom(state: LeaderLogState, index: number): void {
   while (state.unstored.length > 0 && state.unstored.at(-1)!.index >= index) state.unstored.pop();
@@ -31,8 +31,9 @@ export function stored(server: Server, upTo: number): void {
 }
 
 /**
- * Whether entries wait for a disk that has finished nothing for too long. One that is slow, and has much to write, works.
- * The only voter has nobody to give way to; and were it elected again, what waits would not count for its limit any more.
+ * Whether entries are waiting and the disk has completed no write for `stalledWriteMs`. A slow disk that makes progress
+ * is not stalled. Always false for the only voter: no other server could take over, and after a re-election the waiting
+ * entries would no longer count towards the backlog limit.
  */
 export function diskStalled(server: Server): boolean {
   const oldest = server.state.unstored[0];

@@ -102,18 +102,21 @@ export function isEntry(record: LeaderLogRecord): record is Entry {
   return 'index' in record;
 }
 
-/** What an entry counts for in limits by bytes. */
+/** The size of an entry, as byte limits count it. */
 export function entryBytes({ type, data }: Entry): number {
   if (type === 'command') return payloadBytes(data);
   return ENTRY_OVERHEAD_BYTES + (type === 'noop' ? 0 : configurationBytes(data));
 }
 
-/** What a configuration of many members, or long addresses, counts for: so much more than what any message has room for. */
+/**
+ * The size of a configuration beyond the 1 KiB that any message has room for. Above 0 only with many members or long
+ * addresses.
+ */
 export function configurationBytes(configuration: Configuration): number {
   return Math.max(0, JSON.stringify(configuration).length - 1024);
 }
 
-/** The entries of a message must follow each other, from behind the previous one, in terms that do not fall. */
+/** Whether the entries have consecutive indexes after `prevLogIndex`, and terms that never decrease. */
 export function areConsecutive(entries: readonly Entry[], prevLogIndex: number, prevLogTerm: number): boolean {
   let term = prevLogTerm;
   return entries.every((entry, i) => {

@@ -9,14 +9,15 @@ import { heardFromLeader } from './roles.js';
 import { abandonInstall } from './snapshot-receiving.js';
 import { configurationIndex, containsEntry, truncateLog } from './state.js';
 
-/** AppendEntries RPC, receiver, rules 2 to 5 (figure 2); rule 1 is settled before. */
+/** AppendEntries RPC, receiver, rules 2 to 5 (figure 2). The caller has checked rule 1. */
 export function handleAppendEntries(server: Server, from: NodeId, message: AppendEntries): void {
   heardFromLeader(server, from);
   if (message.round > 0) reads.askAgain(server, from);
   const { state } = server;
   if (state.log.lastIndex === 0) join(server, message);
   if (state.install?.finishing === true) {
-    // The log is about to be replaced, so entries are not taken; a heartbeat is still answered, since this server lives.
+    // A snapshot is about to replace the log, so entries are ignored. A heartbeat still gets a reply, to show that this
+    // server is alive.
     return message.round > 0 ? reject(server, from, message) : undefined;
   }
   // Rule 2: the log must contain an entry at prevLogIndex whose term matches prevLogTerm.
@@ -27,7 +28,7 @@ export function handleAppendEntries(server: Server, from: NodeId, message: Appen
     for (let i = firstNew; i < message.entries.length; i++) appendToLog(server, message.entries[i]!);
   }
   const lastNew = message.prevLogIndex + message.entries.length;
-  // Rule 5: what the leader committed, as far as this log is known to equal the leader's.
+  // Rule 5: adopt the leader's commit index, as far as this log is known to match the leader's.
   state.commitIndex = Math.max(state.commitIndex, Math.min(message.leaderCommit, lastNew));
   acknowledge(server, from, message, lastNew);
 }
@@ -40,8 +41,8 @@ function join(server: Server, { term, leaderCommit: index }: AppendEntries): voi
 }
 
 /**
- * Rule 3: an existing entry that conflicts with a new one (same index, other term) goes, with all that follow it.
- * Returns the position of the first entry that the log lacks (rule 4).
+ * Rule 3: if an existing entry conflicts with a new entry (same index, different term), deletes the existing entry and
+ * all that follow it. Returns the position in the message of the first entry that the log lacks (rule 4).
  */
 function removeConflicts(server: Server, message: AppendEntries): number {
   const { state } = server;
@@ -61,8 +62,8 @@ function removeConflicts(server: Server, message: AppendEntries): number {
 }
 
 /**
- * Says yes once the log is durable as far as it was compared. Appends of one turn are answered together; a heartbeat
- * is answered at once, for what is durable already, so that a slow disk does not look like a dead server.
+ * Acknowledges an append once the log is durable up to `lastNew`. The appends of one turn share one reply. A heartbeat
+ * is answered at once, with the index that is already durable, so that a slow disk does not look like a dead server.
  */
 function acknowledge(server: Server, to: NodeId, message: AppendEntries, lastNew: number): void {
   const { state, turn } = server;
@@ -74,19 +75,19 @@ function acknowledge(server: Server, to: NodeId, message: AppendEntries, lastNew
   }
 }
 
-/** Sends the acknowledgement of the turn, once the entries it speaks of are durable. */
+/** Sends the acknowledgement of the turn, once the acknowledged entries are durable. */
 export function sendAcknowledgement(server: Server, { to, term, matchIndex }: Acknowledgement): void {
   if (term === server.state.currentTerm) accept(server, to, matchIndex, 0);
 }
 
-/** Says yes: the log equals the leader's up to `matchIndex`. Leaves once it is durable so far. */
+/** Replies that the log matches the leader's up to `matchIndex`, once the log is durable that far. */
 function accept(server: Server, to: NodeId, matchIndex: number, round: number): void {
   const { state } = server;
   const reply = { type: 'appendEntriesReply', success: true, term: state.currentTerm, matchIndex, round } as const;
   send(server, to, reply, durableAfter(state, matchIndex));
 }
 
-/** Says no, and where the leader may look for the place where the logs meet (section 5.3). */
+/** Rejects an append, with a hint that helps the leader find the last matching entry (section 5.3). */
 function reject(server: Server, to: NodeId, { prevLogIndex, round }: AppendEntries): void {
   const { log, currentTerm } = server.state;
   const conflictTerm = termAt(log, prevLogIndex) ?? 0;

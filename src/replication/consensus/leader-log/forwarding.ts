@@ -8,35 +8,35 @@ import { NotLeaderError } from '../../log/log-errors.js';
 import type { HeldCallers } from './node/held-callers.js';
 import type { ResolvedNodeOptions } from './node/options.js';
 
-/** What {@link Forwarding} needs of its node, on behalf of other servers. */
+/** The node's methods that {@link Forwarding} calls on behalf of other servers. */
 export interface ForwardingHost {
-  /** Carries a command out here, or fails if this server does not lead: it goes no further. */
+  /** Proposes a command on this server. Fails if this server is not the leader: no command is forwarded twice. */
   propose(command: Uint8Array, options: CallOptions): Promise<unknown>;
-  /** Resolves when it makes sense to propose again here. */
+  /** Resolves when a proposal that this server refused as `overloaded` is worth retrying. */
   drained(options: CallOptions): Promise<void>;
 }
 
-/** Asks the leader to answer when it takes proposals again. Everything else that is asked is a command, in bytes. */
+/** The request that the leader answers once it accepts proposals again. Every other request is a command's bytes. */
 const DRAINED = null;
 
-/** How many proposals are remembered at least. A network that repeats messages does so within that many. */
+/** At least this many proposals are remembered to detect duplicates. A duplicate is assumed to arrive no later. */
 const REMEMBERED = 16_384;
 
 /**
- * Takes proposals from servers that do not lead to the one that does, and carries those of others out. A proposal is sent
- * once and never again: whether it got there may be unknown, and only its caller knows whether it may happen twice.
+ * Forwards proposals from followers to the leader, and proposes the commands that other servers forward. A proposal is
+ * never resent: the first copy may have arrived, and only the caller knows whether the command may be applied twice.
  */
 export class Forwarding {
   readonly #requests: Requests;
   readonly #timeoutMs: number;
   readonly #held: HeldCallers;
-  /** The leader that refused for overload and has not said since that it takes proposals again. */
+  /** The leader that refused a proposal as `overloaded`, until it accepts proposals again. */
   #full: NodeId | null = null;
-  /** The proposals of others that came here lately, and those before them. */
+  /** The keys of recently received proposals, in two generations. */
   #recent = new Set<string>();
   #older = new Set<string>();
 
-  /** @param held - the callers here that met with an overload */
+  /** @param held - the local callers that were refused as `overloaded` */
   constructor(options: ResolvedNodeOptions<unknown>, held: HeldCallers, host: ForwardingHost) {
     const { transport, group, clock, callTimeoutMs, onError, log } = options;
     this.#timeoutMs = callTimeoutMs;
@@ -56,7 +56,7 @@ export class Forwarding {
     });
   }
 
-  /** Lets the leader propose a command; resolves with its result there. */
+  /** Forwards a command to the leader, and resolves with the result from the leader's state machine. */
   async propose(leader: NodeId, command: Uint8Array, options: CallOptions = {}): Promise<unknown> {
     try {
       return await this.#requests.request(leader, command, { signal: options.signal, timeoutMs: this.#timeoutMs });
@@ -66,7 +66,11 @@ export class Forwarding {
     }
   }
 
-  /** The channel may bring a proposal again after it was answered. @throws QuorateError `proposal-lost` */
+  /**
+   * Refuses a duplicate: the channel may deliver a proposal again after it was answered.
+   *
+   * @throws QuorateError `proposal-lost`
+   */
   #requireNew({ from, run, id }: RequestContext): void {
     const key = `${from} ${run} ${id}`;
     if (this.#recent.has(key) || this.#older.has(key)) {
@@ -79,29 +83,29 @@ export class Forwarding {
     this.#recent.add(key);
   }
 
-  /** Whether a server, if it leads, is known to refuse proposals for overload. */
+  /** Whether `leader` is known to refuse proposals as `overloaded`. */
   isFull(leader: NodeId | null): boolean {
     return this.#full !== null && this.#full === leader;
   }
 
-  /** Holds callers here until the leader takes proposals again: one question for all of them. */
+  /** Holds the local callers until the leader accepts proposals again. One request serves all callers. */
   async #awaitDrained(leader: NodeId): Promise<void> {
     this.#held.refused();
     if (this.isFull(leader)) return;
     this.#full = leader;
-    // Without an answer they find out themselves.
+    // If the request fails, the callers are released anyway, and their retries show whether the leader has room.
     await this.#requests.request(leader, DRAINED, { timeoutMs: this.#timeoutMs }).catch(() => {});
     if (this.isFull(leader)) this.#full = null;
     this.#held.drained();
   }
 
-  /** Stops both. */
+  /** Stops sending and receiving forwarded proposals. */
   close(): void {
     void this.#requests.close();
   }
 }
 
-/** The refusal of a server that does not lead, as it would be here. */
+/** Converts a remote `not-leader` error to a local {@link NotLeaderError}. Returns `undefined` for other errors. */
 function asNotLeader(error: unknown): QuorateError | undefined {
   if (!(error instanceof RequestError) || error.code !== 'not-leader') return undefined;
   const { leader } = (error.details ?? {}) as { leader?: unknown };

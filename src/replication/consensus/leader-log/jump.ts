@@ -17,18 +17,19 @@ import {
 } from './state.js';
 
 /*
- * The old cluster went on after its backup, and gave out numbers that the backup does not know. So the first member of the new one, before
- * it takes part, applies the log and stores a snapshot at an index far ahead. The others cannot be elected without it (see `seedNewCluster`),
- * and get that snapshot. So one clock decides, and all versions read the result: it is a snapshot like any other.
+ * The old cluster kept running after its backup, and used indexes that the backup does not contain. So before the first
+ * member of the new cluster takes part, it applies the log and stores a snapshot at a much higher index. The other
+ * members cannot be elected without the first member (see `seedNewCluster`), and receive that snapshot. So a single
+ * clock determines the new index, and every version can read the result, which is an ordinary snapshot.
  */
 
-/** What {@link jump} needs. */
+/** Options of {@link jump}. */
 export interface JumpOptions {
   readonly journal: Journal;
   readonly group: string;
   readonly protocol: ProtocolName;
   readonly stateMachine: StateMachine;
-  /** The last one that the journal has. */
+  /** The last identity record in the journal. */
   readonly identity: Identity;
   readonly wallMs: number;
 }
@@ -60,20 +61,24 @@ export async function jump(state: LeaderLogState, options: JumpOptions): Promise
   replaySnapshot(state, header);
 }
 
-/** A version that does not jump may have run on this journal. Once that has campaigned, others may have entries at the old indexes. */
+/**
+ * An older version without the jump may have run on this journal. If that version started an election, other members
+ * may have entries at the old indexes.
+ */
 function hasNeverCampaigned(state: LeaderLogState): boolean {
   const { currentTerm, votedFor, log } = state;
   return votedFor === null && currentTerm === lastTerm(log) && configurationIndex(state) === log.lastIndex;
 }
 
-/** All entries count as committed: no other member can lead before this one. */
+/** Applies the whole log. All entries count as committed, because no other member can lead before this member. */
 async function applyLog({ log }: LeaderLogState, { journal, group, stateMachine }: JumpOptions): Promise<void> {
   for (let next = log.snapshotIndex + 1; next <= log.lastIndex;) {
     const entries = (await journal.read(group, next, log.lastIndex)).map(decodeEntry);
     if (entries[0]?.index !== next) throw inconsistent(`lacks entry ${next}`);
     next += entries.length;
     const commands = entries.flatMap(({ type, index, data }): CommittedCommand[] => {
-      return type === 'command' ? [{ index, data: new Uint8Array(data) }] : []; // it may be kept, without the bytes around it
+      // Copy the data, so that a state machine that keeps it does not retain the whole buffer.
+      return type === 'command' ? [{ index, data: new Uint8Array(data) }] : [];
     });
     if (commands.length > 0) requireResults(await resultsOf(stateMachine, commands), commands);
   }

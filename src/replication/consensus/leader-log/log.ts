@@ -33,7 +33,7 @@ export interface TermStart {
   readonly term: number;
 }
 
-/** A log without entries, of which `memoryBytes` will stay in memory. */
+/** An empty log that will keep up to `memoryBytes` of entries in memory. */
 export function emptyLog(memoryBytes: number): LogState {
   return {
     snapshotIndex: 0,
@@ -48,7 +48,7 @@ export function emptyLog(memoryBytes: number): LogState {
   };
 }
 
-/** The log right after a snapshot took the place of everything. */
+/** The log right after a snapshot has replaced all entries. */
 export function logAfterSnapshot(log: LogState, index: number, term: number): LogState {
   return {
     ...emptyLog(log.memoryBytes),
@@ -64,7 +64,7 @@ export function isNew({ snapshotIndex, commandsFrom }: LogState): boolean {
   return snapshotIndex === 0 && commandsFrom === 0;
 }
 
-/** The index of the first entry in memory; behind the last one when there is none. */
+/** The index of the first entry in memory; `lastIndex + 1` if no entry is in memory. */
 export function memoryFrom(log: LogState): number {
   return log.lastIndex - log.entries.length + 1;
 }
@@ -85,12 +85,12 @@ export function termAt(log: LogState, index: number): number | undefined {
   return undefined;
 }
 
-/** The term of the last entry or, without one, of the snapshot. */
+/** The term of the last entry, or the snapshot's term if the log has no entries. */
 export function lastTerm(log: LogState): number {
   return log.terms.at(-1)?.term ?? log.snapshotTerm;
 }
 
-/** The first index of a term that the log has entries of, as far as the log goes back. */
+/** The first index of `term` that is still in the log; the snapshot's index if no entry has that term. */
 export function firstIndexOfTerm(log: LogState, term: number): number {
   return log.terms.find((start) => start.term === term)?.index ?? log.snapshotIndex;
 }
@@ -102,7 +102,7 @@ export function lastIndexOfTerm(log: LogState, term: number): number | undefined
   return term === log.snapshotTerm && log.snapshotIndex > 0 ? log.snapshotIndex : undefined;
 }
 
-/** Appends the entry that follows the last one. */
+/** Appends an entry, whose index must be `lastIndex + 1`. */
 export function appendEntry(log: LogState, entry: Entry): void {
   if (lastTerm(log) !== entry.term || log.terms.length === 0) log.terms.push({ index: entry.index, term: entry.term });
   if (log.commandsFrom === 0 && entry.type === 'command') log.commandsFrom = entry.index;
@@ -111,7 +111,7 @@ export function appendEntry(log: LogState, entry: Entry): void {
   log.bytes += entryBytes(entry);
 }
 
-/** Removes the entry at `index` and all behind it. */
+/** Removes the entry at `index` and all later entries. */
 export function truncateFrom(log: LogState, index: number): void {
   const gone = log.entries.splice(Math.max(0, index - memoryFrom(log)));
   for (const entry of gone) log.bytes -= entryBytes(entry);
@@ -132,14 +132,14 @@ export function compact(log: LogState, index: number, firstIndex: number): void 
 }
 
 /**
- * Takes entries up to `upTo` out of memory when all count for more than `memoryBytes`. Goes down to half the limit at
- * once, so that the cost for each entry is constant.
+ * Evicts entries up to `upTo` if the log in memory exceeds `memoryBytes`. Shrinks to half of the limit at once, so that
+ * the amortized cost per entry is constant.
  */
 export function releaseMemory(log: LogState, upTo: number): void {
   if (log.bytes > log.memoryBytes) release(log, upTo, log.memoryBytes / 2);
 }
 
-/** Takes entries up to `upTo` out of memory, oldest first, until the others count for at most `bytes`. */
+/** Evicts entries up to `upTo` from memory, oldest first, until at most `bytes` remain. */
 export function release(log: LogState, upTo: number, bytes = 0): void {
   const least = memoryFrom(log);
   let count = 0;
@@ -147,9 +147,9 @@ export function release(log: LogState, upTo: number, bytes = 0): void {
   log.entries.splice(0, count);
 }
 
-/** Entries in memory from `from` to at most `to`, at least one, as many as `maxBytes` allows. */
+/** The entries in memory from `from` to `to` that fit into `maxBytes`, but at least one entry. */
 export function sliceEntries(log: LogState, from: number, to: number, maxBytes: number): Entry[] {
-  if (from === to) return [entryAt(log, from)]; // as it is where entries come one by one
+  if (from === to) return [entryAt(log, from)]; // fast path for entries that arrive one at a time
   const start = from - memoryFrom(log);
   const limit = to - memoryFrom(log) + 1;
   let bytes = 0;

@@ -21,9 +21,9 @@ export abstract class LeaderLogMachine<Message, Command, Output, State extends L
   State
 > {
   readonly #server: Server<State>;
-  /** Whether anything was stepped since the last take. One take builds all that there is to do. */
+  /** Whether `step` was called since the last `take`. If not, there are no effects: `take` leaves no work undone. */
   #stepped = false;
-  /** What the host knows of the role. */
+  /** The role, term and leader that were last reported to the host. */
   #told: LeaderLogOutput & { readonly type: 'role' };
 
   /** @internal */
@@ -42,7 +42,8 @@ export abstract class LeaderLogMachine<Message, Command, Output, State extends L
   /** Processes one input. */
   step(input: Input<Message, Command>, now: number): void {
     this.#stepped = true;
-    takeIn(this.#server, RULES, input as Input<LeaderLogMessage, LeaderLogCommand>, now); // the rules pass the others on
+    // The cast is safe: the rules pass all other messages and commands to the protocol.
+    takeIn(this.#server, RULES, input as Input<LeaderLogMessage, LeaderLogCommand>, now);
   }
 
   /** Returns the effects produced since the last call. */

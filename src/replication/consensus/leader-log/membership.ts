@@ -16,17 +16,17 @@ import { configurationIndex, currentConfiguration, type PendingChange } from './
 import { successor } from './transfer.js';
 
 /*
- * Cluster membership changes (section 6; thesis, chapter 4). A configuration is in force as soon as it is in the log.
- * What makes that safe, and holds here whatever is asked:
+ * Cluster membership changes (section 6; thesis, chapter 4). A configuration takes effect as soon as it is in the log.
+ * Three rules make that safe, and hold for every requested change:
  *
- * - two configurations that follow each other differ by one voter, or one of them is joint: so any majority of one meets
- *   any of the other (thesis, section 4.1; paper, section 6);
- * - a leader appends a configuration only after the one before is committed,
- * - and only after an entry of its own term is (Ongaro, raft-dev, 2015): else two leaders could each append one to the
- *   same configuration, with majorities that do not meet.
+ * - Two consecutive configurations differ by at most one voter, or one of the two is joint. So their majorities always
+ *   overlap (thesis, section 4.1; paper, section 6).
+ * - A leader appends a configuration only after the previous configuration is committed.
+ * - A leader appends a configuration only after an entry of its own term is committed (Ongaro, raft-dev, 2015).
+ *   Otherwise two leaders could each change the same configuration, with majorities that do not overlap.
  */
 
-/** Takes a change in; {@link advanceMembership} does it step by step. One at a time. */
+/** Accepts a membership change, unless another is in progress. {@link advanceMembership} performs the steps. */
 export function changeMembers(server: Server, id: number, change: MembershipChange): void {
   const { state } = server;
   if (state.role !== 'leader') return refuse(server, id);
@@ -38,7 +38,10 @@ export function changeMembers(server: Server, id: number, change: MembershipChan
   state.change = { id, voters, learners, begun: false, catchUp: [] };
 }
 
-/** Gives a change up. A configuration that is in the log already may be committed, and a joint one is left. */
+/**
+ * Cancels a change. A configuration that is already in the log may still be committed, and a joint configuration still
+ * proceeds to the new voters.
+ */
 export function cancelChange(server: Server, id: number): void {
   if (server.state.change?.id !== id) return;
   server.state.change = null;
@@ -46,12 +49,12 @@ export function cancelChange(server: Server, id: number): void {
 }
 
 /**
- * The configuration that comes next on the way to a target; `null` when the way ends here, `undefined` while a voter to be
- * still catches up. It needs nothing but the current configuration: so a new leader goes on where the old one was.
+ * The next configuration on the way to `target`; `null` if no step is left, `undefined` while a future voter is still
+ * catching up. No record of earlier steps is needed, so a new leader can continue where the old leader stopped.
  *
- * - A joint one is left, without being asked (section 6).
- * - New servers get the log first, as learners (thesis, section 4.2.1); learners at a new address too.
- * - One voter more or fewer is one step (thesis, section 4.1); any other change goes through a joint configuration.
+ * - A joint configuration proceeds to the new voters, even without a target (section 6).
+ * - New servers get the log first, as learners (thesis, section 4.2.1). So do learners at a new address.
+ * - Adding or removing one voter is one step (thesis, section 4.1). Larger changes use a joint configuration.
  */
 export function nextConfiguration(
   current: Configuration,
@@ -68,13 +71,13 @@ export function nextConfiguration(
   return { voters: next.voters, outgoing: changed.length > 1 ? current.voters : [], learners: next.learners };
 }
 
-/** Whether these servers are a quorum of each configuration on the way to a target. */
+/** Whether the servers in `alive` form a quorum of each configuration on the way to `target`. */
 export function canReach(current: Configuration, target: Membership, alive: readonly NodeId[]): boolean {
   const next = nextConfiguration(current, target, () => true) ?? null;
   return next === null || (isQuorum(quorumIn(next), alive) && canReach(next, target, alive));
 }
 
-/** Leaders: takes the next step of a change, once the one before is committed and the new voters have caught up. */
+/** Leaders: takes a change's next step, once the previous step is committed and the new voters have caught up. */
 export function advanceMembership(server: Server): void {
   const { state } = server;
   const { change, commitIndex, termStartIndex } = state;
@@ -83,7 +86,7 @@ export function advanceMembership(server: Server): void {
   if (configurationIndex(state) > commitIndex || commitIndex < termStartIndex || state.transfer !== null) return;
   const hasCaughtUp = (id: NodeId): boolean =>
     change!.catchUp.some((progress) => progress.id === id && progress.done) &&
-    state.peers.some((peer) => peer.id === id && isHeard(server, peer)); // one that fell silent would be missing
+    state.peers.some((peer) => peer.id === id && isHeard(server, peer)); // a silent voter would not help form a quorum
   const next = nextConfiguration(current, change, hasCaughtUp);
   if (next === null) return completeChange(server, change!);
   if (next === undefined || server.protocol.mayChangeTo?.(server, next) === false) return;
@@ -101,7 +104,10 @@ function appendConfiguration(server: Server, data: Configuration): void {
   syncPeers(server, server.state.log.lastIndex);
 }
 
-/** A voter to be has caught up when a round took less than an election timeout: so it will hold up nobody for longer. */
+/**
+ * A future voter has caught up once a round of replication takes at most an election timeout. That voter will then not
+ * delay commits for longer than an election timeout.
+ */
 function measureCatchUp(server: Server, change: PendingChange): void {
   const { state, now, options } = server;
   const { voters } = currentConfiguration(state);
@@ -120,9 +126,9 @@ function measureCatchUp(server: Server, change: PendingChange): void {
 }
 
 /**
- * Leaders: the configuration in force is committed. Who is no member any more gets nothing further. A leader that is no
- * voter any more has led until here without counting itself (thesis, section 4.2.2); it steps down, and lets the one that
- * is best prepared campaign at once.
+ * Leaders: called when the current configuration is committed. Stops replication to removed members. A leader that is
+ * no longer a voter has led until now without counting itself (thesis, section 4.2.2). It steps down, and tells the
+ * most up-to-date voter to start an election at once.
  */
 export function configurationCommitted(server: Server): void {
   const { state } = server;
@@ -133,7 +139,10 @@ export function configurationCommitted(server: Server): void {
   becomeFollower(server, state.currentTerm, null);
 }
 
-/** A server that was removed while it was away does not know, and asks for votes when it is back. */
+/**
+ * Notifies a server that is not in the committed configuration. A server that was removed while unreachable does not
+ * know of its removal, and asks for votes when it returns.
+ */
 export function tellRemoved(server: Server, to: NodeId): void {
   const { log, commitIndex: index } = server.state;
   if (configurationIndex(server.state) > index || memberIds(server).includes(to)) return;
@@ -141,8 +150,9 @@ export function tellRemoved(server: Server, to: NodeId): void {
 }
 
 /**
- * Waits for no election any more, unless its configuration is newer than what it is told of: who was added since may be
- * needed. A leader that turns to it, because it was added again, arms its election timer.
+ * Handles a notice of removal by stopping the election timer. Ignores a notice that is older than this server's
+ * configuration: the server may have been added since, and be needed. If the server is added again later, the leader's
+ * first message restarts the timer.
  */
 export function handleRemoved(server: Server, from: NodeId, { term, index }: Removed): void {
   const { state } = server;

@@ -5,15 +5,15 @@ import { decodeEntryData, encodeEntryData, kindOfEntry, LogCodec, typeOfEntry } 
 import type { AppendEntries, AppendEntriesReply, LeaderLogMessage } from './messages.js';
 
 /*
- * The messages that replicate entries have a form of their own. Numbers are float64, big endian, so that decoding
+ * The messages that replicate entries have their own binary format. Numbers are float64, big endian, so that decoding
  * needs no checks beyond those of `parseMessage`.
  *
  *   append:    1, term, prevLogIndex, prevLogTerm, leaderCommit, round, and the entries up to the end
- *   entry:     kind, term if it is not that of the entry before, length (uint32), that many bytes
+ *   entry:     kind, term if it differs from the previous entry's, length (uint32), that many bytes
  *   accepted:  2, term, matchIndex, round
  *   rejected:  3, term, prevLogIndex, conflictTerm, conflictIndex, round
  *
- * The index of an entry is that of the one before and 1. Its kind has 8 added where a term follows.
+ * An entry's index is the previous index plus 1. If a term follows the kind, 8 is added to the kind.
  */
 const APPEND = 1;
 const ACCEPTED = 2;
