@@ -15,7 +15,7 @@ import { decodeRecord, encodeRecord, protocolOf, snapshotHeader } from './record
 import { checkEnd } from './recovery.js';
 import { blankState, replay, replaySnapshot, type LeaderLogState } from './state.js';
 
-/** How many bytes of records one append takes together. */
+/** Records are appended to the target journal in batches of about this many bytes. */
 const BATCH_BYTES = 1024 * 1024;
 
 /** Options of {@link seedNewCluster}. */
@@ -82,7 +82,7 @@ export function checkSeed(source: Pick<Journal, 'replay'>): Promise<SeededGroup[
   return seedNewCluster(source, forgetful, { node: 'check', members: { check: null } });
 }
 
-/** Takes everything, and keeps nothing. */
+/** A journal that accepts every write and stores nothing. */
 const forgetful: Journal = {
   append: async () => {},
   read: async () => [],
@@ -149,9 +149,13 @@ class Seeding {
   }
 
   /**
-   * As `bootstrap` founds a blank server, but behind a log; the term before the entry that has it. The first member must lead first, since
-   * it alone decides where the log goes on. So the others get an older entry, by which they need its vote. It refuses that to an older log,
-   * and replaces the entry when it leads. A backup can take over without any vote, so there the others begin as learners.
+   * The records that found the cluster, as in `bootstrap`, but after an existing log. The term is written before the
+   * entry of that term.
+   *
+   * The first member must lead first, because it alone decides at which index the log continues. So the other members
+   * get a configuration entry of an older term, which requires the first member's vote. The first member refuses to
+   * vote for their older logs, and replaces that entry once it leads. In primary-backup, a backup can take over without
+   * a vote, so there the other members start as learners.
    */
   #founding(group: string, term: number, index: number): LeaderLogRecord[] {
     const data = this.#configuration;

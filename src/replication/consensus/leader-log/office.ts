@@ -6,7 +6,7 @@ import { appendOwn } from './replication.js';
 import { becomeFollower } from './roles.js';
 import { transferTimeout } from './transfer.js';
 
-/** The server that has won its term leads, and says so at once (figure 2, section 8). */
+/** Makes the winner of an election the leader, which announces itself at once (figure 2, section 8). */
 export function becomeLeader(server: Server): void {
   const { state } = server;
   const { id, electionTimeoutMs, heartbeatIntervalMs } = server.options;
@@ -21,9 +21,9 @@ export function becomeLeader(server: Server): void {
   emptyBacklog(state);
   state.timers.election = Infinity;
   state.timers.quorum = server.now + electionTimeoutMs;
-  state.timers.heartbeat = server.now + heartbeatIntervalMs; // the entry that begins the term is the first one
+  state.timers.heartbeat = server.now + heartbeatIntervalMs; // the no-op entry serves as the first heartbeat
   state.termStartIndex = state.log.lastIndex + 1;
-  appendOwn(server, 'noop', null); // so that there is one of this term to commit (section 8)
+  appendOwn(server, 'noop', null); // gives the leader an entry of its own term to commit (section 8)
   if (state.firstCommand && isNew(state.log)) appendOwn(server, 'command', state.firstCommand);
 }
 

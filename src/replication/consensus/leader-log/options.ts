@@ -53,11 +53,12 @@ export interface LeaderLogOptions extends LogMachineOptions {
   readonly snapshotChunkBytes?: number;
 }
 
-/** {@link LeaderLogOptions} with nothing left open. */
+/** {@link LeaderLogOptions} with all defaults filled in. */
 export type ResolvedLeaderLogOptions = Required<LeaderLogOptions>;
 
 /**
- * @param own - the defaults of what only this protocol has, and its limits
+ * @param own - the defaults of the protocol-specific options
+ * @param ownLimits - the allowed ranges of those options
  * @throws InvalidOptionError
  */
 export function resolveLeaderLogOptions<Options extends LeaderLogOptions>(

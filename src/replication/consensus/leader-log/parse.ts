@@ -6,13 +6,13 @@ import { parseMembership } from '../../log/membership.js';
 import { areConsecutive, type Configuration, type Entry } from './entry.js';
 import type { AppendEntries, AppendEntriesReply, LeaderLogMessage } from './messages.js';
 
-/** The most entries that one message may carry; what senders of this library keep far below. */
+/** The most entries that one message may carry. This library's senders stay far below the limit. */
 const MAX_ENTRIES = 1 << 20;
 
 type Given = Readonly<Record<string, unknown>>;
 type Rare = Exclude<LeaderLogMessage, AppendEntries | AppendEntriesReply>;
 
-/** What the other messages have: appends and their answers come so often that they have code of their own. */
+/** The fields of the less frequent messages. AppendEntries and its reply have dedicated parsers, for speed. */
 const KINDS: Kinds<Rare> = {
   introduction: { identity },
   introductionReply: { identity, known: identity },
@@ -33,10 +33,10 @@ const KINDS: Kinds<Rare> = {
 };
 
 /**
- * The message that a value from outside is, made anew so that nothing else comes along; `undefined` when it is none.
- * Unknown fields are ignored.
+ * Parses an untrusted value into a new message object, without unknown fields. Returns `undefined` if it is not a valid
+ * message.
  *
- * @param own - the messages that the protocol adds
+ * @param own - the protocol-specific messages
  */
 export function parseLogMessage<Own extends { readonly type: string }>(
   value: unknown,

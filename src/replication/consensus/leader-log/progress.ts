@@ -6,7 +6,7 @@ import type { Server } from './context.js';
 import type { ResolvedLeaderLogOptions } from './options.js';
 import { configurationBefore, currentConfiguration, type PeerState } from './state.js';
 
-/** What a new leader assumes of a follower: that its log equals the leader's, until it says otherwise (section 5.3). */
+/** A new leader assumes that a follower's log matches its own, until the follower rejects an append (section 5.3). */
 function newPeer(id: NodeId, nextIndex: number, now: number): PeerState {
   return {
     id,
@@ -27,8 +27,9 @@ function newPeer(id: NodeId, nextIndex: number, now: number): PeerState {
 }
 
 /**
- * Leaders: a peer for each other member, and for those whom an uncommitted configuration removes, until they have been
- * sent it. Those that come get `nextIndex` first, and say what they lack.
+ * Leaders: keeps a peer for each other member. A removed member keeps its peer until the removal is committed, so that
+ * it is sent the new configuration. New peers are probed at `nextIndex`, and their replies show which entries they
+ * lack.
  */
 export function syncPeers(server: Server, nextIndex: number): void {
   const { state, options, now } = server;
@@ -37,7 +38,7 @@ export function syncPeers(server: Server, nextIndex: number): void {
   state.peers = [...ids].sort().map((id) => peerOf(server, id) ?? newPeer(id, nextIndex, now));
 }
 
-/** What a leader knows of a member; `undefined` on others, and for whom it sends nothing. */
+/** The leader's replication state for a member; `undefined` if this server does not replicate to that member. */
 export function peerOf({ state }: Server, id: NodeId): PeerState | undefined {
   return state.peers.find((peer) => peer.id === id);
 }
@@ -47,7 +48,7 @@ export function isHeard({ options, now }: Server, { heardAt }: PeerState): boole
   return now - heardAt < options.electionTimeoutMs;
 }
 
-/** Goes back to finding out where the logs meet; who is at that already goes on there, and asks again. */
+/** Returns to probing for the last matching entry. A peer that is already being probed gets the same probe again. */
 export function startProbing(peer: PeerState): void {
   if (peer.flow !== 'probe') peer.nextIndex = peer.matchIndex + 1;
   peer.flow = 'probe';
@@ -55,7 +56,10 @@ export function startProbing(peer: PeerState): void {
   peer.snapshot = null;
 }
 
-/** Whether another append may be on the way to a follower: one while probing, else as many as the limits allow. */
+/**
+ * Whether another append may be sent to a follower. One append may be in flight while probing, otherwise as many as the
+ * limits allow.
+ */
 export function hasRoom(peer: PeerState, options: ResolvedLeaderLogOptions): boolean {
   const { inflight, inflightBytes } = peer;
   if (inflight.length === 0) return true;
@@ -65,7 +69,7 @@ export function hasRoom(peer: PeerState, options: ResolvedLeaderLogOptions): boo
   return bytes < options.maxInflightBytes;
 }
 
-/** Entries up to an index have arrived. */
+/** Removes the appends up to `matchIndex` from the appends in flight. */
 export function noteArrived(peer: PeerState, matchIndex: number): void {
   while (peer.inflight.length > 0 && peer.inflight[0]! <= matchIndex) {
     peer.inflight.shift();
@@ -73,24 +77,27 @@ export function noteArrived(peer: PeerState, matchIndex: number): void {
   }
 }
 
-/** What was on the way counts as lost. */
+/** Treats all appends in flight as lost. */
 export function clearInflight(peer: PeerState): void {
   peer.inflight.length = 0;
   peer.inflightBytes.length = 0;
 }
 
-/** A majority of the voters, and while they change also of those from before. */
+/** A majority of the voters and, during joint consensus, also a majority of the old voters. */
 export function majorityOf({ state }: Server): QuorumSystem {
   return quorumIn(currentConfiguration(state));
 }
 
 const numbers: number[] = [];
 
-/** The highest number that a quorum has reached, this server having reached `own`, if it votes. */
+/**
+ * The highest value that a quorum has reached. `of` gives a peer's value. `own` is this server's value, which counts
+ * only if this server is a voter.
+ */
 export function reachedByQuorum(server: Server, own: number, of: (peer: PeerState) => number): number {
   const { peers } = server.state;
   const quorum = server.protocol.quorum(server);
-  let next = 0; // both are by id, but for learners and joint configurations
+  let next = 0; // peers and quorum members line up by id, except with learners or a joint configuration
   for (let i = 0; i < quorum.members.length; i++) {
     const id = quorum.members[i]!;
     if (id === server.options.id) {

@@ -4,11 +4,11 @@ import type { Server } from './context.js';
 import type { Configuration } from './entry.js';
 
 /*
- * Raft, Zab and primary-backup keep the same log. Each term has at most one leader, which has all that was ever committed, and appends
- * entries of its term. Followers make their logs equal to its log. All that is in this folder. Comments cite the Raft paper and
- * Ongaro's thesis, which describe it best.
+ * Raft, Zab and primary-backup share the replicated log in this folder. Each term has at most one leader, which has
+ * every committed entry, and appends entries of its term. Followers make their logs match the leader's log. Comments
+ * cite the Raft paper and Ongaro's thesis, which describe this log best.
  *
- * The protocols differ in how a server comes to lead, and in who must have an entry before it is committed.
+ * The protocols differ in how a server becomes the leader, and in which servers must store an entry to commit it.
  */
 
 /** The protocols, in the order of their numbers in journals. */

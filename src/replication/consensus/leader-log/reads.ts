@@ -5,13 +5,13 @@ import { reachedByQuorum } from './progress.js';
 import { startRound } from './replication.js';
 import { refuse } from './roles.js';
 
-/** Linearizable reads without the log (section 8; thesis, sections 6.4 and 6.4.1). */
+/** Linearizable reads that bypass the log (section 8; thesis, sections 6.4 and 6.4.1). */
 export const reads: ReadRules<Server> = /* @__PURE__ */ new ReadRules<Server>({
-  // Before a leader has committed an entry of its own term it does not know what is committed.
+  // A leader does not know the latest commit index until it has committed an entry of its own term.
   committedIndex: ({ state }) => (state.commitIndex < state.termStartIndex ? null : state.commitIndex),
   confirmedRound: (server) => reachedByQuorum(server, server.state.round, (peer) => peer.round),
   startRound: (server) => startRound(server),
-  // Not while a successor is chosen, nor after one was told to campaign.
+  // The lease is not valid during a leadership transfer, or after a successor was sent TimeoutNow.
   leaseHolds: (server) => !server.state.leaseRevoked && server.state.transfer === null && leaseHolds(server),
   changed: ({ turn }) => {
     turn.readsChanged = true;

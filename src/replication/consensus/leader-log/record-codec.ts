@@ -14,24 +14,24 @@ import { PROTOCOLS, type ProtocolName } from './protocol.js';
 import type { SnapshotHeader } from './state.js';
 
 /*
- * A record is one byte for its kind, eight for its term (a float64, big endian), and a body: the payload of a command
- * as it is, nothing for a no-op, MessagePack for the others. The upper four bits of the kind are the number of the protocol, so
- * that no protocol runs on the journal of another.
+ * A record has one byte for its kind, eight bytes for its term (a float64, big endian), and a body. The body is the raw
+ * payload for a command, empty for a no-op, and MessagePack for other records. The upper four bits of the kind are the
+ * protocol's number, so that no protocol runs on another protocol's journal.
  */
 const HEADER_BYTES = 9;
-const HARD_STATE = 0; // entries have 1 to 3
+const HARD_STATE = 0; // kinds 1 to 3 are log entries
 const IDENTITY = 4;
 const INTRODUCED = 5;
 const KINDS = 16;
 
 const codec: Codec = messagePackCodec();
 
-/** The bytes of a record, as it goes into the journal of a group. */
+/** Encodes a record for a group of the journal. */
 export function encodeRecord(group: string, record: LeaderLogRecord, protocol?: ProtocolName): JournalRecord {
   return encodeRecords(group, [record], protocol)[0]!;
 }
 
-/** As {@link encodeRecord}, of several. They share one piece of memory, which costs a quarter of one for each. */
+/** Encodes several records into one shared buffer, which costs a quarter as much as a buffer for each record. */
 export function encodeRecords(
   group: string,
   records: readonly LeaderLogRecord[],
@@ -71,9 +71,9 @@ function bodyOf(record: LeaderLogRecord): Uint8Array {
 }
 
 /**
- * The record of bytes from a journal. A command's payload aliases them.
+ * Decodes a journal record. A command's payload aliases the record's bytes.
  *
- * @throws MalformedError when they are no record of this version
+ * @throws MalformedError if the bytes are not a record that this version knows
  */
 export function decodeRecord({ index, data }: JournalRecord): LeaderLogRecord {
   if (data.length < HEADER_BYTES) throw malformed(index, 'it is too short');
@@ -89,7 +89,7 @@ export function decodeRecord({ index, data }: JournalRecord): LeaderLogRecord {
   throw malformed(index, `its kind is ${kind}`);
 }
 
-/** Which protocol wrote a record that can be decoded. */
+/** The protocol that wrote a record. The record must be valid. */
 export function protocolOf({ data }: JournalRecord): ProtocolName {
   return PROTOCOLS[Math.floor(data[0]! / KINDS)]!;
 }
@@ -102,7 +102,7 @@ function entryOf(kind: number, index: number, term: number, body: Uint8Array): E
   return { type, index, term, data } as Entry;
 }
 
-/** The log entry of bytes from a journal. */
+/** Decodes a journal record that must be a log entry. */
 export function decodeEntry(record: JournalRecord): Entry {
   const decoded = decodeRecord(record);
   if (!isEntry(decoded)) throw malformed(record.index, 'it is not a log entry');
@@ -135,7 +135,7 @@ function malformed(index: number, why: string): MalformedError {
   );
 }
 
-/** What a checkpoint begins with. */
+/** The codec of the header at the start of a checkpoint. */
 export const snapshotHeader: HeaderCodec<SnapshotHeader> = /* @__PURE__ */ new HeaderCodec('Raft', (value) => {
   const header = parseFields<SnapshotHeader>(value, { index: count, term: count, configuration: parseConfiguration });
   return header?.index === 0 ? undefined : header;

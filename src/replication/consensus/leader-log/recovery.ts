@@ -12,11 +12,12 @@ import { decodeRecord, encodeRecords, protocolOf, snapshotHeader } from './recor
 import { inconsistent, replay, replaySnapshot, type LeaderLogState } from './state.js';
 
 /**
- * Brings a blank state to what the journal holds, and the state machine to where the checkpoint was taken; what follows in
- * the log is applied once it is known to be committed. The first member of a restored cluster applies it at once, see {@link jump}.
- * A server whose journal is blank becomes a founding member, if it is given members.
+ * Replays the journal into a blank state, and restores the state machine from the checkpoint. Later entries are applied
+ * once they are known to be committed. The first member of a restored cluster applies them at once; see {@link jump}. A
+ * server with an empty journal becomes a founding member if `members` is given.
  *
- * @throws QuorateError with code `journal-inconsistent` or `journal-mismatch`, and what the journal and the state machine throw
+ * @throws QuorateError with code `journal-inconsistent` or `journal-mismatch`, and any error of the journal or the
+ * state machine
  */
 export async function recover<State extends LeaderLogState>(
   state: State,
@@ -50,14 +51,14 @@ export function checkEnd({ log }: LeaderLogState): void {
   throw inconsistent(`ends at entry ${log.lastIndex}, before its snapshot at ${log.snapshotIndex}`);
 }
 
-/** Whether a server has ever been part of a cluster. */
+/** Whether a server has never been part of a cluster. */
 function isBlank(state: LeaderLogState): boolean {
   return state.log.lastIndex === 0 && state.currentTerm === 0;
 }
 
 /**
- * Makes a blank server a founding member: its journal gets an identity, and its log begins with the entry with which
- * that of every founding member begins, of term 1, which says who they are. One that is not blank stays as it is.
+ * Makes a blank server a founding member. Its journal gets an identity, and its log gets the first entry that all
+ * founding members share: the initial configuration, in term 1. Does nothing if the server is not blank.
  */
 export async function bootstrap(
   journal: Journal,
@@ -68,7 +69,8 @@ export async function bootstrap(
   if (!isBlank(state)) return;
   const { members, identity, newCluster, protocol } = founding;
   const introduced = introductionsNeeded(members.length) === 0;
-  // In this order: a torn append may leave the first one, and a journal with members and no identity asks nobody.
+  // The identity comes first, because a torn append may store only the first record. A server with members but no
+  // identity would take part without introducing itself.
   const records: readonly LeaderLogRecord[] = [
     { type: 'identity', identity, admitted: introduced || newCluster, introduced },
     { type: 'configuration', index: 1, term: 1, data: configurationOf(members) },

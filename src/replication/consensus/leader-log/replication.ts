@@ -22,7 +22,7 @@ export function propose(server: Server, id: number, payloads: readonly Uint8Arra
   if (state.transfer !== null) return refuse(server, id, 'transferring');
   let bytes = 0;
   for (const data of payloads) bytes += payloadBytes(data);
-  // Whatever its size, a proposal is taken while nothing else waits.
+  // A proposal of any size is accepted while the backlog is empty.
   if (state.backlogBytes > 0 && state.backlogBytes + bytes > options.maxUncommittedBytes) {
     state.refusedBytes = Math.max(state.refusedBytes, bytes);
     return refuse(server, id, 'overloaded');
@@ -33,7 +33,10 @@ export function propose(server: Server, id: number, payloads: readonly Uint8Arra
   output(server, { type: 'accepted', id, index: first, term });
 }
 
-/** Takes a proposal only if the one before it was taken, and in the same term: so no update gets into the log without those before it. */
+/**
+ * Accepts a proposal only if the previous proposal was accepted in the same term. So no update enters the log without
+ * the updates before it.
+ */
 export function proposeInOrder(
   server: Server,
   { id, payloads, order }: LeaderLogCommand & { type: 'proposeInOrder' },
@@ -46,7 +49,7 @@ export function proposeInOrder(
   if (state.log.lastIndex > lastIndex) state.lastInOrder = id;
 }
 
-/** Leaders: appends an entry of the own term. */
+/** Leaders: appends an entry of the current term. */
 export function appendOwn<Kind extends Entry>(server: Server, type: Kind['type'], data: Kind['data']): void {
   const { log, currentTerm: term } = server.state;
   const entry = { type, index: log.lastIndex + 1, term, data } as Kind;
@@ -55,28 +58,31 @@ export function appendOwn<Kind extends Entry>(server: Server, type: Kind['type']
 }
 
 /**
- * Leaders: send heartbeats to prevent election timeouts (figure 2). An empty append behind what was last sent, so that
- * a follower that missed something says so. A leader whose disk hangs steps down instead.
+ * Leaders: send heartbeats to prevent election timeouts (figure 2). A heartbeat is an empty append that follows the
+ * last entry sent, so a follower that missed entries rejects it. A leader whose disk is stalled steps down instead.
  */
 export function heartbeat(server: Server): void {
   const { state, options } = server;
   if (diskStalled(server)) return becomeFollower(server, state.currentTerm, null);
   state.timers.heartbeat = server.now + options.heartbeatIntervalMs;
   for (const peer of state.peers) {
-    if (peer.flow === 'probe') clearInflight(peer); // what was sent a heartbeat ago counts as lost
+    if (peer.flow === 'probe') clearInflight(peer); // a probe that is still unanswered counts as lost
     if (peer.flow === 'snapshot') continueSnapshot(server, peer);
   }
   startRound(server);
 }
 
-/** Sends a numbered heartbeat to each follower; its answers confirm that this server led when it was sent. */
+/** Sends a numbered heartbeat to each follower. The replies confirm that this server led when the round was sent. */
 export function startRound(server: Server): void {
   server.state.round++;
   noteRound(server);
   for (const peer of server.state.peers) sendAppend(server, peer, NO_ENTRIES, server.state.round);
 }
 
-/** Sends each follower what it lacks and has room for, and the commit index where nothing else carries it. */
+/**
+ * Sends each follower its missing entries, within the in-flight limits. Sends a new commit index in an empty append if
+ * no other append carried it.
+ */
 export function replicate(server: Server): void {
   const { state } = server;
   for (const peer of state.peers) {
@@ -107,7 +113,7 @@ function sendFitting(server: Server, peer: PeerState, entries: readonly Entry[])
   else skip(peer, index);
 }
 
-/** Followers that are equally far get the same array: it is never changed. */
+/** The next batch of entries. Followers with the same `nextIndex` share the array, which is never mutated. */
 function entriesToSend(server: Server, from: number): readonly Entry[] {
   const { state, options, turn } = server;
   if (turn.sending?.[0]?.index !== from) {
@@ -117,8 +123,9 @@ function entriesToSend(server: Server, from: number): readonly Entry[] {
 }
 
 /**
- * Entries that are no longer in memory come from the journal, a few pieces at a time: a follower that is far behind must not
- * take the disk and the network from those that are not; with one alone it would never catch up where the way is long.
+ * Reads entries that are no longer in memory from the journal. Only a few batches may be in flight, so that a lagging
+ * follower does not take the disk and the network from the other followers. With a single batch in flight, the follower
+ * would never catch up over a link with high latency.
  */
 function readLog(server: Server, peer: PeerState): void {
   if (peer.readingLog || peer.inflight.length > 3) return;
@@ -128,7 +135,7 @@ function readLog(server: Server, peer: PeerState): void {
   output(server, { type: 'readLog', reader: peer.id, from: peer.nextIndex, to, maxBytes });
 }
 
-/** Sends entries that the journal returned, if they still are what the follower needs next. */
+/** Sends entries that were read from the journal, if the follower still needs them next. */
 export function logReadForPeer(server: Server, peer: PeerState, entries: readonly Entry[]): void {
   peer.readingLog = false;
   const first = entries[0];
@@ -142,7 +149,7 @@ function sendAppend(server: Server, peer: PeerState, entries: readonly Entry[], 
   let prevLogIndex = peer.nextIndex - 1;
   let prevLogTerm = termAt(state.log, prevLogIndex);
   if (prevLogTerm === undefined) {
-    // Only an empty append gets here, for a follower that needs a snapshot: where it is refused does not matter.
+    // Only an empty append to a follower that needs a snapshot gets here. The index that it rejects does not matter.
     prevLogIndex = state.log.snapshotIndex;
     prevLogTerm = state.log.snapshotTerm;
   }
@@ -170,7 +177,7 @@ function bytesOf(entries: readonly Entry[]): number {
   return bytes;
 }
 
-/** Takes an answer in: how far the follower's log equals this one, or where to look for the place (section 5.3). */
+/** Handles a follower's reply, which has either its match index or a hint for the next probe (section 5.3). */
 export function handleAppendEntriesReply(server: Server, peer: PeerState, message: AppendEntriesReply): void {
   if (message.round > peer.round) {
     peer.round = message.round;
@@ -191,7 +198,7 @@ function accepted(server: Server, peer: PeerState, message: AppendAccepted): voi
   if (peer.flow === 'snapshot' && matchIndex + 1 >= server.state.log.firstIndex) startProbing(peer);
   if (peer.flow === 'probe' && matchIndex >= peer.nextIndex - 1) {
     peer.flow = 'replicate';
-    clearInflight(peer); // a probe that is not answered yet is sent again: its answer would free no place
+    clearInflight(peer); // resend an unanswered probe: its reply would not free its in-flight slot
     peer.nextIndex = matchIndex + 1;
   }
   if (peer.nextIndex <= matchIndex) peer.nextIndex = matchIndex + 1;
@@ -199,15 +206,17 @@ function accepted(server: Server, peer: PeerState, message: AppendAccepted): voi
 
 function rejected(server: Server, peer: PeerState, message: AppendRejected): void {
   const { prevLogIndex, conflictTerm, conflictIndex, round } = message;
-  // It had said that it has more: its journal was lost. Should the answer only be late, that costs a probe.
+  // A follower that now has fewer entries than it acknowledged has lost its journal. If the reply is merely late,
+  // lowering matchIndex costs one probe.
   if (round > 0) peer.matchIndex = Math.min(peer.matchIndex, conflictIndex - 1);
-  // Late answers to appends that no longer matter: only the question that is now open may move nextIndex.
+  // Ignore stale rejections: only the reply to an outstanding append may move nextIndex.
   const open = peer.flow === 'probe' ? prevLogIndex === peer.nextIndex - 1 : prevLogIndex > peer.matchIndex;
   if (peer.flow === 'snapshot' || !open) return;
   const sameTerm = lastIndexOfTerm(server.state.log, conflictTerm);
   const hint = sameTerm === undefined ? conflictIndex : sameTerm + 1;
   const nextIndex = Math.max(peer.matchIndex + 1, Math.min(hint, prevLogIndex));
-  if (nextIndex > prevLogIndex) return; // it refuses what it had confirmed: the same question waits for a heartbeat
+  // The follower rejects an entry that it acknowledged: retry only with the next heartbeat.
+  if (nextIndex > prevLogIndex) return;
   startProbing(peer);
   peer.nextIndex = nextIndex;
 }
@@ -215,9 +224,9 @@ function rejected(server: Server, peer: PeerState, message: AppendRejected): voi
 const matchIndexOf = (peer: PeerState): number => peer.matchIndex;
 
 /**
- * Leaders: if there is an N > commitIndex that a majority has durably, and log[N].term == currentTerm, then
- * commitIndex = N (figure 2, sections 5.3 and 5.4). Entries of older terms are committed by those behind them, never
- * by counting: figure 8 shows why.
+ * Leaders: if a majority has stored an index N > commitIndex, and log[N].term == currentTerm, set commitIndex = N
+ * (figure 2, sections 5.3 and 5.4). Entries of older terms are committed only along with a later entry, never by
+ * counting replicas: figure 8 shows why.
  */
 export function advanceCommit(server: Server): void {
   const { state } = server;

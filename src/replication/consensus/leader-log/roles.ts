@@ -21,16 +21,18 @@ export function isVoter(server: Server): boolean {
 }
 
 /**
- * Whether this server may campaign: as a voter, and also as one that an open configuration removes. It may be the only one
- * that has that configuration, and then nobody else gets its vote, or can be elected without it (thesis, section 4.2.2).
+ * Whether this server may start an election: it is a voter, or a voter whose removal is not committed yet. Such a
+ * server may have the only copy of the new configuration. It then votes for no other server, and an election may be
+ * impossible without its vote (thesis, section 4.2.2).
  */
 export function mayCampaign(server: Server): boolean {
   return isVoter(server) || voterIdsIn(configurationBefore(server.state)).includes(server.options.id);
 }
 
 /**
- * Election timeouts are drawn anew for each campaign, so that split votes do not repeat (section 5.2). Who is less
- * preferred waits longer, so that the preferred ones campaign first; nobody's vote depends on it. The wait begins now.
+ * Draws a new random election timeout, so that split votes do not repeat (section 5.2), and restarts the timer. A
+ * server with a lower priority waits longer, so that preferred servers start their elections first. Votes do not depend
+ * on the priority.
  */
 export function drawElectionTimeout(server: Server): void {
   const { electionTimeoutMs, electionPriority } = server.options;
@@ -38,14 +40,14 @@ export function drawElectionTimeout(server: Server): void {
   resetElectionTimer(server);
 }
 
-/** Waits a whole election timeout from now. */
+/** Restarts the election timer. */
 export function resetElectionTimer(server: Server): void {
   server.state.timers.election = server.now + server.state.electionTimeout;
 }
 
 /**
- * All servers: a term above the current one makes a follower (section 5.1). Also how candidates give way to a leader of
- * their own term, and how leaders step down.
+ * All servers: convert to follower on seeing a higher term (section 5.1). Also called when a candidate finds a leader
+ * of its own term, and when a leader steps down.
  */
 export function becomeFollower(server: Server, term: number, leader: NodeId | null): void {
   const { state } = server;
@@ -70,7 +72,7 @@ function leaveOffice(server: Server): void {
   drawElectionTimeout(server);
 }
 
-/** A change of members ends without being known to be complete. The next leader may complete what has begun. */
+/** Ends a membership change that is not known to be complete. If it has begun, the next leader may complete it. */
 function endChange(server: Server): void {
   const { change } = server.state;
   if (change === null) return;
@@ -79,12 +81,12 @@ function endChange(server: Server): void {
   else refuse(server, change.id);
 }
 
-/** Tells the host that something will not be done, why, and who leads. */
+/** Tells the host that a request is refused, with the reason and the current leader. */
 export function refuse(server: Server, id: number, reason: Refusal = 'notLeader'): void {
   output(server, { type: 'refused', id, reason, leader: server.state.leader });
 }
 
-/** A message of the current term from its leader: who asks for votes in this term has lost. */
+/** Records a message from the leader of the current term. A candidate of this term has lost, and becomes a follower. */
 export function heardFromLeader(server: Server, leader: NodeId): void {
   const { state } = server;
   if (state.role !== 'follower' || state.leader !== leader) becomeFollower(server, state.currentTerm, leader);

@@ -47,10 +47,10 @@ import { advanceTransfer, settleTransfer, transfer, transferTimeout } from './tr
 
 type InTerm = Exclude<LeaderLogMessage, Introduction | IntroductionReply | Removed>;
 
-/** Takes a message in. Those that are not about the log go to the protocol. */
+/** Handles a message. Messages that are not about the log go to the protocol. */
 export function receive(server: Server, from: NodeId, message: LeaderLogMessage): void {
   const { state, options } = server;
-  const { type } = message; // of many shapes, so that each look at it costs
+  const { type } = message; // read once: messages have many object shapes, so each access is slow
   if (from === options.id) return;
   if (type === 'introduction') return handleIntroduction(server, from, message);
   if (type === 'introductionReply') return handleIntroductionReply(server, from, message);
@@ -72,7 +72,7 @@ export function receive(server: Server, from: NodeId, message: LeaderLogMessage)
   }
 }
 
-/** Rules for all servers (figure 2): first settle the term, then do what the message asks. */
+/** Rules for all servers (figure 2): first compare the terms, then handle the message. */
 function receiveInTerm(server: Server, from: NodeId, message: InTerm): void {
   const { state } = server;
   const { type, term } = message;
@@ -102,17 +102,18 @@ function receiveInTerm(server: Server, from: NodeId, message: InTerm): void {
   }
 }
 
-/** Whether somebody who was added since may say that in a newer term: that it leads. */
+/** Whether an unknown server may send this message with a higher term: a newly added member may be the leader. */
 function mayBeNew(type: InTerm['type']): boolean {
   return type === 'appendEntries' || type === 'installSnapshot';
 }
 
 /**
- * Rule 1 of all receivers: no to a sender of an older term, with the newer term, so that it steps down. Late answers get none:
- * nobody waits for them any more.
+ * Rule 1 of all receivers: rejects a request of an older term. The reply has the current term, so the sender steps
+ * down. Other stale messages are dropped, since no server waits for an answer to them.
  */
 function refuseStale(server: Server, from: NodeId, message: InTerm): void {
-  // Not its round: the sender may lead again, in this term, and the answer is no proof that it does.
+  // Do not echo the round: the sender may lead again in the current term, and must not count this reply as proof of
+  // that leadership.
   if (message.type === 'appendEntries') {
     const nowhere = { prevLogIndex: message.prevLogIndex, conflictTerm: 0, conflictIndex: 0, round: 0 };
     send(server, from, { type: 'appendEntriesReply', success: false, term: server.state.currentTerm, ...nowhere });
@@ -126,7 +127,7 @@ function heardFromPeer(server: Server, id: NodeId): PeerState | undefined {
   return peer;
 }
 
-/** What the local host asks, or answers. Answers that nothing waits for any more are ignored. */
+/** Handles a request or a reply from the local host. Stale replies are ignored. */
 export function runCommand(server: Server, command: LeaderLogCommand): void {
   switch (command.type) {
     case 'propose':
@@ -187,24 +188,27 @@ export function runCommand(server: Server, command: LeaderLogCommand): void {
   }
 }
 
-/** As `bootstrap`, for a server that runs already, and without an identity: its host knows which journals are new. */
+/** Like `bootstrap`, but for a running server. Writes no identity, because the host knows which journals are new. */
 function found(server: Server, voters: readonly Member[]): void {
   if (server.state.log.lastIndex > 0) return;
   if (server.state.currentTerm === 0) becomeFollower(server, 1, null);
   appendToLog(server, { type: 'configuration', index: 1, term: 1, data: configurationOf(voters) });
 }
 
-/** A connection came or went: what was on the way to that follower may be lost, so find out where it stands. */
+/** Called when a connection opens or closes. Messages in flight may be lost, so the leader probes that follower. */
 export function peerChanged(server: Server, id: NodeId): void {
   introduceTo(server, id);
   const peer = peerOf(server, id);
   if (peer === undefined) return;
-  limitMessages(peer, Infinity); // it may have come back with another one
+  limitMessages(peer, Infinity); // the peer may have restarted with a different size limit
   snapshotFailed(peer);
   if (peer.flow !== 'snapshot') startProbing(peer);
 }
 
-/** A follower that is being probed is asked again with a heartbeat, not at each such notice, which that may lead to. */
+/**
+ * Handles a failed send. A follower that is already being probed is retried only with the next heartbeat: an immediate
+ * probe could fail too, and cause a loop.
+ */
 function unreachable(server: Server, id: NodeId): void {
   const peer = peerOf(server, id);
   snapshotFailed(peer);
@@ -212,8 +216,8 @@ function unreachable(server: Server, id: NodeId): void {
 }
 
 /**
- * Followers: the host knows that the leader is gone, so that this server votes for another one at once. Not where leaders
- * rely on a lease, which this would break.
+ * Followers: forgets a leader that the host knows to be gone, so that this server can vote at once. Does nothing with
+ * `leaseReads`, because an early vote would break the lease.
  */
 function forgetLeader(server: Server): void {
   const { state, options } = server;
@@ -222,7 +226,7 @@ function forgetLeader(server: Server): void {
   state.leaderContact = -Infinity;
 }
 
-/** Deadlines that are reached. The first wake of an incarnation arms the election timer. */
+/** Handles the timers that are due. The first call after a start arms the election timer. */
 export function wake(server: Server): void {
   const { timers } = server.state;
   if (timers.election === -Infinity) {
@@ -239,7 +243,7 @@ export function wake(server: Server): void {
   server.protocol.wake?.(server);
 }
 
-/** What leaders do at the end of a turn that began with this commit index. At the end of it they may lead no more. */
+/** The leader's work at the end of a turn that began with `commitIndex`. The leader may step down here. */
 function lead(server: Server, commitIndex: number): void {
   const { state, turn } = server;
   if (turn.readsChanged || turn.matchChanged) reads.confirm(server);
@@ -251,7 +255,7 @@ function lead(server: Server, commitIndex: number): void {
   if (turn.heldUp && state.role === 'leader') giveWay(server);
 }
 
-/** Builds what all inputs of the turn lead to together. */
+/** Ends a turn: does the work that is batched over all of the turn's inputs. */
 export function finishTurn(server: Server): void {
   const { state, turn } = server;
   const { commitIndex } = state;

@@ -6,7 +6,7 @@ import type { InstallSnapshot } from './messages.js';
 import { heardFromLeader } from './roles.js';
 import { containsEntry, replaySnapshot, type InstallState } from './state.js';
 
-/** InstallSnapshot RPC, receiver (figure 13). Pieces come in order, one at a time; the host stores them. */
+/** InstallSnapshot RPC, receiver (figure 13). Chunks arrive in order, one at a time, and the host stores them. */
 export function handleInstallSnapshot(server: Server, from: NodeId, message: InstallSnapshot): void {
   heardFromLeader(server, from);
   const { state } = server;
@@ -23,7 +23,7 @@ export function handleInstallSnapshot(server: Server, from: NodeId, message: Ins
   server.turn.piece = message;
 }
 
-/** The log holds what the snapshot covers, so only the commit index is news, and what follows is kept. */
+/** Whether the log already has the snapshot's last entry. If so, advances the commit index and keeps the log. */
 function coveredByLog(server: Server, message: InstallSnapshot): boolean {
   const { state } = server;
   const { lastIncludedIndex, lastIncludedTerm } = message;
@@ -42,8 +42,8 @@ function currentInstall(server: Server, from: NodeId, message: InstallSnapshot):
 }
 
 /**
- * Hands the piece of a turn to the host, last of all: the checkpoint replaces every record that is no entry and was written
- * before, also those of this turn, so that it must carry what they say.
+ * Passes the turn's snapshot chunk to the host. This must come last in the turn: the checkpoint replaces all earlier
+ * records other than entries, including this turn's records, so it must carry their contents.
  */
 export function handOverPiece(server: Server, { offset, data, done }: InstallSnapshot): void {
   server.turn.piece = null;
@@ -54,7 +54,7 @@ export function handOverPiece(server: Server, { offset, data, done }: InstallSna
   output(server, { type: 'receiveSnapshot', index, term, configuration, offset, data, done, carry });
 }
 
-/** The host took a piece in. */
+/** Acknowledges a chunk that the host has consumed. */
 export function snapshotReceived(server: Server, index: number, offset: number): void {
   const { install } = server.state;
   if (install?.index !== index) return;
@@ -63,7 +63,7 @@ export function snapshotReceived(server: Server, index: number, offset: number):
   answerLeader(server, install, false);
 }
 
-/** The snapshot is durable and the state machine restored: it takes the place of the whole log (rules 7 and 8). */
+/** Replaces the whole log, once the snapshot is durable and the state machine is restored (rules 7 and 8). */
 export function installed(server: Server, index: number): void {
   const { state } = server;
   const { install } = state;
@@ -75,14 +75,14 @@ export function installed(server: Server, index: number): void {
   answerLeader(server, install, true);
 }
 
-/** Taking it in failed; the next piece from the leader begins it anew. */
+/** Forgets a snapshot that the host could not store. The leader's next chunk restarts the transfer. */
 export function installFailed(server: Server, index: number): void {
   if (server.state.install?.index !== index) return;
   server.state.install = null;
   server.turn.piece = null;
 }
 
-/** Entries or another snapshot overtook the one that is being received, if there is one. */
+/** Abandons the incoming snapshot, if any, because entries or another snapshot have made it obsolete. */
 export function abandonInstall(server: Server): void {
   if (server.state.install === null) return;
   output(server, { type: 'abandonSnapshot', index: server.state.install.index });
@@ -90,12 +90,12 @@ export function abandonInstall(server: Server): void {
   server.turn.piece = null;
 }
 
-/** Answers whoever sent the snapshot, if it still leads. */
+/** Replies to the sender of the snapshot, if that server is still the leader. */
 function answerLeader(server: Server, { from, index, offset }: InstallState, complete: boolean): void {
   if (server.state.leader === from) answerSnapshot(server, from, index, offset, complete);
 }
 
-/** Tells how much of a snapshot is here: all of it, and durable, when `installed`. */
+/** Replies with the number of bytes received. `installed` means that everything the snapshot covers is durable here. */
 export function answerSnapshot(
   server: Server,
   to: NodeId,

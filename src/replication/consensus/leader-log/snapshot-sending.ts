@@ -5,7 +5,7 @@ import type { InstallSnapshotReply } from './messages.js';
 import { clearInflight, startProbing } from './progress.js';
 import { configurationAt, type PeerState, type LeaderLogState } from './state.js';
 
-/** Leaders: a follower needs entries that are gone, so it gets the snapshot that replaced them (section 7). */
+/** Leaders: starts sending the snapshot to a follower that needs compacted entries (section 7). */
 export function beginSnapshot(server: Server, peer: PeerState): void {
   const { snapshotIndex: index, snapshotTerm: term } = server.state.log;
   peer.flow = 'snapshot';
@@ -22,23 +22,26 @@ export function beginSnapshot(server: Server, peer: PeerState): void {
   readPiece(server, peer);
 }
 
-/** Once a heartbeat: a piece that could not be read, or was not answered for an election timeout or more, is tried again. */
+/**
+ * On each heartbeat: retries a chunk that could not be read or sent, or has had no reply for `patienceMs` (at least an
+ * election timeout).
+ */
 export function continueSnapshot(server: Server, peer: PeerState): void {
   const snapshot = peer.snapshot!;
   if (snapshot.step === 'reading') return;
   if (snapshot.step === 'sent') {
     if (server.now - snapshot.sentAt < snapshot.patienceMs) return;
-    snapshot.patienceMs *= 2; // where pieces take longer, each one that is repeated delays the next
+    snapshot.patienceMs *= 2; // back off: on a slow link, each resent chunk delays the next chunk
   }
   readPiece(server, peer);
 }
 
-/** Whether a snapshot is on its way to a follower that was heard from since a time. */
+/** Whether a snapshot is being sent to a follower that was heard from after `since`. */
 export function isSendingSnapshot({ peers }: LeaderLogState, since: number): boolean {
   return peers.some(({ snapshot, heardAt }) => snapshot !== null && heardAt > since);
 }
 
-/** The host could not bring a piece to a follower. */
+/** Marks a chunk that the host could not deliver, so that the next heartbeat resends it. */
 export function snapshotFailed(peer: PeerState | undefined): void {
   if (peer?.snapshot?.step === 'sent') peer.snapshot.step = 'idle';
 }
@@ -47,11 +50,12 @@ function readPiece(server: Server, peer: PeerState): void {
   const { index, offset, configuration } = peer.snapshot!;
   peer.snapshot!.step = 'reading';
   const most = Math.min(server.options.snapshotChunkBytes, Math.max(peer.maxBytes ?? Infinity, 1));
-  const maxBytes = Math.max(Math.ceil(most / 2), most - configurationBytes(configuration)); // both go into one message
+  // The chunk and the configuration share one message.
+  const maxBytes = Math.max(Math.ceil(most / 2), most - configurationBytes(configuration));
   output(server, { type: 'readSnapshot', to: peer.id, index, offset, maxBytes });
 }
 
-/** A piece came from the journal; on to the follower with it, unless a newer checkpoint has taken its place. */
+/** Sends the follower a chunk that was read from the journal. Starts over if there is a newer checkpoint. */
 export function snapshotRead(
   server: Server,
   peer: PeerState,
@@ -80,7 +84,7 @@ export function snapshotRead(
   });
 }
 
-/** The follower says how much of the snapshot it has: go on there, or with the log once it has all. */
+/** Continues the snapshot at the follower's offset, or resumes log replication once the snapshot is installed. */
 export function handleInstallSnapshotReply(server: Server, peer: PeerState, message: InstallSnapshotReply): void {
   const { snapshot } = peer;
   if (snapshot === null || snapshot.index !== message.lastIncludedIndex) return;
@@ -89,8 +93,9 @@ export function handleInstallSnapshotReply(server: Server, peer: PeerState, mess
     server.turn.matchChanged = true;
     startProbing(peer);
   } else if (snapshot.step === 'sent' && snapshot.offset !== message.offset) {
-    // An answer that says nothing new is one to a piece that came twice.
-    const isQuick = server.now - snapshot.sentAt < snapshot.patienceMs / 2; // the one before was lost, and not slow
+    // A reply with an unchanged offset answers a duplicate chunk, and is ignored.
+    // A quick reply shows that an earlier timeout came from a lost chunk, not from a slow link.
+    const isQuick = server.now - snapshot.sentAt < snapshot.patienceMs / 2;
     if (isQuick) snapshot.patienceMs = Math.max(server.options.electionTimeoutMs, snapshot.patienceMs / 2);
     snapshot.offset = message.offset;
     readPiece(server, peer);

@@ -203,23 +203,23 @@ export interface PendingTransfer {
 
 const NOBODY: Configuration = configurationOf([]);
 
-/** The configuration in force: nobody until a first one is known. */
+/** The current configuration; empty until the first configuration is known. */
 export function currentConfiguration(state: LeaderLogState): Configuration {
   return state.configurations.at(-1)?.configuration ?? NOBODY;
 }
 
-/** The index from which the configuration in force holds. */
+/** The index at which the current configuration took effect. */
 export function configurationIndex(state: LeaderLogState): number {
   return state.configurations.at(-1)?.index ?? 0;
 }
 
-/** The configuration from before the one in force, until that is committed; then nobody. */
+/** The previous configuration while the current configuration is uncommitted; otherwise an empty configuration. */
 export function configurationBefore(state: LeaderLogState): Configuration {
   const open = configurationIndex(state) > state.commitIndex;
   return (open ? state.configurations.at(-2)?.configuration : undefined) ?? NOBODY;
 }
 
-/** The state of a server that has never run. It knows no members and waits for a leader to tell it. */
+/** The state of a server that has never run. It knows no members until a leader sends the configuration. */
 export function blankState(options: ResolvedLeaderLogOptions): LeaderLogState & { role: 'follower' } {
   const { id, seed, electionTimeoutMs, logMemoryBytes } = options;
   return {
@@ -298,7 +298,7 @@ export function replaySnapshot(state: LeaderLogState, snapshot: SnapshotHeader):
   state.storedIndex = snapshot.index;
 }
 
-/** A journal lacks something. An older copy would forget votes, so that is no remedy. */
+/** The error for a journal that lacks entries. Restoring an older copy is not a remedy: votes would be lost. */
 export function inconsistent(found: string): QuorateError {
   const remedy =
     'do not restart the member on this journal; replace the member with a new one, which gets the log from the others';
@@ -319,7 +319,7 @@ export function replay(state: LeaderLogState, record: LeaderLogRecord): void {
     throw inconsistent(`lacks entries: ${record.index} follows ${log.lastIndex}`);
   }
   if (record.index <= log.lastIndex) truncateLog(state, record.index);
-  // Entries that a snapshot covers may be kept behind it for followers that are a little behind.
+  // The journal may keep entries that the snapshot covers, for followers that lag slightly.
   log.firstIndex = Math.min(log.firstIndex, record.index);
   appendEntry(log, record);
   releaseMemory(log, log.lastIndex);
@@ -344,33 +344,33 @@ function replayFact(state: LeaderLogState, record: Exclude<LeaderLogRecord, Entr
   }
 }
 
-/** The configuration in force at `index`, which a snapshot there must carry. */
+/** The configuration in effect at `index`. A snapshot at that index must carry it. */
 export function configurationAt(state: LeaderLogState, index: number): Configuration {
   return state.configurations.findLast((known) => known.index <= index)?.configuration ?? NOBODY;
 }
 
-/** Takes note of an entry that was appended: a configuration is in force from there on. */
+/** If an appended entry is a configuration, makes it the current configuration. */
 export function noteConfiguration(state: LeaderLogState, entry: Entry): void {
   if (entry.type !== 'configuration' || entry.index <= state.log.snapshotIndex) return;
   state.configurations.push({ index: entry.index, configuration: entry.data });
 }
 
 /**
- * Whether the log contains the entry that its leader has at `index`, in `term`, and so all before it. What is committed here is
- * in every later leader's log, so an entry that a snapshot has swallowed is no conflict.
+ * Whether the log contains the leader's entry with this index and term, and therefore all earlier entries. Committed
+ * entries are in every later leader's log, so an entry that was compacted into a snapshot always matches.
  */
 export function containsEntry({ log, commitIndex }: LeaderLogState, index: number, term: number): boolean {
   return index <= commitIndex || termAt(log, index) === term;
 }
 
-/** Removes entries from `index` on, and the configurations that they brought; that of the snapshot stays. */
+/** Removes the entries from `index` on, and their configurations. The snapshot's configuration stays. */
 export function truncateLog(state: LeaderLogState, index: number): void {
   truncateFrom(state.log, index);
   const gone = Math.max(index, state.log.snapshotIndex + 1);
   while (state.configurations.length > 0 && state.configurations.at(-1)!.index >= gone) state.configurations.pop();
 }
 
-/** A new term, in which it has not voted yet. Says whether it is one. */
+/** Adopts `term` and clears the vote, if `term` is higher than the current term. Returns whether the term changed. */
 export function raiseTerm(state: LeaderLogState, term: number): boolean {
   if (term <= state.currentTerm) return false;
   state.currentTerm = term;

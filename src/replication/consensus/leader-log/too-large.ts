@@ -7,12 +7,13 @@ import { beginSnapshot } from './snapshot-sending.js';
 import { currentConfiguration, type PeerState } from './state.js';
 
 /*
- * Members may take messages of different sizes, and a log may hold entries that are larger than some of them take now. Such a
- * member gets a snapshot that covers the entry. While the entry is not committed there is none; and if so many lack it that they
- * could elect one of them, the leader gives way, so that it holds up nobody.
+ * Members may have different limits on message size, and the log may hold an entry that exceeds a member's current
+ * limit. That member gets a snapshot that covers the entry. No such snapshot exists until the entry is committed. If
+ * the members that cannot receive the entry form a quorum, the leader steps down, so that it does not block the
+ * cluster.
  */
 
-/** The entries of a message to a peer may have so many bytes. Nothing new is no reason to send anything again. */
+/** Sets the maximum bytes of entries in one message to a peer. An unchanged limit causes no resend. */
 export function limitMessages(peer: PeerState, maxBytes: number): void {
   if (maxBytes === peer.maxBytes) return;
   if (maxBytes > (peer.maxBytes ?? Infinity)) peer.skipped = peer.lacks = 0;
@@ -20,14 +21,14 @@ export function limitMessages(peer: PeerState, maxBytes: number): void {
   clearInflight(peer);
 }
 
-/** Asks a follower for what is behind an entry that does not fit: it may have that. */
+/** Skips an entry that is too large to send, and probes after it: the follower may already have the entry. */
 export function skip(peer: PeerState, index: number): void {
   startProbing(peer);
   peer.skipped = index;
   peer.nextIndex = index + 1;
 }
 
-/** The follower lacks an entry that does not fit: it gets the snapshot that covers it, once there is one. */
+/** The follower lacks an entry that is too large to send. Sends a snapshot that covers the entry, once available. */
 export function awaitSnapshot(server: Server, peer: PeerState): void {
   const { nextIndex: index } = peer;
   if (server.state.log.snapshotIndex >= index) return beginSnapshot(server, peer);
@@ -39,14 +40,14 @@ export function awaitSnapshot(server: Server, peer: PeerState): void {
   output(server, { type: 'snapshotNeeded' });
 }
 
-/** The entry that a follower waits for in vain, since it does not fit; 0 for none. */
+/** The index of the entry that a follower lacks and that is too large to send; 0 for none. */
 export function lackedBy({ lacks = 0, matchIndex }: PeerState): number {
   return matchIndex < lacks ? lacks : 0;
 }
 
 /**
- * Leaders: an entry that does not fit is lacked by so many that one of them can be elected, so it is not committed, and never will
- * be here. The next leader puts something else in its place.
+ * Leaders: steps down if a quorum of followers lacks an entry that is too large to send. The entry is not committed,
+ * and this leader can never commit it. One of those followers can be elected, and then overwrites the entry.
  */
 export function giveWay(server: Server): void {
   const { state } = server;

@@ -5,11 +5,12 @@ import { refuse } from './roles.js';
 import { currentConfiguration, type PendingTransfer } from './state.js';
 
 /*
- * Leadership transfer (thesis, section 3.10): the leader takes no more proposals, brings its successor's log up to its
- * own, and tells it to campaign at once. If that does not lead within an election timeout, the old leader goes on.
+ * Leadership transfer (thesis, section 3.10): the leader stops accepting proposals, brings its successor's log up to
+ * date, and tells the successor to start an election at once. If the successor has not taken over within an election
+ * timeout, the old leader resumes.
  */
 
-/** Begins to hand leadership over. */
+/** Starts a leadership transfer. */
 export function transfer(server: Server, id: number, to: NodeId | null): void {
   const { state, options } = server;
   if (state.role !== 'leader') return refuse(server, id);
@@ -21,7 +22,7 @@ export function transfer(server: Server, id: number, to: NodeId | null): void {
   state.timers.transfer = server.now + options.electionTimeoutMs;
 }
 
-/** The voter that is best prepared to lead: of those with the longest log here the one that was heard from last. */
+/** The responsive voter with the highest `matchIndex`. In a tie, the voter that was heard from most recently. */
 export function successor(server: Server): NodeId | undefined {
   const able = server.state.peers.filter((peer) => isSuccessor(server, peer.id) && isHeard(server, peer));
   return able.sort((a, b) => b.matchIndex - a.matchIndex || b.heardAt - a.heardAt)[0]?.id;
@@ -33,16 +34,16 @@ function isSuccessor(server: Server, id: NodeId): boolean {
   return id !== options.id && currentConfiguration(state).voters.some((voter) => voter.id === id);
 }
 
-/** Once the successor's log is complete, it is told to campaign; each turn again, since messages get lost. */
+/** Sends TimeoutNow once the successor's log is complete. Repeats it in each turn, since messages can be lost. */
 export function advanceTransfer(server: Server, { to }: PendingTransfer): void {
   const { state } = server;
   const peer = peerOf(server, to);
   if (peer === undefined || peer.matchIndex < state.log.lastIndex || !isSuccessor(server, peer.id)) return;
-  state.leaseRevoked = true; // it may be elected at any time from here on, also long after this server gave it up
+  state.leaseRevoked = true; // the successor may now be elected at any time, even long after the transfer timed out
   send(server, peer.id, { type: 'timeoutNow', term: state.currentTerm });
 }
 
-/** Servers that do not lead: tells whoever asked for the transfer how it went, once somebody leads. */
+/** Former leaders: reports the outcome of the transfer to the host, once a new leader is known. */
 export function settleTransfer(server: Server, { id, to }: PendingTransfer): void {
   const { state } = server;
   if (state.leader === null) return;
@@ -51,7 +52,7 @@ export function settleTransfer(server: Server, { id, to }: PendingTransfer): voi
   else refuse(server, id);
 }
 
-/** Nothing was heard of the successor in time. It may lead all the same, if this server is cut off or was removed. */
+/** Ends a transfer that has timed out. The successor may lead anyway, if this server is partitioned or was removed. */
 export function transferTimeout(server: Server): void {
   const { transfer } = server.state;
   endTransfer(server);
