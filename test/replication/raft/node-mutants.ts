@@ -73,7 +73,7 @@ export const nodeMutants: readonly Mutant[] = [
     name: 'who gave up takes the place of who waits',
     suite: 'test/replication/raft/node-held-callers.test.ts',
     file: 'replication/consensus/leader-log/node/held-callers.ts',
-    find: '      this.#held.delete(held!); // given up by its signal\n',
+    find: '      this.#held.delete(held!); // in case the signal aborted the call\n',
     replace: '',
   },
   {

@@ -6,15 +6,16 @@ import type { LeaderLogMessage } from '../messages.js';
 
 type Report = 'unreachable' | 'snapshotFailed';
 
-/** What the loss of a message means to the machine. Of heartbeats and answers nothing is lost: the next ones say the same. */
+/** The report for a dropped message. Heartbeats and replies need no report: later messages repeat their content. */
 function reportOf(message: LeaderLogMessage): Report | null {
   if (message.type === 'installSnapshot') return 'snapshotFailed';
   return message.type === 'appendEntries' && message.entries.length > 0 ? 'unreachable' : null;
 }
 
 /**
- * Tells the machine of a leader which members its messages did not leave for, so that it sends them again without waiting for
- * answers that cannot come. One report for each member and turn, however many messages a full queue or a lost connection cost.
+ * Reports to the leader's machine which members' messages the transport dropped, so that the machine resends them
+ * without waiting for replies. Makes one report per member and turn, however many messages a full queue or a lost
+ * connection has dropped.
  */
 export class DroppedMessages {
   readonly #channel: Channel;
@@ -26,7 +27,7 @@ export class DroppedMessages {
     this.#submit = submit;
   }
 
-  /** The transport dropped a message at once. */
+  /** Records a message that the transport dropped without sending. */
   note(to: NodeId, message: LeaderLogMessage): void {
     const report = reportOf(message);
     if (report === null) return;
@@ -36,7 +37,8 @@ export class DroppedMessages {
 
   #tell(): void {
     for (const [peer, type] of this.#reports) {
-      this.#submit({ type: 'limit', peer, maxBytes: maxPayloadBytes(this.#channel, [peer]) }); // it may have been too large
+      // Update the size limit, since the message may have been too large.
+      this.#submit({ type: 'limit', peer, maxBytes: maxPayloadBytes(this.#channel, [peer]) });
       this.#submit({ type, peer });
     }
     this.#reports.clear();

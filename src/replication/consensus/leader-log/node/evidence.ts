@@ -4,14 +4,14 @@ import { termAt } from '../log.js';
 import type { LeaderLogMessage } from '../messages.js';
 import { configurationIndex, currentConfiguration, type LeaderLogState } from '../state.js';
 
-/** What the messages of a log prove of journals that have lost entries. */
+/** The checks that detect from messages that a member's journal has lost entries. */
 export function evidenceOf(state: LeaderLogState): Evidence<LeaderLogMessage> {
   return {
     reign: () => (state.role === 'leader' ? state.currentTerm : 0),
     committed: () => state.commitIndex,
     confirms: (message) => {
       if (message.type !== 'appendEntriesReply' || !message.success || message.term !== state.currentTerm) return 0;
-      // What ends before the last change of members may be a late answer of a former member with this id.
+      // A match index before the last membership change may be a late reply from a former member with the same id.
       const { matchIndex } = message;
       return matchIndex >= configurationIndex(state) && matchIndex <= state.log.lastIndex ? matchIndex : 0;
     },
@@ -20,7 +20,9 @@ export function evidenceOf(state: LeaderLogState): Evidence<LeaderLogMessage> {
   };
 }
 
-/** Its log ends before what it had confirmed, or has an older term there. */
+/**
+ * Whether a rejection shows that the follower's log ends before the index it acknowledged, or has an older term there.
+ */
 function lacks({ currentTerm, log }: LeaderLogState, message: LeaderLogMessage, { index, round }: Confirmed): boolean {
   if (message.type !== 'appendEntriesReply' || message.success) return false;
   if (message.term !== currentTerm || message.round <= round) return false;
@@ -28,11 +30,14 @@ function lacks({ currentTerm, log }: LeaderLogState, message: LeaderLogMessage, 
   return message.conflictTerm < (termAt(log, Math.min(message.prevLogIndex, index)) ?? 0);
 }
 
-/** The leader of this or a later term has all that is committed here (section 5.4.3). By log matching, one entry tells. */
+/**
+ * Returns a committed index at which the sender's log differs from this log; 0 for none. A leader of this or a later
+ * term must have every committed entry (section 5.4.3). By the Log Matching Property, comparing one entry is enough.
+ */
 function contradicts(state: LeaderLogState, message: LeaderLogMessage): number {
   if (message.type !== 'appendEntries' && message.type !== 'installSnapshot') return 0;
   if (message.term < state.currentTerm) return 0;
-  // A founder that leads alone has lost its journal, and the machine says so.
+  // If a founding member leads alone and hears from another leader, it has lost its journal. The machine reports that.
   if (state.role === 'leader' && memberIdsIn(currentConfiguration(state)).length === 1) return 0;
   if (message.type === 'installSnapshot') return differsAt(state, message.lastIncludedIndex, message.lastIncludedTerm);
   const { prevLogIndex, prevLogTerm, entries } = message;
@@ -41,7 +46,10 @@ function contradicts(state: LeaderLogState, message: LeaderLogMessage): number {
   return differsAt(state, prevLogIndex + count, entries[count - 1]!.term);
 }
 
-/** Of an entry that a snapshot has swallowed only the highest possible term is known. */
+/**
+ * Returns `index` if the entry there is committed and does not have `term`, else 0. For a compacted entry, only an
+ * upper bound on the term is known.
+ */
 function differsAt({ commitIndex, log }: LeaderLogState, index: number, term: number): number {
   if (index > commitIndex) return 0;
   const own = termAt(log, index);

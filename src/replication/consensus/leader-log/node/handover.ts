@@ -15,7 +15,7 @@ export interface Stopping<Result> {
   readonly tuning: ResolvedLeaderLogOptions;
 }
 
-/** Hands leadership over, if anybody can take it, and waits until what was proposed here has been applied. */
+/** Transfers leadership, if there is a successor, and waits until this node's proposals have been applied. */
 export async function handOver<Result>(
   stopping: Stopping<Result>,
   commitsAlone: () => boolean,
@@ -30,19 +30,20 @@ export async function handOver<Result>(
   while (state.role === 'leader' && host.driver.over === null && !signal.aborted) {
     const error = await node.transferLeadership(null, { signal }).then(() => null, expected);
     if (isQuorateError(error, 'no-successor')) {
-      if (!commitsAlone()) return; // none of the others answers: nothing will be applied
+      if (!commitsAlone()) return; // no successor answers, so nothing more will be applied
       break;
     }
-    if (isQuorateError(error, 'transferring')) await host.heartbeat(); // another call is handing over already
+    if (isQuorateError(error, 'transferring')) await host.heartbeat(); // another transfer is in progress
   }
   if (host.driver.over !== null) return; // a closed node applies nothing
-  // Only now is everything in the log that was proposed before: the machine took it in before the handing over.
+  // Only now are all earlier proposals sure to be in the log: the machine handled them before the transfer.
   await host.log.reached(state.log.lastIndex, { signal }).catch(expected);
 }
 
 /**
- * Who answers a heartbeat is there; without it a member might be chosen to lead that has just gone. A read asks for one at
- * once, except where a lease answers it: then the next one is waited for, and as long again for its answers.
+ * Waits for a heartbeat round, so that a member that has just stopped is not chosen as the successor. A read starts a
+ * round at once. A lease read does not, so with `leaseReads` this waits one interval for the next heartbeat, and a
+ * second interval for the replies.
  */
 async function hearOthers<Result>({ node, host, tuning }: Stopping<Result>, signal: AbortSignal): Promise<void> {
   if (tuning.leaseReads) {

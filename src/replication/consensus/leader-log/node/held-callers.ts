@@ -3,28 +3,28 @@ import { checkSignal } from '../../../../base/waiting/index.js';
 import type { CallOptions } from '../../../../io/requests/call-options.js';
 import { openCall, type OpenCall } from '../../../../io/requests/open-calls.js';
 
-/** What {@link HeldCallers} are made with. */
+/** Options of {@link HeldCallers}. */
 export interface HeldCallersOptions {
   readonly clock: Clock;
-  /** Whether to ask again is in vain until {@link HeldCallers.drained} is called. */
+  /** Whether retries will be refused until {@link HeldCallers.drained} is called. */
   readonly isFull: () => boolean;
-  /** It makes sense to ask again, for the first time since something was refused. */
+  /** Called once after a refusal, as soon as a retry may succeed. */
   readonly drained: () => void;
 }
 
 /**
- * Callers that were refused since too much waits, until it makes sense to ask again. Then a few are let go, and twice as
- * many each millisecond for as long as none is refused: of thousands at once most would be refused again, each time. Nobody
- * is let go at once after a refusal: who does nothing but ask again would keep the event loop from all else.
+ * Holds callers that were refused as `overloaded` until a retry may succeed. Then releases one caller, and twice as
+ * many each millisecond while no call is refused. If thousands were released at once, most would be refused again. No
+ * caller is released immediately after a refusal, because a tight retry loop would starve the event loop.
  */
 export class HeldCallers {
   readonly #options: HeldCallersOptions;
   readonly #held = new Set<OpenCall<void>>();
-  /** Whether something was refused, and nobody was told that it is taken again. */
+  /** Whether a call was refused, and the `drained` callback has not been called since. */
   #isRefusing = false;
-  /** How many are let go when the timer fires. */
+  /** How many callers to release when the timer fires. */
   #count = 1;
-  /** Armed from a refusal or {@link HeldCallers.drained} on, until all are let go or it is full. */
+  /** The timer runs from a refusal or {@link HeldCallers.drained} until all callers are released or `isFull` holds. */
   #cancelTimer: Cancel | null = null;
   #closed = false;
 
@@ -32,7 +32,7 @@ export class HeldCallers {
     this.#options = options;
   }
 
-  /** Resolves when it makes sense to ask again: at once, if nothing was refused lately. */
+  /** Resolves when a retry may succeed: at once, if no call was refused recently. */
   async hold(options: CallOptions = {}): Promise<void> {
     checkSignal(options.signal);
     if (this.#cancelTimer === null && !this.#options.isFull()) return;
@@ -40,17 +40,17 @@ export class HeldCallers {
     try {
       await openCall<void>(Infinity, options, (call) => this.#held.add((held = call)), this.#options.clock);
     } finally {
-      this.#held.delete(held!); // given up by its signal
+      this.#held.delete(held!); // in case the signal aborted the call
     }
   }
 
-  /** Something was refused. */
+  /** Records that a call was refused. */
   refused(): void {
     this.#isRefusing = true;
     if (this.#cancelTimer === null || this.#count > 1) this.#letGoSoon(1);
   }
 
-  /** Something was done, so that what was full may be so no longer. */
+  /** Called when work has finished. Starts releasing callers if there is room again. */
   drained(): void {
     if (this.#closed || this.#options.isFull()) return;
     if (this.#isRefusing) {
@@ -78,7 +78,7 @@ export class HeldCallers {
     }
   }
 
-  /** Rejects what is open. */
+  /** Rejects all waiting callers. */
   close(reason: unknown): void {
     this.#closed = true;
     this.#cancelTimer?.();

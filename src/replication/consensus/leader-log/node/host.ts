@@ -25,7 +25,7 @@ export type Host<Result> = LogHost<
   Result
 >;
 
-/** What it is made with. */
+/** Options of a {@link Host}. */
 export type HostOptions<Result> = LogHostOptions<
   LeaderLogMessage,
   LeaderLogCommand,
@@ -36,7 +36,7 @@ export type HostOptions<Result> = LogHostOptions<
   Result
 >;
 
-/** What a host must know of this kind of log, and can tell from the options and the state. */
+/** The host's options that can be derived from the node's options and state. */
 export function hostOptionsOf<Result>(
   options: ResolvedNodeOptions<Result>,
   state: LeaderLogState,

@@ -34,27 +34,27 @@ export interface Leadership<Result = unknown> extends Disposable {
   close(): void;
 }
 
-/** What {@link Leaderships} need of their node. */
+/** The parts of the node that {@link Leaderships} uses. */
 export interface LeadershipHost<Result> {
   readonly state: LeaderLogState;
   readonly clock: Clock;
   /** @throws ClosedError when the node takes no more proposals */
   requireTaking(): void;
   propose(update: Uint8Array): Promise<Result>;
-  /** Resolves when this node has committed an entry of its term, and has applied all that was proposed before the call. */
+  /** Resolves when this node has committed an entry of its term, and has applied all earlier proposals. */
   settle(signal: AbortSignal): Promise<void>;
-  /** Resolves after a while. */
+  /** Waits before a retry. */
   pause(): Promise<void>;
 }
 
 interface Turn {
   readonly epoch: number;
   readonly over: AbortController;
-  /** The id of its last proposal. */
+  /** The id of the turn's last proposal. */
   lastId: number;
 }
 
-/** Gives out the turns of a node as the primary, one at a time. */
+/** Manages a node's turns as the primary (see {@link Leadership}). At most one turn is open at a time. */
 export class Leaderships<Result> {
   readonly #host: LeadershipHost<Result>;
   readonly #waiting = new Set<OpenCall<void>>();
@@ -67,7 +67,7 @@ export class Leaderships<Result> {
     this.#host = host;
   }
 
-  /** Waits until this node leads, no other turn is open, and the state machine has all that will ever come before. */
+  /** Waits until this node leads, no other turn is open, and the state machine has applied all earlier entries. */
   async lead({ signal: given }: CallOptions = {}): Promise<Leadership<Result>> {
     const signal = checkSignal(given);
     const { state } = this.#host;
@@ -117,7 +117,7 @@ export class Leaderships<Result> {
       this.#host.requireTaking();
       const overloads = this.#overloads;
       const answer = this.#host.propose(update);
-      // The promise says so too late: the next update may be sent in this very tick.
+      // Detect an overload synchronously. The promise rejects too late: the next update may be sent in the same tick.
       if (this.#overloads > overloads) this.#end(turn, endedError(turn, 'too many updates are pending'));
       else this.#gathering = turn;
       return await answer;
@@ -128,7 +128,7 @@ export class Leaderships<Result> {
     }
   }
 
-  /** Binds a proposal that has updates to their turn. */
+  /** Converts a proposal with a turn's updates to `proposeInOrder`. Returns `undefined` for other commands. */
   prepare(command: LeaderLogCommand): LeaderLogCommand | undefined {
     const turn = this.#gathering;
     if (turn === null || command.type !== 'propose') return undefined;
@@ -138,7 +138,11 @@ export class Leaderships<Result> {
     return { ...command, type: 'proposeInOrder', order };
   }
 
-  /** @throws QuorateError with code `leadership-open`: a command would come between updates that were computed without it */
+  /**
+   * Refuses an ordinary command while a turn is open: it would come between updates that were computed without it.
+   *
+   * @throws QuorateError with code `leadership-open`
+   */
   requireNone(): void {
     if (this.#open === null) return;
     const remedy = 'send the command through that handle, or close the handle first';
@@ -148,12 +152,12 @@ export class Leaderships<Result> {
     );
   }
 
-  /** A call was refused, since too many wait. */
+  /** Records that a call was refused as `overloaded`. */
   overloaded(): void {
     this.#overloads++;
   }
 
-  /** The node may have begun or ceased to lead. */
+  /** Called when the node may have gained or lost leadership. */
   roleChanged(): void {
     const { role, currentTerm } = this.#host.state;
     const turn = this.#open;
@@ -162,7 +166,7 @@ export class Leaderships<Result> {
     else this.#wake();
   }
 
-  /** The node is over. */
+  /** Called when the node has closed or failed. Rejects the waiting calls, and ends the open turn. */
   close(reason: unknown): void {
     for (const call of this.#waiting) call.reject(reason);
     if (this.#open !== null) this.#end(this.#open, reason);

@@ -50,14 +50,14 @@ export interface LeaderLogEvents<Role extends string = string> extends LogNodeEv
   drained: [];
 }
 
-/** What a protocol gives to its node. Its own messages and outputs pass through unread. */
+/** The protocol-specific parts of a node. The node passes the protocol's own messages and outputs on unread. */
 export interface NodeProtocol {
   readonly machine: Pick<LeaderLogMachine<unknown, unknown, unknown, LeaderLogState>, 'state' | 'take' | 'wakeAt'>;
   readonly parse: (value: unknown) => unknown;
-  /** Where majorities do not decide: what holds in their place. */
+  /** For a protocol without majority quorums: overrides the facts from which the node diagnoses problems. */
   readonly standing?: () => Partial<ProtocolStanding>;
   readonly canReach?: ProtocolMembers['canReach'];
-  /** The node is over, perhaps before its constructor has returned. */
+  /** Called when the node has closed or failed, possibly before its constructor has returned. */
   readonly ended?: () => void;
 }
 
@@ -76,13 +76,13 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
   readonly #newVoters: NewVoters;
   readonly #leaderships: Leaderships<Result>;
   readonly #standing: ProtocolMembers['standing'];
-  /** Whoever met with an overload, of this server or of the leader that it forwards to. */
+  /** The callers that were refused as `overloaded`, by this server or by the leader that it forwards to. */
   readonly #held: HeldCallers;
-  /** As of the last configuration that was applied, or was in force where the snapshot was taken. */
+  /** Whether this server is in the last applied configuration, which may be the snapshot's configuration. */
   #isMember: boolean;
   /** Whether `removed` was emitted, and this server has not been added again since. */
   #isRemoved = false;
-  /** Ends when the node has been closed in good order. */
+  /** Set by `stop`. Settles when the graceful stop has finished. */
   #stopping: Promise<void> | null = null;
 
   /** @internal */
@@ -155,7 +155,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
       propose: (update) => this.#host.log.propose(update),
       pause: () => this.#host.heartbeat(),
       settle: async (signal) => {
-        await Promise.resolve(); // what was proposed in this turn goes to the machine before the read
+        await Promise.resolve(); // lets the proposals of this tick reach the machine before the read
         await this.#host.log.reads.read({ signal });
         await this.#host.log.reached(this.#state.log.lastIndex, { signal });
       },
@@ -167,7 +167,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
     return this.#host;
   }
 
-  /** What changes the members by itself, if anything does. @internal */
+  /** The object that changes the members automatically, if any. @internal */
   get steward(): Steward | null {
     return this.#host.steward;
   }
@@ -182,11 +182,11 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
     this.#host.driver.command({ type: 'found', voters });
   }
 
-  /** Takes an output that the protocol adds. Returns whether it is one. @internal */
+  /** Handles a protocol-specific output. Returns false for any other output. @internal */
   protected deliverOwn?(output: { readonly type: string }): boolean;
-  /** The state machine has applied the log up to this entry. @internal */
+  /** Called when the state machine has applied the log up to `position`. @internal */
   protected advanced?(position: Position): void;
-  /** The node is about to be closed in good order. @internal */
+  /** Called during a graceful stop, before the node closes. @internal */
   protected leaving?(signal: AbortSignal): Promise<void>;
 
   async ready(options?: ReadyOptions): Promise<void> {
@@ -285,8 +285,8 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
    *
    * @param to - a voter; by default, the responding voter with the longest log
    * @returns the id of the new leader
-   * @throws With outcome `failed`: `not-leader` (this server does not lead, or another one than `to` was elected), `no-successor`
-   * (`to` is not a voter or does not answer, or nobody answers), `transferring`, `closed`
+   * @throws With outcome `failed`: `not-leader` (this server does not lead, or a server other than `to` was elected),
+   * `no-successor` (`to` is not a voter or does not answer, or nobody answers), `transferring`, `closed`
    * @throws With outcome `unknown`: `transfer-timeout`, and `closed` and `node-failed` while the call waited
    * @throws The reason of the signal
    */
@@ -297,7 +297,8 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
     const { clock, tuning } = this.#options;
     const isOtherVoter = to !== tuning.id && currentConfiguration(this.#state).voters.some(({ id }) => id === to);
     if (to !== null && isOtherVoter && role === 'leader' && transfer === null) {
-      // Proposals go on meanwhile, and a frozen member is not told to campaign whenever it wakes.
+      // First check that the successor answers. Proposals continue during the check, and a frozen member is not sent a
+      // TimeoutNow that would start an election whenever the member resumes.
       const call = this.#host.rollCall((alive) => alive.includes(to), checkSignal(options?.signal));
       const alive = await whileHeld(clock, call);
       if (!alive.includes(to) && this.#state.role === 'leader') throw silentSuccessorError(to);
@@ -358,7 +359,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
     const giveUp = (): void => late.abort();
     const cancel = watchLimit({ clock, timeoutMs: 2 * tuning.electionTimeoutMs }, giveUp, giveUp);
     try {
-      await Promise.resolve(); // what was proposed in this turn goes first
+      await Promise.resolve(); // lets the proposals of this tick reach the machine first
       const parts = { node: this, host: this.#host, state: this.#state, tuning };
       if (this.#state.role === 'leader')
         await handOver(parts, () => this.#standing(0).isQuorum([tuning.id]), late.signal);
@@ -369,7 +370,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
     }
   }
 
-  /** Takes the error of `failed` or `snapshotFailed`, to which the program does not listen. @internal */
+  /** Handles the error of a `failed` or `snapshotFailed` event that has no listener. @internal */
   unheard(error: unknown): void {
     this.#host.unheard(error);
   }
@@ -378,7 +379,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
     this.#host.driver.close();
   }
 
-  /** Closes it: for `await using`. */
+  /** Closes the node, for `await using`. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
   }
@@ -397,7 +398,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
       case 'configuration':
         this.#host.addresses.add(membersIn(output.configuration));
         this.#host.witness.keep(memberIdsIn(output.configuration));
-        return this.#forgetStrangers(this.#state.configurations); // those of a change that the log lost
+        return this.#forgetStrangers(this.#state.configurations); // drops the members of a truncated configuration
       case 'drained':
         return this.#held.drained();
       case 'transferred':
@@ -435,7 +436,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
   }
 
   #tellRole({ role, term, leader }: LeaderLogOutput & { type: 'role' }): void {
-    this.#held.drained(); // what refused in another term does so no longer
+    this.#held.drained(); // an overload of an earlier term no longer applies
     this.#leaderships.roleChanged();
     tell(() => this.#events.emit('role', { role, term, leader }));
     if (this.#host.noteLeader(leader)) tell(() => this.#events.emit('leader', leader, term));
@@ -459,7 +460,10 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
     this.#newVoters.changed(configuration.voters);
   }
 
-  /** Whether the configuration at this index was there before this server joined under the id that it lacks. */
+  /**
+   * Whether the configuration at `index` predates this server's joining, and so removed a former member with the same
+   * id.
+   */
   #isAboutFormerMember(index: number): boolean {
     const state = this.#state;
     return precedesJoining(state, this.#options.tuning.id, {
@@ -468,14 +472,14 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
     });
   }
 
-  /** The log says it, and others do, each perhaps more than once. */
+  /** Emits `removed` once, although the log and other members may each report the removal several times. */
   #removed(): void {
     if (this.#isRemoved) return;
     this.#isRemoved = true;
     tell(() => this.#events.emit('removed'));
   }
 
-  /** Nobody but the members of these can be one any more. */
+  /** Forgets the addresses of servers that are in none of these configurations, and so can no longer be members. */
   #forgetStrangers(configurations: readonly Pick<ConfigurationAt, 'configuration'>[]): void {
     this.#host.addresses.keep(configurations.flatMap(({ configuration }) => memberIdsIn(configuration)));
   }

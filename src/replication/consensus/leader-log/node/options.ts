@@ -27,13 +27,13 @@ export interface LeaderLogNodeOptions<Result = unknown, Machine = StateMachine<R
   readonly forwardProposals?: boolean;
 }
 
-/** The options of the machine that bound what a leader sends. */
+/** The machine's options for the leader's flow control. */
 export const FLOW_KEYS = 'maxAppendBytes maxInflightAppends maxInflightBytes maxUncommittedBytes snapshotChunkBytes';
 
-/** The options of a node, checked and complete. */
+/** The options of a node, validated and with all defaults filled in. */
 export interface ResolvedNodeOptions<Result, Tuning = ResolvedLeaderLogOptions> extends ResolvedLogNodeOptions<Result> {
   readonly protocol: ProtocolName;
-  /** Those of its machine. */
+  /** The options of the node's machine. */
   readonly tuning: Tuning;
   readonly channel: Channel;
   readonly forwardProposals: boolean;
@@ -62,7 +62,8 @@ export function resolveLeaderLogNodeOptions<
     seed: options.seed ?? systemSeed(),
     incarnation: options.incarnation ?? systemSeed(),
   } as LeaderLogOptions as Options);
-  // A member of another protocol would follow the leader, and could never take its place: so they do not hear each other.
+  // Each protocol has its own channel. Otherwise a member that runs another protocol would follow the leader, but could
+  // never replace it.
   const name = protocol === 'Raft' ? node.group : `${node.group}/${protocol.toLowerCase()}`;
   const channel = options.transport.channel(name, { codec: leaderLogCodec() });
   const tuning = {

@@ -3,17 +3,17 @@ import type { LeaderLogCommand, LeaderLogOutput } from '../commands.js';
 import type { Configuration } from '../entry.js';
 import type { ResolvedNodeOptions } from './options.js';
 
-/** What {@link SnapshotTransfers} need of their node. */
+/** The node's methods that {@link SnapshotTransfers} calls. */
 export interface SnapshotHost {
   command(command: LeaderLogCommand): void;
   fail(error: unknown): void;
-  /** A snapshot of the leader is durable: restores the state machine from it. */
+  /** Restores the state machine from the leader's snapshot, which is now durable. */
   install(index: number, configuration: Configuration): void;
-  /** A snapshot of the leader could not be stored. */
+  /** Reports that the leader's snapshot could not be stored. */
   installFailed(error: unknown): void;
 }
 
-/** The snapshots that go from a leader to its followers, piece by piece: out of the journal of one, into that of another. */
+/** Transfers snapshots chunk by chunk, from the leader's journal into a follower's journal. */
 export class SnapshotTransfers {
   readonly #options: ResolvedNodeOptions<unknown>;
   readonly #host: SnapshotHost;
@@ -26,7 +26,7 @@ export class SnapshotTransfers {
     this.#reader = new CheckpointReader(options.journal, options.group);
   }
 
-  /** Reads a piece of the stored snapshot for a follower. */
+  /** Reads a chunk of the stored snapshot for a follower. */
   read({ to, index, offset, maxBytes }: LeaderLogOutput & { type: 'readSnapshot' }): void {
     this.#reader.read(index, offset, maxBytes).then(
       (piece) => {
@@ -37,7 +37,7 @@ export class SnapshotTransfers {
     );
   }
 
-  /** Takes in a piece of a snapshot from the leader. */
+  /** Stores a chunk of the leader's snapshot. */
   receive(output: LeaderLogOutput & { type: 'receiveSnapshot' }): void {
     const { journal, group, protocol } = this.#options;
     const { index, offset, data, done, configuration } = output;
@@ -60,7 +60,7 @@ export class SnapshotTransfers {
         this.#host.install(index, configuration);
       },
       (error: unknown) => {
-        if (this.#incoming !== incoming) return; // it was abandoned, and the machine knows
+        if (this.#incoming !== incoming) return; // the snapshot was abandoned, so the machine needs no report
         this.#incoming = null;
         this.#host.command({ type: 'installFailed', index });
         this.#host.installFailed(error);
@@ -68,7 +68,7 @@ export class SnapshotTransfers {
     );
   }
 
-  /** Gives up the snapshot that is coming in. */
+  /** Abandons the incoming snapshot, if any. */
   abandon(): void {
     this.#incoming?.abandon();
     this.#incoming = null;

@@ -76,7 +76,7 @@ export interface FollowerStatus {
 
 type MachineStatus = Omit<LeaderLogStatus, keyof HostStatus | 'queues'>;
 
-/** What the machine's state says of the status. */
+/** The status fields that come from the machine's state. */
 export function machineStatus(id: NodeId, state: LeaderLogState, now: number): MachineStatus {
   const configuration = currentConfiguration(state);
   const voters = voterIdsIn(configuration);
@@ -102,7 +102,7 @@ export function machineStatus(id: NodeId, state: LeaderLogState, now: number): M
   };
 }
 
-/** What the machine's state says of the reasons why nothing happens. */
+/** The facts from the machine's state that explain why a node makes no progress. */
 export function standing(id: NodeId, state: LeaderLogState, silentSince: number): ProtocolStanding {
   const configuration = currentConfiguration(state);
   const voters = voterIdsIn(configuration);
@@ -123,7 +123,10 @@ function silentMembers({ role, votes, peers }: LeaderLogState, voters: readonly 
   return role === 'follower' ? [] : voters.filter((voter) => votes[voter] === undefined);
 }
 
-/** Whether it was told of its removal, which its own log does not have: nothing else keeps a follower from waiting. */
+/**
+ * Whether another member notified this server of a removal that is not in its own log. Nothing else stops the election
+ * timer of an admitted follower.
+ */
 function wasRemoved({ role, admitted, timers }: LeaderLogState): boolean {
   return role === 'follower' && admitted && timers.election === Infinity;
 }
