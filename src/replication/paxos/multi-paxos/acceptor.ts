@@ -11,29 +11,29 @@ import { ballotAt, entryAt, lastIndex } from './vote-log.js';
 
 const NO_ENTRIES: readonly LogEntry[] = [];
 
-/** Names the candidate as the reader of a journal: no node is called that. */
+/** The `reader` of journal reads made for a candidate. No node has an empty id. */
 export const CANDIDATE = '';
 
-/** How far ahead of its log an acceptor takes entries: more is empty places than a leader ever leaves. */
+/** How far past the end of its log an acceptor accepts entries. A leader is not expected to leave a larger gap. */
 const MAX_GAP = 65_536;
 
 /**
- * Whether a leader was heard from so recently that nobody should take its place: it would only have to begin anew. Leases
- * count on it, too.
+ * Whether this node leads, or has heard from a leader within the election timeout. Replacing a live leader would only
+ * force that leader to repeat phase 1. Leases also rely on this check.
  */
 function leaderIsAlive({ state, options, now }: Node): boolean {
   return state.leader === options.id || now - state.leaderContact < options.electionTimeoutMs;
 }
 
 /**
- * Phase 1b ("Paxos Made Simple", section 2.2, for all places at once as in section 3): if the ballot is higher than any
- * promised, promise it, and tell the votes from `from` on. They are asked for in pieces.
+ * Phase 1b ("Paxos Made Simple", section 2.2, for all log indexes at once as in section 3): unless a higher ballot was
+ * promised, promises this ballot and reports the votes from `message.from` on. The candidate requests them in pages.
  */
 export function handlePrepare(node: Node, from: NodeId, message: Prepare): void {
   const { state } = node;
   const { ballot } = message;
   const { snapshotIndex, firstIndex, memoryFrom } = state.log;
-  if (node.quorums === null) return; // never was a member, or has forgotten it, and with it what it promised
+  if (node.quorums === null) return; // this node was never a member, or has lost its journal and its promises
   if (isOfThePast(node, Math.max(state.chosenIndex, message.from - 1))) return;
   if (wasRemoved(node, from, message)) return send(node, from, { type: 'truncated', ballot, snapshotIndex });
   if (refuseLower(node, from, ballot)) return;
@@ -41,14 +41,14 @@ export function handlePrepare(node: Node, from: NodeId, message: Prepare): void 
   if (isNews && from !== state.leader && leaderIsAlive(node)) return;
   if (message.from < firstIndex) return send(node, from, { type: 'truncated', ballot, snapshotIndex });
   if (isNews) {
-    becomeFollower(node, from === state.leader ? from : null); // a leader goes on in another ballot
+    becomeFollower(node, from === state.leader ? from : null); // the current leader may start a new ballot
     promise(node, ballot);
   }
   if (message.from < memoryFrom) return readForCandidate(node, from, message);
   tellVotes(node, from, { type: 'promised', ballot, ...votesFrom(node, message.from) });
 }
 
-/** Whether all that is known to be chosen ends before this node joined: a voter with its id there is a former member. */
+/** Whether `chosenIndex` is from before this node joined. A voter with this id at that index is a former member. */
 export function isOfThePast({ state, options }: Node, chosenIndex: number): boolean {
   return isBeforeJoining(state, options.id, { term: 0, index: chosenIndex });
 }
@@ -60,8 +60,8 @@ function join(node: Node, { chosenIndex: index }: Accept): void {
 }
 
 /**
- * Whether a candidate does not know that it votes no more, which the checkpoint here would tell it. It would go on wanting to lead,
- * and be in the way of those who can.
+ * Whether a candidate is no longer a voter, has missed that change, and can learn it from this node's checkpoint.
+ * Otherwise the candidate would keep campaigning, and disrupt the elections of the voters.
  */
 function wasRemoved(node: Node, candidate: NodeId, { from }: Prepare): boolean {
   const { index } = currentMembership(node.state);
@@ -69,8 +69,9 @@ function wasRemoved(node: Node, candidate: NodeId, { from }: Prepare): boolean {
 }
 
 /**
- * Tells a candidate votes, as many as fit into a message to it. If the first does not, it cannot lead with this node, which waits
- * for it no longer than for nobody; but it gets the checkpoint where that covers the vote.
+ * Sends a candidate as many votes as fit into one message. If not even the first vote fits, the candidate cannot count
+ * this node's promise, so the election timer is not reset. If the checkpoint covers that vote, the candidate is told to
+ * fetch the checkpoint.
  */
 function tellVotes(node: Node, to: NodeId, { votes: all, ...message }: Promised): void {
   const { snapshotIndex } = node.state.log;
@@ -84,18 +85,21 @@ function tellVotes(node: Node, to: NodeId, { votes: all, ...message }: Promised)
       send(node, to, { type: 'truncated', ballot: message.ballot, snapshotIndex });
     return;
   }
-  resetElectionTimer(node); // the candidate gets on
+  resetElectionTimer(node); // the candidate is making progress
   const next = fitting < all.length ? all[fitting]!.entry.index : message.next;
   send(node, to, { ...message, votes: all.slice(0, fitting), next });
 }
 
-/** What a candidate is to be told has left memory. It is told to the last one that asked. */
+/** Reads votes that are no longer in memory from the journal. Only the latest candidate to ask gets a reply. */
 function readForCandidate(node: Node, to: NodeId, { ballot, from }: Prepare): void {
   node.state.telling = { to, ballot, from };
   readVotes(node, CANDIDATE, from, node.options.maxAcceptBytes);
 }
 
-/** Entries for a candidate came from the journal. All that leaves memory is chosen. */
+/**
+ * Sends a candidate the entries that were read from the journal. Only chosen entries leave memory, so reporting them
+ * with the candidate's own ballot is safe.
+ */
 export function logReadForCandidate(node: Node, entries: readonly LogEntry[]): void {
   const { telling, promised } = node.state;
   node.state.telling = null;
@@ -105,14 +109,17 @@ export function logReadForCandidate(node: Node, entries: readonly LogEntry[]): v
   tellVotes(node, to, { type: 'promised', ballot, from, votes, next: from + entries.length });
 }
 
-/** Raises the promise: nothing below this ballot is accepted here any more. */
+/** Raises the promised ballot. From now on this acceptor refuses all lower ballots. */
 export function promise({ state, turn }: Node, ballot: Ballot): void {
   if (compareBallots(ballot, state.promised) <= 0) return;
   state.promised = ballot;
   turn.ballotsChanged = true;
 }
 
-/** Says no to a ballot below the promised one, and names that one, so that the proposer need not find out by itself. */
+/**
+ * Refuses a ballot below the promised ballot, and returns `true` in that case. The reply tells the proposer which
+ * ballot to exceed.
+ */
 function refuseLower(node: Node, from: NodeId, ballot: Ballot): boolean {
   const { promised } = node.state;
   if (promised === null || compareBallots(ballot, promised) >= 0) return false;
@@ -120,7 +127,7 @@ function refuseLower(node: Node, from: NodeId, ballot: Ballot): boolean {
   return true;
 }
 
-/** Votes from a place on, as many as fit into a message; and where to go on. */
+/** Returns as many votes from index `from` on as fit into a message, and the index of the next page. */
 function votesFrom({ state, options }: Node, from: number): { from: number; votes: Vote[]; next: number | null } {
   const { log } = state;
   const votes: Vote[] = [];
@@ -136,8 +143,10 @@ function votesFrom({ state, options }: Node, from: number): { from: number; vote
 }
 
 /**
- * Phase 2b: accept unless a higher ballot was promised, and promise the ballot by that. Then learn: what the leader says
- * to be chosen is what it proposed, so a vote in its ballot is one for the chosen value.
+ * Phase 2b: accepts the entries unless a higher ballot was promised. Accepting also promises the ballot.
+ *
+ * Then learns the chosen entries. The leader announces only its own proposals as chosen, so up to the leader's chosen
+ * index, a vote in the leader's ballot holds the chosen value.
  */
 export function handleAccept(node: Node, from: NodeId, message: Accept): void {
   const { state } = node;
@@ -159,8 +168,9 @@ export function handleAccept(node: Node, from: NodeId, message: Accept): void {
 }
 
 /**
- * Whether this comes from a leader of former members, who does not know of the change after which he votes no more, while those
- * who are members since have a leader. He learns it from those who made him one, and must not depose the other.
+ * Whether the sender is a stale leader: it has missed the membership change that removed it as a voter, and the new
+ * members have a live leader. The stale leader must not depose that leader, and will learn of the change from the
+ * members that elected it.
  */
 function isOutdated(node: Node, from: NodeId, { chosenIndex }: Accept): boolean {
   const { state } = node;
@@ -169,8 +179,8 @@ function isOutdated(node: Node, from: NodeId, { chosenIndex }: Accept): boolean 
 }
 
 /**
- * Whether as much waits for the disk as a leader may have open. A leader that others keep up with sends on, and nothing but this
- * bounds what piles up here; what is not taken counts as lost, and comes again.
+ * Whether the votes that wait for the disk have reached `maxOpenBytes`. The leader keeps sending as long as a quorum
+ * keeps up, so nothing else limits this node's backlog. Entries ignored for this reason count as lost, and are resent.
  */
 function isBehind({ state, options }: Node): boolean {
   let bytes = 0;
@@ -178,7 +188,7 @@ function isBehind({ state, options }: Node): boolean {
   return bytes >= options.maxOpenBytes;
 }
 
-/** What of these entries is not accepted in the ballot yet, nor known to be chosen: as a rule all. */
+/** The entries that are neither accepted in this ballot nor known to be chosen, up to `MAX_GAP`. Usually all. */
 function missingOf({ state }: Node, entries: readonly LogEntry[]): readonly LogEntry[] {
   const { log, ballot, chosenIndex } = state;
   const last = lastIndex(log);
@@ -190,7 +200,7 @@ function missingOf({ state }: Node, entries: readonly LogEntry[]): readonly LogE
   });
 }
 
-/** One answer for all votes of the turn, once they are durable. */
+/** Sends the leader one reply for all votes of this turn, once they are durable. */
 export function sendAccepted(node: Node): void {
   const { state, turn } = node;
   if (!turn.accepted || state.leader === null) return;

@@ -7,7 +7,7 @@ import { isChangingMembers } from './proposer.js';
 import { becomeFollower, otherMembers, otherVoters, resetElectionTimer } from './roles.js';
 import { currentMembership } from './state.js';
 
-/** Tells those that have not answered yet, and again after a while. */
+/** Sends this node's journal identity to the voters that have not replied yet, and sets the timer to resend it. */
 export function introduce(node: Node): void {
   const { state, options, now } = node;
   state.timers.introduction = state.introduced ? Infinity : now + options.heartbeatIntervalMs;
@@ -19,7 +19,7 @@ export function introduce(node: Node): void {
   if (others.length === 0) admit(node);
 }
 
-/** Keeps whose journal that is, the first time, and answers what is kept, once that is durable. */
+/** Records the sender's journal identity at first contact. Replies with the recorded identity once that is durable. */
 export function handleIntroduction(node: Node, from: NodeId, { identity }: Introduction): void {
   const { state } = node;
   if (!otherMembers(node).includes(from)) return;
@@ -28,7 +28,7 @@ export function handleIntroduction(node: Node, from: NodeId, { identity }: Intro
   send(node, from, { type: 'introductionReply', identity, known }, state.writeCount);
 }
 
-/** Takes part once all others know this journal: so many, since quorums may be of any size. */
+/** Admits this node once all other voters have confirmed its journal. All must, since quorums can have any size. */
 export function handleIntroductionReply(node: Node, from: NodeId, reply: IntroductionReply): void {
   const { state } = node;
   const others = otherVoters(node);
@@ -39,8 +39,9 @@ export function handleIntroductionReply(node: Node, from: NodeId, reply: Introdu
 }
 
 /**
- * Whether this node leads the cluster that it founded alone, and never added anybody. No other leader can know of it then, unless it has
- * lost the journal with which it added members. What it has chosen since differs from what the others have.
+ * Whether this node leads a cluster that it founded alone, and has never added a member. If another leader still
+ * contacts this node, the node must have lost a journal in which it added members. The entries that it has chosen since
+ * then conflict with the log of those members.
  */
 export function hasAlwaysLedAlone(node: Node): boolean {
   const { state } = node;
@@ -48,7 +49,7 @@ export function hasAlwaysLedAlone(node: Node): boolean {
   return !isChangingMembers(node);
 }
 
-/** Somebody knew this member with another journal: it takes part in nothing. */
+/** Stops this node from taking part, because the member `by` knows it with a different journal. */
 export function deny(node: Node, by: NodeId): void {
   const { state } = node;
   becomeFollower(node, null);
@@ -65,7 +66,7 @@ function admit(node: Node): void {
   write(node, { type: 'introduced' });
 }
 
-/** Everything durable that is no vote: what a checkpoint must carry. */
+/** The records for all durable state other than votes. A checkpoint must carry them over. */
 export function carriedRecords({ state }: Node): MultiPaxosRecord[] {
   const { promised, begun, chosenIndex, identity, admitted, introduced, acquaintances } = state;
   const records: MultiPaxosRecord[] = [{ type: 'ballots', promised, begun, chosenIndex }];

@@ -9,13 +9,13 @@ import type { MultiPaxosOutput, SnapshotHeader } from './commands.js';
 import type { ResolvedNodeOptions } from './node-options.js';
 import { encodeRecords, snapshotHeader } from './record-codec.js';
 
-/** How much of a checkpoint is asked for at a time, in bytes. */
+/** The maximum bytes of a checkpoint in one reply. */
 const PIECE_BYTES = 256 * 1024;
 
-/** Requests can name any number of senders. */
+/** Limits the size of `#offsets`, because requests can claim any number of sender ids. */
 const MOST_OFFSETS = 1024;
 
-/** The checkpoints that members get from each other: any has its own read, piece by piece, by one that is far behind. */
+/** Transfers checkpoints between members. A member that is far behind fetches another's checkpoint in pieces. */
 export class CheckpointTransfers {
   readonly #options: ResolvedNodeOptions<unknown>;
   readonly #requests: Requests;
@@ -49,15 +49,16 @@ export class CheckpointTransfers {
     return (this.#offsets.get(member) ?? 0) > 0;
   }
 
-  /** Whether another member is getting the checkpoint of this one. */
+  /** Whether another member is fetching this node's checkpoint. */
   isSending(): boolean {
     const { clock, paxos } = this.#options;
     return clock.now() - this.#askedAt < paxos.electionTimeoutMs;
   }
 
   /**
-   * Makes the checkpoint of another member the own one; resolves with its header once it is durable here. The journal is asked
-   * at once, and waits for the pieces: what is promised meanwhile is newer than what it is to carry, and must outlive it.
+   * Fetches another member's checkpoint and stores it as this node's. Resolves with the header once the checkpoint is
+   * durable. The journal's checkpoint starts at once, before any piece arrives: promises made during the transfer are
+   * newer than the records in `carry`, so the checkpoint must not replace them.
    */
   async fetch(output: MultiPaxosOutput & { type: 'fetchCheckpoint' }): Promise<SnapshotHeader> {
     const { journal, group } = this.#options;
@@ -68,7 +69,7 @@ export class CheckpointTransfers {
     return header;
   }
 
-  /** The checkpoint of another member, behind a header of its own here. */
+  /** Yields another member's checkpoint, with the header rewritten for this node's journal. */
   async *#theirs(
     { from, index: least, keepFrom }: MultiPaxosOutput & { type: 'fetchCheckpoint' },
     tell: (header: SnapshotHeader) => void,
@@ -86,7 +87,7 @@ export class CheckpointTransfers {
     const answer = await this.#requests.request(from, offset);
     if (answer === null) return null;
     const { sequence, size, data } = Object(answer) as Record<string, unknown>;
-    // Without an end to the pieces, or with empty ones, it would go on for ever.
+    // Without a valid total size, or with empty pieces, the transfer would never end.
     const isPiece = Number.isSafeInteger(sequence) && Number.isSafeInteger(size) && isBytes(data);
     if (!isPiece || (data.length === 0 && offset < (size as number))) {
       throw new MalformedError(`${from} answered with something other than a piece of a checkpoint`);
@@ -94,7 +95,7 @@ export class CheckpointTransfers {
     return { sequence: sequence as number, offset, data, size: size as number };
   }
 
-  /** The node is over. */
+  /** Stops sending and serving requests. Called when the node stops. */
   close(): void {
     void this.#requests.close();
   }

@@ -27,7 +27,7 @@ export type MultiPaxosOutput =
   | LogMachineOutput<LogEntry, MultiPaxosRefusal>
   /** A proposal got `index` and the following log indexes, in `ballot`. It is not chosen yet. */
   | { readonly type: 'accepted'; readonly id: number; readonly index: number; readonly ballot: Ballot }
-  /** The members from now on. The host must be able to reach them. */
+  /** The new membership. The host must be able to reach these members. */
   | { readonly type: 'membership'; readonly membership: Membership }
   /** Store the snapshot that the host took as a checkpoint. Answered by `compacted`, or by nothing if it failed. */
   | ({ readonly type: 'checkpoint' } & Checkpoint)

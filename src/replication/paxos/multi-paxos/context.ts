@@ -18,31 +18,31 @@ import {
 } from './state.js';
 import { vote, votesFrom } from './vote-log.js';
 
-/** What the rules work on: one node, at one moment. */
+/** The context that is passed to every rule: one node during one step. */
 export interface Node {
   readonly options: ResolvedMultiPaxosOptions;
   readonly state: MultiPaxosState;
-  /** Who decides among the members that are known; `null` while none are. */
+  /** The quorums of the latest known membership; `null` while no voters are known. */
   quorums: FlexibleSystem | null;
-  /** The ids of the members whose promises and votes count, as far as is known. */
+  /** The ids of the voters in the latest known membership. */
   voters: readonly NodeId[];
-  /** What was recorded since the last take. */
+  /** The effects and pending work since the last `take`. */
   readonly turn: Turn;
   /** The time of the current step. */
   now: number;
 }
 
-/** What was recorded for the end of a turn; empty after each take. */
+/** The effects and work that are collected until the end of a turn. Empty after each `take`. */
 export interface Turn extends EffectsInTheMaking<MultiPaxosMessage, MultiPaxosOutput, MultiPaxosRecord> {
-  /** `promised`, `begun` or the members changed, which is not in `writes` yet. */
+  /** `promised`, `begun` or the membership has changed, and the change is not in `writes` yet. */
   ballotsChanged: boolean;
-  /** Something changed that may have had more chosen, or confirm reads. */
+  /** An input of this turn may let the leader advance the chosen index or confirm reads. */
   answered: boolean;
-  /** Votes were cast for the leader: one answer for all of the turn. */
+  /** The leader sent entries in this turn, and is owed one reply for all of them. */
   accepted: boolean;
-  /** The writes of votes. */
+  /** This turn's entry in `state.unstored`; `null` until the turn casts a vote. */
   unstored: UnstoredVotes | null;
-  /** The checkpoint that is to be had from another member. */
+  /** The checkpoint to fetch from another member. */
   fetch: Fetch | null;
 }
 
@@ -52,7 +52,7 @@ export interface Fetch {
   readonly index: number;
 }
 
-/** A turn in which nothing happened yet. */
+/** Returns an empty turn. */
 export function newTurn(): Turn {
   return { ...NOTHING, ballotsChanged: false, answered: false, accepted: false, unstored: null, fetch: null };
 }
@@ -64,8 +64,8 @@ export function write({ state, turn }: Node, record: MultiPaxosRecord): number {
 }
 
 /**
- * Sends a message, once the write numbered `after` is durable. Ballots are made durable before anything leaves that could
- * depend on them: this is the one place from which messages leave.
+ * Sends a message once the write numbered `after` is durable. The message also waits until the ballots are durable. The
+ * machine sends all its messages through this function, so no message can depend on an unsaved ballot.
  */
 export function send(node: Node, to: NodeId, message: MultiPaxosMessage, after = 0): void {
   saveBallots(node);
@@ -74,8 +74,8 @@ export function send(node: Node, to: NodeId, message: MultiPaxosMessage, after =
 }
 
 /**
- * Everything up to an index is chosen. If that changes who the members are, it is made durable before anything else is said:
- * those who are members no more are not there for ever to tell it again.
+ * Learns that all entries up to `index` are chosen. If the membership changes, that is made durable before any further
+ * message is sent: after a restart, the former members may no longer be there to repeat the news.
  */
 export function learn(node: Node, index: number): void {
   if (!learnChosen(node.state, index)) return;
@@ -83,7 +83,7 @@ export function learn(node: Node, index: number): void {
   useMembership(node);
 }
 
-/** Takes the members over that are in force, and tells the host whom to reach. */
+/** Adopts the quorums and voters of the current membership, and reports the members to the host. */
 export function useMembership(node: Node): void {
   const membership = currentMembership(node.state).data;
   node.quorums = quorumsOf(node.options, membership);
@@ -91,17 +91,17 @@ export function useMembership(node: Node): void {
   output(node, { type: 'membership', membership });
 }
 
-/** Who decides among these members; `null` when there are none. @throws DisjointQuorumsError */
+/** The quorums of a membership; `null` if it has no voters. @throws DisjointQuorumsError */
 export function quorumsOf({ quorums }: ResolvedMultiPaxosOptions, { voters }: Membership): FlexibleSystem | null {
   return voters.length === 0 ? null : quorums(idsOf(voters));
 }
 
-/** Tells the host something. */
+/** Emits an output to the host without waiting for pending writes. */
 export function output({ turn }: Node, value: MultiPaxosOutput): void {
   turn.outputs = addEffect(turn.outputs, { output: value, after: 0 });
 }
 
-/** Asks the host for entries from a place on that are no longer in memory. */
+/** Asks the host to read entries that are no longer in memory from the journal, starting at `index`. */
 export function readVotes(node: Node, reader: string, index: number, maxBytes: number): void {
   const { log } = node.state;
   const { number: from, count } = votesFrom(log, index);
@@ -109,12 +109,12 @@ export function readVotes(node: Node, reader: string, index: number, maxBytes: n
   output(node, { type: 'readLog', reader, from, to, maxBytes });
 }
 
-/** Tells the host that something will not be done, why, and who leads. */
+/** Refuses a request of the host, with the reason and the current leader. */
 export function refuse(node: Node, id: number, reason: MultiPaxosRefusal = 'notLeader'): void {
   output(node, { type: 'refused', id, reason, leader: node.state.leader });
 }
 
-/** Writes what changed of the ballots and the members, in one record. */
+/** Writes a `ballots` record if the ballots or the membership have changed. */
 export function saveBallots(node: Node): void {
   const { state, turn } = node;
   if (!turn.ballotsChanged) return;
@@ -129,14 +129,15 @@ function writeBallots(node: Node): number {
 }
 
 /**
- * What is chosen becomes durable with the next vote; when none has followed at a heartbeat, by itself. Nothing waits for that. A
- * leader would else propose it again after a restart, which members cannot take that take smaller messages since.
+ * Writes the chosen index at a heartbeat, unless a vote record has already stored it. No message waits for this write.
+ * Without the write, a restarted leader would propose chosen entries again, and those may no longer fit if members have
+ * lowered their message size limit.
  */
 export function saveChosen(node: Node): void {
   if (node.state.chosenIndex > (node.state.savedIndex ?? 0) && !node.turn.ballotsChanged) writeBallots(node);
 }
 
-/** The acceptor accepts entries, ascending, in the ballot of `state.ballot`, and writes its votes. */
+/** Accepts entries in `state.ballot`, and writes the votes. The entries must be in ascending order. */
 export function accept(node: Node, entries: readonly LogEntry[]): void {
   let bytes = 0;
   for (let i = 0; i < entries.length; i++) {
@@ -146,7 +147,7 @@ export function accept(node: Node, entries: readonly LogEntry[]): void {
   coverVotes(node, entries[0]!.index, bytes);
 }
 
-/** Accepts one entry, as {@link accept} does; {@link coverVotes} comes after the last one. */
+/** Accepts one entry, as {@link accept} does. Call {@link coverVotes} after the last entry. */
 export function castVote(node: Node, entry: LogEntry): void {
   const { log, chosenIndex, ballot } = node.state;
   node.state.savedIndex = chosenIndex;
@@ -154,8 +155,8 @@ export function castVote(node: Node, entry: LogEntry): void {
 }
 
 /**
- * Votes were cast for places from `index` on, for entries of so many bytes: counts them once their writes are durable. One note
- * for each turn.
+ * Tracks the votes just cast, so that they count only once they are durable. `index` is their first log index, and
+ * `bytes` the size of their entries. All votes of a turn share one entry of `state.unstored`.
  */
 export function coverVotes({ state, turn, now }: Node, index: number, bytes: number): void {
   if (turn.unstored === null) {
@@ -168,7 +169,7 @@ export function coverVotes({ state, turn, now }: Node, index: number, bytes: num
   extendAccepted(state);
 }
 
-/** Writes up to number `upTo` are durable. */
+/** Records that all writes up to number `upTo` are durable. */
 export function stored({ state, turn, now }: Node, upTo: number): void {
   if (state.ballotsWrite <= upTo) state.ballotsWrite = 0;
   while (state.unstored.length > 0 && state.unstored[0]!.write <= upTo) {
@@ -179,15 +180,16 @@ export function stored({ state, turn, now }: Node, upTo: number): void {
 }
 
 /**
- * Whether votes wait for a disk that has finished nothing for too long. One that is slow, and has much to write, works. The only
- * voter has nobody to give way to, and would have to propose again what waits already.
+ * Whether votes are pending and the disk has completed no write for `stalledWriteMs`. A slow disk that makes progress
+ * is not stalled. Always `false` for a sole voter: no other node could take over, and the voter would have to propose
+ * the pending entries again.
  */
 export function diskStalled({ state, options, now, voters }: Node): boolean {
   const oldest = state.unstored[0];
   return oldest !== undefined && now - oldest.at >= options.stalledWriteMs && voters.length > 1;
 }
 
-/** Whether a member has answered lately. */
+/** Whether a member has replied within the election timeout. */
 export function isHeard({ options, now }: Node, { heardAt }: PeerState): boolean {
   return now - heardAt < options.electionTimeoutMs;
 }

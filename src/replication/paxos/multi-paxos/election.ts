@@ -10,10 +10,10 @@ import { becomeFollower, endBallot, isVoter, otherMembers, otherVoters, resetEle
 import { currentMembership, enterBallot, type PeerState, type PromiseState } from './state.js';
 import { ballotAt, entryAt, lastIndex } from './vote-log.js';
 
-/** Who lacks more entries than that must not lead: it would hold all of them in memory. */
+/** A candidate that lacks more entries than this gives up, because it would have to hold them all in memory. */
 const MAX_REPORTED = 1 << 20;
 
-/** No leader is heard of: wants to lead. */
+/** Starts an election, if this node is able to lead. Called when no leader has been heard from. */
 export function campaign(node: Node): void {
   resetElectionTimer(node);
   becomeFollower(node, null);
@@ -22,8 +22,9 @@ export function campaign(node: Node): void {
 }
 
 /**
- * The only voter has no leader to wait for. With `leaseReads` it waits all the same if its last promise was to another node: that may
- * still lead, and read by a lease that this node granted before it restarted.
+ * Starts an election at once if this node is the only voter. With `leaseReads`, the node still waits if its last
+ * promise was to another node. That other node may still lead, and serve reads under a lease that this node granted
+ * before restarting.
  */
 export function leadIfAlone(node: Node): void {
   const { state, options } = node;
@@ -32,13 +33,13 @@ export function leadIfAlone(node: Node): void {
 }
 
 /**
- * Phase 1a for all open places: begins a ballot above all that it knows of, and asks for promises. It promises itself last,
- * in `lead`: one that is cut off from the others then still listens to their leader when it comes back. A leader that goes on
- * in another ballot keeps what it was asked.
+ * Phase 1a for all undecided indexes: starts a ballot above all known ballots, and asks for promises. The candidate
+ * makes its own promise last, in `lead`, so that a partitioned candidate can still follow the current leader when the
+ * partition heals. A leader that moves to a new ballot keeps its pending requests.
  */
 export function prepare(node: Node): void {
   const { state, options } = node;
-  if (state.timers.election === Infinity) resetElectionTimer(node); // else it has not led since it was set
+  if (state.timers.election === Infinity) resetElectionTimer(node); // only a leader has no running timer
   endBallot(node);
   const ballot = ballotAbove(options.id, state.promised, state.begun, state.heardOf);
   if (ballot === null || diskStalled(node)) return becomeFollower(node, null);
@@ -56,7 +57,10 @@ export function prepare(node: Node): void {
   leadWithQuorum(node);
 }
 
-/** Candidates: asks for what is missing, and again after a while. Who has told everything hears that it is still needed. */
+/**
+ * On candidates: requests the missing promises and votes, and sets the timer to ask again. Acceptors that have sent all
+ * their votes also get a request, which shows them that the election is still in progress.
+ */
 export function askForPromises(node: Node): void {
   const { state, options, now } = node;
   const end = state.chosenIndex + state.reported.length + 1;
@@ -66,7 +70,7 @@ export function askForPromises(node: Node): void {
   }
 }
 
-/** Of the votes for a place the one of the highest ballot decides. */
+/** Records a reported vote. For each log index, the vote with the highest ballot wins. */
 function report({ state }: Node, vote: Vote): void {
   const place = vote.entry.index - state.chosenIndex - 1;
   while (state.reported.length <= place) state.reported.push(null);
@@ -74,12 +78,12 @@ function report({ state }: Node, vote: Vote): void {
   if (known === null || compareBallots(vote.ballot, known.ballot) > 0) state.reported[place] = vote;
 }
 
-/** Whether this is an answer to the ballot that this node is at. */
+/** Whether this node is a candidate or leader in this ballot. */
 function isCurrent({ state }: Node, ballot: Ballot): boolean {
   return state.role !== 'follower' && compareBallots(ballot, state.ballot) === 0;
 }
 
-/** A promise, or a piece of one: the rest is asked for. */
+/** Handles a promise with one page of votes, and requests the next page, if any. */
 export function handlePromised(node: Node, from: NodeId, message: Promised): void {
   const { state } = node;
   if (state.role !== 'candidate' || !isCurrent(node, message.ballot)) return;
@@ -102,8 +106,8 @@ function leadWithQuorum(node: Node): void {
 }
 
 /**
- * A quorum has promised: proposes for each place what the highest ballot had there, and nothing where nobody had accepted
- * anything, so that what is behind it can be applied ("Paxos Made Simple", section 3).
+ * Becomes leader after a quorum has promised. For each undecided index, proposes the value reported with the highest
+ * ballot. Fills gaps with no-ops, so that later entries can be applied ("Paxos Made Simple", section 3).
  */
 function lead(node: Node): void {
   const { state, options, now } = node;
@@ -131,9 +135,12 @@ function lead(node: Node): void {
 }
 
 /**
- * What is to be proposed again, and what a new log begins with: in the first place that is free, since a former leader may have
- * proposed that there, and more commands behind it. Nothing behind a change of members: for those places the promises of the
- * new members count, which are asked for once the change is chosen.
+ * The entries that a new leader proposes first: the reported entries, with no-ops in the gaps. In a new log,
+ * `firstCommand` takes the first free index, unless a command precedes that index: a former leader may have proposed
+ * `firstCommand` there, followed by other commands.
+ *
+ * The list ends at the first membership change. Later indexes need the promises of the new members, which are requested
+ * once the change is chosen.
  */
 function foundEntries({ state }: Node, ballot: Ballot): LogEntry[] {
   const entries: LogEntry[] = [];
@@ -167,8 +174,9 @@ function newPeer(id: NodeId, nextIndex: number, now: number): PeerState {
 }
 
 /**
- * A higher ballot was promised. A candidate begins above it next time, unless its proposer leads by then. A leader does so at
- * once, as often as it takes: the others are used to it, and follow.
+ * Handles a refusal: an acceptor has promised a higher ballot. A candidate steps down, and will start above that ballot
+ * if another election is needed. A leader starts a higher ballot at once, after every refusal, because its followers
+ * still prefer their current leader.
  */
 export function handleRefused(node: Node, { ballot, promised }: Refused): void {
   const { state } = node;

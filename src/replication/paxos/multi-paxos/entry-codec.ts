@@ -4,12 +4,12 @@ import { compareBallots, type Ballot } from '../ballot.js';
 import type { LogEntry } from './entry.js';
 
 /*
- * How entries look in messages and in the journal.
+ * The encoding of entries in messages and in the journal.
  *
  *   ballot:  round (float64), length of the proposer's id (one byte), the id
- *   entry:   kind, ballot if it is another one than before, length of the data (uint32), the data
+ *   entry:   kind, ballot if it differs from the preceding ballot, length of the data (uint32), the data
  *
- * The kind has 8 added where a ballot follows.
+ * If a ballot follows, 8 is added to the kind.
  */
 const WITH_BALLOT = 8;
 
@@ -20,16 +20,16 @@ export function writeBallot(writer: ByteWriter, { round, proposer }: Ballot): vo
 }
 
 /**
- * Reads what should be a ballot: any number and any text, which a parser is still to check.
+ * Reads a ballot without validating it. The caller must parse the result.
  *
- * @param likelyProposer - saves making a text if it is right
+ * @param likelyProposer - the expected proposer; a correct guess avoids allocating a string
  */
 export function readBallot(reader: ByteReader, likelyProposer = ''): Ballot {
   const round = reader.number();
   return { round, proposer: reader.ascii(likelyProposer) };
 }
 
-/** Writes an entry without its index, behind something that has `ballotBefore`. */
+/** Writes an entry without its index. The ballot is left out if it equals the preceding ballot, `ballotBefore`. */
 export function writeEntry(writer: ByteWriter, entry: LogEntry, ballotBefore: Ballot): void {
   const withBallot = compareBallots(entry.ballot, ballotBefore) !== 0;
   writer.byte(kindOfEntry(entry) + (withBallot ? WITH_BALLOT : 0));
@@ -38,10 +38,10 @@ export function writeEntry(writer: ByteWriter, entry: LogEntry, ballotBefore: Ba
 }
 
 /**
- * Reads what should be an entry, which a parser is still to check. Its data aliases the bytes, and its ballot is the object
- * that it was given if it is the same one.
+ * Reads an entry without validating it. The caller must parse the result. The entry's data shares memory with the
+ * input. If the ballot was left out, the entry gets the object `ballotBefore` itself.
  *
- * @throws MalformedError when it is none
+ * @throws MalformedError if the bytes are not an entry
  */
 export function readEntry(reader: ByteReader, index: number, ballotBefore: Ballot): LogEntry {
   const first = reader.byte();

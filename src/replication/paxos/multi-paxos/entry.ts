@@ -3,11 +3,11 @@ import { ENTRY_OVERHEAD_BYTES, payloadBytes } from '../../consensus/entry-size.j
 import type { Membership } from '../../log/membership.js';
 import type { Ballot } from '../ballot.js';
 
-/** What every entry has. Index and ballot name it: a proposer proposes one value for a place in the log in a ballot. */
+/** The fields of every entry. Index and ballot identify an entry, because a ballot has one proposal per index. */
 interface EntryBase {
-  /** Its place in the log, from 1: an instance of single-decree Paxos. */
+  /** The log index, starting at 1. Each index is an instance of single-decree Paxos. */
   readonly index: number;
-  /** The ballot in which it was first proposed. Later leaders that find it propose it again, in theirs. */
+  /** The ballot in which the entry was first proposed. Unchanged when a later leader proposes the entry again. */
   readonly ballot: Ballot;
 }
 
@@ -90,7 +90,7 @@ export interface AcquaintanceRecord {
 /** What a node makes durable. @group Machine */
 export type MultiPaxosRecord = VoteRecord | BallotsRecord | FoundingRecord | IntroducedRecord | AcquaintanceRecord;
 
-/** What an entry counts for in limits, in bytes: its data and something for the rest. */
+/** The size of an entry as limits count it, in bytes: a command's data plus a fixed overhead. */
 export function entryBytes(entry: LogEntry): number {
   return entry.type === 'command' ? payloadBytes(entry.data) : ENTRY_OVERHEAD_BYTES;
 }

@@ -8,11 +8,11 @@ import { decodeRecord, encodeRecords, snapshotHeader } from './record-codec.js';
 import { initialState, replay, replaySnapshot, type MultiPaxosState } from './state.js';
 
 /**
- * Brings the state back that the journal holds, and the state machine to where the checkpoint was taken; what follows in the
- * log is applied once it is known to be chosen.
+ * Rebuilds the state from the journal, and restores the state machine from the checkpoint. Later entries are applied
+ * once they are known to be chosen.
  *
- * @throws MalformedError for what Multi-Paxos did not write, QuorateError with code `journal-mismatch` for a log of Zab or
- * primary-backup, and what the journal and the state machine throw
+ * @throws MalformedError for data that Multi-Paxos did not write, QuorateError with code `journal-mismatch` for a log
+ * of Zab or primary-backup, and any error of the journal or the state machine
  */
 export async function recover(
   journal: Journal,
@@ -32,7 +32,7 @@ export async function recover(
   return state;
 }
 
-/** Makes a blank node a founding member. One that is not blank stays as it is. */
+/** Makes a node with an empty journal a founding member. Does nothing for any other node. */
 export async function found(
   journal: Journal,
   group: string,

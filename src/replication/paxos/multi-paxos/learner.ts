@@ -3,7 +3,7 @@ import { output, readVotes, type Node } from './context.js';
 import type { LogEntry } from './entry.js';
 import { entriesFrom } from './vote-log.js';
 
-/** Hands what is chosen to the state machine. */
+/** Passes chosen entries to the state machine. */
 export const applying: ApplyRules<Node, LogEntry> = /* @__PURE__ */ new ApplyRules<Node, LogEntry>({
   committedIndex: ({ state }) => state.chosenIndex,
   isInstalling: ({ state }) => state.installing,

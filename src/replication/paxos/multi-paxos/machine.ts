@@ -34,7 +34,7 @@ export class MultiPaxosMachine implements Machine<
   MultiPaxosState
 > {
   readonly #node: Node;
-  /** Whether anything was stepped since the last take. One take builds all that there is to do. */
+  /** Whether `step` was called since the last `take`. If not, there is no work: each `take` finishes its turn. */
   #stepped = false;
   #toldRole: MultiPaxosRole;
   #toldLeader: string | null;
@@ -76,7 +76,7 @@ export class MultiPaxosMachine implements Machine<
     return this.#node.state;
   }
 
-  /** A leader that begins another ballot, since the members have changed, is still one to those who ask it. */
+  /** The role shown to the host. A leader that repeats phase 1, as after a membership change, still shows as leader. */
   #role(): MultiPaxosRole {
     const { options, state } = this.#node;
     return state.leader === options.id ? 'leader' : state.role;

@@ -12,12 +12,13 @@ import { becomeFollower, isVoter } from './roles.js';
 import { currentMembership, type PendingChange } from './state.js';
 
 /*
- * Who the members are is a value in the log, and counts for all places behind it ("Paxos Made Simple", section 3). So any
- * set of members can follow any other, if nothing is proposed behind a change before it is chosen, and if then a quorum of
- * the new members has promised: some of them may have accepted something there from another leader.
+ * The membership is a value in the log, and applies to all later indexes ("Paxos Made Simple", section 3). So any set
+ * of members can replace any other, on two conditions. First, the leader proposes nothing after a change until the
+ * change is chosen. Second, the leader then gets promises from a quorum of the new members, because they may have
+ * accepted another leader's entries at those later indexes.
  */
 
-/** Takes a change in; {@link advanceMembership} does it step by step. One at a time. */
+/** Registers a membership change, which {@link advanceMembership} carries out in steps. One change at a time. */
 export function changeMembers(node: Node, id: number, change: MembershipChange): void {
   const { state, options } = node;
   if (state.leader !== options.id) return refuse(node, id);
@@ -33,11 +34,14 @@ function isAllowed(node: Node, current: Membership, target: Membership): boolean
   try {
     return quorumsOf(node.options, target) !== null;
   } catch {
-    return false; // the option says so: these voters have no quorums that meet
+    return false; // the option `quorums` has no intersecting quorums for these voters
   }
 }
 
-/** Whether these nodes are enough for each step to a target: the members before it choose it, and those after it promise anew. */
+/**
+ * Whether the nodes in `alive` can complete every step towards `target`. Each step needs a phase 2 quorum of the old
+ * members to choose it, and quorums of both phases among the new members.
+ */
 export function canReach(
   options: ResolvedMultiPaxosOptions,
   current: Membership,
@@ -51,11 +55,11 @@ export function canReach(
     const needed = [before.phase2, after.phase1, after.phase2];
     return needed.every((system) => isQuorum(system, alive)) && canReach(options, next, target, alive);
   } catch {
-    return true; // these voters have no quorums that meet, which `changeMembers` refuses
+    return true; // these voters have no intersecting quorums, which `changeMembers` refuses
   }
 }
 
-/** Gives a change up. A step that was proposed may be chosen all the same. */
+/** Abandons a membership change. A step that was already proposed may still be chosen. */
 export function cancelChange(node: Node, id: number): void {
   if (node.state.change?.id !== id) return;
   node.state.change = null;
@@ -63,8 +67,8 @@ export function cancelChange(node: Node, id: number): void {
 }
 
 /**
- * Leaders: takes the next step of a change, once the one before is chosen and known, and the new voters have caught up. Who is
- * no voter any more leads no more then.
+ * On leaders: proposes the next step of a membership change, once the previous step is chosen and known to a quorum,
+ * and the new voters have caught up. After the last step, a leader that is no longer a voter steps down.
  */
 export function advanceMembership(node: Node): void {
   const { state, options } = node;
@@ -89,23 +93,23 @@ function proposeMembership(node: Node, change: PendingChange, data: Membership):
 }
 
 /**
- * Whether a quorum of the members knows that it is one. All heartbeats of this ballot say it, and who answers one has made it
- * durable. Before that, those who were members until now are needed.
+ * Whether a quorum of the current members knows that this membership is chosen. Every heartbeat of this ballot
+ * announces that, and a member stores it durably before replying. Until then, the former members are still needed.
  */
 function isMembershipKnown(node: Node): boolean {
   const { index } = currentMembership(node.state);
   return reachedByQuorum(node, node.state.round, (peer) => (peer.acceptedIndex >= index ? peer.round : 0)) > 0;
 }
 
-/** Who has what was chosen a heartbeat ago has caught up. */
+/** Whether a member is responsive, and has all entries that were chosen at the last heartbeat. */
 function hasCaughtUp(node: Node, id: NodeId): boolean {
   const peer = node.state.peers.find((other) => other.id === id);
   return peer !== undefined && peer.known && isHeard(node, peer) && peer.acceptedIndex >= node.state.chosenBefore;
 }
 
 /**
- * Leaders: a change of members is chosen, and the others have been told. The promises of those who are members now are needed
- * for what follows.
+ * On leaders: repeats phase 1 once a membership change is chosen and announced, because later indexes need the promises
+ * of the new members.
  */
 export function followMembership(node: Node): void {
   if (currentMembership(node.state).index !== node.state.electedIn) prepare(node);

@@ -8,8 +8,8 @@ import type { LogEntry } from './entry.js';
 import type { Accept, Accepted, MultiPaxosMessage } from './messages.js';
 
 /*
- * Phase 2 has a form of its own. Numbers are float64, big endian, so that decoding needs no checks beyond those of
- * `parseMultiPaxosMessage`.
+ * Phase 2 messages have their own binary format. Numbers are float64, big endian, so that decoding needs no checks
+ * beyond those of `parseMultiPaxosMessage`.
  *
  *   accept:    1, ballot, chosenIndex, round, index of the first entry or 0, and the entries up to the end
  *   accepted:  2, ballot, acceptedIndex, round
@@ -26,7 +26,7 @@ const ACCEPTED = 2;
  * @group Inner
  */
 export function multiPaxosCodec(): Codec {
-  let proposer = ''; // whose ballot was read last: as a rule that of the next message too
+  let proposer = ''; // the last proposer read, which the next message usually repeats
   return new LogCodec<MultiPaxosMessage>(writeMessage, (reader, kind) => {
     if (kind !== ACCEPT && kind !== ACCEPTED) {
       throw new MalformedError(`a message of Multi-Paxos cannot begin with byte ${kind}`);

@@ -22,8 +22,8 @@ export interface Promised {
   /** The log index at which `votes` begins. */
   readonly from: number;
   /**
-   * The votes from the index `from` on, in ascending order; indexes without a vote are left out. An entry known to be
-   * chosen is reported with the promised ballot, so that no other vote outranks it.
+   * The votes from the index `from` on, in ascending order; indexes without a vote are left out. An entry that is read
+   * back from the journal is known to be chosen, and is reported with the promised ballot.
    */
   readonly votes: readonly Vote[];
   /** The log index from which to request the remaining votes; `null` if there are no more. */

@@ -10,14 +10,15 @@ function isAnswer({ role, ballot }: MultiPaxosState, message: MultiPaxosMessage)
   return message.type === 'accepted' && role === 'leader' && compareBallots(message.ballot, ballot) === 0;
 }
 
-/** What the messages of Multi-Paxos prove of journals that have lost votes. */
+/** The rules that detect, from Multi-Paxos messages, that a journal has lost votes. */
 export function evidenceOf(state: MultiPaxosState): Evidence<MultiPaxosMessage> {
   return {
     reign: () => (state.role === 'leader' ? state.ballot!.round : 0),
     committed: () => state.chosenIndex,
     confirms: (message) => {
       if (!isAnswer(state, message)) return 0;
-      // What was chosen before this ballot a member may only have learned, and may forget. Behind that it has voted.
+      // Up to `startIndex`, a member may only have learned that entries are chosen, which a restart can forget. After
+      // that index, the member has cast durable votes.
       const index = Math.min(message.acceptedIndex, state.acceptedIndex);
       return index > state.startIndex ? index : 0;
     },
@@ -27,9 +28,12 @@ export function evidenceOf(state: MultiPaxosState): Evidence<MultiPaxosMessage> 
   };
 }
 
-/** One value is chosen for a place. It carries the ballot in which it was first proposed, so no vote for it has a lower one. */
+/**
+ * The first index at which the message conflicts with an entry chosen here; 0 for none. Only one entry is chosen per
+ * index. That entry carries the ballot of its first proposal, so no vote for it can have a lower ballot.
+ */
 function contradicts({ log, chosenIndex, role, peers }: MultiPaxosState, message: Accept): number {
-  // A founder that leads alone has lost its journal, and the machine says so.
+  // A sole founder that hears from another leader has lost its journal. The machine reports that case itself.
   if (role === 'leader' && peers.length === 0) return 0;
   const chosen = Math.min(chosenIndex, message.chosenIndex);
   for (const { index, ballot } of message.entries) {
@@ -41,33 +45,33 @@ function contradicts({ log, chosenIndex, role, peers }: MultiPaxosState, message
   return 0;
 }
 
-/** What {@link Samples} are made with. */
+/** Options of {@link Samples}. */
 export interface SamplesOptions {
   readonly state: MultiPaxosState;
   readonly send: (to: NodeId, message: Accept) => void;
-  /** Hands over the entry of the vote with this number, if the journal still has it. */
+  /** Calls `take` with the entry of the vote with this number, if the journal still has that vote. */
   readonly read: (number: number, take: (entry: LogEntry) => void) => void;
 }
 
-/** What a leader has compared with a member. */
+/** The leader's record of the samples for one member. */
 interface Compared {
-  /** What the member had when it first answered in this ballot. */
+  /** The `acceptedIndex` of the member's first reply in this ballot. */
   readonly brought: number;
-  /** The place that it was last sent; 0 when that may be lost. */
+  /** The index of the last sample sent to the member; 0 if none was sent, or the sample may be lost. */
   sent: number;
-  /** The last heartbeat that it answered. */
+  /** The last heartbeat round that the member answered. */
   round: number;
 }
 
 /**
- * Leaders never send what a member says it has, so it would not notice that its entries are others. This sends each member the
- * last entry that it brought into the ballot, and the last that the leader brought, to compare. To the protocol these are accepts
- * that come twice.
+ * Detects diverged logs. A leader never sends entries that a member claims to have, so the member would not notice if
+ * its entries differed. This class sends each member up to two chosen entries to compare: the last that the member had
+ * when it entered the ballot, and the last that the leader had. The protocol treats them as duplicate accept requests.
  */
 export class Samples {
   readonly #options: SamplesOptions;
   readonly #members = new Map<NodeId, Compared>();
-  /** The round of the ballot that this is about, and what was chosen here when the first member answered in it. */
+  /** The round of the current ballot, and this node's chosen index when the first reply in that ballot arrived. */
   #reign = { round: 0, brought: 0 };
 
   constructor(options: SamplesOptions) {
@@ -86,7 +90,7 @@ export class Samples {
       if (!state.peers.some(({ id }) => id === from)) return;
       this.#members.set(from, (member = { brought: message.acceptedIndex, sent: 0, round: message.round }));
     }
-    if (message.round > member.round + 1) member.sent = 0; // it was away
+    if (message.round > member.round + 1) member.sent = 0; // the member missed a heartbeat
     member.round = Math.max(member.round, message.round);
     const index = Math.min(member.brought, state.chosenIndex);
     if (index <= member.sent) return;
@@ -95,7 +99,10 @@ export class Samples {
     this.#send(from, index);
   }
 
-  /** A connection came or went: a sample may be lost, or its member was started again. It gets another when it answers. */
+  /**
+   * Makes each member get a new sample at its next reply. Called when a connection opens or closes, because a sample
+   * may have been lost, or a member may have restarted.
+   */
   sendAgain(): void {
     for (const member of this.#members.values()) member.sent = 0;
   }

@@ -27,7 +27,7 @@ export interface MultiPaxosNodeOptions<Result = unknown, Machine = StateMachine<
 
 const KEYS = `${LOG_TUNING_KEYS} ${LOG_NODE_KEYS} quorums maxAcceptBytes maxOpenBytes` as const;
 
-/** {@link MultiPaxosNodeOptions}, checked and complete. */
+/** {@link MultiPaxosNodeOptions} after validation, with the defaults filled in. */
 export interface ResolvedNodeOptions<Result> extends ResolvedLogNodeOptions<Result> {
   readonly paxos: ResolvedMultiPaxosOptions;
   readonly channel: Channel;
@@ -54,7 +54,7 @@ export function resolveNodeOptions<Result>(
 
 type Quorums = ResolvedMultiPaxosOptions['quorums'];
 
-/** The machine takes quorums as they are. What a program gives may be plain data that nobody has looked at. */
+/** Wraps the user's `quorums` to validate each result, which may be plain data. The machine does not check quorums. */
 function checkedQuorums(quorums: Quorums): Quorums {
   return (voters) => {
     const { phase1, phase2 } = flexible(quorums(voters));

@@ -59,7 +59,7 @@ export interface MultiPaxosPeerStatus {
 
 type MachineStatus = Omit<MultiPaxosNodeStatus, keyof HostStatus | 'queues'>;
 
-/** What the machine's state says of the status. */
+/** The status fields that come from the machine's state. */
 export function machineStatus(id: NodeId, state: MultiPaxosState, now: number): MachineStatus {
   const { role, leader, ballot, promised, admitted, change, chosenIndex, acceptedIndex, log } = state;
   const { voters, learners } = currentMembership(state).data;
@@ -88,7 +88,7 @@ export function machineStatus(id: NodeId, state: MultiPaxosState, now: number): 
   };
 }
 
-/** What the machine's state says of the reasons why nothing happens. */
+/** The facts from the machine's state that the host needs to explain why the log makes no progress. */
 export function standing(
   options: ResolvedMultiPaxosOptions,
   state: MultiPaxosState,

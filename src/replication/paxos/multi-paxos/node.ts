@@ -56,9 +56,10 @@ type Host<Result> = LogHost<
 >;
 
 /**
- * One node of a replicated log on Multi-Paxos: runs a {@link MultiPaxosMachine} on a transport, a journal and a clock, and
- * drives a state machine. Made by {@link MultiPaxosNode.open}. Proposals and changes of members work on the leader; elsewhere
- * they are refused with a {@link NotLeaderError} that says who leads. Reads work on every node that knows of a leader.
+ * One node of a replicated log on Multi-Paxos: runs a {@link MultiPaxosMachine} on a transport, a journal and a clock,
+ * and drives a state machine. Made by {@link MultiPaxosNode.open}. Proposals and changes of members work on the leader;
+ * other nodes refuse them with a {@link NotLeaderError} that names the leader. Reads work on every node that knows of a
+ * leader.
  */
 export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEvents> implements ReplicatedLog<Result> {
   readonly #options: ResolvedNodeOptions<Result>;
@@ -212,7 +213,7 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
     return this.#host.snapshot();
   }
 
-  /** Takes the error of `failed` or `snapshotFailed`, to which the program does not listen. @internal */
+  /** Handles the error of a `failed` or `snapshotFailed` event that has no listener. @internal */
   unheard(error: unknown): void {
     this.#host.unheard(error);
   }
@@ -221,7 +222,7 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
     this.#host.driver.close();
   }
 
-  /** Closes it: for `await using`. */
+  /** Closes the node, for `await using`. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
   }
@@ -251,7 +252,7 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
       .catch((error: unknown) => this.#host.driver.fail(error));
   }
 
-  /** It may have been too large: then it is sent again as the other member takes it. */
+  /** A dropped message may have been too large. Gives the machine the peer's size limit, so that the retry fits. */
   #dropped(peer: NodeId, message: MultiPaxosMessage): void {
     if (message.type !== 'promised' && (message.type !== 'accept' || message.entries.length === 0)) return;
     this.#host.driver.command({ type: 'limit', peer, maxBytes: maxPayloadBytes(this.#options.channel, [peer]) });
@@ -266,7 +267,7 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
     tell(() => this.emit('members', membership));
   }
 
-  /** Of the log behind the snapshot less stays where commands are large. */
+  /** Stores a snapshot as a checkpoint. If commands are large, keeps fewer of the entries that the snapshot covers. */
   #storeSnapshot(output: MultiPaxosOutput & { type: 'checkpoint' }): void {
     const { index, membership, firstIndex: first } = output.header;
     const firstIndex = this.#host.snapshots.firstToKeep(index, first);
@@ -299,5 +300,5 @@ function membersOf({ voters, learners }: Membership): Member[] {
 }
 
 /** Further methods inherited from `Emitter`. */
-// eslint-disable-next-line @typescript-eslint/no-unused-vars -- as the class that it belongs to
+// eslint-disable-next-line @typescript-eslint/no-unused-vars -- must match the type parameter of the class
 export interface MultiPaxosNode<Result = unknown> extends NodeEmitter {}

@@ -28,7 +28,7 @@ export interface MultiPaxosOptions extends LogMachineOptions {
   readonly maxOpenBytes?: number;
 }
 
-/** {@link MultiPaxosOptions} with nothing left open. */
+/** {@link MultiPaxosOptions} after validation, with the defaults filled in. */
 export type ResolvedMultiPaxosOptions = Required<MultiPaxosOptions>;
 
 /** @throws InvalidOptionError */
@@ -37,7 +37,7 @@ export function resolveOptions(options: MultiPaxosOptions): ResolvedMultiPaxosOp
   return resolveLogMachineOptions(options, own, {});
 }
 
-/** Any two majorities meet, so that `flexible` need not see to it, which would take a fifteenth of the core. */
+/** Any two majorities intersect, so this skips the check of `flexible`, which would enlarge the machine's bundle. */
 function majorities(voters: readonly NodeId[]): FlexibleSystem {
   const system = majority(voters);
   return { phase1: system, phase2: system };

@@ -6,12 +6,12 @@ import { compareBallots, parseBallot, type Ballot } from '../ballot.js';
 import type { LogEntry, Vote } from './entry.js';
 import type { Accept, Accepted, MultiPaxosMessage, Promised } from './messages.js';
 
-/** The most entries or votes that one message may carry; what senders of this library keep far below. */
+/** The maximum number of entries or votes in one message. This library's senders stay far below the limit. */
 const MAX_ENTRIES = 1 << 20;
 
 type Given = Readonly<Record<string, unknown>>;
 
-/** What the other messages have: those of phase 2 come so often that they have code of their own. */
+/** The fields of each message type, except those of phase 2, which are frequent enough to have their own parsers. */
 const KINDS: Kinds<Exclude<MultiPaxosMessage, Accept | Accepted>> = {
   introduction: { identity },
   introductionReply: { identity, known: identity },
@@ -24,14 +24,14 @@ const KINDS: Kinds<Exclude<MultiPaxosMessage, Accept | Accepted>> = {
   },
   refused: { ballot: parseBallot, promised: parseBallot },
   truncated: { ballot: parseBallot, snapshotIndex: place },
-  // Questions are numbered from 1: an answer to 0 would be one to those that were never asked.
+  // Requests are numbered from 1. A reply with number 0 would match the reads that have not been requested yet.
   readIndex: { ask: place, incarnation: count },
   readIndexReply: { ask: place, incarnation: count, index: count },
 };
 
 /**
- * The message that a value from outside is, made anew so that nothing else comes along; `undefined` when it is none.
- * Unknown fields are ignored.
+ * Parses an untrusted value into a new message object, without unknown fields. Returns `undefined` if it is not a valid
+ * message.
  */
 export function parseMultiPaxosMessage(value: unknown): MultiPaxosMessage | undefined {
   const given = Object(value) as Given;
@@ -58,8 +58,8 @@ function parseAccepted({ ballot: unparsed, acceptedIndex, round }: Given): Accep
 }
 
 /**
- * Votes ascend from `from` on, so that there is at most one for each place, and none was cast above the promised ballot. Who
- * has more to tell has told something: else it could be asked for ever.
+ * Whether a promise is well formed. Its votes must ascend from `from`, with at most one vote per index, and no vote
+ * above the promised ballot. Only the last page may be empty, or the candidate could request pages forever.
  */
 function isConsistent({ ballot, from, votes, next }: Promised): boolean {
   let end = from;
@@ -79,8 +79,8 @@ export function parseVote(value: unknown): Vote | undefined {
 }
 
 /**
- * An entry that is accepted in a ballot: it was first proposed in that one or in one below. As a rule in that one, and then
- * codecs give it the same object, which is parsed already.
+ * Parses an entry accepted in the ballot `acceptedIn`. The entry's own ballot must not be higher. Usually the two are
+ * equal, and the codecs then use one object for both, so the ballot need not be parsed again.
  */
 function parseEntry(value: unknown, unparsed: unknown, acceptedIn: Ballot): LogEntry | undefined {
   const { type, index, data, ballot: own } = Object(value) as Given;
@@ -93,7 +93,7 @@ function parseEntry(value: unknown, unparsed: unknown, acceptedIn: Ballot): LogE
       return { type, index, ballot, data: null };
     case 'membership': {
       const membership = parseMembership(data);
-      // Without voters nothing could ever be chosen again, nor who else votes.
+      // Without voters, no entry could ever be chosen again, not even a new membership.
       return membership && membership.voters.length > 0 ? { type, index, ballot, data: membership } : undefined;
     }
     default:
@@ -101,12 +101,12 @@ function parseEntry(value: unknown, unparsed: unknown, acceptedIn: Ballot): LogE
   }
 }
 
-/** Whether a value is a place in the log, from 1, which has one behind it. */
+/** Whether a value is a log index: at least 1, and small enough that the next index is a safe integer. */
 function isPlace(value: unknown): value is number {
   return isCount(value) && value > 0 && value < Number.MAX_SAFE_INTEGER;
 }
 
-/** Parses an untrusted value. Returns `undefined` if it is not a valid place in the log. */
+/** Parses an untrusted value. Returns `undefined` if it is not a valid log index. */
 export function place(value: unknown): number | undefined {
   return isPlace(value) ? value : undefined;
 }

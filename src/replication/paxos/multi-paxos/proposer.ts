@@ -24,7 +24,7 @@ import { entriesFrom, entryAt } from './vote-log.js';
 
 const NO_ENTRIES: readonly LogEntry[] = [];
 
-/** Leaders: gives each payload the next free place, or has it wait until there can be one. */
+/** On leaders: proposes each payload at the next free index. Queues them during phase 1 or a membership change. */
 export function propose(node: Node, id: number, payloads: readonly Uint8Array[]): void {
   const { state, options } = node;
   if (state.leader !== options.id) return refuse(node, id);
@@ -46,8 +46,8 @@ export function propose(node: Node, id: number, payloads: readonly Uint8Array[])
 }
 
 /**
- * Whether the last thing proposed is a change of members that is not chosen, or is and those members have not promised yet.
- * Nothing is proposed behind it until then, since nobody knows yet whose votes would count.
+ * Whether new proposals must wait: the last entry is a membership change that is not chosen yet, or the current members
+ * have not promised yet. Until both have happened, the leader does not know whose votes would count.
  */
 export function isChangingMembers({ state }: Node): boolean {
   const { role, log, electedIn, acceptedIndex, chosenIndex } = state;
@@ -55,7 +55,7 @@ export function isChangingMembers({ state }: Node): boolean {
   return acceptedIndex > chosenIndex && entryAt(log, acceptedIndex)!.type === 'membership';
 }
 
-/** More is chosen, durable, or applied: what is all of that is open no more. */
+/** On leaders: subtracts the entries that are now chosen, durable and applied from `openBytes`. */
 export function settle({ state }: Node): void {
   if (state.role !== 'leader') return;
   const settled = Math.min(state.chosenIndex, state.lastApplied, storedIndex(state));
@@ -64,11 +64,11 @@ export function settle({ state }: Node): void {
   }
 }
 
-/** Leaders: phase 2a. Sends each member what it lacks, and what is chosen where nothing else tells it. */
+/** On leaders: phase 2a. Sends each member its missing entries, or else just the chosen index if that has advanced. */
 export function replicate(node: Node): void {
   const { state } = node;
   const { log, acceptedIndex } = state;
-  let entries = NO_ENTRIES; // members that are equally far get the same array: it is never changed
+  let entries = NO_ENTRIES; // never modified, so members at the same index share the array
   for (const peer of state.peers) {
     while (peer.nextIndex <= acceptedIndex && !isWaiting(peer) && hasRoom(node, peer)) {
       if (peer.nextIndex < log.memoryFrom) {
@@ -84,12 +84,13 @@ export function replicate(node: Node): void {
   }
 }
 
-/** How many messages with what is chosen already may be on the way to a member that is behind. */
+/** How many messages with already chosen entries may be in flight to a lagging member. */
 const MAX_CATCHING_UP = 8;
 
 /**
- * What is open goes out at once, and there is a limit on that. What is chosen already is news only to a member that is
- * behind, which gets a few messages at a time, so that it does not take the network from the others.
+ * Flow control: whether a member may be sent another message. Undecided entries are sent at once, because
+ * `maxOpenBytes` limits them. Only a lagging member needs chosen entries. That member gets a few messages at a time, so
+ * that it leaves bandwidth for the others.
  */
 function hasRoom({ state }: Node, peer: PeerState): boolean {
   const nothingOnTheWay = peer.acceptedIndex === peer.nextIndex - 1;
@@ -98,12 +99,13 @@ function hasRoom({ state }: Node, peer: PeerState): boolean {
 }
 
 function readLog(node: Node, peer: PeerState): void {
-  if (peer.readingLog || peer.nextIndex < node.state.log.firstIndex) return; // a heartbeat tells it of the checkpoint
+  // If the entries were compacted, the next heartbeat tells the member to fetch the checkpoint.
+  if (peer.readingLog || peer.nextIndex < node.state.log.firstIndex) return;
   peer.readingLog = true;
   readVotes(node, peer.id, peer.nextIndex, node.options.maxAcceptBytes);
 }
 
-/** Sends entries that the journal returned, if they still are what the member needs next. */
+/** Sends entries that were read from the journal, if the member still needs them next. */
 export function logReadForPeer(node: Node, peer: PeerState, entries: readonly LogEntry[]): void {
   peer.readingLog = false;
   if (entries[0]?.index === peer.nextIndex && hasRoom(node, peer)) sendEntries(node, peer, entries);
@@ -127,7 +129,10 @@ function sendAccept(node: Node, peer: PeerState, entries: readonly LogEntry[], r
   send(node, peer.id, { type: 'accept', ballot: ballot!, entries, chosenIndex, round });
 }
 
-/** Leaders: a numbered heartbeat to each member; its answers confirm that this node led when it was sent. */
+/**
+ * On leaders: sends each member a numbered heartbeat. A quorum of replies confirms that this node was leader when it
+ * sent the heartbeat.
+ */
 export function heartbeat(node: Node): void {
   const { state, options, now } = node;
   const { snapshotIndex, firstIndex } = state.log;
@@ -144,13 +149,13 @@ export function heartbeat(node: Node): void {
   startRound(node);
 }
 
-/** What is on the way counts as lost. */
+/** Treats the entries in flight to a member as lost, so that they are sent again. */
 export function sendAgain(peer: PeerState): void {
   peer.nextIndex = peer.acceptedIndex + 1;
   peer.catchingUp = [];
 }
 
-/** Leaders: asks all members whether they still follow. */
+/** On leaders: starts a heartbeat round, which asks all members whether they still follow this leader. */
 export function startRound(node: Node): void {
   const { state } = node;
   state.round++;
@@ -158,13 +163,17 @@ export function startRound(node: Node): void {
   for (const peer of state.peers) sendAccept(node, peer, NO_ENTRIES, state.round);
 }
 
-/** Leaders: a member has accepted in this ballot all that is not known there to be chosen, up to an index. */
+/**
+ * On leaders: handles a phase 2b reply. Up to `acceptedIndex`, the member has accepted each entry in this ballot or
+ * knows that the entry is chosen.
+ */
 export function handleAccepted(node: Node, peer: PeerState, message: Accepted): void {
   const { round } = message;
   node.turn.answered = true;
-  // Behind a change of members more may be known to be chosen than this leader has proposed.
+  // After a membership change, the member may know of chosen entries beyond this leader's last proposal.
   const acceptedIndex = Math.min(message.acceptedIndex, node.state.acceptedIndex);
-  // A member that has started anew may have forgotten what it knew to be chosen: the latest heartbeat says where it stands.
+  // A restarted member may have forgotten which entries are chosen, so the reply to a newer heartbeat may lower the
+  // index.
   peer.acceptedIndex = round > peer.round ? acceptedIndex : Math.max(peer.acceptedIndex, acceptedIndex);
   peer.round = Math.max(peer.round, round);
   while (peer.catchingUp !== undefined && peer.catchingUp[0]! <= peer.acceptedIndex) peer.catchingUp.shift();
@@ -174,14 +183,14 @@ export function handleAccepted(node: Node, peer: PeerState, message: Accepted): 
 
 const numbers: number[] = [];
 
-/** The highest number that a quorum of phase 2 has reached, this node having reached `own`. */
+/** The highest number that a phase 2 quorum has reached. `own` is this node's number, and `of` gives a peer's. */
 export function reachedByQuorum(node: Node, own: number, of: (peer: PeerState) => number): number {
   const { phase2 }: { readonly phase2: QuorumSystem } = node.quorums!;
   const { members } = phase2;
   for (let i = 0; i < members.length; i++) numbers[i] = members[i] === node.options.id ? own : 0;
   for (const peer of node.state.peers) {
     const place = members.indexOf(peer.id);
-    if (place >= 0) numbers[place] = of(peer); // others are learners
+    if (place >= 0) numbers[place] = of(peer); // learners do not count
   }
   return committedIndex(phase2, numbers);
 }
@@ -196,7 +205,7 @@ export function advanceChosen(node: Node): void {
   learn(node, reachedByQuorum(node, storedIndex(node.state), acceptedIndexOf));
 }
 
-/** A leader whom no quorum answers, or whose disk hangs, gives way: others may have a better one. */
+/** Steps down if no quorum replies or the disk has stalled, so that the others can elect a working leader. */
 export function checkQuorum(node: Node): void {
   const { state, options, now } = node;
   state.timers.quorum = now + options.electionTimeoutMs;

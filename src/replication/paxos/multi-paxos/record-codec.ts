@@ -14,8 +14,8 @@ import type { LogEntry, MultiPaxosRecord, VoteRecord } from './entry.js';
 import { parseVote, place } from './parse.js';
 
 /*
- * Votes are nearly all that is written, and have a form of their own; their number is the index in the journal. All other
- * records are MessagePack, whose maps begin with a byte from 0x80 on.
+ * Nearly all records are votes, so votes have their own binary format. A vote's number is its index in the journal.
+ * All other records are MessagePack maps, whose first byte is 0x80 or higher.
  *
  *   vote:  1, ballot, chosenIndex (float64), index of the entry (float64), the entry
  */
@@ -31,7 +31,7 @@ const KINDS: Kinds<Exclude<MultiPaxosRecord, VoteRecord>> = {
 const codec = messagePackCodec();
 const writer = new ByteWriter();
 
-/** The bytes of records, as they go into the journal of a group. Votes share one piece of memory, and are copied into it. */
+/** Encodes records for the journal of a group. All votes are copied into one shared buffer. */
 export function encodeRecords(group: string, records: readonly MultiPaxosRecord[]): JournalRecord[] {
   writer.begin();
   const ends = records.map((record) => {
@@ -54,9 +54,9 @@ function writeVote({ ballot, chosenIndex, entry }: VoteRecord): void {
 }
 
 /**
- * The record of bytes from a journal. A command's payload aliases them.
+ * Decodes a journal record. A command's payload shares memory with `data`.
  *
- * @throws MalformedError when they are no record of this version
+ * @throws MalformedError if the data is not a record that this version knows
  */
 export function decodeRecord({ index, data }: JournalRecord): MultiPaxosRecord {
   const record = index > 0 ? readVote(index, data) : parseKind(codec.decode(data), KINDS);
@@ -65,7 +65,7 @@ export function decodeRecord({ index, data }: JournalRecord): MultiPaxosRecord {
   return record;
 }
 
-/** The entry of a vote in a journal. */
+/** Decodes a vote record from the journal, and returns its entry. */
 export function decodeEntry(record: JournalRecord): LogEntry {
   const decoded = decodeRecord(record);
   if (decoded.type === 'vote') return decoded.entry;
@@ -83,7 +83,7 @@ function readVote(number: number, data: Uint8Array): VoteRecord | undefined {
   return { type: 'vote', number, ballot: vote.ballot, entry: vote.entry, chosenIndex };
 }
 
-/** What a checkpoint begins with. */
+/** The codec of the header at the start of a checkpoint. */
 export const snapshotHeader: HeaderCodec<SnapshotHeader> = /* @__PURE__ */ new HeaderCodec('Multi-Paxos', (value) => {
   const fields = { index: place, firstIndex: place, voteCount: count, membership: parseMembership };
   const header = parseFields<SnapshotHeader>(value, fields);

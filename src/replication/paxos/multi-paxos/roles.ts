@@ -5,35 +5,35 @@ import { output, refuse, type Node } from './context.js';
 import { currentMembership } from './state.js';
 
 /**
- * How many times longer than a voter others wait before they want to lead. They must, should only they know who the members
- * are; and give way as soon as those know it.
+ * How many times longer than a voter a non-voter waits before it campaigns. Non-voters must be able to lead, because
+ * they may be the only nodes that know the current membership. They step down once the voters know it too.
  */
 const PATIENCE_OF_OTHERS = 10;
 
-/** Waits for a leader: from now for an election timeout, drawn anew each time so that candidates do not tie for ever. */
+/** Restarts the election timer. The timeout is random each time, so that candidates do not tie forever. */
 export function resetElectionTimer(node: Node): void {
   const { state, options, now } = node;
   const patience = isVoter(node, options.id) ? 1 : PATIENCE_OF_OTHERS;
   state.timers.election = now + patience * options.electionTimeoutMs * (1 + nextRandom(state.random));
 }
 
-/** Whether the promises and votes of a node count, as far as it knows. */
+/** Whether `id` is a voter in the latest membership that this node knows. */
 export function isVoter({ voters }: Node, id: NodeId): boolean {
   return voters.includes(id);
 }
 
-/** All members but this one, ascending. */
+/** All members except this node, in ascending order of id. */
 export function otherMembers({ state, options }: Node): NodeId[] {
   const { voters, learners } = currentMembership(state).data;
   return idsOf(voters, learners).filter((id) => id !== options.id);
 }
 
-/** All others whose votes count. */
+/** All voters except this node. */
 export function otherVoters(node: Node): NodeId[] {
   return otherMembers(node).filter((id) => isVoter(node, id));
 }
 
-/** Gives way to a leader, or to nobody known. What only a leader can do is refused. */
+/** Becomes a follower of `leader`, which is `null` if unknown. Fails the pending requests that need a leader. */
 export function becomeFollower(node: Node, leader: NodeId | null): void {
   const { state } = node;
   state.leader = leader;
@@ -51,7 +51,7 @@ export function becomeFollower(node: Node, leader: NodeId | null): void {
   state.change = null;
 }
 
-/** Candidates and leaders: nothing more is done in the ballot. A leader may go on in another one. */
+/** On candidates and leaders: clears the state and timers of the current ballot. A leader may start a new ballot. */
 export function endBallot({ state }: Node): void {
   state.promises = [];
   state.reported = [];

@@ -26,7 +26,7 @@ import { compacted, fetchCheckpoint, handleTruncated, installed, snapshotTaken, 
 import { releaseSettled, type PeerState } from './state.js';
 import { helpWaiting } from './too-large.js';
 
-/** A message to one of the three roles. */
+/** Dispatches a message to the proposer, acceptor or learner. */
 export function receive(node: Node, from: NodeId, message: MultiPaxosMessage): void {
   if (from === node.options.id) return;
   if (message.type === 'introduction') return handleIntroduction(node, from, message);
@@ -62,7 +62,7 @@ function takePart(
   }
 }
 
-/** A ballot names its proposer, and nobody else can propose in it. */
+/** Whether the sender owns the ballot. Only the proposer named in a ballot may use that ballot. */
 function isProposer(from: NodeId, { ballot }: Prepare | Accept): boolean {
   return ballot.proposer === from;
 }
@@ -80,7 +80,7 @@ function peerOf({ state }: Node, id: NodeId): PeerState | undefined {
   return state.peers.find((peer) => peer.id === id);
 }
 
-/** What the local host asks, or answers. Answers that nothing waits for any more are ignored. */
+/** Handles a request or reply from the host. Replies that are no longer awaited are ignored. */
 export function runCommand(node: Node, command: MultiPaxosCommand): void {
   switch (command.type) {
     case 'propose':
@@ -121,7 +121,10 @@ export function runCommand(node: Node, command: MultiPaxosCommand): void {
   }
 }
 
-/** A connection came or went: what was on the way to that member may be lost, and it may take larger messages now. */
+/**
+ * Handles a connection that opened or closed. Messages in flight to the member may be lost, and the member's size limit
+ * may have changed.
+ */
 export function peerChanged(node: Node, id: NodeId): void {
   delete node.state.limits?.[id];
   const peer = peerOf(node, id);
@@ -130,7 +133,7 @@ export function peerChanged(node: Node, id: NodeId): void {
   sendAgain(peer);
 }
 
-/** Nothing new is no reason to send anything again. */
+/** Records a member's message size limit. Entries are resent only if the limit has changed. */
 function limited(node: Node, id: NodeId, maxBytes: number): void {
   const limits = (node.state.limits ??= {});
   if (limits[id] === maxBytes || !otherMembers(node).includes(id)) return;
@@ -138,7 +141,7 @@ function limited(node: Node, id: NodeId, maxBytes: number): void {
   limits[id] = maxBytes;
 }
 
-/** Deadlines that are reached. The first wake of an incarnation arms the election timer. */
+/** Runs the timers that are due. The first call after a start sets the election timer. */
 export function wake(node: Node): void {
   const { timers } = node.state;
   if (timers.election === -Infinity) start(node);
@@ -153,7 +156,7 @@ function start(node: Node): void {
   honourOldLease(node);
 }
 
-/** Builds what all inputs of the turn lead to together. */
+/** Ends a turn: produces the batched effects of all its inputs. */
 export function finishTurn(node: Node): void {
   const { state, turn } = node;
   if (state.role === 'leader') finishLeading(node);
@@ -170,7 +173,7 @@ export function finishTurn(node: Node): void {
   if (turn.fetch !== null) fetchCheckpoint(node, turn.fetch);
 }
 
-/** Followers are told what is chosen before anything follows from it here, since that may end the ballot. */
+/** Ends a leader's turn. Announces the chosen index before acting on a chosen membership, which ends the ballot. */
 function finishLeading(node: Node): void {
   const { answered } = node.turn;
   if (answered) advanceChosen(node);

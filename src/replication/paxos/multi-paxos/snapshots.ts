@@ -16,8 +16,8 @@ export function snapshotTaken({ state }: Node, index: number): void {
 }
 
 /**
- * Says what is to be stored with the snapshot that was taken, and what may go from the journal. It waits until everything that it
- * covers is durable here too: a crash would else leave a log with a gap behind its checkpoint.
+ * Asks the host to store the snapshot as a checkpoint, and says which records the journal must keep. Waits until all
+ * entries that the snapshot covers are durable here. Otherwise a crash could leave a gap in the retained log.
  */
 export function storeSnapshot(node: Node): void {
   const { state } = node;
@@ -45,13 +45,13 @@ function keptFrom(node: Node, firstIndex: number): Kept {
 export function compacted({ state }: Node, index: number, firstIndex: number): void {
   state.snapshotAsked = false;
   if (index < state.log.snapshotIndex) return;
-  // What an earlier checkpoint has not kept is gone, also when this one, asked for meanwhile, would have kept it.
+  // Votes that an earlier checkpoint dropped are gone, even if this checkpoint, requested meanwhile, would keep them.
   compact(state.log, index, Math.max(firstIndex, state.log.firstIndex));
   const last = state.memberships.findLastIndex((membership) => membership.index <= index);
   state.memberships.splice(0, last);
 }
 
-/** What comes next here cannot be told any more by the leader, or to this candidate: their checkpoint has it. */
+/** The sender cannot send the entries that this follower or candidate needs next, so fetch the sender's checkpoint. */
 export function handleTruncated(node: Node, from: NodeId, { ballot, snapshotIndex: index }: Truncated): void {
   const { state } = node;
   if (compareBallots(ballot, state.ballot) !== 0 || state.installing || index <= state.chosenIndex) return;
@@ -61,15 +61,15 @@ export function handleTruncated(node: Node, from: NodeId, { ballot, snapshotInde
 }
 
 /**
- * Has the host get another member's checkpoint, last of all in a turn: it replaces every record that is no vote and was
- * written before, also those of this turn, so that it must carry what they say.
+ * Asks the host to fetch another member's checkpoint. Must run last in a turn: the checkpoint replaces all earlier
+ * records other than votes, including those of this turn, so it must carry their contents.
  */
 export function fetchCheckpoint(node: Node, { from, index }: Fetch): void {
   node.turn.fetch = null;
   output(node, { type: 'fetchCheckpoint', from, index, ...keptFrom(node, index + 1) });
 }
 
-/** The state machine has the state of another member's checkpoint. */
+/** Updates the state after the host has restored the state machine from another member's checkpoint. */
 export function installed(node: Node, index: number, membership: Membership): void {
   const { state } = node;
   state.installing = false;

@@ -240,17 +240,18 @@ export function replay(state: MultiPaxosState, record: MultiPaxosRecord): void {
 }
 
 function replayVote(state: MultiPaxosState, { ballot, entry, number, chosenIndex }: VoteRecord): void {
-  if (compareBallots(ballot, state.promised) > 0) state.promised = ballot; // to accept is to promise
+  if (compareBallots(ballot, state.promised) > 0) state.promised = ballot; // accepting implies a promise
   vote(state.log, ballot, entry, number);
   learnChosen(state, chosenIndex);
   state.acceptedIndex = state.chosenIndex;
   releaseMemory(state.log, state.chosenIndex);
 }
 
-/** All records are replayed: what they say together. */
+/** Completes the state after the last record was replayed. */
 export function finishReplay(state: MultiPaxosState): void {
   const { snapshotIndex, firstIndex, runs } = state.log;
-  const first = Math.min(runs[0]?.index ?? Infinity, snapshotIndex + 1); // an earlier checkpoint may have kept less than the last
+  // An earlier checkpoint may have dropped votes that the last checkpoint meant to keep.
+  const first = Math.min(runs[0]?.index ?? Infinity, snapshotIndex + 1);
   if (first > firstIndex) compact(state.log, snapshotIndex, first);
   learnChosen(state, state.recordedIndex);
   state.acceptedIndex = Math.max(state.acceptedIndex, state.chosenIndex);
@@ -269,7 +270,7 @@ export function replaySnapshot(
   startFrom(state, index, firstIndex, membership);
 }
 
-/** The state machine has the state of a snapshot, and the log begins at `firstIndex`. */
+/** Moves the state to a restored snapshot that covers up to `index`. The log then begins at `firstIndex`. */
 export function startFrom(state: MultiPaxosState, index: number, firstIndex: number, data: Membership): void {
   state.memberships = [{ index, data }, ...state.memberships.filter((membership) => membership.index > index)];
   state.chosenIndex = Math.max(state.chosenIndex, index);
@@ -280,7 +281,10 @@ export function startFrom(state: MultiPaxosState, index: number, firstIndex: num
   state.acceptedIndex = Math.max(state.acceptedIndex, state.chosenIndex);
 }
 
-/** Everything up to an index is chosen, and the votes here are for it. Returns whether the members changed. */
+/**
+ * Marks all entries up to `index` as chosen. This node's votes must hold the chosen values. Returns whether the
+ * membership changed.
+ */
 export function learnChosen(state: MultiPaxosState, index: number): boolean {
   const { memberships } = state;
   const before = memberships.length;
@@ -292,17 +296,17 @@ export function learnChosen(state: MultiPaxosState, index: number): boolean {
   return memberships.length > before;
 }
 
-/** Who the members are, behind all that is known to be chosen. */
+/** The latest membership that is known to be chosen. */
 export function currentMembership({ memberships }: MultiPaxosState): KnownMembership {
   return memberships[memberships.length - 1]!;
 }
 
-/** Who the members are for places behind `index`. */
+/** The membership that is in effect right after `index`. */
 export function membershipAt({ memberships }: MultiPaxosState, index: number): Membership {
   return memberships.findLast((membership) => membership.index <= index)!.data;
 }
 
-/** Follows, or begins, another ballot. The acceptor may have votes in it already. */
+/** Switches to another ballot, as follower or candidate. The acceptor may already have votes in that ballot. */
 export function enterBallot(state: MultiPaxosState, ballot: Ballot): void {
   if (compareBallots(state.ballot, ballot) === 0) return;
   state.ballot = ballot;
@@ -310,12 +314,15 @@ export function enterBallot(state: MultiPaxosState, ballot: Ballot): void {
   extendAccepted(state);
 }
 
-/** Finds how far the votes in the ballot go without a gap. */
+/** Advances `acceptedIndex` over the consecutive votes in the current ballot. */
 export function extendAccepted(state: MultiPaxosState): void {
   state.acceptedIndex = lastInBallot(state.log, state.acceptedIndex + 1, state.ballot);
 }
 
-/** How far `acceptedIndex` is durable: a vote whose write is outstanding does not count, whatever stood there before. */
+/**
+ * The durable part of `acceptedIndex`. An index with a pending write does not count, even if an older vote for that
+ * index is durable.
+ */
 export function storedIndex({ unstored, acceptedIndex }: MultiPaxosState): number {
   let stored = acceptedIndex;
   for (let i = 0; i < unstored.length; i++) stored = Math.min(stored, unstored[i]!.index - 1);
@@ -323,8 +330,9 @@ export function storedIndex({ unstored, acceptedIndex }: MultiPaxosState): numbe
 }
 
 /**
- * Takes entries out of memory that can be read back from the journal. What all members have goes as soon as that is most of
- * it: the engine's garbage collection costs as much as there is to keep. The rest stays while there is room.
+ * Evicts entries from memory that can be read back from the journal. Entries that all members have are evicted as soon
+ * as they are more than half of the entries in memory, because the cost of garbage collection grows with the live data.
+ * Other entries stay until `memoryBytes` is exceeded.
  */
 export function releaseSettled(state: MultiPaxosState): void {
   const { log, peers, chosenIndex, lastApplied } = state;

@@ -7,22 +7,23 @@ import { becomeFollower } from './roles.js';
 import type { PeerState } from './state.js';
 
 /*
- * Members may take messages of different sizes, and a log may hold entries that are larger than some of them take now. Such a
- * member gets a checkpoint that covers the entry. While the entry is not chosen there is none; and if so many lack it that they
- * could have one of them lead, the leader gives way, so that it holds up nobody.
+ * Members may have different message size limits, and the log may hold an entry that exceeds a member's current limit.
+ * That member gets a checkpoint that covers the entry instead. No checkpoint can cover an entry that is not chosen yet.
+ * If the members that cannot receive such an entry form a phase 1 quorum, the leader steps down, so that they can elect
+ * another leader and make progress.
  */
 
-/** Those of these entries that fit into a message to another member. */
+/** The longest prefix of `entries` that fits into one message to a member. */
 export function fittingFor(node: Node, to: NodeId, entries: readonly LogEntry[]): readonly LogEntry[] {
   return fittingOf(entries, node.state.limits?.[to] ?? Infinity, entryBytes);
 }
 
-/** Whether a member waits for a checkpoint, since the next entry does not fit into a message to it. */
+/** Whether a member waits for a checkpoint, because its next entry exceeds its message size limit. */
 export function isWaiting({ tooLarge, nextIndex }: PeerState): boolean {
   return tooLarge === nextIndex;
 }
 
-/** Leaders: has a snapshot taken that covers what does not fit, or gives way. */
+/** On leaders: requests a snapshot that covers the oversized entries, or steps down as described above. */
 export function helpWaiting(node: Node): void {
   const { state } = node;
   const waiting = state.peers.filter((peer) => isWaiting(peer) && state.log.snapshotIndex < peer.nextIndex);
@@ -34,5 +35,5 @@ export function helpWaiting(node: Node): void {
   const lacking = waiting.filter((peer) => peer.nextIndex > state.chosenIndex && isHeard(node, peer));
   if (!isQuorum(node.quorums!.phase1, new Set(lacking.map(({ id }) => id)))) return;
   becomeFollower(node, null);
-  state.timers.election += 2 * node.options.electionTimeoutMs; // they come first
+  state.timers.election += 2 * node.options.electionTimeoutMs; // let those members campaign first
 }

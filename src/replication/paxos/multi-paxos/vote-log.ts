@@ -40,7 +40,7 @@ export interface VoteRun {
   readonly ballot: Ballot;
 }
 
-/** No votes, of which `memoryBytes` will stay in memory. */
+/** Returns an empty log that caches up to `memoryBytes` of entries. */
 export function emptyVotes(memoryBytes: number): VoteLog {
   return {
     snapshotIndex: 0,
@@ -54,31 +54,31 @@ export function emptyVotes(memoryBytes: number): VoteLog {
   };
 }
 
-/** The last place with a vote, or the last one that the snapshot covers. */
+/** The last index that has a vote, or else the last index that the snapshot covers. */
 export function lastIndex(log: VoteLog): number {
   return log.memoryFrom + log.entries.length - 1;
 }
 
-/** The value accepted for a place; `null` for none, or when it is not in memory. */
+/** The entry accepted at an index; `null` if there is no vote, or the entry is not in memory. */
 export function entryAt(log: VoteLog, index: number): LogEntry | null {
   return log.entries[index - log.memoryFrom] ?? null;
 }
 
-/** The ballot of the vote for a place; `null` for none, or when it is not in memory. */
+/** The ballot of the vote at an index; `null` if there is no vote, or the entry is not in memory. */
 export function ballotAt(log: VoteLog, index: number): Ballot | null {
   return entryAt(log, index) === null ? null : log.runs[runAt(log.runs, index)]!.ballot;
 }
 
-/** As {@link ballotAt}, for a chosen place, also when only the journal has it. */
+/** Like {@link ballotAt}, but also for a vote that is only in the journal. The index must be chosen. */
 export function storedBallotAt({ runs, firstIndex }: VoteLog, index: number): Ballot | null {
   return index < firstIndex ? null : (runs[runAt(runs, index)]?.ballot ?? null);
 }
 
-/** Casts a vote, which takes the place of an earlier one. Returns its number. */
+/** Records a vote, replacing any earlier vote at the same index. Returns the vote's number. */
 export function vote(log: VoteLog, ballot: Ballot, entry: LogEntry, number = log.voteCount + 1): number {
   log.voteCount = number;
   if (entry.index >= log.firstIndex) placeRun(log, entry.index, number, ballot);
-  if (entry.index < log.memoryFrom) return number; // at a replay: the journal has it, or the snapshot covers it
+  if (entry.index < log.memoryFrom) return number; // during replay: the entry is in the journal or the snapshot
   const { entries } = log;
   const place = entry.index - log.memoryFrom;
   while (entries.length < place) entries.push(null);
@@ -92,7 +92,7 @@ export function vote(log: VoteLog, ballot: Ballot, entry: LogEntry, number = log
   return number;
 }
 
-/** How far the votes in a ballot go from `index` on, without a gap: the last place, `index - 1` for none. */
+/** The last index of the consecutive votes in `ballot` that start at `index`; `index - 1` if there are none. */
 export function lastInBallot({ memoryFrom, entries, runs }: VoteLog, index: number, ballot: Ballot | null): number {
   const end = memoryFrom + entries.length;
   let next = index;
@@ -111,12 +111,12 @@ function runAt(runs: readonly VoteRun[], index: number): number {
   return place;
 }
 
-/** Notes a vote for one place; those for the places behind it stay where they are. */
+/** Updates the runs for a vote at one index. Votes at later indexes keep their numbers and ballots. */
 function placeRun(log: VoteLog, index: number, number: number, ballot: Ballot): void {
   const { runs } = log;
   const place = runAt(runs, index);
   const run = runs[place];
-  if (goesOn(run, index, number, ballot)) return; // as a rule: the next vote for the next place
+  if (goesOn(run, index, number, ballot)) return; // the usual case: the vote extends the run
   const replaced = run?.index === index;
   const added = replaced && goesOn(runs[place - 1], index, number, ballot) ? [] : [{ index, number, ballot }];
   if (run !== undefined && index < lastIndex(log) && runs[place + 1]?.index !== index + 1) {
@@ -133,7 +133,7 @@ function numberIn(run: VoteRun, index: number): number {
   return run.number + index - run.index;
 }
 
-/** Where the journal has the votes from `index` on: the number of the first, and how many follow each other there. */
+/** Locates the vote at `index` in the journal: its number, and how many consecutive votes start there. */
 export function votesFrom(log: VoteLog, index: number): { readonly number: number; readonly count: number } {
   const place = runAt(log.runs, index);
   const run = log.runs[place]!;
@@ -141,7 +141,7 @@ export function votesFrom(log: VoteLog, index: number): { readonly number: numbe
   return { number: numberIn(run, index), count: end - index };
 }
 
-/** The lowest number of the votes from `index` to the last: what the journal must keep to keep them. */
+/** The lowest number among the votes from `index` on. The journal must keep all votes from that number on. */
 export function firstNumberFrom(log: VoteLog, index: number): number {
   if (index > lastIndex(log)) return log.voteCount + 1;
   const place = runAt(log.runs, index);
@@ -152,7 +152,7 @@ export function firstNumberFrom(log: VoteLog, index: number): number {
 
 /** Entries in memory from `from` to at most `to`, without gaps: at least one, as many as `maxBytes` allows. */
 export function entriesFrom(log: VoteLog, from: number, to: number, maxBytes: number): LogEntry[] {
-  if (from === to) return [log.entries[from - log.memoryFrom]!]; // as it is where entries come one by one
+  if (from === to) return [log.entries[from - log.memoryFrom]!]; // fast path for entries that arrive singly
   const start = from - log.memoryFrom;
   const limit = to - log.memoryFrom + 1;
   let bytes = 0;
@@ -165,8 +165,8 @@ export function entriesFrom(log: VoteLog, from: number, to: number, maxBytes: nu
 }
 
 /**
- * Takes entries out of memory, oldest first, when they count for more than `memoryBytes`; those above `upTo` stay. Goes
- * down to half the limit at once, so that the cost for each entry is constant.
+ * Evicts the oldest entries from memory when the total exceeds `memoryBytes`. Entries above `upTo` stay. Evicts down to
+ * half the limit at once, so that the amortized cost per entry is constant.
  */
 export function releaseMemory(log: VoteLog, upTo: number): void {
   if (log.bytes <= log.memoryBytes) return;

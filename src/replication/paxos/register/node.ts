@@ -149,8 +149,8 @@ export interface RegisterNodeStatus extends NodeStatus {
 }
 
 /**
- * One node of a set of linearizable registers: runs a {@link RegisterMachine} on a transport, a journal and a clock. Every
- * node takes calls for every register, and a majority of the nodes suffices. Made by {@link RegisterNode.open}.
+ * One node of a set of linearizable registers: runs a {@link RegisterMachine} on a transport, a journal and a clock.
+ * Every node takes calls for every register, and a majority of the nodes suffices. Made by {@link RegisterNode.open}.
  *
  * Use it for independent values: counters, leases, settings. It cannot change several registers atomically. If many
  * nodes change one register at the same time, they conflict, and a log with a leader is faster (`quorate/raft`).

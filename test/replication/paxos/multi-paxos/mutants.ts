@@ -325,7 +325,7 @@ export const multiPaxosMutants: readonly Mutant[] = [
     name: 'Multi-Paxos forgets at a restart that accepting is promising',
     suite: 'test/replication/paxos/multi-paxos/admission.test.ts',
     file: 'replication/paxos/multi-paxos/state.ts',
-    find: '  if (compareBallots(ballot, state.promised) > 0) state.promised = ballot; // to accept is to promise\n',
+    find: '  if (compareBallots(ballot, state.promised) > 0) state.promised = ballot; // accepting implies a promise\n',
     replace: '',
   },
   {
