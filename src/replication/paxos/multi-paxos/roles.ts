@@ -56,6 +56,8 @@ export function endBallot({ state }: Node): void {
   state.promises = [];
   state.reported = [];
   state.peers = [];
+  // Pending reads start over: the next ballot numbers its own rounds, and may find entries that another leader chose.
+  for (const read of state.reads) read.round = 0;
   state.rounds = [];
   state.leaseUntil = -Infinity;
   state.timers.heartbeat = Infinity;

@@ -198,3 +198,43 @@ it('entries from the journal are not sent to a member that has got them meanwhil
   const entries = [{ type: 'command', index: 1, ballot: first, data: new Uint8Array(36) }] as const;
   expect(member.hears('c', accepted(1)).does({ type: 'logRead', reader: 'c', entries }).messages).toEqual([]);
 });
+
+describe('reads that are pending when a leader of Multi-Paxos starts a new ballot', () => {
+  const read = (member: Member): Member => {
+    for (const id of [11, 12, 13]) member.does({ type: 'read', id });
+    return member;
+  };
+  const readableAt = (index: number): unknown[] => [11, 12, 13].map((id) => ({ type: 'readable', id, index }));
+  const second: Ballot = { round: 2, proposer: 'a' };
+  const withoutC = (member: Member): Member => {
+    member.does(remove(1, 'c')).stores().hears('b', accepted(1)).stores();
+    return member.hears('b', { type: 'promised', ballot: second, from: 2, votes: [], next: null }).stores();
+  };
+
+  it.each([false, true])('see what another leader has chosen before them (leaseReads: %s)', (leaseReads) => {
+    const other: Ballot = { round: 5, proposer: 'c' };
+    const ballot: Ballot = { round: 6, proposer: 'a' };
+    const entry = { type: 'command', index: 1, ballot: other, data: Uint8Array.of(1) } as const;
+    const member = read(leaderOf({ leaseReads }));
+    member.hears('b', { type: 'refused', ballot: first, promised: other }).stores();
+    member.hears('b', { type: 'promised', ballot, from: 1, votes: [{ ballot: other, entry }], next: null }).stores();
+    expect([1, 2, 3, 4, 5].flatMap(() => told(beat(member, 1, ballot), 'readable'))).toEqual(readableAt(1));
+  });
+
+  it('do not wait for as many heartbeats as the old ballot had', () => {
+    const member = leaderOf();
+    for (let count = 0; count < 20; count++) beat(member, 0);
+    withoutC(read(member));
+    expect([1, 2].flatMap(() => told(beat(member, 1, second), 'readable'))).toEqual(readableAt(1));
+  });
+
+  it('are confirmed if no other member is left to reply', () => {
+    const member = read(beat(withoutC(beat(leaderOf(), 0)), 1, second));
+    member.does(remove(2, 'b')).stores();
+    expect([
+      ...told(member.hears('b', accepted(2, 0, second)), 'readable'),
+      ...told(member.stores(), 'readable'),
+      ...told(member.at(member.state.timers.heartbeat), 'readable'),
+    ]).toEqual(readableAt(2));
+  });
+});

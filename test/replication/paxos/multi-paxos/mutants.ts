@@ -6,6 +6,13 @@ const explorer = 'test/replication/paxos/multi-paxos/explorer.system.test.ts';
 /** Bugs that implementations of Paxos have had, where Multi-Paxos could have them. */
 export const multiPaxosMutants: readonly Mutant[] = [
   {
+    name: 'Multi-Paxos confirms a read at the index that it got in an earlier ballot',
+    suite: 'test/replication/paxos/multi-paxos/leader.test.ts',
+    file: 'replication/paxos/multi-paxos/roles.ts',
+    find: '  for (const read of state.reads) read.round = 0;\n',
+    replace: '',
+  },
+  {
     name: 'Multi-Paxos begins a ballot again after a restart',
     suite: ballots,
     file: 'replication/paxos/multi-paxos/state.ts',
