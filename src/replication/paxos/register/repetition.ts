@@ -1,6 +1,7 @@
 import type { NodeId } from '../../../base/core/node-id.js';
 import { nextRandom } from '../../../base/core/random.js';
 import { backOffMs, doubled } from '../../../base/waiting/index.js';
+import { compareBallots } from '../ballot.js';
 import type { Change } from './changes.js';
 import { send, type Context } from './context.js';
 import type { Refusal } from './messages.js';
@@ -12,9 +13,9 @@ import { observe } from './state.js';
 const MAX_DOUBLINGS = 6;
 
 /**
- * Handles a refusal: an acceptor has promised a higher ballot to another proposer. Unless a quorum still agrees, the
- * round restarts above that ballot. It restarts with phase 1, because the other proposer may have changed the value. A
- * random back-off keeps two proposers from preempting each other forever.
+ * Handles a refusal: an acceptor has promised a higher ballot. Unless a quorum still agrees, the round restarts above
+ * that ballot. It restarts with phase 1, because another proposer may have changed the value. A random back-off keeps
+ * two proposers from preempting each other forever.
  */
 export function handleRefused(registers: Context, _from: NodeId, refusal: Refusal): void {
   const { state, options, now } = registers;
@@ -22,12 +23,19 @@ export function handleRefused(registers: Context, _from: NodeId, refusal: Refusa
   observe(state, refusal.promised);
   const timer = retryTimer(refusal.key);
   if (round === undefined || state.timers[timer] !== undefined) return;
-  // No competing proposer: a newer request of this node overtook the refused request.
-  if (refusal.promised.proposer === options.id) return;
+  if (isOvertakenPrepare(round, refusal)) return;
   const backOff = { backoffMs: options.backoffMs, maxBackoffMs: doubled(options.backoffMs, MAX_DOUBLINGS) };
   const pauseMs = backOffMs(backOff, ++round.refusals, () => nextRandom(state.random));
   // Round up to whole milliseconds, so that rounds that were refused together are retried in batches.
   state.timers[timer] = Math.ceil(now + pauseMs);
+}
+
+/**
+ * Whether the acceptor refused a late prepare because it has already accepted this round's proposal. Any other ballot
+ * of this node does block the round: removing another register can raise the acceptor's `floor` to such a ballot.
+ */
+function isOvertakenPrepare({ question }: Round, { promised }: Refusal): boolean {
+  return question?.type === 'accept' && compareBallots(promised, question.item.next) === 0;
 }
 
 /** Restarts the refused rounds whose back-off has ended. */

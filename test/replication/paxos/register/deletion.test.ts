@@ -139,3 +139,28 @@ describe('a deleted register', () => {
     expect(node.machine.state().registerCount).toBe(0);
   });
 });
+
+describe("a refusal that names the proposer's own ballot", () => {
+  it.each(['prepare', 'accept'])('restarts the round if the deletion of another key overtook the %s', (phase) => {
+    const node = new ScriptedNode();
+    const acceptor = new ScriptedNode({ id: 'c' });
+    node.change('k', 'add', 1);
+    const request = phase === 'accept' ? node.promised() : node.items('prepare')[0]!;
+    const deletion = { key: 'gone', ballot: ballot(9, 'a') };
+    acceptor.receive('a', 'accept', { ...deletion, value: null, applied: {}, next: null });
+    acceptor.receive('a', 'collect', deletion);
+    acceptor.receive('a', 'value' in request ? 'accept' : 'prepare', request);
+    node.receive('c', 'refused', acceptor.items('refused', 'a')[0]!);
+    node.wake();
+    expect(node.items('prepare')).toEqual([{ key: 'k', ballot: ballot(10, 'a') }]);
+  });
+
+  it('is ignored if the accept of the same round overtook the prepare', () => {
+    const node = new ScriptedNode();
+    node.change('k', 'add', 1);
+    const proposal = node.promised();
+    node.receive('c', 'refused', { key: 'k', ballot: proposal.ballot, promised: proposal.next! });
+    node.wake();
+    expect(node.items('prepare')).toEqual([]);
+  });
+});
