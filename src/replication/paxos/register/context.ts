@@ -4,7 +4,7 @@ import { nextRandom } from '../../../base/core/random.js';
 import { ballotAbove, type Ballot } from '../ballot.js';
 import type { RegisterOutput } from './commands.js';
 import type { KeyOrder } from './key-order.js';
-import type { ItemsMessage, ItemType, RegisterItems, RegisterMessage } from './messages.js';
+import type { ItemsMessage, ItemType, RegisterItems, RegisterMessage, Registers } from './messages.js';
 import type { ResolvedRegisterOptions } from './options.js';
 import { replayRegister, type RegisterRecord, type RegisterState, type UnstoredTurn } from './state.js';
 import { sizeOf } from './value.js';
@@ -111,9 +111,13 @@ export function isAnswer(type: ItemType): boolean {
 /** The estimated size of a message item or journal record, excluding `value` and `applied`. */
 const ITEM_BYTES = 512;
 
+/** The part of `ITEM_BYTES` that is left for the key, after the field names and two ballots of the largest size. */
+const KEY_BYTES = 128;
+
 /** The estimated size of a message item or journal record, in bytes. */
-export function bytesOf(item: RegisterItems[ItemType] | RegisterRecord): number {
-  return ITEM_BYTES + ('value' in item ? sizeOf(item.value) + sizeOf(item.applied) : 0);
+export function bytesOf(item: RegisterItems[ItemType] | Registers['registers'][number] | RegisterRecord): number {
+  const extraKeyBytes = 'key' in item ? Math.max(0, sizeOf(item.key) - KEY_BYTES) : 0;
+  return ITEM_BYTES + extraKeyBytes + ('value' in item ? sizeOf(item.value) + sizeOf(item.applied) : 0);
 }
 
 /** The smallest message size limit among the members; `Infinity` if no limit is known. */

@@ -1,11 +1,11 @@
 import type { NodeId } from '../../../base/core/node-id.js';
 import { nextRandom } from '../../../base/core/random.js';
 import { compareBallots, type Ballot } from '../ballot.js';
-import { isBehind, newBallot, output, write, type Context } from './context.js';
+import { bytesOf, isBehind, newBallot, output, write, type Context } from './context.js';
 import { KeyOrder } from './key-order.js';
 import { NOTHING_ACCEPTED, type Accepted, type Recover, type Registers } from './messages.js';
 import { observe } from './state.js';
-import { getOwn, sizeOf } from './value.js';
+import { getOwn } from './value.js';
 
 /*
  * A node that lost its journal has forgotten its promises and votes, but proposers may still count them. Before the
@@ -90,9 +90,10 @@ function partBehind(registers: Context, to: NodeId, after: string): Pick<Registe
   for (const key of order.behind(after, now)) {
     const { accepted, value, applied } = getOwn(state.registers, key) ?? NOTHING_ACCEPTED;
     if (accepted === null) continue;
-    bytes += 512 + sizeOf(value) + sizeOf(applied);
+    const item = { key, accepted, value, applied };
+    bytes += bytesOf(item);
     if (bytes > most && part.length > 0) return { registers: part, next: part.at(-1)!.key };
-    part.push({ key, accepted, value, applied });
+    part.push(item);
   }
   registers.order = null;
   return { registers: part, next: null };

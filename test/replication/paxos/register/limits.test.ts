@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { messagePackCodec } from '../../../../src/base/codec/messagepack.js';
 import { callError } from '../../../../src/replication/paxos/register/errors.js';
 import { resolveRegisterOptions } from '../../../../src/replication/paxos/register/options.js';
 import { ballot, changes, ScriptedNode } from './script.js';
@@ -46,4 +47,20 @@ it('a sweep spreads 1000 deletions at most', () => {
   const node = new ScriptedNode({ records: [{ type: 'admitted' }, ...deletions] });
   node.wake();
   expect(node.items('prepare')).toHaveLength(1000);
+});
+
+it.each(['recover', 'read'] as const)('replies to a %s fit into a message with the longest keys and ids', (type) => {
+  const from = 'b'.repeat(128);
+  const node = new ScriptedNode({ members: ['a', from, 'c'], maxMessageBytes: 50_000 });
+  const items = Array.from({ length: 100 }, (_, n) => ({
+    key: `${n}`.padEnd(256, '鍵'),
+    ballot: ballot(2 ** 50, from),
+  }));
+  for (const item of items) node.receive(from, 'accept', { ...item, value: 1, applied: {}, next: null });
+  node.sent();
+  const request = type === 'read' ? { type, items } : { type, ballot: ballot(2 ** 51, from), after: '' };
+  node.input({ type: 'message', from, message: request });
+  const largest = Math.max(...node.sent().map(({ message }) => messagePackCodec().encode(message).length));
+  expect(largest).toBeLessThanOrEqual(50_000);
+  expect(largest).toBeGreaterThan(35_000);
 });
