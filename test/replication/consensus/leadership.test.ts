@@ -103,6 +103,19 @@ describe.each(protocols.slice(0, budget(1, 3)))('lead() on %s', (_, opener) => {
     await expect(turn.send(line('late'))).rejects.toMatchObject({ code: 'leadership-ended', outcome: 'failed' });
   });
 
+  it('tells a late update that the node was closed', async () => {
+    const { cluster, leader, turn } = await leading();
+    await cluster.stop(leader.id);
+    await expect(turn.send(line('late'))).rejects.toThrow('since the node was closed');
+  });
+
+  it('tells a late update that the node has failed', async () => {
+    const { cluster, leader, turn } = await leading({ onError() {} });
+    leader.journal.append = () => Promise.reject(new Error('the disk is full'));
+    await cluster.settled(codesOf([turn.send(line('lost'))]));
+    await expect(turn.send(line('late'))).rejects.toThrow('since the node has failed');
+  });
+
   it('refuses all updates behind one that is too large', async () => {
     const { cluster, leader, turn } = await leading({ maxUncommittedBytes: 1000 });
     const sent = [line('first'), new Uint8Array(2000), line('third')].map((update) => turn.send(update));

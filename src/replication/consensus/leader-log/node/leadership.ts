@@ -193,5 +193,7 @@ function endedError({ epoch }: Turn, why: string, cause?: unknown): QuorateError
 
 function lateError(turn: Turn): QuorateError {
   const reason: unknown = turn.over.signal.reason;
+  if (isQuorateError(reason, 'closed')) return endedError(turn, 'the node was closed', reason);
+  if (isQuorateError(reason, 'node-failed')) return endedError(turn, 'the node has failed', reason);
   return isQuorateError(reason, 'leadership-ended') ? reason : endedError(turn, 'an earlier update failed', reason);
 }
