@@ -1,8 +1,17 @@
 import { QuorateError } from '../core/errors.js';
 import { warnOnce } from '../core/report.js';
 
-/** A read, a deletion or a repeated write may rightly be answered with these. */
-const AMBIGUOUS_STATUSES: readonly number[] = [404, 409, 410, 412];
+/** The member could not handle the request now, so this status is no answer to it. */
+export function isUnavailable(status: number): boolean {
+  return status === 408 || status === 429 || (status >= 500 && status !== 501);
+}
+
+/** A deletion, or a write that is repeated or out of date, may rightly be answered with these. */
+const AMBIGUOUS_STATUSES: readonly number[] = [400, 404, 409, 410, 412, 422];
+
+function isFailedWrite(status: number): boolean {
+  return status >= 400 && !AMBIGUOUS_STATUSES.includes(status);
+}
 
 /**
  * Returns an answer that counts as a success, unless it is an HTTP error: `fetch` resolves for every status.
@@ -10,11 +19,11 @@ const AMBIGUOUS_STATUSES: readonly number[] = [404, 409, 410, 412];
  * @param name - the user's function that gave the answer
  * @throws QuorateError with code `not-received`, whose `cause` is the response
  */
-export function checkResponse<Answer>(name: string, answer: Answer): Answer {
+export function checkResponse<Answer>(name: string, answer: Answer, isFailure = isFailedWrite): Answer {
   if (!isResponse(answer) || answer.ok) return answer;
   const { status } = answer;
   const message = `${name} was answered with HTTP status ${status}`;
-  if (status >= 400 && !AMBIGUOUS_STATUSES.includes(status))
+  if (isFailure(status))
     throw new QuorateError('not-received', message, { cause: answer, outcome: status < 500 ? 'failed' : 'unknown' });
   const remedy = `check the status in ${name}, and throw or return the body`;
   warnOnce(message, 'invalid-option', () => `${message}, which counts as a success; ${remedy}`);

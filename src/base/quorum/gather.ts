@@ -7,7 +7,7 @@ import { warnOnce } from '../core/report.js';
 import { isPromise } from '../core/returned.js';
 import { checkClock } from '../core/system.js';
 import { checkSignal, deferred, holdProcess, onAbort, onDeadline, type Deferred } from '../waiting/index.js';
-import { checkResponse, expectPromise } from './answers.js';
+import { checkResponse, expectPromise, isUnavailable } from './answers.js';
 import { hasReached } from './reached.js';
 import { checkSystem, formatSystem, type QuorumSystem } from './system.js';
 
@@ -50,8 +50,8 @@ export interface GatherOptions<Answer> extends QuorumOptions {
    * Whether an answer counts as a yes: a truthy result is a yes, and a falsy one is a no. `gather` awaits a promise. If
    * it throws, the error counts as that member's error.
    *
-   * @defaultValue every answer is a yes, except a `Response` of `fetch` with an error status other than 404, 409, 410
-   * and 412
+   * @defaultValue every answer is a yes, except a `Response` of `fetch` with status 408, 429, or 5xx other
+   * than 501
    */
   readonly accepts?: (answer: Answer, member: NodeId) => boolean;
   /**
@@ -225,7 +225,7 @@ class Gathering<Answer> {
 
   #accepts(answer: Answer, member: NodeId): boolean | PromiseLike<boolean> {
     if (this.#options.accepts) return this.#options.accepts(answer, member);
-    checkResponse('request', answer);
+    checkResponse('request', answer, isUnavailable); // the caller may read other statuses itself
     return true;
   }
 

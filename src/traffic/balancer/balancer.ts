@@ -125,10 +125,12 @@ export type NodesLike = Nodes | Readonly<Record<string, number>>;
 export function readResult(given: unknown): RequestResult | undefined {
   if (given === undefined || given === null) return undefined;
   if (typeof given === 'object') {
-    const { failed, aborted, name, stack } = given as Readonly<Record<string, unknown>>;
-    if (('failed' in given || 'aborted' in given) && !isPromise(failed))
+    const { failed, aborted, name } = given as Readonly<Record<string, unknown>>;
+    // The body of an answer may list or count items that failed.
+    const isBody = Array.isArray(failed) || (typeof failed === 'number' && Object.keys(given).length > 1 && !aborted);
+    if (('failed' in given || 'aborted' in given) && !isBody && !isPromise(failed))
       return { failed: Boolean(failed), aborted: Boolean(aborted) };
-    const isError = given instanceof Error || typeof stack === 'string'; // the second is for other realms
+    const isError = given instanceof Error || ('stack' in given && 'message' in given); // also from other realms
     if (isError) return name === 'AbortError' ? { aborted: true } : { failed: true };
     if (isPlain(given) && Object.keys(given).length === 0) return undefined;
   }

@@ -94,12 +94,12 @@ export abstract class Detector implements FailureDetector {
     return this.readNow(now) >= this.deadline();
   }
 
-  /** Checks the time of a query, which may be a little before the last heartbeat. @internal */
+  /** Checks the time of a query, which may be a little before the last heartbeat, or 0 for "not started". @internal */
   protected readNow(now: number): number {
     const from = this.memory[this.start + Slot.From]!;
     if (isSoonAfter(now, from)) return now;
     const ms = readTime('now', now);
-    if (from - ms > CLOCKS_APART_MS)
+    if (ms > 0 && from - ms > CLOCKS_APART_MS)
       throw new InvalidOptionError('now', now, `on the clock of the last heartbeat, ${from}`);
     checkSameClock(ms, from);
     return ms;

@@ -9,7 +9,7 @@ export interface ExponentialPhiOptions extends PhiAccrualOptions {
    * The longest interval that is recorded, in milliseconds, so that an outage does not slow down later detection.
    *
    * @defaultValue twice `intervalMs`, as Cassandra documents it. Unless you set it, the detector learns a slower
-   * sender's interval after eight longer intervals in a row
+   * sender's interval after eight false suspicions in a row
    */
   readonly maxIntervalMs?: number;
 }
@@ -28,7 +28,7 @@ export class ExponentialPhi extends PhiAccrual {
   protected readonly maxInterval: number;
   /** Whether the user has set `maxIntervalMs`, which then always holds. @internal */
   protected readonly isLimited: boolean;
-  /** Of random intervals, one in seven is an outlier. Eight in a row have a chance of 1e-7. @internal */
+  /** More than for regular heartbeats, since random intervals are often long. @internal */
   protected readonly maxOutliers = 7;
 
   /** @throws InvalidOptionError */
@@ -48,8 +48,13 @@ export class ExponentialPhi extends PhiAccrual {
 
   /** @internal */
   protected override longest(): number {
+    return Math.max(super.longest(), this.maxInterval);
+  }
+
+  /** @internal */
+  protected override record(interval: number): void {
     const hasRelearned = !this.isLimited && this.mean() > this.maxInterval;
-    return hasRelearned ? super.longest() : this.maxInterval;
+    if (hasRelearned || interval <= this.maxInterval) this.add(interval);
   }
 
   /** @internal */

@@ -42,9 +42,13 @@ export abstract class PhiAccrual extends WindowedDetector {
 
   /** Fills the empty window with a guess of the interval. @internal */
   protected abstract assume(interval: number): void;
-  /** The longest interval that is recorded: by default, the silence that causes a suspicion. @internal */
+  /** The longest interval that is not an outlier: by default, the silence that causes a suspicion. @internal */
   protected longest(): number {
     return this.due() - this.at(Slot.From);
+  }
+  /** Records an interval that is not an outlier. @internal */
+  protected record(interval: number): void {
+    this.add(interval);
   }
   /** The phi after so much silence, in milliseconds. @internal */
   protected abstract phi(silence: number): number;
@@ -57,7 +61,7 @@ export abstract class PhiAccrual extends WindowedDetector {
       this.outliers = 0;
     } else if (interval <= longest) {
       this.outliers = 0;
-      this.add(interval);
+      this.record(interval);
     } else if (this.outliers < this.maxOutliers) {
       this.outliers++;
     } else {

@@ -8,7 +8,7 @@ const BAD_NEWS = /^(false|down|unhealthy|error|fail(ed)?)$/i;
 
 /**
  * The failure that a user's check reports by its result in place of throwing, or `null`. Checks may return whatever
- * their last call did, so a result that only looks bad gets a warning: a server that answers 404 is alive.
+ * their last call did, so a result that only looks bad gets a warning: a server that answers 404 or 501 is alive.
  *
  * @param name - the option that holds the check
  */
@@ -18,10 +18,28 @@ export function failureIn(name: string, answer: unknown): Error | null {
   const isResponse = isErrorStatus(status);
   const says = `${name} returned ${isResponse ? `status ${status}` : describeValue(answer)}`;
   const isNo = answer === false || healthy === false || (ok === false && typeof status !== 'number');
-  if (isNo || (isResponse && status >= 500)) return new QuorateError('health-check-failed', says);
+  if (isNo || (isResponse && status >= 500 && status !== 501)) return new QuorateError('health-check-failed', says);
   if (looksBad(status ?? answer))
     warnOnce(name, 'invalid-option', () => `${says}, which counts as healthy; return true or false`);
   return null;
+}
+
+/**
+ * Reads the results of one check, for all its servers. `false` fails only after the check has passed with another
+ * result, since `!response.ok && fail()` gives `false` for every healthy server.
+ */
+export function resultReader(): (answer: unknown) => Error | null {
+  let hasPassed = false;
+  return (answer) => {
+    if (answer === false && !hasPassed) {
+      const message = 'check returned false, which counts as healthy until it has returned true once; throw to fail';
+      warnOnce(message, 'invalid-option', () => message);
+      return null;
+    }
+    const failure = failureIn('check', answer);
+    hasPassed ||= failure === null;
+    return failure;
+  };
 }
 
 function isErrorStatus(value: unknown): value is number {

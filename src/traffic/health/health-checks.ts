@@ -6,7 +6,7 @@ import { isShortage } from '../../base/core/reason.js';
 import { reporter, type LogOptions, type Report } from '../../base/core/report.js';
 import { checkClock } from '../../base/core/system.js';
 import { forBackground } from '../../base/waiting/index.js';
-import { checkRandom, failureIn } from './answers.js';
+import { checkRandom, resultReader } from './answers.js';
 import { onFairTimeout } from './fair-timeout.js';
 import type { HealthSource } from './health-source.js';
 
@@ -45,8 +45,9 @@ export function countResult(state: ThresholdState, success: boolean, thresholds:
 }
 
 /**
- * Checks a server. It fails if it throws or rejects, or if its result is `false`, an error, `{ ok: false }`,
- * `{ healthy: false }` or a response with a status from 500. Any other result passes, also `undefined`.
+ * Checks a server. It fails if it throws or rejects, or if its result is an error, `{ ok: false }`,
+ * `{ healthy: false }` or a response with a 5xx status other than 501. `false` fails once the check has passed with
+ * another result for any server; until then it passes with a warning. Any other result passes, also `undefined`.
  *
  * The signal aborts after `timeoutMs`, or when the server is removed; a later result is ignored.
  */
@@ -186,6 +187,7 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
   readonly #recoveries = new Listeners<[node: string]>();
   /** Servers that wait for their check, oldest first. */
   readonly #due = new Set<Checked>();
+  readonly #failureIn = resultReader();
   #underWay = 0;
   #closed = false;
 
@@ -315,7 +317,7 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
       controller.abort(new ClosedError(what));
     };
     new Promise((resolve) => resolve(this.#check(checked.node, { signal: forBackground(controller.signal) }))).then(
-      (answer) => end({ error: failureIn('check', answer) }),
+      (answer) => end({ error: this.#failureIn(answer) }),
       (error: unknown) => end({ error: error ?? new Error('the check failed without a reason') }),
     );
   }

@@ -1,5 +1,6 @@
 import { allOf, HealthChecks, heartbeatHealth, OutlierDetector, rollingRestart } from 'quorate/health';
 import { dnsEndpoints, httpCheck } from 'quorate/health/node';
+import { resultReader } from '../../../src/traffic/health/answers.js';
 import { targetOf } from '../../../src/traffic/health/node/checks.js';
 import { untyped, type Mistake, type Mistakes } from '../mistake.js';
 
@@ -15,6 +16,12 @@ async function passes(answer: unknown, options: object = {}): Promise<boolean> {
   return checks.isHealthy('a');
 }
 
+function failsAfter(earlier: unknown): boolean {
+  const read = resultReader();
+  read(earlier);
+  return read(false) !== null;
+}
+
 function restart(actions: object, nodes = ['a', 'b', 'c']): Promise<void> {
   const usual = { drain() {}, stop() {}, start() {}, inFlight: () => 0, isHealthy: () => true };
   return rollingRestart(nodes, { ...usual, ...actions }, { noticeMs: 0 });
@@ -28,7 +35,6 @@ function failuresAfter(failed: unknown): number {
 }
 
 const failures = Object.entries({
-  false: false,
   'an error': new Error('down'),
   'status 500': new Response(null, { status: 500 }),
   'statusCode 503': { statusCode: 503 },
@@ -36,6 +42,8 @@ const failures = Object.entries({
   'healthy: false': { healthy: false },
 });
 const doubtful = Object.entries({
+  'only ever false': false,
+  'status 501': new Response(null, { status: 501 }),
   null: null,
   0: 0,
   503: 503,
@@ -54,6 +62,8 @@ export default {
       () => passes(answer),
       { warns: 'check returned' },
     ]),
+    ['false after true', () => failsAfter(true), { gives: true }],
+    ['false after undefined', () => failsAfter(undefined), { gives: true }],
     ['random without a result', () => passes(true, { random() {} }), { warns: 'random()' }],
     ['no server', () => new HealthChecks({ check() {} }).add(untyped(undefined)), { refused: 'node' }],
   ],
@@ -63,6 +73,7 @@ export default {
       () => restart({ isHealthy: () => answer }),
       { refused: 'b is not healthy' },
     ]),
+    ['isHealthy gives false', () => restart({ isHealthy: () => false }), { refused: 'b is not healthy' }],
     ['isHealthy gives nothing', () => restart({ isHealthy() {} }), { refused: 'b is not healthy' }],
     ['isHealthy gives a word', () => restart({ isHealthy: () => 'down' }), { warns: 'isHealthy returned' }],
     ['inFlight gives a text', () => restart({ inFlight: () => '0\n' }), { gives: undefined }],

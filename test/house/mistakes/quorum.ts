@@ -37,7 +37,8 @@ function requestMistakes(
       { gives: [0, 0, 3] },
     ],
     ['status 204', () => counts(ask(http(204), system)), { gives: [3, 0, 0] }],
-    ['status 400', () => counts(ask(http(400), system)), { gives: [0, 3, 0] }],
+    ['status 429', () => counts(ask(http(429), system)), { gives: [0, 3, 0] }],
+    ['status 403', () => ask(http(403), system), { warns: 'status 403' }],
     ['status 404', () => ask(http(404), system), { warns: 'status 404' }],
     ['status 500', () => counts(ask(http(500), system)), { gives: [0, 0, 3] }],
     [
@@ -114,6 +115,7 @@ export default {
   ],
   Hints: [
     ['a delivery with status 500', () => hintsLeft(http(500)), { gives: 3 }],
+    ['a delivery with status 401', () => hintsLeft(http(401)), { gives: 3 }],
     ['a delivery without return', () => hintsLeft(noReturn), { warns: 'deliver returned no promise' }],
     ['no home', () => new Hints().add(untyped(null), 1), { warns: 'no home' }],
   ],

@@ -19,11 +19,14 @@ function play(detector: FailureDetector, intervals: readonly number[]): { mistak
 
 describe.each(Object.entries({ LogisticPhi, NormalPhi, ExponentialPhi }))('%s', (_, Phi) => {
   describe.each([0, 1500])('after %d heartbeats a second apart', (before) => {
-    it.each([10, 10_000, 60_000, 3_600_000])('learns an interval of %d ms', (intervalMs) => {
-      const { mistakes, timeout } = play(new Phi(), [...times(before, 1000), ...times(2100, intervalMs)]);
-      expect(mistakes).toBeLessThanOrEqual(10);
-      expect(timeout).toBeCloseTo(play(new Phi({ intervalMs }), times(2100, intervalMs)).timeout, 1);
-    });
+    it.each([10, Phi === ExponentialPhi ? 40_000 : 10_000, 60_000, 3_600_000])(
+      'learns an interval of %d ms',
+      (intervalMs) => {
+        const { mistakes, timeout } = play(new Phi(), [...times(before, 1000), ...times(2100, intervalMs)]);
+        expect(mistakes).toBeLessThanOrEqual(10);
+        expect(timeout).toBeCloseTo(play(new Phi({ intervalMs }), times(2100, intervalMs)).timeout, 1);
+      },
+    );
   });
 
   it.each([1000, 60_000])('learns nothing from outages between heartbeats %d ms apart', (interval) => {
@@ -54,4 +57,8 @@ describe.each(Object.entries({ LogisticPhi, NormalPhi, ExponentialPhi }))('%s', 
 
 it('ExponentialPhi keeps a maxIntervalMs that was set', () => {
   expect(play(new ExponentialPhi({ maxIntervalMs: 2000 }), times(50, 60_000)).mistakes).toBe(50);
+});
+
+it.each([2500, 10_000, 30_000])('ExponentialPhi ignores intervals of %d ms, which cause no suspicion', (interval) => {
+  expect(play(new ExponentialPhi(), times(50, interval)).timeout).toBeCloseTo(36_841, 0);
 });

@@ -90,8 +90,8 @@ export const detectorMutants: readonly Mutant[] = [
     name: 'the exponential phi learns how long an absence was',
     suite: 'test/traffic/detector/phi.test.ts',
     file: 'traffic/detector/exponential-phi.ts',
-    find: 'super.longest() : this.maxInterval',
-    replace: 'super.longest() : Infinity',
+    find: 'hasRelearned || interval <= this.maxInterval',
+    replace: 'true',
   },
   {
     name: 'the exponential phi counts in natural logarithms',

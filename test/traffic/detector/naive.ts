@@ -92,7 +92,7 @@ export interface PhiTwin {
   limit(intervals: readonly number[]): number;
   /** The longest interval that is recorded. */
   longest(intervals: readonly number[], limit: number): number;
-  /** How many longer ones in a row start the estimate again. */
+  /** How many false suspicions in a row start the estimate again. */
   readonly relearnsAfter: number;
 }
 
@@ -103,10 +103,11 @@ export function phi(events: readonly Event[], twin: PhiTwin): number {
   let [from, highest, arrived] = [-Infinity, -1, false];
   for (const { type, at, sequence } of events) {
     if (type === 'heartbeat' && sequence <= highest) continue;
-    const longest = twin.longest(last(), twin.limit(last()));
+    const recorded = twin.longest(last(), twin.limit(last()));
+    const longest = Math.max(recorded, twin.limit(last()));
     const isInterval = type === 'heartbeat' && arrived;
     outliers = isInterval && at - from > longest ? outliers + 1 : 0;
-    if (isInterval && outliers === 0) intervals.push(at - from);
+    if (isInterval && at - from <= recorded) intervals.push(at - from);
     if (outliers >= twin.relearnsAfter)
       intervals = twin.assumed.map((ms) => (ms / mean(twin.assumed)) * Math.min(at - from, 2 * longest));
     if (outliers >= twin.relearnsAfter && at - from <= 2 * longest) outliers = 0;

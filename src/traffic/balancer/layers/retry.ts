@@ -54,7 +54,8 @@ const KEYS = 'idempotent wasNotDone budget maxAttempts isRetryable backoffMs max
  * it. The balancer learns how each attempt ended.
  *
  * A request that is not idempotent is also retried if the error shows that the picked server took no connection. If
- * `send` makes several requests to that server, pass `wasNotDone`, which replaces this rule.
+ * `send` makes several requests to that server, pass `wasNotDone`, which replaces this rule. With an explicit
+ * `idempotent: false`, the rule covers only errors of `fetch`: set that if you pipe a body into the request.
  *
  * Call `retrying(balancer, send)`, or `retrying(balancer, key, send)` if the strategy needs a key. With
  * `CookieSessions`, pass the request: `retrying(sessions, request, (node, { forward, respond }) => ...)`. If servers
@@ -101,7 +102,9 @@ export async function retrying<Context, T>(
 }
 
 function mayRepeat(error: unknown, node: string, options: RetryOptions): boolean {
-  const { idempotent = false, isRetryable, wasNotDone = () => wasNotSentTo(error, node) } = options;
+  // `fetch` fails with a TypeError. Other clients may have used up a piped body, and would send an empty one.
+  const mayResend = options.idempotent === undefined || error instanceof TypeError;
+  const { idempotent = false, isRetryable, wasNotDone = () => mayResend && wasNotSentTo(error, node) } = options;
   const rules = { idempotent, wasNotDone };
   if (isRetryable === undefined) return isSafeToRepeat(error, rules);
   return canRepeat(error, rules) && warnIfAsync('isRetryable', isRetryable(error));
