@@ -36,7 +36,7 @@ describe('a request that may have arrived', () => {
   function afterReset() {
     const { pool, turn } = setUp();
     const attempts = new Attempts(pool, GET, 900, turn);
-    return { attempts, second: attempts.afterError(turn, new Error('reset'), false)! };
+    return { attempts, second: attempts.afterError(turn, new Error('reset'), false) as typeof turn };
   }
 
   it('stays in doubt after an attempt that was not sent', () => {
