@@ -5,6 +5,11 @@ export function isPromise(value: unknown): value is PromiseLike<unknown> {
   return typeof value === 'object' && value !== null && 'then' in value && typeof value.then === 'function';
 }
 
+/** Whether a value is the result of a generator function, async or not. Its body runs only when it is read. */
+export function isGenerator(value: unknown): boolean {
+  return Object.prototype.toString.call(value).endsWith('Generator]');
+}
+
 /**
  * Checks the result of a user's function that cannot be awaited, and returns it. Unchecked, a promise would count as a
  * yes or as a key, whatever it resolves with.

@@ -1,5 +1,6 @@
 import { MalformedError, QuorateError } from '../core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../core/options.js';
+import { warnOnce } from '../core/report.js';
 import { compareGpids, formatGpid, parseGpid, type Gpid } from './gpid.js';
 
 /** The parts of a message id. */
@@ -40,6 +41,11 @@ export interface MessageIdsOptions {
   readonly first?: number;
 }
 
+const SAME_IDS = 'messageIds was called twice for one gpid, and both generators make the same ids; share one generator';
+
+/** The first id of the latest generator. One is enough to remember, since a process has one gpid. */
+let latestFirstId = '';
+
 /**
  * Creates a generator of globally unique ids. Each id is the gpid plus a counter:
  * `10.0.0.7:4100:1700000000000000:4242/1`. Create only one generator per gpid, or give each its own `nonce`: two
@@ -52,6 +58,8 @@ export function messageIds(gpid: Gpid | string, options: MessageIdsOptions = {})
   checkOptionKeys('messageIds', options, 'first');
   const prefix = `${formatGpid(gpid)}/`;
   let next = checkNumber('first', checkOptions('options', options).first ?? 1, { min: 1 });
+  if (prefix + next === latestFirstId) warnOnce(SAME_IDS, 'invalid-option', () => SAME_IDS);
+  latestFirstId = prefix + next;
   return {
     next() {
       if (next > Number.MAX_SAFE_INTEGER)

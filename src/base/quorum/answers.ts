@@ -1,5 +1,6 @@
 import { QuorateError } from '../core/errors.js';
 import { warnOnce } from '../core/report.js';
+import { isGenerator } from '../core/returned.js';
 
 /** The member could not handle the request now, so this status is no answer to it. */
 export function isUnavailable(status: number): boolean {
@@ -20,6 +21,9 @@ function isFailedWrite(status: number): boolean {
  * @throws QuorateError with code `not-received`, whose `cause` is the response
  */
 export function checkResponse<Answer>(name: string, answer: Answer, isFailure = isFailedWrite): Answer {
+  if (answer instanceof Error) warnOfSuccess(name, 'an error', 'throw it');
+  if (typeof answer === 'function' || isGenerator(answer))
+    warnOfSuccess(name, 'a function or generator', 'its body never runs here, so return the promise of the work');
   if (!isResponse(answer) || answer.ok) return answer;
   const { status } = answer;
   const message = `${name} was answered with HTTP status ${status}`;
@@ -37,8 +41,11 @@ function isResponse(value: unknown): value is Response {
 
 /** Warns of a function that seems to lack its `return`. It is not refused, since it may have done its work at once. */
 export function expectPromise<Value>(name: string, returned: Value): Value {
-  if (returned !== undefined) return returned;
-  const message = `${name} returned no promise, which counts as an immediate success; return the promise of its work`;
-  warnOnce(message, 'invalid-option', () => message);
+  if (returned === undefined) warnOfSuccess(name, 'no promise', 'return the promise of its work');
   return returned;
+}
+
+function warnOfSuccess(name: string, returned: string, remedy: string): void {
+  const message = `${name} returned ${returned}, which counts as a success; ${remedy}`;
+  warnOnce(message, 'invalid-option', () => message);
 }

@@ -1,4 +1,5 @@
 import type { Journal, JournalRecord } from '../../base/core/journal.js';
+import { checkWrite } from './check-methods.js';
 
 /** The size limit of one append, unless a single record is larger. A slow disk writes this in under a second. */
 const MAX_CALL_BYTES = 1024 * 1024;
@@ -20,13 +21,13 @@ export function appendRecords(
   for (let i = 0; i < records.length; i++) {
     const { data } = records[i]!;
     if (i > first && bytes + data.length > MAX_CALL_BYTES) {
-      appends.push(journal.append(records.slice(first, i)).then(() => stored(i)));
+      appends.push(checkWrite('append', journal.append(records.slice(first, i))).then(() => stored(i)));
       first = i;
       bytes = 0;
     }
     bytes += data.length;
   }
-  if (first === 0) return journal.append(records);
-  appends.push(journal.append(records.slice(first)));
+  if (first === 0) return checkWrite('append', journal.append(records));
+  appends.push(checkWrite('append', journal.append(records.slice(first))));
   return Promise.all(appends).then(() => undefined);
 }

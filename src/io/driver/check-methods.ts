@@ -4,7 +4,13 @@ import { isPromise } from '../../base/core/returned.js';
 /** @throws InvalidOptionError */
 export function checkStateMachine(stateMachine: unknown): void {
   checkMethods('stateMachine', stateMachine, ['apply'], 'an object with the method apply');
-  const { snapshot, restore, restoredFromBackup } = stateMachine as Readonly<Record<string, unknown>>;
+  const { apply, snapshot, restore, restoredFromBackup } = stateMachine as Readonly<Record<string, unknown>>;
+  if (apply === Reflect.get(Function.prototype, 'apply'))
+    throw new InvalidOptionError(
+      'stateMachine',
+      stateMachine,
+      'an object, such as { apply } or an instance of your class',
+    );
   if (snapshot === undefined && restore === undefined && restoredFromBackup === undefined) return;
   const rest = restoredFromBackup === undefined ? 'or with apply alone' : 'since it has restoredFromBackup';
   checkMethods(
@@ -12,6 +18,16 @@ export function checkStateMachine(stateMachine: unknown): void {
     stateMachine,
     ['snapshot', 'restore'],
     `an object with the methods apply, snapshot, restore, ${rest}`,
+  );
+}
+
+/** Checks the result of a journal's write. Without a promise, the node cannot know when the data is durable. */
+export function checkWrite(method: string, returned: Promise<void>): Promise<void> {
+  if (isPromise(returned)) return returned;
+  throw new InvalidOptionError(
+    `the result of journal.${method}`,
+    returned,
+    'a promise that resolves when the data is on disk',
   );
 }
 

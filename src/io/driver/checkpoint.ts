@@ -1,5 +1,6 @@
 import { QuorateError } from '../../base/core/errors.js';
 import type { CheckpointOptions, CheckpointPiece, Journal } from '../../base/core/journal.js';
+import { checkWrite } from './check-methods.js';
 
 /** For each journal and group, a promise that resolves when all checkpoints started so far have ended. */
 const underWay = new WeakMap<Journal, Map<string, Promise<void>>>();
@@ -13,7 +14,7 @@ export function checkpoint(
 ): Promise<void> {
   const groups = underWay.get(journal) ?? new Map<string, Promise<void>>();
   underWay.set(journal, groups);
-  const stored = journal.checkpoint(group, chunks, options);
+  const stored = checkWrite('checkpoint', journal.checkpoint(group, chunks, options));
   const ended = Promise.allSettled([groups.get(group), stored]).then(() => {
     if (groups.get(group) === ended) groups.delete(group);
   });

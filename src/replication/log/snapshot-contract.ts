@@ -1,7 +1,7 @@
 import { copyBytes, isBytes } from '../../base/core/bytes.js';
 import { describeValue, QuorateError } from '../../base/core/errors.js';
-import { warn, type LogOptions } from '../../base/core/report.js';
-import { isPromise } from '../../base/core/returned.js';
+import { warn, warnOnce, type LogOptions } from '../../base/core/report.js';
+import { isGenerator, isPromise } from '../../base/core/returned.js';
 import { wrongReturn, type AnyStateMachine } from './state-machine.js';
 import { givesNoBytes, ignoresArgument } from './stubs.js';
 
@@ -75,10 +75,41 @@ async function* requireEmpty(chunks: Chunks): AsyncGenerator<Uint8Array> {
 
 function toChunks(returned: unknown): Chunks {
   if (isBytes(returned)) return [returned];
+  if (isGenerator(returned)) return yieldedChunks(returned as Chunks);
   const isObject = typeof returned === 'object' && returned !== null;
   if (isObject && (Symbol.asyncIterator in returned || Symbol.iterator in returned)) return returned as Chunks;
   if (isPromise(returned)) return promisedChunks(awaitedLater(returned));
   throw wrongReturn('snapshot must return a Uint8Array, or a list or generator of them', describeValue(returned));
+}
+
+const MUST_YIELD = 'snapshot is a generator, so it must yield all its data: what it returns is not stored';
+
+/** Fails if a generator returns its data and yields none. An empty snapshot would replace the log. */
+function yieldedChunks(generator: Chunks): Chunks {
+  const source = iteratorOf(generator);
+  let hasYielded = false;
+  function check(step: IteratorResult<Uint8Array, unknown>): IteratorResult<Uint8Array> {
+    hasYielded ||= step.done !== true;
+    if (step.done !== true || !holdsData(step.value)) return step;
+    if (!hasYielded) throw new QuorateError('state-machine', MUST_YIELD);
+    warnOnce(MUST_YIELD, 'state-machine', () => MUST_YIELD);
+    return step;
+  }
+  const iterator = {
+    next() {
+      const step = source.next();
+      return isPromise(step) ? step.then(check) : check(step);
+    },
+    return: () => source.return?.(),
+  };
+  return {
+    [Symbol.asyncIterator in generator ? Symbol.asyncIterator : Symbol.iterator]: () => iterator,
+  } as unknown as Chunks;
+}
+
+function holdsData(value: unknown): boolean {
+  if (Array.isArray(value)) return value.some(holdsData);
+  return isBytes(value) || typeof value === 'string' ? value.length > 0 : isGenerator(value);
 }
 
 async function* promisedChunks(promise: Promise<unknown>): AsyncGenerator<Uint8Array> {

@@ -48,7 +48,7 @@ const reasons: Readonly<Record<SessionRefusal, string>> = {
   'already-answered': 'the command was answered before: another client uses the same session',
   overloaded: 'too many commands of the session are waiting for an answer; try again later',
   'result-not-kept':
-    'the command was applied once, but its result is too large or cannot be encoded; read the state instead',
+    'the command was applied once, but its result is too large or cannot be encoded; read the state instead, and return small, plain data (no Error, Map, Date or class)',
   malformed:
     'the state machine could not read the command: propose it through a session or plainCommand, with the same version of quorate',
   'too-many-sessions':

@@ -2,10 +2,12 @@ import type { Cancel, Clock } from '../../base/core/clock.js';
 import { isTemporary } from '../../base/core/error-meaning.js';
 import { isQuorateError, QuorateError, TimeoutError, type Outcome } from '../../base/core/errors.js';
 import { causesOf } from '../../base/core/reason.js';
+import { warnOnce } from '../../base/core/report.js';
 import { backOffMs, Deadlines, holdProcess, onAbort } from '../../base/waiting/index.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
 import { RequestError } from '../../io/requests/request.js';
 import { currentTrace } from '../../io/requests/traced.js';
+import { NotLeaderError } from '../log/log-errors.js';
 import { parseAnswer, refusalError, type SessionAnswer } from './answer.js';
 
 /**
@@ -66,6 +68,11 @@ export type RepeatRules = Required<RepeatOptions>;
 /** How much earlier than asked for the timers of platforms may fire. */
 const EARLY_MS = 1;
 
+/** After this many refusals that name another leader, the proposer seems not to follow the leader. */
+const MOST_REDIRECTS = 10;
+const ON_FOLLOWER =
+  'a session keeps proposing on a follower, and waits until that node leads; open it on a LeaderRoute, or set forwardProposals: true on all members (Raft and Zab)';
+
 /**
  * Whether a session should retry a command after this error. True if the outcome is unknown, if the cause is temporary
  * (such as `not-leader` or `overloaded`), or if the peer has closed, since another member may lead by then. False for
@@ -110,6 +117,7 @@ export class Attempts<Call, Result> {
   isEnded = false;
   /** Since the last news of the proposer. */
   #attempts = 0;
+  #redirects = 0;
   #news: AbortSignal | undefined;
   /** An attempt had an unknown outcome: from then on the command may have been applied. */
   #unknown = false;
@@ -190,6 +198,8 @@ export class Attempts<Call, Result> {
   #failed(error: unknown): void {
     const { repeat } = this.#owner.rules;
     if (!repeat(error)) return this.#fail(this.#unknown ? asUnknown(error) : error);
+    const isRedirect = this.#news === undefined && error instanceof NotLeaderError && error.leader !== null;
+    if (isRedirect && ++this.#redirects === MOST_REDIRECTS) warnOnce(ON_FOLLOWER, 'not-leader', () => ON_FOLLOWER);
     this.#lastFailure = error;
     this.#unknown ||= !isQuorateError(error) || error.outcome === 'unknown';
     this.#pause();

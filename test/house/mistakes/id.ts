@@ -49,7 +49,11 @@ export default {
     ['texts', () => [last, early, later].sort(id.compareGpids), { gives: [early, later, last] }],
   ],
   formatGpid: [...notIds(id.formatGpid), ['a text', () => id.formatGpid(last), { gives: last }]],
-  messageIds: [...notIds(id.messageIds), ['a text', () => id.messageIds(early).next(), { gives: `${early}/1` }]],
+  messageIds: [
+    ...notIds(id.messageIds),
+    ['a text', () => id.messageIds(early).next(), { gives: `${early}/1` }],
+    ['a generator for each id', () => [1, 2, 3].map(() => id.messageIds(later).next()), { warns: 'same ids' }],
+  ],
   formatMessageId: [
     ...notIds(id.formatMessageId),
     ['a text for the gpid', () => id.formatMessageId({ gpid: early, counter: 3 }), { gives: `${early}/3` }],

@@ -47,6 +47,33 @@ function requestMistakes(
       { gives: [3, 0, 0] },
     ],
     ['a request without return', () => ask(noReturn, system), { warns: 'request returned no promise' }],
+    [
+      'a generator for the request',
+      () =>
+        ask(
+          untyped(async function* () {}),
+          system,
+        ),
+      { warns: 'never runs' },
+    ],
+    [
+      'a request that returns a function',
+      () =>
+        ask(
+          untyped(() => stored),
+          system,
+        ),
+      { warns: 'never runs' },
+    ],
+    [
+      'a request that returns its error',
+      () =>
+        ask(
+          untyped(() => Promise.resolve(new Error('down'))),
+          system,
+        ),
+      { warns: 'throw it' },
+    ],
     ['a promise for the request', () => ask(promise, system), { refused: 'request is' }],
     ['no members', () => ask(stored, majority([])), { refused: 'without members' }],
     ['an empty group as one choice', () => counts(ask(stored, quorum.or(system, majority([])))), { gives: [0, 0, 0] }],

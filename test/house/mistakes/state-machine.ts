@@ -1,7 +1,9 @@
 import { buffer } from 'node:stream/consumers';
-import { plainCommand, withSessions } from 'quorate/host/sessions';
+import { NotLeaderError } from 'quorate/host';
+import { openSession, plainCommand, withSessions } from 'quorate/host/sessions';
 import { PaxosNode, RegisterNode } from 'quorate/paxos';
 import { AsyncPrimaryBackupNode } from 'quorate/primary-backup';
+import { majority } from 'quorate/quorum';
 import { RaftNode } from 'quorate/raft';
 import { MemoryJournal } from 'quorate/storage/memory';
 import { MemoryNetwork } from 'quorate/transport/memory';
@@ -49,6 +51,34 @@ const encodingResults = (encode: unknown) => () => {
   return machine.apply(commands.map((data, at) => ({ index: at + 1, data })));
 };
 
+function* returning(returned: unknown, chunks: Uint8Array[] = []) {
+  yield* chunks;
+  return returned;
+}
+
+async function* returningLater(returned: unknown) {
+  return yield* returning(await Promise.resolve(returned));
+}
+
+const withJournal = (methods: object) => async () => {
+  const journal = new MemoryJournal();
+  await using node = await RaftNode.open({ ...parts(), journal, stateMachine: untyped(whole) });
+  await node.propose(bytes);
+  Object.assign(journal, methods);
+  await node.propose(bytes);
+  await node.snapshot();
+};
+
+/** Opens a session on a node that leads only after it has refused 12 attempts. */
+const openingOnFollower = (repeat?: unknown) => () =>
+  onLog(withSessions({ apply }), (node) => {
+    let attempts = 0;
+    const propose = (command: Uint8Array) =>
+      attempts++ < 12 ? Promise.reject(new NotLeaderError('b')) : node.propose(command);
+    const options = { minPauseMs: 1, maxPauseMs: 1, repeat: untyped(repeat) };
+    return openSession(untyped({ propose }), options).catch(() => {});
+  });
+
 async function decide(value: unknown) {
   await using node = await PaxosNode.open(parts());
   return await node.propose(untyped(value));
@@ -82,6 +112,7 @@ export default {
   'the option stateMachine': [
     ['undefined', () => onLog(undefined), { refused: 'stateMachine' }],
     ['a promise', () => onLog(Promise.resolve(whole)), { refused: 'await it' }],
+    ['a bare function', () => onLog(apply), { refused: 'stateMachine is a function' }],
     ['apply alone', () => onLog({ apply }), { gives: 'done' }],
     ['no restore', proposing({ restore: undefined }), { refused: 'snapshot, restore' }],
     ['no snapshot', proposing({ snapshot: undefined }), { refused: 'snapshot, restore' }],
@@ -107,6 +138,18 @@ export default {
     ['is async', storedBytes(() => Promise.resolve([bytes, bytes])), { gives: 6 }],
     ['returns undefined', storedBytes(() => undefined), { refused: 'snapshot must return' }],
     ['promises a text', storedBytes(() => Promise.resolve('{}')), { refused: 'snapshot must return' }],
+    ['is a generator that returns its bytes', storedBytes(() => returning(bytes)), { refused: 'must yield' }],
+    [
+      'is an async generator that returns a list',
+      storedBytes(() => returningLater([bytes])),
+      { refused: 'must yield' },
+    ],
+    [
+      'is a generator that returns its last chunk',
+      storedBytes(() => returning(bytes, [bytes])),
+      { warns: 'must yield' },
+    ],
+    ['is a generator that returns an empty list', storedBytes(() => returning([])), { gives: 0 }],
     ['returns a list of numbers', storedBytes(() => [1, 2]), { refused: 'each chunk of snapshot' }],
     ['is a stub', proposing({ snapshot: () => [] }), { warns: 'snapshot returns no data' }],
   ],
@@ -131,6 +174,23 @@ export default {
   'the resultCodec of withSessions': [
     ['encodes to a text', encodingResults(JSON.stringify), { warns: 'resultCodec' }],
     ['is async', encodingResults(() => Promise.resolve(bytes)), { warns: 'resultCodec' }],
+  ],
+  'a journal': [
+    ['append without a promise', withJournal({ append() {} }), { refused: 'journal.append' }],
+    ['checkpoint without a promise', withJournal({ checkpoint() {} }), { refused: 'journal.checkpoint' }],
+  ],
+  openSession: [
+    ['on a follower', openingOnFollower(), { warns: 'forwardProposals' }],
+    ['a repeat that only logs', openingOnFollower(() => {}), { warns: 'repeat returned undefined' }],
+    ['an async repeat', openingOnFollower(() => Promise.resolve(false)), { warns: 'without async' }],
+  ],
+  'one system for both phases': [
+    ['PaxosNode', () => PaxosNode.open({ ...parts(), quorums: untyped(majority(['a'])) }), { refused: 'phase' }],
+    [
+      'RegisterNode',
+      () => RegisterNode.open({ ...parts(), changes: {}, quorums: untyped(majority(['a'])) }),
+      { refused: 'phase' },
+    ],
   ],
   'the value of PaxosNode.propose': notBytes(decide, 'value'),
   'a change function of a register': [

@@ -21,6 +21,13 @@ const carried = (change: (packet: Uint8Array) => unknown) => async (): Promise<u
 };
 
 export default {
+  'receive as a listener': [
+    [
+      'without its transport',
+      () => createTransport({ id: 'a', send() {} }).receive.call(undefined, untyped('x')),
+      { warns: 'receive got text' },
+    ],
+  ],
   'the options of createTransport': [
     ['no id', () => open({ id: undefined }), { refused: 'id' }],
     ['no send', () => open({ send: undefined }), { refused: 'send' }],

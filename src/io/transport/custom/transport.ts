@@ -53,6 +53,7 @@ export class CustomNode implements CustomTransport, PortHost {
 
   constructor(options: CheckedOptions) {
     this.id = options.id;
+    this.receive = this.receive.bind(this); // it is often passed as a listener
     this.#options = options;
     this.#dropped = new DroppedPackets(options.report);
     this.#addresses = new Map(options.addresses);

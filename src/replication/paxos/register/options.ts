@@ -100,7 +100,7 @@ export function resolveRegisterOptions(options: RegisterOptions): ResolvedRegist
   if (!members.includes(id) || members.length > MAX_MEMBERS) {
     throw new InvalidOptionError('members', members.join(), `a list of at most ${MAX_MEMBERS} ids that includes ${id}`);
   }
-  const { phase1, phase2 } = options.quorums ?? { phase1: all, phase2: all };
+  const { phase1, phase2 } = flexible(options.quorums ?? { phase1: all, phase2: all });
   const stranger = [...phase1.members, ...phase2.members].find((one) => !members.includes(one));
   if (stranger !== undefined) throw new InvalidOptionError('a member in quorums', stranger, 'one of the members');
   for (const [name, change] of checkRecord('changes', changes, 'an object of functions')) {
@@ -114,7 +114,7 @@ export function resolveRegisterOptions(options: RegisterOptions): ResolvedRegist
     id,
     members,
     changes,
-    quorums: flexible({ phase1, phase2 }),
+    quorums: { phase1, phase2 },
     repeatMs: time('repeatMs', 100),
     backoffMs: time('backoffMs', time('backOffMs', 10)),
     changeTimeoutMs: time('changeTimeoutMs', 10_000),

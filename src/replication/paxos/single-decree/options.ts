@@ -58,8 +58,9 @@ export function resolveOptions(options: PaxosOptions): ResolvedPaxosOptions {
   };
 }
 
-function checkQuorums(quorums: FlexibleSystem, members: readonly NodeId[]): FlexibleSystem {
+function checkQuorums(given: FlexibleSystem, members: readonly NodeId[]): FlexibleSystem {
+  const quorums = flexible(given);
   const strangers = [...quorums.phase1.members, ...quorums.phase2.members].filter((id) => !members.includes(id));
   if (strangers.length > 0) throw new InvalidOptionError('quorums', strangers.join(), 'built only from ids in members');
-  return flexible(quorums);
+  return quorums;
 }
