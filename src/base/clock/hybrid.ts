@@ -1,7 +1,7 @@
 import { checkBytes } from '../core/bytes.js';
 import type { Clock } from '../core/clock.js';
 import { InvalidOptionError, MalformedError, QuorateError } from '../core/errors.js';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../core/options.js';
+import { checkFunction, checkNumber, checkFewKeys, checkOptions } from '../core/options.js';
 import { checkClock, systemClock } from '../core/system.js';
 
 /** The largest count within a millisecond: 16 bits. */
@@ -74,7 +74,7 @@ export class HybridClock {
   /** @throws InvalidOptionError */
   constructor(options: HybridClockOptions = {}) {
     const { clock = systemClock, maxOffsetMs = 500, after = LOWEST, storeBound } = checkOptions('options', options);
-    checkOptionKeys('HybridClock', options, 'clock maxOffsetMs after storeBound');
+    checkFewKeys('HybridClock', options, 'clock maxOffsetMs after storeBound');
     this.#clock = checkClock(clock);
     this.#maxOffsetMs = checkNumber('maxOffsetMs', maxOffsetMs, { min: 1 });
     ({ ms: this.#ms, counter: this.#counter } = checkTimestamp('after', after));

@@ -1,5 +1,5 @@
 import { InvalidOptionError, QuorateError } from './errors.js';
-import { warn, type LogOptions } from './report.js';
+import { warn, warnOnce, type LogOptions } from './report.js';
 
 /** The range that {@link checkNumber} accepts. @group Inner */
 export interface NumberRange {
@@ -131,7 +131,7 @@ const SYNONYMS: Readonly<Record<string, string>> = {
   encrypted: 'encryption',
 };
 
-/** By their text: as many as there are lists in the sources. */
+/** The parsed lists of keys. They are literals in the sources, so their number is limited. */
 const lists = /* @__PURE__ */ new Map<string, ReadonlySet<string>>();
 
 function listOf(keys: string): ReadonlySet<string> {
@@ -139,7 +139,7 @@ function listOf(keys: string): ReadonlySet<string> {
 }
 
 /**
- * The one answer to an unknown option: a warning with the nearest name. It never throws, since programs pass whole sections of their
+ * Warns of each unknown option, with the nearest name. It never throws, since programs pass whole sections of their
  * settings. Values are never shown. About 20 ns for each key.
  *
  * @param call - the public function or class that takes them
@@ -160,6 +160,25 @@ export function checkOptionKeys<Options extends object | undefined, const Keys e
     const message = describeUnknown(call, key, missed ?? nearest(key, [...known]));
     const danger = missed === undefined ? '' : ` It runs WITHOUT ${missed}.`;
     warn(known.has('log') ? options : {}, 'unknown-option', message + danger);
+  }
+  return options;
+}
+
+/**
+ * As {@link checkOptionKeys}, for small primitives: the warning lists the options, which saves a bundle the spelling
+ * suggestions and the adapters for loggers. Not for a call that takes `log` or an option that protects.
+ */
+export function checkFewKeys<Options extends object | undefined, const Keys extends string>(
+  call: string,
+  options: Options,
+  keys: Keys & NoInfer<AllKeys<NonNullable<Options>, Keys>>,
+): Options {
+  if (typeof options !== 'object' || options === null) return options; // `checkOptions` refuses these
+  const known = listOf(keys);
+  for (const key of Object.keys(options)) {
+    if (known.has(key) || options[key as keyof Options] === undefined) continue;
+    const problem = `${key} is not an option of ${call}`;
+    warnOnce(problem, 'unknown-option', () => `${problem}; it takes ${[...known].join(', ')}`);
   }
   return options;
 }

@@ -23,8 +23,10 @@ export interface ReportOptions extends LogOptions {
 /** Reports a failure. Never throws. */
 export type Report<Details extends readonly unknown[] = []> = (error: unknown, ...details: Details) => void;
 
-/** After how many milliseconds a warning of the same kind is printed again, and how many kinds are remembered. */
-const [AGAIN_MS, MAX_KINDS] = [60_000, 100];
+/** After how many milliseconds a warning of the same kind is printed again. */
+const AGAIN_MS = 60_000;
+/** How many kinds of warnings are remembered. */
+const MAX_KINDS = 100;
 
 /**
  * Makes the function by which an object reports failures that no caller awaits.

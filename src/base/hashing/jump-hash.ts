@@ -1,4 +1,4 @@
-import { checkOptionKeys, checkOptions } from '../core/options.js';
+import { checkFewKeys, checkOptions } from '../core/options.js';
 import { checkEqualWeight, type NodesLike } from './consistent-hash.js';
 import { jumpOfHash } from './jump.js';
 import { hashKey32, type KeyHash } from './key.js';
@@ -26,7 +26,7 @@ export interface JumpHashOptions {
 export class JumpHash extends LaidOut {
   constructor(nodes: NodesLike = [], options: JumpHashOptions = {}) {
     super(checkOptions('options', options).hash ?? hashKey32);
-    checkOptionKeys('JumpHash', options, 'hash');
+    checkFewKeys('JumpHash', options, 'hash');
     this.addAll(nodes);
   }
 

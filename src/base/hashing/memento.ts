@@ -1,4 +1,4 @@
-import { checkOptionKeys, checkOptions } from '../core/options.js';
+import { checkFewKeys, checkOptions } from '../core/options.js';
 import { BucketHash, checkBucketState, type BucketState } from './bucket-hash.js';
 import type { NodesLike } from './consistent-hash.js';
 import { jumpOfHash } from './jump.js';
@@ -35,7 +35,7 @@ export class MementoHash extends BucketHash {
   /** @throws InvalidOptionError */
   constructor(nodes: NodesLike = [], options: MementoHashOptions = {}) {
     super('MementoHash', checkOptions('options', options).hash ?? hashKey32);
-    checkOptionKeys('MementoHash', options, 'hash');
+    checkFewKeys('MementoHash', options, 'hash');
     for (const node of this.checked(nodes)) this.name(this.addBucket(), node);
   }
 

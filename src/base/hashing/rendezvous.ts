@@ -1,4 +1,4 @@
-import { checkOptionKeys, checkOptions } from '../core/options.js';
+import { checkFewKeys, checkOptions } from '../core/options.js';
 import type { NodesLike } from './consistent-hash.js';
 import { hashKey32, type KeyHash } from './key.js';
 import { LaidOut, type Layout } from './laid-out.js';
@@ -27,7 +27,7 @@ export class RendezvousHash extends LaidOut {
 
   constructor(nodes: NodesLike = [], options: RendezvousHashOptions = {}) {
     const { hash = hashKey32 } = checkOptions('options', options);
-    checkOptionKeys('RendezvousHash', options, 'hash');
+    checkFewKeys('RendezvousHash', options, 'hash');
     super(hash);
     this.#nodeHash = hash;
     this.addAll(nodes);

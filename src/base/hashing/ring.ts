@@ -1,5 +1,5 @@
 import { InvalidOptionError } from '../core/errors.js';
-import { checkNumber, checkOptionKeys, checkOptions } from '../core/options.js';
+import { checkNumber, checkFewKeys, checkOptions } from '../core/options.js';
 import type { NodesLike } from './consistent-hash.js';
 import { hashKey32, type KeyHash } from './key.js';
 import { LaidOut, type Layout } from './laid-out.js';
@@ -130,7 +130,7 @@ export class HashRing extends Ring {
 
   constructor(nodes: NodesLike = [], options: HashRingOptions = {}) {
     const { pointsPerNode = 160, hash = hashKey32 } = checkOptions('options', options);
-    checkOptionKeys('HashRing', options, 'pointsPerNode hash');
+    checkFewKeys('HashRing', options, 'pointsPerNode hash');
     super([], hash);
     this.#pointHash = hash;
     this.#pointsPerNode = checkNumber('pointsPerNode', pointsPerNode, { min: 1, max: 65_536 });

@@ -1,5 +1,5 @@
 import { MalformedError, QuorateError } from '../core/errors.js';
-import { checkNumber, checkOptionKeys, checkOptions } from '../core/options.js';
+import { checkNumber, checkFewKeys, checkOptions } from '../core/options.js';
 import { warnOnce } from '../core/report.js';
 import { compareGpids, formatGpid, parseGpid, type Gpid } from './gpid.js';
 
@@ -55,7 +55,7 @@ let latestFirstId = '';
  * @throws InvalidOptionError when a field of the gpid or an option is wrong
  */
 export function messageIds(gpid: Gpid | string, options: MessageIdsOptions = {}): MessageIds {
-  checkOptionKeys('messageIds', options, 'first');
+  checkFewKeys('messageIds', options, 'first');
   const prefix = `${formatGpid(gpid)}/`;
   let next = checkNumber('first', checkOptions('options', options).first ?? 1, { min: 1 });
   if (prefix + next === latestFirstId) warnOnce(SAME_IDS, 'invalid-option', () => SAME_IDS);

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { networkInterfaces } from 'node:os';
 import { performance } from 'node:perf_hooks';
 import { InvalidOptionError } from '../core/errors.js';
-import { checkOptionKeys, checkOptions } from '../core/options.js';
+import { checkFewKeys, checkOptions } from '../core/options.js';
 import { isPromise } from '../core/returned.js';
 import { formatGpid, parseGpid, type Gpid } from './gpid.js';
 
@@ -42,7 +42,7 @@ let foundIp: string | undefined;
  * @throws InvalidOptionError naming the option, its value and what is allowed
  */
 export function localGpid(options: Partial<LocalGpidOptions> = {}): Gpid {
-  checkOptionKeys('localGpid', options, 'ip port nonce');
+  checkFewKeys('localGpid', options, 'ip port nonce');
   if (isPromise(options)) throw new InvalidOptionError('options', options, 'awaited first');
   checkOptions('options', options, 'an object, such as { port: 4100 }');
   const { ip = (foundIp ??= findIp()), port = 0, nonce = process.pid < LEAST_USUAL_PID } = options;

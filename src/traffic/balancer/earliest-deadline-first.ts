@@ -1,4 +1,4 @@
-import { checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { checkFewKeys, checkOptions } from '../../base/core/options.js';
 import type { Lease, NodesLike } from './balancer.js';
 import { checkFunction, draw } from './checks.js';
 import { UncountedMembers, type UncountedMember } from './members.js';
@@ -46,7 +46,7 @@ export class EarliestDeadlineFirst extends UncountedMembers {
   /** @throws InvalidOptionError */
   constructor(nodes: NodesLike = [], options: EarliestDeadlineFirstOptions = {}) {
     super();
-    checkOptionKeys('EarliestDeadlineFirst', options, 'random');
+    checkFewKeys('EarliestDeadlineFirst', options, 'random');
     const { random = () => 0 } = checkOptions('options', options);
     this.#start = draw(checkFunction('random', random));
     this.addAll(nodes);

@@ -1,4 +1,4 @@
-import { checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { checkFewKeys, checkOptions } from '../../base/core/options.js';
 import { systemRandom } from '../../base/core/system.js';
 import type { Lease, NodesLike } from './balancer.js';
 import { checkFunction, draw } from './checks.js';
@@ -36,7 +36,7 @@ export class LeastOutstanding extends Members<PlacedMember> {
   /** @throws InvalidOptionError */
   constructor(nodes: NodesLike = [], options: LeastOutstandingOptions = {}) {
     super();
-    checkOptionKeys('LeastOutstanding', options, 'random');
+    checkFewKeys('LeastOutstanding', options, 'random');
     this.#random = checkFunction('random', checkOptions('options', options).random ?? systemRandom);
     this.addAll(nodes);
   }

@@ -1,5 +1,5 @@
 import { InvalidOptionError } from '../../base/core/errors.js';
-import { checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { checkFewKeys, checkOptions } from '../../base/core/options.js';
 import { warnOnce } from '../../base/core/report.js';
 import { checkSync } from '../../base/core/returned.js';
 import type { Lease, NodesLike } from './balancer.js';
@@ -55,7 +55,7 @@ export class NginxIpHash<Context> extends Members<Peer, Context> {
   /** @throws InvalidOptionError for an invalid option or server, including a weight that is not a whole number */
   constructor(nodes: NodesLike, options: NginxIpHashOptions<Context>) {
     super();
-    checkOptionKeys('NginxIpHash', options, 'address');
+    checkFewKeys('NginxIpHash', options, 'address');
     this.#address = checkFunction('address', checkOptions('options', options, 'an object with an address').address);
     this.addAll(nodes);
   }

@@ -1,4 +1,4 @@
-import { checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { checkFewKeys, checkOptions } from '../../base/core/options.js';
 import { systemRandom } from '../../base/core/system.js';
 import type { Lease, NodesLike } from './balancer.js';
 import { checkFunction, draw } from './checks.js';
@@ -68,7 +68,7 @@ export class PowerOfTwoChoices extends TwoChoices<CountedMember> {
 
   /** @throws InvalidOptionError */
   constructor(nodes: NodesLike = [], options: PowerOfTwoChoicesOptions = {}) {
-    checkOptionKeys('PowerOfTwoChoices', options, 'random drawByWeight');
+    checkFewKeys('PowerOfTwoChoices', options, 'random drawByWeight');
     const { random = systemRandom, drawByWeight = false } = checkOptions('options', options);
     super(random);
     this.#drawByWeight = drawByWeight;

@@ -1,4 +1,4 @@
-import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { checkNumber, checkFewKeys, checkOptions } from '../../base/core/options.js';
 import { checkSameClock, readTime } from '../detector/times.js';
 import type { Balancer, NodeState } from './balancer.js';
 import { checkBalancer, checkNode, MAX_WEIGHT } from './checks.js';
@@ -68,7 +68,7 @@ export class ReportedWeights {
     balancer: Pick<Balancer, 'nodes' | 'add' | 'stateOf'> & Partial<Pick<Balancer, 'remove'>>,
     options: ReportedWeightsOptions = {},
   ) {
-    checkOptionKeys('ReportedWeights', options, 'blackoutMs expirationMs errorPenalty');
+    checkFewKeys('ReportedWeights', options, 'blackoutMs expirationMs errorPenalty');
     checkOptions('options', options);
     const { blackoutMs = 10_000, expirationMs = 180_000, errorPenalty = 1 } = options;
     this.#balancer = checkBalancer('balancer', balancer);

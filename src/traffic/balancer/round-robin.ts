@@ -1,4 +1,4 @@
-import { checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { checkFewKeys, checkOptions } from '../../base/core/options.js';
 import type { Lease, NodesLike } from './balancer.js';
 import { checkFunction, draw } from './checks.js';
 import { placeBehind, UncountedMembers, type Member } from './members.js';
@@ -34,7 +34,7 @@ export class RoundRobin extends UncountedMembers {
   /** @throws InvalidOptionError */
   constructor(nodes: NodesLike = [], options: RoundRobinOptions = {}) {
     super();
-    checkOptionKeys('RoundRobin', options, 'random');
+    checkFewKeys('RoundRobin', options, 'random');
     const { random } = checkOptions('options', options);
     this.#random = random && checkFunction('random', random);
     this.addAll(nodes);

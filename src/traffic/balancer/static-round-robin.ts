@@ -1,5 +1,5 @@
 import { InvalidOptionError } from '../../base/core/errors.js';
-import { checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { checkFewKeys, checkOptions } from '../../base/core/options.js';
 import type { Lease, NodesLike } from './balancer.js';
 import { checkFunction, checkNode, draw } from './checks.js';
 import { Members, UncountedMember } from './members.js';
@@ -44,7 +44,7 @@ export class StaticRoundRobin extends Members<UncountedMember> {
   /** @throws InvalidOptionError */
   constructor(nodes: NodesLike = [], options: StaticRoundRobinOptions = {}) {
     super();
-    checkOptionKeys('StaticRoundRobin', options, 'random');
+    checkFewKeys('StaticRoundRobin', options, 'random');
     const { random = () => 0 } = checkOptions('options', options);
     this.#next = draw(checkFunction('random', random));
     this.addAll(nodes);

@@ -1,4 +1,4 @@
-import { checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { checkFewKeys, checkOptions } from '../../base/core/options.js';
 import { systemRandom } from '../../base/core/system.js';
 import type { Lease, NodesLike } from './balancer.js';
 import { checkFunction, draw } from './checks.js';
@@ -29,7 +29,7 @@ export class WeightedRandom extends UncountedMembers {
   /** @throws InvalidOptionError */
   constructor(nodes: NodesLike = [], options: WeightedRandomOptions = {}) {
     super();
-    checkOptionKeys('WeightedRandom', options, 'random');
+    checkFewKeys('WeightedRandom', options, 'random');
     this.#random = checkFunction('random', checkOptions('options', options).random ?? systemRandom);
     this.addAll(nodes);
   }

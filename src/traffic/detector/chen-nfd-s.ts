@@ -1,4 +1,4 @@
-import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { checkNumber, checkFewKeys, checkOptions } from '../../base/core/options.js';
 import { Detector, evenly, Slot } from './detector.js';
 import { checkDuration, type Configured } from './durations.js';
 import { checkSameClock } from './times.js';
@@ -39,7 +39,7 @@ export class ChenNfdS extends Detector {
 
   /** @throws InvalidOptionError */
   constructor(options: ChenNfdSOptions) {
-    checkOptionKeys('ChenNfdS', options as Configured<ChenNfdSOptions>, 'firstSentAt intervalMs shiftMs quality');
+    checkFewKeys('ChenNfdS', options as Configured<ChenNfdSOptions>, 'firstSentAt intervalMs shiftMs quality');
     super(0);
     checkOptions('options', options, 'an object with firstSentAt');
     const { firstSentAt, intervalMs = 1000, shiftMs = 1500 } = options;

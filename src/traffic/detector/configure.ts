@@ -1,6 +1,6 @@
 import { doubled } from '../../base/waiting/index.js';
 import { QuorateError } from '../../base/core/errors.js';
-import { checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { checkFewKeys, checkOptions } from '../../base/core/options.js';
 import { checkDuration } from './durations.js';
 import {
   allMissing,
@@ -89,7 +89,7 @@ export interface NfdEConfiguration {
  */
 export function configureNfdS(requirements: NfdSRequirements): NfdSConfiguration {
   const { detectionTimeMs, loss, delay } = checkOptions('requirements', requirements, 'an object of requirements');
-  checkOptionKeys('configureNfdS', requirements, `${KEYS} detectionTimeMs`);
+  checkFewKeys('configureNfdS', requirements, `${KEYS} detectionTimeMs`);
   const intervalMs = chooseInterval(requirements, {
     link: knownLink(requirements),
     requirement: 'detectionTimeMs',
@@ -110,7 +110,7 @@ export function configureNfdS(requirements: NfdSRequirements): NfdSConfiguration
 export function configureNfdE(requirements: NfdERequirements): NfdEConfiguration {
   checkOptions('requirements', requirements, 'an object of requirements');
   const { detectionBeyondDelayMs, loss, delay } = requirements;
-  checkOptionKeys('configureNfdE', requirements, `${KEYS} detectionBeyondDelayMs`);
+  checkFewKeys('configureNfdE', requirements, `${KEYS} detectionBeyondDelayMs`);
   const intervalMs = chooseInterval(requirements, {
     link: unsynchronisedLink(requirements),
     requirement: 'detectionBeyondDelayMs',

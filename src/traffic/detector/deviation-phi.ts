@@ -1,4 +1,4 @@
-import { checkNumber, checkOptionKeys } from '../../base/core/options.js';
+import { checkNumber, checkFewKeys } from '../../base/core/options.js';
 import { Slot } from './detector.js';
 import { checkDuration } from './durations.js';
 import { PhiAccrual, type PhiAccrualOptions } from './phi-accrual.js';
@@ -88,7 +88,7 @@ abstract class DeviationPhi extends PhiAccrual {
 export class LogisticPhi extends DeviationPhi {
   /** @throws InvalidOptionError */
   constructor(options: DeviationPhiOptions = {}) {
-    checkOptionKeys('LogisticPhi', options, 'threshold windowSize intervalMs minStandardDeviationMs acceptablePauseMs');
+    checkFewKeys('LogisticPhi', options, 'threshold windowSize intervalMs minStandardDeviationMs acceptablePauseMs');
     super(options);
   }
 
@@ -113,7 +113,7 @@ export class LogisticPhi extends DeviationPhi {
 export class NormalPhi extends DeviationPhi {
   /** @throws InvalidOptionError */
   constructor(options: DeviationPhiOptions = {}) {
-    checkOptionKeys('NormalPhi', options, 'threshold windowSize intervalMs minStandardDeviationMs acceptablePauseMs');
+    checkFewKeys('NormalPhi', options, 'threshold windowSize intervalMs minStandardDeviationMs acceptablePauseMs');
     super(options);
   }
 

@@ -1,4 +1,4 @@
-import { checkNumber, checkOptionKeys } from '../../base/core/options.js';
+import { checkNumber, checkFewKeys } from '../../base/core/options.js';
 import type { DelayMoments } from './link.js';
 
 /** Options of {@link LinkStatistics}. */
@@ -51,7 +51,7 @@ export class LinkStatistics {
 
   /** @throws InvalidOptionError */
   constructor(options: LinkStatisticsOptions = {}) {
-    checkOptionKeys('LinkStatistics', options, 'windowSize synchronisedClocks');
+    checkFewKeys('LinkStatistics', options, 'windowSize synchronisedClocks');
     const size = checkNumber('windowSize', options.windowSize ?? 1000, { min: 2, max: 0x10_0000 });
     this.#sequences = new Float64Array(size).fill(-1);
     this.#delays = new Float64Array(size);

@@ -1,4 +1,4 @@
-import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { checkNumber, checkFewKeys, checkOptions } from '../../base/core/options.js';
 import { checkDuration, type Configured } from './durations.js';
 import {
   allMissing,
@@ -97,7 +97,7 @@ const ALWAYS_MISTAKEN: MistakeQuality = {
  */
 export function qualityOfNfdS(options: NfdSQualityOptions): NfdSQuality {
   const { intervalMs, shiftMs } = checkOptions('options', options, 'an object of options');
-  checkOptionKeys('qualityOfNfdS', options as Configured<NfdSQualityOptions>, 'loss delay intervalMs shiftMs quality');
+  checkFewKeys('qualityOfNfdS', options as Configured<NfdSQualityOptions>, 'loss delay intervalMs shiftMs quality');
   checkShift('shiftMs', shiftMs, intervalMs);
   const quality = mistakes(knownLink(options), intervalMs, shiftMs);
   return { detectionTimeMs: shiftMs + intervalMs, ...quality };
@@ -114,7 +114,7 @@ export function qualityOfNfdS(options: NfdSQualityOptions): NfdSQuality {
  */
 export function qualityOfNfdE(options: NfdEQualityOptions): NfdEQuality {
   const { intervalMs, marginMs } = checkOptions('options', options, 'an object of options');
-  checkOptionKeys('qualityOfNfdE', options as Configured<NfdEQualityOptions>, 'loss delay intervalMs marginMs quality');
+  checkFewKeys('qualityOfNfdE', options as Configured<NfdEQualityOptions>, 'loss delay intervalMs marginMs quality');
   checkShift('marginMs', marginMs, intervalMs);
   const quality = mistakes(unsynchronisedLink(options), intervalMs, marginMs);
   return { detectionBeyondDelayMs: marginMs + intervalMs, ...quality };

@@ -1,4 +1,4 @@
-import { checkNumber, checkOptionKeys } from '../../base/core/options.js';
+import { checkNumber, checkFewKeys } from '../../base/core/options.js';
 import { checkDuration } from './durations.js';
 import { ExpectedArrival, type ExpectedArrivalOptions } from './expected-arrival.js';
 import { Window } from './windowed-detector.js';
@@ -33,7 +33,7 @@ export class TwoWindow extends ExpectedArrival {
 
   /** @throws InvalidOptionError */
   constructor(options: TwoWindowOptions = {}) {
-    checkOptionKeys('TwoWindow', options, 'intervalMs marginMs shortWindowSize windowSize');
+    checkFewKeys('TwoWindow', options, 'intervalMs marginMs shortWindowSize windowSize');
     const { marginMs = 1500, shortWindowSize = 1, windowSize = 1000 } = options;
     const short = checkNumber('shortWindowSize', shortWindowSize, { min: 1, max: 64 });
     super(options, checkNumber('windowSize', windowSize, { min: short }), 0);

@@ -1,5 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import {
+  checkFewKeys,
   checkOptionKeys,
   checkProtectedKeys,
   checkTlsKeys,
@@ -114,4 +115,14 @@ it('refuses encrypted in place of encryption', () => {
   expect(() => checkProtectedKeys('open', { encrypted: true }, 'encryption' as never)).toThrow(
     'did you mean encryption?',
   );
+});
+
+it('checkFewKeys lists the options once for each unknown key that has a value', () => {
+  const warnings = catchWarnings();
+  const options = { size: 1, sead: 'swordfish', colour: undefined, hsah: null };
+  for (let i = 0; i < 3; i++) checkFewKeys('Small', options, 'size seed hash' as never);
+  expect(warnings).toEqual([
+    { code: 'unknown-option', message: 'sead is not an option of Small; it takes size, seed, hash' },
+    { code: 'unknown-option', message: 'hsah is not an option of Small; it takes size, seed, hash' },
+  ]);
 });

@@ -1,5 +1,5 @@
 import { InvalidOptionError } from '../../core/errors.js';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../core/options.js';
+import { checkFunction, checkNumber, checkFewKeys, checkOptions } from '../../core/options.js';
 import { checkNodes, type NodesLike } from '../consistent-hash.js';
 import { grouped } from '../zones.js';
 import { FlowNetwork } from './flow.js';
@@ -54,7 +54,7 @@ export function planMoves(from: ShardMap, to: ShardMap): Move[] {
  */
 export function rebalance(map: ShardMap, nodes: NodesLike, options: RebalanceOptions = {}): Move[] {
   checkOptions('options', options);
-  checkOptionKeys('rebalance', options, 'replicas zoneOf');
+  checkFewKeys('rebalance', options, 'replicas zoneOf');
   const present = checkMap('map', map).shards.reduce((most, shard) => Math.max(most, shard.nodes.length), 1);
   const replicas = checkNumber('replicas', options.replicas ?? present, { min: 1, max: MAX_REPLICAS });
   const places = placesOf(nodes, options.zoneOf);

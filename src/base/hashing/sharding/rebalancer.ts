@@ -1,5 +1,5 @@
 import { InvalidOptionError } from '../../core/errors.js';
-import { checkList, checkNumber, checkOptionKeys } from '../../core/options.js';
+import { checkList, checkNumber, checkFewKeys } from '../../core/options.js';
 import type { Move } from './move.js';
 import { checkMap, type ShardMap } from './shard-map.js';
 
@@ -60,7 +60,7 @@ export class Rebalancer {
   #map: ShardMap;
 
   constructor(map: ShardMap, moves: readonly Move[], options: RebalancerOptions = {}) {
-    checkOptionKeys('Rebalancer', options, 'maxConcurrentMoves maxMovesPerNode maxAttempts');
+    checkFewKeys('Rebalancer', options, 'maxConcurrentMoves maxMovesPerNode maxAttempts');
     const { maxConcurrentMoves = 8, maxMovesPerNode = 2, maxAttempts = 3 } = options;
     checkNumber('maxConcurrentMoves', maxConcurrentMoves, { min: 1 });
     checkNumber('maxMovesPerNode', maxMovesPerNode, { min: 1 });
