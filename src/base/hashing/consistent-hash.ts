@@ -1,6 +1,9 @@
 import { InvalidOptionError } from '../core/errors.js';
 import { checkList, checkNumber } from '../core/options.js';
+import { isWeights, type NodesLike } from '../core/weighted-nodes.js';
 import type { Key } from './key.js';
+
+export type { Nodes, NodesLike } from '../core/weighted-nodes.js';
 
 /**
  * Places keys on nodes so that few keys move when nodes come and go. Every process with the same nodes and weights places a
@@ -30,12 +33,6 @@ export interface ConsistentHash {
 /** A node with its weight. */
 export type WeightedNode = readonly [node: string, weight: number];
 
-/** Names, or pairs of a name and a weight: `['a', ['b', 2]]`. */
-export type Nodes = Iterable<string | WeightedNode>;
-
-/** The nodes that a constructor takes: {@link Nodes}, or an object of weights by name, such as `{ a: 1, b: 2 }`. */
-export type NodesLike = Nodes | Readonly<Record<string, number>>;
-
 /** Checks a node, and returns its name and weight. @throws InvalidOptionError */
 export function checkNode(node: string | WeightedNode): WeightedNode {
   const [name, weight]: readonly unknown[] = Array.isArray(node) ? node : [node, 1];
@@ -47,13 +44,7 @@ export function checkNode(node: string | WeightedNode): WeightedNode {
 /** Checks nodes, and returns each with its weight. @throws InvalidOptionError */
 export function checkNodes(nodes: NodesLike): WeightedNode[] {
   const list = isWeights(nodes) ? Object.entries(nodes) : nodes;
-  return Array.from(checkList('nodes', list, 'names, or of pairs of a name and a weight'), (node) => checkNode(node));
-}
-
-/** Only a plain object counts: a promise or an instance of another class would look like an empty set of nodes. */
-function isWeights(nodes: unknown): nodes is Readonly<Record<string, number>> {
-  if (typeof nodes !== 'object' || nodes === null || Symbol.iterator in nodes) return false;
-  return Object.getPrototypeOf(Object.getPrototypeOf(nodes) ?? nodes) === null;
+  return Array.from(checkList('nodes', list, 'names, or of pairs of a name and a weight'), checkNode);
 }
 
 /** Sorts by UTF-16 code unit, which does not depend on the locale. */

@@ -4,6 +4,8 @@ import { warnOnce } from '../../base/core/report.js';
 import { isPromise } from '../../base/core/returned.js';
 import type { WaitOptions } from '../resilience/policy.js';
 
+export type { Nodes, NodesLike } from '../../base/core/weighted-nodes.js';
+
 /**
  * Picks a server for each request. Servers have weights, and can be added and removed at any time. A balancer sends
  * nothing, and has no clock or timers.
@@ -111,12 +113,6 @@ export class NoNodeError extends QuorateError {
     this.nodes = nodes;
   }
 }
-
-/** A list of servers, each a name (weight 1) or a name with a weight: `['a', ['b', 2]]`. */
-export type Nodes = Iterable<string | readonly [node: string, weight: number]>;
-
-/** The servers that a balancer takes: {@link Nodes}, or an object of weights by name, such as `{ a: 1, b: 2 }`. */
-export type NodesLike = Nodes | Readonly<Record<string, number>>;
 
 /**
  * Reads what a program passed to `done`. It never throws, since `done` is called in `finally` blocks and listeners.

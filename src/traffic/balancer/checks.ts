@@ -1,8 +1,8 @@
 import { InvalidOptionError } from '../../base/core/errors.js';
-import { isPlain } from '../../base/core/is-plain.js';
 import { checkList } from '../../base/core/options.js';
 import { warnOnce } from '../../base/core/report.js';
 import { isPromise } from '../../base/core/returned.js';
+import { isWeights } from '../../base/core/weighted-nodes.js';
 import type { Balancer, NodesLike } from './balancer.js';
 
 export { checkFunction } from '../../base/core/options.js';
@@ -29,12 +29,6 @@ export function checkNodes(nodes: NodesLike): (readonly [node: string, weight: n
     if (typeof name === 'string') return [name, weight];
     throw new InvalidOptionError(`nodes[${i}]`, node, 'a name, or a pair such as [name, weight]');
   });
-}
-
-/** A promise or a source of lists must not pass for an object without servers. */
-function isWeights(nodes: unknown): nodes is Readonly<Record<string, number>> {
-  if (typeof nodes !== 'object' || nodes === null) return false;
-  return isPlain(nodes) && !(Symbol.iterator in nodes || Symbol.asyncIterator in nodes);
 }
 
 /** Reads the argument of `setAvailable`. @throws InvalidOptionError for a promise, which would always be a yes */

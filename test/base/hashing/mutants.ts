@@ -201,8 +201,8 @@ export const hashingMutants: readonly Mutant[] = [
   {
     name: 'takes a promise of nodes for an empty object of weights',
     suite: 'test/house/mistakes.test.ts',
-    file: 'base/hashing/consistent-hash.ts',
-    find: 'Object.getPrototypeOf(Object.getPrototypeOf(nodes) ?? nodes) === null',
+    file: 'base/core/weighted-nodes.ts',
+    find: 'isPlain(nodes)',
     replace: 'true',
   },
 ];
