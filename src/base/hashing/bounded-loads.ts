@@ -2,7 +2,7 @@ import { InvalidOptionError } from '../core/errors.js';
 import { checkFunction, checkNumber, checkFewKeys, checkOptions } from '../core/options.js';
 import { checkSync } from '../core/returned.js';
 import { checkNodes, sortedNames, type ConsistentHash, type Nodes, type NodesLike } from './consistent-hash.js';
-import { toKey, type KeyLike } from './key.js';
+import type { Key, KeyLike } from './key.js';
 import { HashRing } from './ring.js';
 
 /** One unit of load on a node. It counts until you call `done`. */
@@ -98,11 +98,11 @@ export class BoundedLoads {
 
   /** The node that {@link BoundedLoads.acquire} would choose; undefined if no node has a weight above 0. */
   peek(key: KeyLike): string | undefined {
-    const first = this.#placement.get(toKey(key));
+    const first = this.#placement.get(key as Key);
     if (first === undefined || this.#hasRoom(first)) return first;
     // Double the count each round. A longer list of preferences begins with the shorter one.
     for (let seen = 1, count = 2; ; seen = count, count *= 2) {
-      const preferred = this.#placement.getN(toKey(key), count);
+      const preferred = this.#placement.getN(key as Key, count);
       const found = preferred.slice(seen).find((node) => this.#hasRoom(node));
       if (found !== undefined) return found;
       // Only nodes that get no keys have room, such as one whose weight is too small for a point on the ring.

@@ -8,7 +8,8 @@ import {
   type ConsistentHash,
   type NodesLike,
 } from './consistent-hash.js';
-import { bitsOf, checkHash, toKey, type KeyHash, type KeyLike } from './key.js';
+import type { KeyHash, KeyLike } from './key.js';
+import { lookupHash, type LookupHash } from './lookup-hash.js';
 import { rehashed } from './mix.js';
 
 /** The state of an {@link AnchorHash} or a {@link MementoHash}, as plain data. */
@@ -59,12 +60,12 @@ export abstract class BucketHash implements ConsistentHash {
   readonly #nodes: (string | undefined)[] = [];
   /** An ordinary property, so that `console.log` shows the nodes. @internal */
   private readonly bucketsByNode = new Map<string, number>();
-  readonly #hash: KeyHash;
+  readonly #hash: LookupHash;
   readonly #name: string;
 
   constructor(name: string, hash: KeyHash) {
     this.#name = name;
-    this.#hash = checkHash(hash);
+    this.#hash = lookupHash(hash);
   }
 
   /** Puts a bucket to use: the one that was removed last, or else a new one. @internal */
@@ -95,7 +96,7 @@ export abstract class BucketHash implements ConsistentHash {
 
   get(key: KeyLike): string | undefined {
     if (this.bucketsByNode.size === 0) return undefined;
-    return this.#nodes[this.bucketOf(bitsOf(this.#hash(toKey(key))))];
+    return this.#nodes[this.bucketOf(this.#hash(key))];
   }
 
   getN(key: KeyLike, count: number): string[] {
@@ -104,7 +105,7 @@ export abstract class BucketHash implements ConsistentHash {
     const wanted = Math.min(count, size);
     if (wanted === 0) return [];
     const place = (hash: number): string => this.#nodes[this.bucketOf(hash)]!;
-    return [...rehashed(bitsOf(this.#hash(toKey(key))), wanted, size, place, () => this.nodes)];
+    return [...rehashed(this.#hash(key), wanted, size, place, () => this.nodes)];
   }
 
   /** The nodes that a constructor was given, checked, each once and in order of name. @internal */

@@ -1,7 +1,6 @@
 import library from 'murmurhash3js-revisited';
 import { isBytes } from '../core/bytes.js';
 import { InvalidOptionError } from '../core/errors.js';
-import { checkFunction } from '../core/options.js';
 import { warnOnce } from '../core/report.js';
 import { encoder } from '../core/utf8.js';
 
@@ -13,7 +12,7 @@ export type Key = string | Uint8Array;
 /** What a lookup takes: a {@link Key}, or a finite number or a bigint. `42`, `42n` and `'42'` are the same key. */
 export type KeyLike = Key | number | bigint;
 
-/** Turns a number into its text, so that hash functions see only strings and bytes. `bytesOf` refuses other values. */
+/** Turns a number into its text. `bytesOf` refuses other values. */
 export function toKey(key: KeyLike): Key {
   if (typeof key === 'string') return key;
   return typeof key === 'bigint' || Number.isFinite(key) ? String(key) : (key as Key);
@@ -21,14 +20,9 @@ export function toKey(key: KeyLike): Key {
 
 /**
  * A hash function for keys. It returns an integer from 0 to 2^32 - 1, which must be the same everywhere for the same
- * key and seed.
+ * key and seed. If you look up a number, it gets that number; if it throws for it, it gets the number's text.
  */
 export type KeyHash = (key: Key, seed?: number) => number;
-
-/** @throws InvalidOptionError for what is not a function */
-export function checkHash(hash: KeyHash): KeyHash {
-  return checkFunction('hash', hash, 'a function that returns a number for a key, such as hashKey32');
-}
 
 /**
  * The low 32 bits of a hash or a seed. A number that is lost on the way, such as NaN or 0.5, only gets a warning, since

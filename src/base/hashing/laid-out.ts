@@ -1,6 +1,7 @@
 import { checkNumber } from '../core/options.js';
 import { checkNode, checkNodes, sortedNames, type ConsistentHash, type NodesLike } from './consistent-hash.js';
-import { bitsOf, checkHash, toKey, type KeyHash, type KeyLike } from './key.js';
+import type { KeyHash, KeyLike } from './key.js';
+import { lookupHash, type LookupHash } from './lookup-hash.js';
 
 /** Where keys belong, by their hash, among at least one node. Nodes are numbered in order of name. */
 export interface Layout {
@@ -19,7 +20,7 @@ const EMPTY: Layout = { first: () => 0, preferred: () => [] };
 export abstract class LaidOut implements ConsistentHash {
   /** An ordinary property, so that `console.log` shows the nodes. @internal */
   private readonly weightsByNode = new Map<string, number>();
-  readonly #hash: KeyHash;
+  readonly #hash: LookupHash;
   /** The sorted names of the nodes in the layout. */
   #names: readonly string[] = [];
   #layout: Layout | null = null;
@@ -27,7 +28,7 @@ export abstract class LaidOut implements ConsistentHash {
   #taken = 0;
 
   constructor(hash: KeyHash) {
-    this.#hash = checkHash(hash);
+    this.#hash = lookupHash(hash);
   }
 
   /** Computes the placement on nodes in order of name, at least one, all with weights above 0. @internal */
@@ -73,7 +74,7 @@ export abstract class LaidOut implements ConsistentHash {
 
   get(key: KeyLike): string | undefined {
     const layout = this.#layout ?? this.#laidOut();
-    return this.#names[layout.first(bitsOf(this.#hash(toKey(key))))];
+    return this.#names[layout.first(this.#hash(key))];
   }
 
   getN(key: KeyLike, count: number): string[] {
@@ -81,7 +82,7 @@ export abstract class LaidOut implements ConsistentHash {
     const layout = this.#layout ?? this.#laidOut();
     const wanted = Math.min(count, this.#names.length);
     if (wanted === 0) return [];
-    return Array.from(layout.preferred(bitsOf(this.#hash(toKey(key))), wanted), (node) => this.#names[node]!);
+    return Array.from(layout.preferred(this.#hash(key), wanted), (node) => this.#names[node]!);
   }
 
   #laidOut(): Layout {

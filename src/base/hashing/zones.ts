@@ -1,7 +1,7 @@
 import { InvalidOptionError } from '../core/errors.js';
 import { checkFunction, checkNumber } from '../core/options.js';
 import type { ConsistentHash } from './consistent-hash.js';
-import { toKey, type KeyLike } from './key.js';
+import type { Key, KeyLike } from './key.js';
 
 /**
  * A function that returns the zone of a node, or its zones from the widest to the narrowest, such as region, zone and
@@ -21,7 +21,7 @@ export type ZoneOf = (node: string) => string | readonly string[];
  */
 export function spreadOverZones(hash: ConsistentHash, key: KeyLike, count: number, zoneOf: ZoneOf): string[] {
   checkNumber('count', count, { min: 0 });
-  const nodes = hash.getN(toKey(key), hash.nodes.length).map((name, position) => {
+  const nodes = hash.getN(key as Key, hash.nodes.length).map((name, position) => {
     const zone = checkFunction('zoneOf', zoneOf)(name);
     if (typeof zone === 'string') return { name, position, path: [zone] };
     if (Array.isArray(zone)) return { name, position, path: zone as readonly string[] };

@@ -1,7 +1,7 @@
 import { InvalidOptionError, OverloadedError } from '../../base/core/errors.js';
 import { checkNumber, checkFewKeys, checkOptions } from '../../base/core/options.js';
 import type { ConsistentHash, WeightedNode } from '../../base/hashing/consistent-hash.js';
-import { toKey, type Key, type KeyLike } from '../../base/hashing/key.js';
+import type { Key, KeyLike } from '../../base/hashing/key.js';
 import { HashRing } from '../../base/hashing/ring.js';
 import { heardLease, type Balancer, type Lease, type NodesLike } from './balancer.js';
 import { checkEmpty, checkFunction, checkNode, checkNodes } from './checks.js';
@@ -122,7 +122,7 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
    * @throws NoNodeError if no server is available; OverloadedError if all available servers have `maxInFlight` requests
    */
   pick(context: Context): Lease {
-    const key = toKey(this.#key(context) ?? '');
+    const key = (this.#key(context) ?? '') as Key; // the hash decides how it reads a number
     this.active(); // counts the free ones after a change
     if (this.#free === 0) throw new OverloadedError('every available server', this.#maxInFlight);
     const member = key.length === 0 ? undefined : this.#preferred(key);

@@ -40,9 +40,9 @@ export const hashingMutants: readonly Mutant[] = [
   {
     name: 'takes a negative hash as it is',
     suite: 'test/base/hashing/buckets.test.ts',
-    file: 'base/hashing/bucket-hash.ts',
-    find: 'this.bucketOf(bitsOf(this.#hash(toKey(key))))',
-    replace: 'this.bucketOf(this.#hash(toKey(key)))',
+    file: 'base/hashing/lookup-hash.ts',
+    find: 'return bitsOf(hash(key));',
+    replace: 'return hash(key);',
   },
   {
     name: 'takes the weights of libketama for numbers of points and not for shares',
@@ -194,9 +194,16 @@ export const hashingMutants: readonly Mutant[] = [
   {
     name: 'passes a number to a hash of text',
     suite: 'test/house/mistakes.test.ts',
-    file: 'base/hashing/laid-out.ts',
-    find: 'first(bitsOf(this.#hash(toKey(key))))',
-    replace: 'first(bitsOf(this.#hash(key as never)))',
+    file: 'base/hashing/lookup-hash.ts',
+    find: 'hash(toKey(key))',
+    replace: 'hash(key as Key)',
+  },
+  {
+    name: 'passes text to a hash of numbers',
+    suite: 'test/house/mistakes.test.ts',
+    file: 'base/hashing/lookup-hash.ts',
+    find: 'hash(key as Key)',
+    replace: 'hash(toKey(key))',
   },
   {
     name: 'takes a promise of nodes for an empty object of weights',

@@ -1,4 +1,5 @@
 import { inspect } from 'node:util';
+import { ConsistentHashing } from 'quorate/balancer';
 import * as hashing from 'quorate/hashing';
 import type { KeyHash, KeyLike, NodesLike } from 'quorate/hashing';
 import { ketamaRing } from 'quorate/hashing/node';
@@ -49,12 +50,31 @@ function placementMistakes(make: Make): Mistake[] {
   ];
 }
 
+/** A user's hash must get numbers as they are, or its keys would move. */
+function numbersKept(lookUp: (hash: KeyHash, key: KeyLike) => unknown): Mistake {
+  const seenBy = (key: KeyLike): unknown => {
+    let last: unknown;
+    lookUp((given, seed) => hashKey32((last = given), seed), key);
+    return last;
+  };
+  return ['numbers for a hash of numbers', () => [0, 42, 7n].map(seenBy), { gives: [0, 42, 7n] }];
+}
+
 function withOwnHash(make: Make): Mistake[] {
   const ofText: KeyHash = (key, seed) => hashKey32(key.slice(), seed);
   return [
     ...placementMistakes(make),
     ...functionMistakes((hash) => make(nodes, { hash }).get('k'), 'hash is'),
     ['a number for a hash of text', () => make(nodes, { hash: ofText }).get(42), { gives: make(nodes).get('42') }],
+    numbersKept((hash, key) => make(nodes, { hash }).get(key)),
+    [
+      'numbers for a hash that finds no letters in them',
+      () => {
+        const placement = make(nodes, { hash: (key, seed) => hashKey32(key.length > 0 ? key : 'empty', seed) });
+        return [1, 2, 3].map((key) => placement.get(key));
+      },
+      { warns: 'String(key)' },
+    ],
     ['a hash that gives NaN', () => make(nodes, { hash: () => NaN }).get('k'), { warns: 'hash is NaN' }],
     ['a hash that gives a fraction', () => make(nodes, { hash: () => 0.3 }).get('k'), { warns: 'hash is 0.3' }],
   ];
@@ -92,12 +112,19 @@ export default {
   ],
   md5: functionMistakes((md5) => new KetamaRing(nodes, { md5 }), 'md5'),
   permutation: functionMistakes((permutation) => new Maglev(nodes, { permutation }), 'permutation'),
+  ConsistentHashing: [
+    numbersKept((hash, key) =>
+      new ConsistentHashing<void>(nodes, { key: () => key, hash: (all) => new HashRing(all, { hash }) }).pick(),
+    ),
+  ],
   BoundedLoads: [
+    numbersKept((hash, key) => new BoundedLoads(nodes, { placement: (all) => new HashRing(all, { hash }) }).peek(key)),
     ...keyMistakes((key) => new BoundedLoads({ a: 1, b: 2, c: 3 }).acquire(key)!.node),
     ...functionMistakes((placement) => new BoundedLoads(nodes, { placement }), 'placement'),
     ['no nodes', () => new BoundedLoads().acquire('k'), { gives: undefined }],
   ],
   spreadOverZones: [
+    numbersKept((hash, key) => spreadOverZones(new HashRing(nodes, { hash }), key, 3, String)),
     ...keyMistakes((key) => spreadOverZones(ring, key, 3, String)),
     ...functionMistakes((zoneOf) => spreadOverZones(ring, 'k', 3, zoneOf), 'zoneOf'),
   ],
