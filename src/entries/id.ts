@@ -4,7 +4,7 @@
  *
  * @module id
  */
-export { compareGpids, formatGpid, isRestartOf, parseGpid, type Gpid } from '../base/id/gpid.js';
+export { compareGpids, formatGpid, isRestartOf, parseGpid, type Gpid, type WithGpidOrText } from '../base/id/gpid.js';
 export { canonicalIp } from '../base/id/ip.js';
 export { compareMessageIds, formatMessageId, messageIds, parseMessageId } from '../base/id/message-id.js';
 export type { MessageId, MessageIdLike, MessageIds, MessageIdsOptions } from '../base/id/message-id.js';

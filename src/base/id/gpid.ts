@@ -31,6 +31,12 @@ export interface Gpid {
   readonly nonce?: number;
 }
 
+/** Options whose `gpid` may also be its text. */
+export type WithGpidOrText<Options> = Omit<Options, 'gpid'> & {
+  /** Identifies this run of the process: `localGpid()` of `quorate/id/node`, or its text. */
+  readonly gpid: Gpid | string;
+};
+
 const MAX_UINT32 = 0xffff_ffff;
 /** The longest text: a full IPv6 address (39), a port (5), a safe integer (16), two 32-bit numbers (10), separators. */
 const MAX_LENGTH = 39 + 5 + 16 + 10 + 10 + 4;
@@ -44,8 +50,8 @@ const COLON = ':'.charCodeAt(0);
  * @throws InvalidOptionError naming the field that is wrong; MalformedError for a string that is not a gpid
  */
 export function formatGpid(gpid: Gpid | string): string {
-  if (typeof gpid === 'string') return formatGpid(parseFields(gpid));
-  const ip = canonicalIp(checkOptions('gpid', gpid, 'a Gpid').ip);
+  if (typeof gpid === 'string') return formatGpid(parseGpidFields(gpid));
+  const ip = canonicalIp(checkOptions('gpid', gpid, 'a Gpid, such as localGpid() from quorate/id/node').ip);
   if (ip === null) throw new InvalidOptionError('ip', gpid.ip, 'an IPv4 or IPv6 address without a zone');
   const port = checkNumber('port', gpid.port, { min: 0, max: 65535 });
   const start = checkNumber('startTimeUs', gpid.startTimeUs, { min: 0 });
@@ -62,7 +68,7 @@ export function formatGpid(gpid: Gpid | string): string {
  * @throws MalformedError naming the field that is wrong
  */
 export function parseGpid(text: string): Gpid {
-  return Object.defineProperty(parseFields(text), 'toString', TO_STRING);
+  return Object.defineProperty(parseGpidFields(text), 'toString', TO_STRING);
 }
 
 /** Not enumerable and not on a prototype, so that a gpid is still compared, copied and encoded as a plain object. */
@@ -74,7 +80,8 @@ const TO_STRING: PropertyDescriptor = {
   configurable: true,
 };
 
-function parseFields(text: string): Gpid {
+/** As {@link parseGpid}, without the cost of adding `toString`: for gpids that no user sees. */
+export function parseGpidFields(text: string): Gpid {
   if (typeof text !== 'string' || text.length > MAX_LENGTH)
     throw new MalformedError(`a gpid must be a string of at most ${MAX_LENGTH} characters`);
   const pidAt = fieldBefore(text, text.length + 1);
@@ -122,7 +129,7 @@ export function isRestartOf(newer: Gpid | string, older: Gpid | string): boolean
 
 /** The fields of a gpid in either form. `''` and `{}` only get a warning: they may stand for "no run is known". */
 function fieldsOf(name: string, gpid: Gpid | string): Gpid {
-  if (typeof gpid === 'string' && gpid !== '') return parseFields(gpid);
+  if (typeof gpid === 'string' && gpid !== '') return parseGpidFields(gpid);
   if (gpid === undefined || gpid === null) throw new InvalidOptionError(name, gpid, 'a gpid or its text');
   const fields = gpid as Gpid;
   if (!(fields.startTimeUs >= 0)) warnOfMissingStart(name, gpid);

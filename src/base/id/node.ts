@@ -13,7 +13,7 @@ export interface LocalGpidOptions {
    * `::` are rejected.
    *
    * @defaultValue the machine's first external IPv4 address, else its first IPv6 one, else `127.0.0.1`. Link-local
-   * addresses are skipped
+   * addresses come last in IPv4, and are skipped in IPv6
    */
   readonly ip: string;
   /** The port that the process listens on. @defaultValue 0, for no port */
@@ -55,8 +55,11 @@ export function localGpid(options: Partial<LocalGpidOptions> = {}): Gpid {
   return gpid;
 }
 
-function findIp(): string {
+/** The address at which other machines probably reach this one. */
+export function findIp(): string {
   const all = Object.values(networkInterfaces()).flatMap((addresses = []) => addresses);
-  const external = all.filter(({ internal, address }) => !internal && !/^(fe80:|169\.254\.)/.test(address));
-  return (external.find(({ family }) => family === 'IPv4') ?? external[0])?.address ?? '127.0.0.1';
+  const external = all.filter(({ internal, address }) => !internal && !address.startsWith('fe80:'));
+  const ipv4 = external.filter(({ family }) => family === 'IPv4');
+  const routable = ipv4.find(({ address }) => !address.startsWith('169.254.'));
+  return (routable ?? ipv4[0] ?? external[0])?.address ?? '127.0.0.1';
 }

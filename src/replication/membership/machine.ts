@@ -1,6 +1,7 @@
 import { NOTHING, type Effects, type Input, type Machine } from '../../base/core/machine.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import { nextRandom } from '../../base/core/random.js';
+import type { WithGpidOrText } from '../../base/id/gpid.js';
 import type { MembershipCommand, MembershipOutput } from './commands.js';
 import { Dissemination } from './dissemination.js';
 import { Exchange } from './exchange.js';
@@ -42,7 +43,7 @@ export class MembershipMachine implements Machine<
   #now = -Infinity;
 
   /** @throws InvalidOptionError */
-  constructor(options: MembershipMachineOptions, state: MembershipState) {
+  constructor(options: WithGpidOrText<MembershipMachineOptions>, state: MembershipState) {
     const group = (this.#group = new Group(resolveOptions(options), state));
     const news = (this.#news = new Dissemination(group, state));
     this.#beliefs = new Beliefs(group, news);
@@ -278,6 +279,6 @@ export class MembershipMachine implements Machine<
 }
 
 /** Creates a machine that continues from the given state. @throws InvalidOptionError @group Machine */
-export function create(options: MembershipMachineOptions, state: MembershipState): MembershipMachine {
+export function create(options: WithGpidOrText<MembershipMachineOptions>, state: MembershipState): MembershipMachine {
   return new MembershipMachine(options, state);
 }

@@ -2,7 +2,7 @@ import { InvalidOptionError, MalformedError } from '../../base/core/errors.js';
 import { isPlain } from '../../base/core/is-plain.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import { checkRecord } from '../../base/core/options.js';
-import { parseGpid } from '../../base/id/gpid.js';
+import { parseGpidFields } from '../../base/id/gpid.js';
 
 /**
  * The group's view of a member. `suspect`: it missed a ping and has some time to show that it is alive. `failed`: that
@@ -71,7 +71,7 @@ const LAST_START_US = 2 ** 53 - 2 ** 47;
 /** When a run began, in microseconds by its own clock; `null` when it is not a gpid, or has an impossible start. */
 export function startOf(run: string): number | null {
   try {
-    const { startTimeUs } = parseGpid(run);
+    const { startTimeUs } = parseGpidFields(run);
     return startTimeUs <= LAST_START_US ? startTimeUs : null;
   } catch (error) {
     if (error instanceof MalformedError) return null;

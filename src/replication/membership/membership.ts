@@ -1,4 +1,3 @@
-import { formatAddress, parseAddress } from '../../base/core/address.js';
 import { tell } from '../../base/core/call-listener.js';
 import type { Clock } from '../../base/core/clock.js';
 import { ClosedError, InvalidOptionError, OverloadedError, QuorateError } from '../../base/core/errors.js';
@@ -8,6 +7,7 @@ import { reasonOf } from '../../base/core/reason.js';
 import { onErrorIn, reporter, type Report, type ReportOptions } from '../../base/core/report.js';
 import { checkClock, systemSeed } from '../../base/core/system.js';
 import type { Channel, Transport } from '../../base/core/transport.js';
+import type { WithGpidOrText } from '../../base/id/gpid.js';
 import { checkSignal, deferred, soon, waitAtMost, whileHeld, type Deferred } from '../../base/waiting/index.js';
 import { Driver } from '../../io/driver/driver.js';
 import { Emitter, type NodeEmitter } from '../../io/driver/emitter.js';
@@ -18,6 +18,7 @@ import { MembershipMachine } from './machine.js';
 import type { Member, MemberMetadata } from './member.js';
 import { packMessage, parseMessage, type GroupEvent, type MembershipMessage } from './messages.js';
 import { PROTOCOL_KEYS, resolveOptions, type MembershipProtocolOptions } from './options.js';
+import { addressOf } from './own-address.js';
 import { OwnMetadata } from './own-metadata.js';
 import { sendAt } from './send-at.js';
 import { initialState, type MembershipCounters, type MembershipState } from './state.js';
@@ -146,7 +147,7 @@ export class Membership extends Emitter<MembershipEvents> {
    * @throws InvalidOptionError naming the option, the value and what is allowed
    * @throws QuorateError with code `channel-in-use` when the channel has a listener already
    */
-  constructor(options: MembershipOptions) {
+  constructor(options: WithGpidOrText<MembershipOptions>) {
     super();
     const {
       transport,
@@ -162,7 +163,7 @@ export class Membership extends Emitter<MembershipEvents> {
     this.#transport = transport;
     this.#channel = transport.channel(channelName);
     const { maxBytes, maxDatagramBytes } = this.#channel.supports;
-    const address = options.address === undefined ? addressOf(options) : options.address;
+    const address = options.address === undefined ? addressOf(transport, options.gpid) : options.address;
     const limits = {
       ...(maxBytes === Infinity ? {} : { maxMessageBytes: maxBytes }),
       ...(maxDatagramBytes === undefined ? {} : { maxPacketBytes: maxDatagramBytes }),
@@ -477,13 +478,6 @@ export class Membership extends Emitter<MembershipEvents> {
 
 /** Further methods inherited from `Emitter`. */
 export interface Membership extends NodeEmitter {}
-
-/** Where others reach the transport, as far as that is known. */
-function addressOf({ transport, gpid }: MembershipOptions): string | null {
-  const { address } = transport.status();
-  if (address === null || !/^(0\.0\.0\.0|\[::\]):\d+$/.test(address)) return address;
-  return formatAddress(gpid.ip, parseAddress('address', address).port);
-}
 
 function noSeed(names: readonly NodeId[], timeoutMs: number): QuorateError {
   const all = names.length > 5 ? `${names.slice(0, 5).join(', ')} and ${names.length - 5} more` : names.join(', ');

@@ -1,7 +1,7 @@
 import { InvalidOptionError } from '../../base/core/errors.js';
 import { checkNodeId, type NodeId } from '../../base/core/node-id.js';
 import { checkBoolean, checkNumber, checkOptions } from '../../base/core/options.js';
-import { formatGpid, type Gpid } from '../../base/id/gpid.js';
+import { formatGpid, type Gpid, type WithGpidOrText } from '../../base/id/gpid.js';
 import { checkMetadata, type MemberMetadata } from './member.js';
 
 /** Options of the protocol. Times are in milliseconds. All members should use the same values. */
@@ -166,12 +166,10 @@ const LEAST_MESSAGE_BYTES = 900;
  *
  * @throws InvalidOptionError naming the option, the value and what is allowed
  */
-export function resolveOptions(options: MembershipMachineOptions): ResolvedOptions {
+export function resolveOptions(options: WithGpidOrText<MembershipMachineOptions>): ResolvedOptions {
   const { preset = 'lan', gpid, name, address = null } = checkOptions('options', options, 'an object with a gpid');
   if (typeof preset !== 'string' || !Object.hasOwn(presets, preset))
     throw new InvalidOptionError('preset', preset, "'local', 'lan' or 'wan'");
-  if (typeof gpid !== 'object' || (gpid as Gpid | null) === null)
-    throw new InvalidOptionError('gpid', gpid, 'a Gpid, such as localGpid() from quorate/id/node');
   const numbers = { ...DEFAULTS, ...presets[preset] } as Record<keyof typeof DEFAULTS, number>;
   for (const option of Object.keys(DEFAULTS) as (keyof typeof DEFAULTS)[]) {
     const isTime = option.endsWith('Ms');

@@ -1,5 +1,5 @@
 import type { NodeId } from '../../base/core/node-id.js';
-import { formatGpid, parseGpid } from '../../base/id/gpid.js';
+import { formatGpid, parseGpidFields } from '../../base/id/gpid.js';
 import type { Dissemination } from './dissemination.js';
 import type { Group } from './group.js';
 import { isLiving, isNewerRun, MAX_INCARNATION, startOf, supersedes, type Member } from './member.js';
@@ -71,7 +71,7 @@ export class OwnRecord {
       this.#group.standing = 'member';
       this.#host.start(now);
     }
-    const gpid = { ...parseGpid(this.#group.self.run), startTimeUs: startOf(run)! + 1 };
+    const gpid = { ...parseGpidFields(this.#group.self.run), startTimeUs: startOf(run)! + 1 };
     this.say({ run: formatGpid(gpid) }, now);
   }
 }

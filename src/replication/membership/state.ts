@@ -1,5 +1,6 @@
 import type { NodeId } from '../../base/core/node-id.js';
 import { seedRandom, streamOf, type RandomState } from '../../base/core/random.js';
+import type { WithGpidOrText } from '../../base/id/gpid.js';
 import type { GossipItem } from './gossip-queue.js';
 import type { ForgottenEvents, SeenEvent } from './group-events.js';
 import type { KnownMember } from './member-table.js';
@@ -71,7 +72,7 @@ export interface MembershipCounters {
 }
 
 /** Returns the state of a new machine. @throws InvalidOptionError @group Machine */
-export function initialState(options: MembershipMachineOptions): MembershipState {
+export function initialState(options: WithGpidOrText<MembershipMachineOptions>): MembershipState {
   const { name, run, address, metadata, seed } = resolveOptions(options);
   return {
     random: seedRandom(seed, streamOf(name)),

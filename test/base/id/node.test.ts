@@ -27,6 +27,7 @@ describe('localGpid', () => {
   it.each([
     ['10.0.0.7', ['169.254.3.4', '2001:db8::1', '10.0.0.7', '172.17.0.1']],
     ['2001:db8::1', ['fe80::1', '2001:db8::1']],
+    ['169.254.3.4', ['fe80::1', '169.254.3.4']],
     ['127.0.0.1', ['fe80::1']],
   ])('finds %s among %j, and keeps it when the network changes', async (ip, addresses) => {
     const eth0 = addresses.map((address) => ({ address, family: address.includes(':') ? 'IPv6' : 'IPv4' }));

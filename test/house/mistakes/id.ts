@@ -1,7 +1,10 @@
 import { isDeepStrictEqual } from 'node:util';
 import { messagePackCodec } from 'quorate/codec';
+import { Heartbeats } from 'quorate/detector/heartbeats';
 import * as id from 'quorate/id';
 import { localGpid } from 'quorate/id/node';
+import { Membership } from 'quorate/membership';
+import { MemoryNetwork } from 'quorate/transport/memory';
 import { untyped, type Mistake, type Mistakes } from '../mistake.js';
 
 const early = '10.0.0.1:80:900:7';
@@ -27,7 +30,17 @@ function notIds(use: (value: never) => unknown): Mistake[] {
   ];
 }
 
+function asOption(Part: typeof Heartbeats | typeof Membership): Mistake[] {
+  const use = async (gpid: string): Promise<void> => {
+    await using transport = new MemoryNetwork().transport('a');
+    await new Part({ transport, gpid }).close();
+  };
+  return [...notIds(use), ['a text', () => use(last), { gives: undefined }]];
+}
+
 export default {
+  'the gpid of Heartbeats': asOption(Heartbeats),
+  'the gpid of Membership': asOption(Membership),
   parseGpid: [...printedAndCopied(id.parseGpid(last)), ['a promise', () => id.parseGpid(promise), { refused: 'gpid' }]],
   parseMessageId: printedAndCopied(id.parseMessageId(`${early}/3`).gpid),
   localGpid: [

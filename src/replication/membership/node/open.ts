@@ -1,10 +1,9 @@
 import { isIP } from 'node:net';
-import { networkInterfaces } from 'node:os';
-import { parseAddress, type HostPort } from '../../../base/core/address.js';
+import { parseAddress } from '../../../base/core/address.js';
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkNodeId, type NodeId } from '../../../base/core/node-id.js';
 import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
-import { localGpid } from '../../../base/id/node.js';
+import { findIp, localGpid } from '../../../base/id/node.js';
 import { openGossipTransport } from '../../../io/transport/gossip.js';
 import type { GossipTransportOptions } from '../../../io/transport/gossip/options.js';
 import { MEMBERSHIP_KEYS, type MembershipOptions } from '../membership.js';
@@ -65,24 +64,11 @@ export async function openMembership(options: OpenMembershipOptions): Promise<Gr
   });
   try {
     const { host, port } = parseAddress('address', transport.address);
-    const gpid = localGpid({ ip: ownIp({ host, port }), port });
+    const isOneAddress = isIP(host) > 0 && host !== '0.0.0.0' && host !== '::';
+    const gpid = localGpid({ ip: isOneAddress ? host : findIp(), port });
     return new GroupMember({ ...pickOptions(options, MEMBERSHIP_KEYS), transport, gpid }, seeds, stopOnSignals);
   } catch (error) {
     await transport.close();
     throw error;
   }
-}
-
-/** Addresses that stand for all of the machine. */
-const ALL = ['0.0.0.0', '::'];
-
-/**
- * The IP address at which others know this machine: the one that a transport listens on; if that is all of them, the first one that is
- * not only for this machine itself.
- */
-function ownIp({ host }: HostPort): string {
-  if (isIP(host) > 0 && !ALL.includes(host)) return host;
-  const all = Object.values(networkInterfaces()).flatMap((addresses = []) => addresses);
-  const others = all.filter(({ internal, address }) => !internal && !address.startsWith('fe80'));
-  return (others.find(({ family }) => family === 'IPv4') ?? others[0])?.address ?? '127.0.0.1';
 }

@@ -7,6 +7,7 @@ import { reasonOf } from '../../../base/core/reason.js';
 import { logIn, onErrorIn, reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
 import { checkClock } from '../../../base/core/system.js';
 import type { Channel, Transport } from '../../../base/core/transport.js';
+import type { WithGpidOrText } from '../../../base/id/gpid.js';
 import { deferred, whileHeld } from '../../../base/waiting/index.js';
 import { Driver } from '../../../io/driver/driver.js';
 import { Emitter, type NodeEmitter } from '../../../io/driver/emitter.js';
@@ -123,7 +124,7 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
    * @throws InvalidOptionError naming the option, the value and what is allowed
    * @throws QuorateError with code `channel-in-use` if the channel already has a listener
    */
-  constructor(options: HeartbeatsOptions) {
+  constructor(options: WithGpidOrText<HeartbeatsOptions>) {
     super();
     checkOptions('options', options, 'an object with a gpid and a transport');
     const { transport, channelName = 'heartbeats', logger, progressTimeoutMs } = options;

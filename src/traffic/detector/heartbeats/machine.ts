@@ -1,5 +1,6 @@
 import { NOTHING, type Decision, type Effects, type Input, type Machine } from '../../../base/core/machine.js';
 import type { NodeId } from '../../../base/core/node-id.js';
+import type { WithGpidOrText } from '../../../base/id/gpid.js';
 import { readTime } from '../times.js';
 import type { HeartbeatCommand, HeartbeatOutput } from './commands.js';
 import type { HeartbeatMessage } from './messages.js';
@@ -38,7 +39,7 @@ export class HeartbeatMachine implements Machine<
   #outputs: Decision<HeartbeatOutput>[] = [];
 
   /** @throws InvalidOptionError */
-  constructor(options: HeartbeatOptions, state: HeartbeatState) {
+  constructor(options: WithGpidOrText<HeartbeatOptions>, state: HeartbeatState) {
     this.#options = resolveOptions(options);
     state = withInfinities(state);
     const tell = (output: HeartbeatOutput): void => void this.#outputs.push({ output, after: 0 });
@@ -152,6 +153,6 @@ export class HeartbeatMachine implements Machine<
 }
 
 /** Creates a machine from a state. @throws InvalidOptionError @group Machine */
-export function create(options: HeartbeatOptions, state: HeartbeatState): HeartbeatMachine {
+export function create(options: WithGpidOrText<HeartbeatOptions>, state: HeartbeatState): HeartbeatMachine {
   return new HeartbeatMachine(options, state);
 }

@@ -1,7 +1,7 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { checkBoolean, checkFunction, checkNumber, checkOptions } from '../../../base/core/options.js';
-import { formatGpid, type Gpid } from '../../../base/id/gpid.js';
+import { formatGpid, type Gpid, type WithGpidOrText } from '../../../base/id/gpid.js';
 import type { FailureDetector } from '../failure-detector.js';
 import { FixedTimeout } from '../fixed-timeout.js';
 import { MAX_INTERVAL_MS } from './messages.js';
@@ -73,13 +73,12 @@ export interface ResolvedHeartbeatOptions extends Required<Omit<HeartbeatOptions
 }
 
 /** @throws InvalidOptionError */
-export function resolveOptions(options: HeartbeatOptions): ResolvedHeartbeatOptions {
+export function resolveOptions(options: WithGpidOrText<HeartbeatOptions>): ResolvedHeartbeatOptions {
   const { gpid, intervalMs = 1000, progressTimeoutMs } = checkOptions('options', options, 'an object with a gpid');
   checkNumber('intervalMs', intervalMs, { min: 1, max: MAX_INTERVAL_MS, integer: false });
   const { firstHeartbeatMs = Math.max(10_000, 10 * intervalMs), pauseToleranceMs = intervalMs } = options;
   const { detector = fiveIntervals(10 * intervalMs) } = options;
   const duration = { min: 0.001, integer: false };
-  if (typeof gpid !== 'object' || gpid === null) throw new InvalidOptionError('gpid', gpid, 'a Gpid from localGpid()');
   checkFunction('detector', detector, 'a function that makes a failure detector');
   return {
     run: formatGpid(gpid),

@@ -1,6 +1,6 @@
 import { MalformedError } from '../../../base/core/errors.js';
 import type { NodeId } from '../../../base/core/node-id.js';
-import { parseGpid } from '../../../base/id/gpid.js';
+import { parseGpidFields } from '../../../base/id/gpid.js';
 import type { FailureDetector } from '../failure-detector.js';
 import type { SuspicionReason } from './commands.js';
 import type { Heartbeat, HeartbeatMessage, HeartbeatMetadata } from './messages.js';
@@ -243,7 +243,7 @@ export function judgeRun(
 /** When a run began, by its own clock; `null` if the text is not a gpid. */
 export function startOf(run: string): number | null {
   try {
-    return parseGpid(run).startTimeUs;
+    return parseGpidFields(run).startTimeUs;
   } catch (error) {
     if (error instanceof MalformedError) return null;
     throw error;

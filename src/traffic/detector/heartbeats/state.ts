@@ -1,4 +1,5 @@
 import type { NodeId } from '../../../base/core/node-id.js';
+import type { WithGpidOrText } from '../../../base/id/gpid.js';
 import type { SuspicionReason } from './commands.js';
 import type { HeartbeatMetadata } from './messages.js';
 import { resolveOptions, type HeartbeatOptions } from './options.js';
@@ -111,7 +112,7 @@ export interface HeartbeatCounters {
 }
 
 /** Returns the initial state of a heartbeat machine. @throws InvalidOptionError @group Machine */
-export function initialState(options: HeartbeatOptions): HeartbeatState {
+export function initialState(options: WithGpidOrText<HeartbeatOptions>): HeartbeatState {
   resolveOptions(options);
   return {
     startedAt: -Infinity,
