@@ -176,7 +176,7 @@ export function checkFewKeys<Options extends object | undefined, const Keys exte
   if (typeof options !== 'object' || options === null) return options; // `checkOptions` refuses these
   const known = listOf(keys);
   for (const key of Object.keys(options)) {
-    if (known.has(key) || options[key as keyof Options] === undefined) continue;
+    if (known.has(key) || Reflect.get(options, key) === undefined) continue;
     const problem = `${key} is not an option of ${call}`;
     warnOnce(problem, 'unknown-option', () => `${problem}; it takes ${[...known].join(', ')}`);
   }
