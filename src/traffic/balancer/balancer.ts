@@ -120,6 +120,11 @@ export class NoNodeError extends QuorateError {
  */
 export function readResult(given: unknown): RequestResult | undefined {
   if (given === undefined || given === null) return undefined;
+  const { failed, aborted = false } = given as RequestResult;
+  return typeof failed === 'boolean' && typeof aborted === 'boolean' ? given : readOtherResult(given);
+}
+
+function readOtherResult(given: NonNullable<unknown>): RequestResult | undefined {
   if (typeof given === 'object') {
     const { failed, aborted, name } = given as Readonly<Record<string, unknown>>;
     // The body of an answer may list or count items that failed.

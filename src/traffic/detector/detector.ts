@@ -97,12 +97,7 @@ export abstract class Detector implements FailureDetector {
   /** Checks the time of a query, which may be a little before the last heartbeat, or 0 for "not started". @internal */
   protected readNow(now: number): number {
     const from = this.memory[this.start + Slot.From]!;
-    if (isSoonAfter(now, from)) return now;
-    const ms = readTime('now', now);
-    if (ms > 0 && from - ms > CLOCKS_APART_MS)
-      throw new InvalidOptionError('now', now, `on the clock of the last heartbeat, ${from}`);
-    checkSameClock(ms, from);
-    return ms;
+    return isSoonAfter(now, from) ? now : readUnusualTime(now, from);
   }
 
   /** When the process will be suspected unless a heartbeat arrives first; `Infinity` while none is expected. */
@@ -126,6 +121,15 @@ export abstract class Detector implements FailureDetector {
 /** The usual case, which needs no further check. */
 function isSoonAfter(time: number, last: number): boolean {
   return typeof time === 'number' && time >= last && time - last < CLOCKS_APART_MS;
+}
+
+/** @throws InvalidOptionError unless `now` is a time on the same clock as `from` */
+function readUnusualTime(now: number, from: number): number {
+  const ms = readTime('now', now);
+  if (ms > 0 && from - ms > CLOCKS_APART_MS)
+    throw new InvalidOptionError('now', now, `on the clock of the last heartbeat, ${from}`);
+  checkSameClock(ms, from);
+  return ms;
 }
 
 /** @throws InvalidOptionError unless `at` is a finite time, `last` or later */

@@ -56,20 +56,23 @@ export abstract class PhiAccrual extends WindowedDetector {
   /** @internal */
   protected override learn(at: number): void {
     const interval = at - this.at(Slot.Arrival);
-    const longest = this.longest();
-    if (interval === Infinity) {
-      this.outliers = 0;
-    } else if (interval <= longest) {
-      this.outliers = 0;
+    if (interval < Infinity) {
+      if (interval > this.longest()) return this.learnOutlier(interval);
       this.record(interval);
-    } else if (this.outliers < this.maxOutliers) {
-      this.outliers++;
-    } else {
-      // This interval may be an outage too, so the estimate grows in steps until it has caught up.
-      const step = 2 * Math.max(longest, this.mean());
-      this.relearn(Math.min(interval, step));
-      if (interval <= step) this.outliers = 0;
     }
+    this.outliers = 0;
+  }
+
+  /** @internal */
+  private learnOutlier(interval: number): void {
+    if (this.outliers < this.maxOutliers) {
+      this.outliers++;
+      return;
+    }
+    // This interval may be an outage too, so the estimate grows in steps until it has caught up.
+    const step = 2 * Math.max(this.longest(), this.mean());
+    this.relearn(Math.min(interval, step));
+    if (interval <= step) this.outliers = 0;
   }
 
   /** Starts the estimate again. @internal */
