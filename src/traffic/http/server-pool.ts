@@ -268,15 +268,9 @@ export function pathChecks(
   return { check: check(path), ...options };
 }
 
-/** Resolves when a server has nothing in flight. */
-export /** Servers that come as one list after another. */
+/** Servers that come as one list after another. */
 type Source = AsyncIterable<Iterable<HttpServer>>;
 
 function isSource(servers: ServersOptions['servers']): servers is Source {
   return typeof (Object(servers) as Partial<Source>)[Symbol.asyncIterator] === 'function';
-}
-
-/** Resolves when a server has no open request. */
-export function idle(server: Server): Promise<void> {
-  return server.whenIdle();
 }

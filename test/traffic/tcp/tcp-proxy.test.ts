@@ -184,7 +184,7 @@ describe('connecting', () => {
 
   it.each([
     ['maxConnections', { maxConnections: 3 }],
-    ['maxPerNode', { balancer: new ConnectionLimits(new RoundRobin(), { maxPerNode: 3 }) }],
+    ['maxPerNode', { balancer: new ConnectionLimits(new RoundRobin(), { maxPerNode: 3, maxQueued: 0 }) }],
   ])('refuses clients beyond %s, until one leaves', async (_, options) => {
     const { port, back, client, server, errors } = await tunnel(options);
     for (let i = 0; i < 2; i++) await pass(dial(port), await back.next());

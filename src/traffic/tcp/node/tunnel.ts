@@ -4,6 +4,7 @@ import { QuorateError, TimeoutError } from '../../../base/core/errors.js';
 import { isShortage, reasonOf } from '../../../base/core/reason.js';
 import type { Report } from '../../../base/core/report.js';
 import { onDeadline } from '../../../base/waiting/index.js';
+import type { Lease } from '../../balancer/balancer.js';
 import { ABORTED, ANSWERED, AttemptNodes, FAILED } from '../../balancer/layers/attempts.js';
 import { targetOf } from '../../health/node/checks.js';
 import { NoAnswerError, type FailedAttempt } from '../../http/errors.js';
@@ -33,6 +34,7 @@ export class Tunnel {
   #upstream: Socket | undefined;
   /** Cancels the connect timeout, or later the idle timeout. */
   #cancelTimer: Cancel | undefined;
+  #leaveQueue: AbortController | undefined;
   #idleLimitMs = Infinity;
   #activeAt = 0;
 
@@ -55,10 +57,15 @@ export class Tunnel {
   /** Connects to the first server. */
   start(): void {
     if (this.#state === 'over') return;
+    const { pool } = this.#host;
+    const pick = (): Lease => {
+      const lease = pool.balancer.pick(this.#client);
+      this.#attempts.note(lease.node);
+      return lease;
+    };
     try {
-      const turn = this.#host.pool.pick(this.#client);
-      this.#attempts.note(turn.server.url);
-      this.#connect(turn);
+      if (pool.queue === undefined) this.#connect(pool.pick(this.#client, { pick }));
+      else this.#connectWhenFree(pick).catch((error: unknown) => this.#fail(error));
     } catch (error) {
       this.#fail(error);
     }
@@ -70,6 +77,7 @@ export class Tunnel {
     const result = this.#state === 'open' ? ANSWERED : ABORTED;
     this.#state = 'over';
     this.#cancelTimer?.();
+    this.#leaveQueue?.abort();
     reset(this.#client);
     if (this.#upstream !== undefined) reset(this.#upstream);
     this.#host.ended(this);
@@ -77,8 +85,19 @@ export class Tunnel {
   }
 
   #fail(error: unknown): void {
+    if (this.#state === 'over') return;
     this.#host.report(error, this.#client);
     this.destroy();
+  }
+
+  /** Waits in the queue of a `ConnectionLimits`. */
+  async #connectWhenFree(pick: () => Lease): Promise<void> {
+    this.#turn = undefined;
+    this.#leaveQueue = new AbortController();
+    const leftMs = Math.max(1, Math.ceil(this.#attempts.leftMs));
+    const turn = await this.#host.pool.acquire(this.#client, leftMs, this.#leaveQueue.signal, { pick });
+    if (this.#state === 'over') turn.done(ABORTED);
+    else this.#connect(turn);
   }
 
   #connect(turn: Turn): void {
@@ -101,9 +120,13 @@ export class Tunnel {
     this.#failed.push({ server: turn.server.url, error });
     turn.server.lastError = error;
     turn.done(isShortage(error) ? ABORTED : FAILED);
-    const lease = this.#attempts.another(() => this.#attempts.tryOther());
-    if (lease === undefined) this.#fail(new NoAnswerError('a TCP connect', this.#failed, 'failed'));
-    else this.#connect(this.#host.pool.turnOf(lease));
+    const attempts = this.#attempts;
+    attempts.unreachable.add(turn.server.url);
+    const giveUp = (): void => this.#fail(new NoAnswerError('a TCP connect', this.#failed, 'failed'));
+    const lease = attempts.another(() => attempts.tryOther());
+    if (lease !== undefined) this.#connect(this.#host.pool.turnOf(lease));
+    else if (attempts.payToWait()) this.#connectWhenFree(() => attempts.pickReachable()).catch(giveUp);
+    else giveUp();
   }
 
   #open(upstream: Socket): void {

@@ -4,7 +4,7 @@ import { ClosedError, InvalidOptionError, OverloadedError } from '../../../base/
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { reporter, type Report } from '../../../base/core/report.js';
 import { deferred, onAbort, onDeadline, waitAtMost, type Deferred } from '../../../base/waiting/index.js';
-import { idle, type ServerPool } from '../../http/server-pool.js';
+import type { ServerPool } from '../../http/server-pool.js';
 import { ANY_TIME, NAME, parseName, poolOf, settingsOf, type Settings, type TcpProxyOptions } from './options.js';
 import { isGone, reset } from './sockets.js';
 import { Tunnel } from './tunnel.js';
@@ -66,7 +66,7 @@ export class Tunnels {
     this.#drainTimers.set(cancel, name);
     try {
       // If a server left the list and came back, the pool does not know its older connections.
-      await Promise.all([this.pool.drain(name), ...tunnels().map((tunnel) => idle(tunnel.server!))]);
+      await Promise.all([this.pool.drain(name), ...tunnels().map((tunnel) => tunnel.server!.whenIdle())]);
     } finally {
       cancel();
       this.#drainTimers.delete(cancel);

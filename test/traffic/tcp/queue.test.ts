@@ -1,0 +1,68 @@
+import { expect, it } from 'vitest';
+import { RoundRobin } from 'quorate/balancer';
+import { ConnectionLimits } from 'quorate/balancer/layers';
+import { VirtualClock } from 'quorate/testing';
+import { dial, pass, received, refusing, tunnel } from './loopback.js';
+
+/** A proxy whose only server is full. */
+async function full() {
+  const queueClock = new VirtualClock();
+  const balancer = new ConnectionLimits(new RoundRobin(), { maxPerNode: 1, clock: queueClock });
+  const scene = await tunnel({ balancer, timeoutMs: 500 });
+  const queued = (count: number) => expect.poll(() => balancer.queued, { timeout: 4000 }).toBe(count);
+  return { ...scene, queueClock, queued };
+}
+
+it('connects waiting clients in order, with their early data', async () => {
+  const { port, back, client, queued, errors } = await full();
+  const texts = ['a', 'b', 'c'];
+  for (const [i, text] of texts.entries()) {
+    dial(port).end(text);
+    await queued(i + 1);
+  }
+  client.resetAndDestroy();
+  for (const text of texts) expect(await received((await back.next()).end())).toBe(text);
+  expect(errors).toEqual([]);
+});
+
+it('takes a client that leaves out of the queue', async () => {
+  const { port, queued, errors } = await full();
+  const waiting = dial(port);
+  await queued(1);
+  waiting.resetAndDestroy();
+  await queued(0);
+  expect(errors).toEqual([]);
+});
+
+it('resets a client that has waited for timeoutMs', async () => {
+  const { port, queued, queueClock, errors } = await full();
+  const waiting = dial(port);
+  await queued(1);
+  queueClock.advance(500);
+  expect(await received(waiting)).toBe('ECONNRESET');
+  expect(errors).toMatchObject([{ code: 'timeout' }]);
+});
+
+it('waits for a full server after a failed connect, even if the dead one is drained', async () => {
+  const { proxy, port, back, client, clock, queued } = await full();
+  const dead = await refusing();
+  proxy.setServers([back.address, dead]);
+  const waiting = dial(port);
+  await queued(1);
+  const drained = proxy.drain(dead, { timeoutMs: 1 });
+  clock.advance(1);
+  await drained;
+  client.resetAndDestroy();
+  await pass(waiting, await back.next());
+});
+
+it('resets waiting clients when it closes', async () => {
+  const { proxy, port, clock, queued, open } = await full();
+  const waiting = dial(port);
+  await queued(1);
+  const closed = proxy.close();
+  clock.advance(5000);
+  await closed;
+  expect(await received(waiting)).toBe('ECONNRESET');
+  expect(open()).toEqual([0]);
+});
