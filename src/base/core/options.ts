@@ -151,6 +151,7 @@ export function checkOptionKeys<Options extends object | undefined, const Keys e
   options: Options,
   keys: Keys & NoInfer<AllKeys<NonNullable<Options>, Keys>>,
 ): Options {
+  if (typeof options === 'number') warn({}, 'invalid-option', `${call} takes an object of options, not a number`);
   if (typeof options !== 'object' || options === null) return options; // `checkOptions` refuses these
   const known = listOf(keys);
   const given = options as Readonly<Record<string, unknown>>;

@@ -3,7 +3,10 @@ import {
   configureNfdS,
   empiricalDelay,
   exponentialDelay,
+  FixedTimeout,
   LinkStatistics,
+  LogisticPhi,
+  MissedChecks,
   qualityOfNfdE,
   qualityOfNfdS,
   type FailureDetector,
@@ -97,6 +100,11 @@ async function callHeartbeats(call: 'watch' | 'beatTo' | 'report', value: unknow
 const link = { loss: 0.01, intervalMs: 1000 };
 
 export default {
+  'the options of a detector': [FixedTimeout, LogisticPhi, MissedChecks].map((Class): Mistake => [
+    `are a number in ${Class.name}`,
+    () => new Class(untyped(3000)),
+    { warns: `${Class.name} takes an object` },
+  ]),
   ...Object.fromEntries(Object.entries(detectors).map(([name, make]) => [name, ofDetector(make)])),
   'a schedule that is given': [
     ...['ChenNfdE', 'TwoWindow', 'Bertier'].flatMap((name): Mistake[] => [

@@ -39,7 +39,36 @@ async function attemptsOf(call: 'retrying' | 'hedged', options: object): Promise
 
 const limits = (): layers.ConnectionLimits => new layers.ConnectionLimits(make(), { maxPerNode: 1 });
 
+async function attemptsIfRefused(node: string): Promise<number> {
+  let attempts = 0;
+  const refused = { code: 'ECONNREFUSED', address: '127.0.0.1', port: 3001 };
+  const send = (): Promise<never> => Promise.reject(Object.assign(new Error(`attempt ${++attempts}`), refused));
+  await layers.retrying(new EarliestDeadlineFirst([node]), send).catch(() => {});
+  return attempts;
+}
+
+function pickFromFilledInner(wrap: (inner: Balancer) => Balancer): void {
+  const inner = make();
+  const layer = wrap(inner);
+  filled(inner);
+  layer.pick();
+}
+
 export default {
+  'a refusing server of retrying': ['a', '3001', 'orders:3001'].flatMap((node): Mistake[] => [
+    [`is named ${node}`, () => attemptsIfRefused(node), { gives: 1 }],
+    [`is named ${node}, and that is reported`, () => attemptsIfRefused(node), { warns: 'wasNotDone' }],
+  ]),
+  'the inner balancer': [
+    (inner: Balancer) => new layers.HealthGate(inner),
+    (inner: Balancer) => new layers.OutlierEjection(inner),
+    (inner: Balancer) => new layers.SlowStart(inner),
+    (inner: Balancer) => new layers.SessionTable<void>(inner, { key: () => 'k' }),
+  ].map((wrap): Mistake => [
+    `of ${wrap(make()).constructor.name} gets the servers`,
+    () => pickFromFilledInner(wrap),
+    { warns: 'outermost layer' },
+  ]),
   'Signer.verify': [
     ...wrongResults(verifying, { gives: 'rejected' }),
     ['is async, and that is reported', () => verifying(no), { warns: 'verify is a promise' }],

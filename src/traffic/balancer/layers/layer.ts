@@ -1,4 +1,5 @@
 import { QuorateError } from '../../../base/core/errors.js';
+import { warnOnce } from '../../../base/core/report.js';
 import type { Balancer, Lease, NodeState } from '../balancer.js';
 import { checkAvailable, checkEmpty, checkNode } from '../checks.js';
 import { shareQueue } from './server-queue.js';
@@ -151,6 +152,12 @@ export abstract class Layer<Context = void> implements Balancer<Context> {
 
   pick(context: Context): Lease {
     this.update();
+    if (this.#told.size === 0 && this.inner.nodes.length > 0)
+      warnOnce(
+        'inner',
+        'invalid-option',
+        () => 'servers were added to an inner balancer; add them to the outermost layer',
+      );
     return this.given(this.inner.pick(context));
   }
 

@@ -1,6 +1,7 @@
 import type { Clock } from '../../../base/core/clock.js';
-import { wasNotSentTo } from '../../../base/core/error-meaning.js';
+import { wasNotSent, wasNotSentTo } from '../../../base/core/error-meaning.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { warnOnce } from '../../../base/core/report.js';
 import { systemRandom } from '../../../base/core/system.js';
 import { whileHeld } from '../../../base/waiting/index.js';
 import { canRepeat, isSafeToRepeat, type RepeatRules } from '../../resilience/calls/repeating.js';
@@ -48,6 +49,11 @@ export interface RetryOptions extends RepeatRules {
 }
 
 const KEYS = 'idempotent wasNotDone budget maxAttempts isRetryable backoffMs maxBackoffMs onRetry signal random clock';
+
+const NOT_RETRIED =
+  'retrying did not retry a failed connection, since the error does not name the picked server. If send makes one ' +
+  'request, follows no redirects and pipes no body, pass wasNotDone: wasNotSent (from quorate/core); ' +
+  'otherwise wasNotDone: () => false';
 
 /**
  * Sends a request, and retries it on other servers if it fails. It retries only if that is safe and the budget allows
@@ -106,6 +112,8 @@ function mayRepeat(error: unknown, node: string, options: RetryOptions): boolean
   const mayResend = options.idempotent === undefined || error instanceof TypeError;
   const { idempotent = false, isRetryable, wasNotDone = () => mayResend && wasNotSentTo(error, node) } = options;
   const rules = { idempotent, wasNotDone };
+  if (mayResend && options.wasNotDone === undefined && wasNotSent(error) && !canRepeat(error, rules))
+    warnOnce('not retried', 'invalid-option', () => NOT_RETRIED);
   if (isRetryable === undefined) return isSafeToRepeat(error, rules);
   return canRepeat(error, rules) && warnIfAsync('isRetryable', isRetryable(error));
 }
