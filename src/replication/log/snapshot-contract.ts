@@ -33,16 +33,21 @@ export function hasSnapshots(machine: AnyStateMachine): boolean {
   return innermost(machine).snapshot !== undefined;
 }
 
-const STUB_REMEDY = 'write both snapshot and restore, or remove both to keep the whole log';
+const STUB_REMEDY =
+  'write both snapshot and restore; or, if no member has stored a snapshot yet, remove both to keep the whole log';
 
-/** Warns of a stub. It is not refused, since it is right for a state machine without a state. */
+/** Warns of a stub. It is not refused, since it is right for a state machine without a state in memory. */
 export function warnOfStub(options: LogOptions, machine: AnyStateMachine): void {
   const { snapshot, restore } = innermost(machine);
   if (snapshot === undefined || restore === undefined) return;
   const isBoundStub = restore.length === 0 && restore.name.startsWith('bound '); // a guess: it has no source text
   if (!givesNoBytes(snapshot) && !ignoresArgument(restore) && !isBoundStub) return;
   const stub = givesNoBytes(snapshot) ? 'snapshot returns no data' : 'restore does not read its chunks';
-  warn(options, 'state-machine', `the state machine's ${stub}, so a snapshot would lose its state; ${STUB_REMEDY}`);
+  warn(
+    options,
+    'state-machine',
+    `the state machine's ${stub}, so a snapshot would lose any state in memory; ${STUB_REMEDY}`,
+  );
 }
 
 /**
@@ -155,7 +160,7 @@ export async function* copiedChunks(chunks: Chunks): AsyncGenerator<Uint8Array> 
 const MISTAKE = /^(Type|Syntax|Range|Reference)Error$/;
 
 const RESTORE_REMEDY =
-  'restore must read all chunks with `for await` before it resolves, and they may be split differently than snapshot wrote them';
+  'restore must read all chunks with `for await` before it resolves, even those that it does not need, and they may be split differently than snapshot wrote them';
 
 /** As {@link restoreWhole}, and adds a remedy to the error of a bug in `restore`. */
 export async function restoreFrom(machine: AnyStateMachine, chunks: AsyncIterable<Uint8Array>): Promise<void> {

@@ -31,8 +31,8 @@ export interface SnapshotTakingOptions extends LogOptions {
   readonly maxTrailingEntries: number;
   /** Whether the node is closed or has failed. Nothing is reported then. */
   isOver(): boolean;
-  /** Runs a job once the state machine has finished all earlier jobs. Later jobs must wait for its promise. */
-  run(job: (() => void) | (() => Promise<void>)): void;
+  /** Runs a job once the state machine has finished all earlier jobs. If it returns a promise, later jobs must wait. */
+  run(job: () => void): void;
   /** Whether jobs wait for the current one. Default: always. */
   hasBacklog?(): boolean;
   /** How long callers wait for their commands, in milliseconds. Default: 10,000. */
@@ -138,8 +138,13 @@ export class SnapshotTaking {
     const taking = deferred<number>();
     taking.promise.catch(() => {}); // an automatic snapshot has no caller
     this.#taking = taking;
-    this.#options.run(() => (this.#taking === taking && !this.#isInstalling ? this.#begin() : undefined));
+    this.#run(() => (this.#taking === taking && !this.#isInstalling ? this.#begin() : undefined));
     return taking;
+  }
+
+  /** Runs a job that may be async, which the released type of `run` does not show. */
+  #run(job: () => unknown): void {
+    this.#options.run(job);
   }
 
   /** Asks the state machine for its snapshot. Returns a promise if applying must pause. */
@@ -236,7 +241,7 @@ export class SnapshotTaking {
     const { journal, group, stateMachine } = this.#options;
     this.#isInstalling = true;
     this.#drop(); // its copy may wait for the journal, which would get it only after this installation
-    this.#options.run(async () => {
+    this.#run(async () => {
       const { rest } = await openSnapshot(checkpointChunks(journal, group));
       await restoreFrom(stateMachine, rest);
       this.#isInstalling = false;

@@ -120,10 +120,11 @@ export class CustomNode implements CustomTransport, PortHost {
   }
 
   #statusOf({ id, counts, isDown, problem }: Peer): PeerStatus {
+    const isReached = !isDown || problem?.reason === 'refused'; // a route may deliver, and still answer with 404
     return {
       id,
       ...(this.#options.address !== null && { address: this.#addresses.get(id) ?? null }),
-      connected: this.#closing === null && !isDown && this.#addressOf(id) !== undefined,
+      connected: this.#closing === null && isReached && this.#addressOf(id) !== undefined,
       ...(problem !== undefined && { problem }),
       ...counts,
     };
