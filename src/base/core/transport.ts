@@ -73,6 +73,13 @@ export interface Channel {
    */
   maxBytesTo?(to: NodeId): number | undefined;
   /**
+   * A guess at the size that reaches this peer, for cutting batches; `Infinity` until a message was refused on the way.
+   * `undefined` if `maxBytesTo` is certain.
+   *
+   * @internal
+   */
+  advisedBytesTo?(to: NodeId): number | undefined;
+  /**
    * Starts delivering messages to `listener`. A channel has at most one listener, and drops incoming messages while it
    * has none.
    *

@@ -66,6 +66,11 @@ export function maxPayloadBytes(channel: Channel, to: readonly NodeId[] = []): n
   return most - ENVELOPE_BYTES;
 }
 
+/** The size to which batches and pieces for a peer are cut. It is below the declared limit after a refusal on the way. */
+export function advisedPayloadBytes(channel: Channel, to: NodeId): number {
+  return Math.min(maxPayloadBytes(channel, [to]), (channel.advisedBytesTo?.(to) ?? Infinity) - ENVELOPE_BYTES);
+}
+
 /** For an error: names the message that has the lowest size limit, and the option that sets this limit. */
 export function smallestMessage(channel: Channel, to: readonly NodeId[] = []): string {
   const most = maxPayloadBytes(channel, to);

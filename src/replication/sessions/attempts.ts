@@ -85,7 +85,8 @@ export function isWorthRepeating(error: unknown): boolean {
   return own.outcome === 'unknown' || isTemporary(own) || (own.code === 'closed' && own instanceof RequestError);
 }
 
-function isTooLarge(error: QuorateError): boolean {
+/** Whether a request was served, but its answer did not fit into a message. */
+export function isTooLarge(error: QuorateError): boolean {
   const { reason } = ((error instanceof RequestError && error.details) || {}) as { readonly reason?: unknown };
   return error.code === 'reply-dropped' && reason === 'too-large';
 }

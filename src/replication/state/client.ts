@@ -13,7 +13,7 @@ import { Caller, type CallSettings } from './caller.js';
 import { clusterCalls, type ClusterCalls, type OperatorRoute } from './cluster/calls.js';
 import type { AnyState, Calls } from './define.js';
 import { every } from './every.js';
-import { openStateRequests } from './service.js';
+import { openStateRequests, roomOf } from './service.js';
 import { READ } from './watches/protocol.js';
 import { Watches, type WatchQuery } from './watches/watches.js';
 
@@ -89,6 +89,12 @@ export interface StateClient<State extends AnyState = AnyState> extends ClusterC
 export interface WithNews {
   /** See `LeaderRoute.news`. */
   readonly news?: (() => AbortSignal) | undefined;
+}
+
+/** What they have for services that cut their batches and pages to size. */
+export interface WithRoom {
+  /** How many bytes fit into a request or an answer. */
+  readonly roomBytes?: number | undefined;
 }
 
 /** How often a client that meets with no refusal asks who the members are, in milliseconds. */
@@ -171,7 +177,7 @@ export function openClientWith<State extends AnyState, More extends object>(
     watch: watches.open.bind(watches) as WatchQuery<State>,
     ask: (body, given) => caller.ask(body, given),
     status: () => ({ members: route.members, leader: route.leader, knownLeader: route.knownLeader }),
-    ...({ news: route.news } satisfies WithNews),
+    ...({ news: route.news, roomBytes: roomOf(transport, settings.group) } satisfies WithNews & WithRoom),
     close,
     [Symbol.asyncDispose]: close,
   };

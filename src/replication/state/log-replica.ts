@@ -18,7 +18,7 @@ import type { Gate } from './command-service.js';
 import type { AnyState, Calls, LocalQueries } from './define.js';
 import type { CollectionMachine } from './machine.js';
 import type { LogReplicaOptions, Replica, ReplicaNode, StateStatus } from './replica.js';
-import { openStateRequests, StateService } from './service.js';
+import { openStateRequests, roomOf, StateService } from './service.js';
 import { Upkeep } from './upkeep.js';
 import { WatchHub } from './watches/hub.js';
 import { Watches, type WatchQuery } from './watches/watches.js';
@@ -61,6 +61,8 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
   readonly journal: Journal;
   /** See `WithNews`. */
   readonly news: () => AbortSignal;
+  /** See `WithRoom`. */
+  readonly roomBytes: number;
   readonly #settings: CheckedSettings;
   readonly #parts: ReplicaParts<Node>;
   readonly #upkeep: Upkeep;
@@ -116,6 +118,7 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
       leader: () => node.status().leader,
     }));
     this.news = route.news;
+    this.roomBytes = roomOf(transport, settings.group);
     const caller = (this.#caller = new Caller({
       ...settings,
       definition,

@@ -2,6 +2,7 @@ import { isBytes } from '../../base/core/bytes.js';
 import { MalformedError, QuorateError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import type { Transport } from '../../base/core/transport.js';
+import { maxPayloadBytes } from '../../io/driver/group.js';
 import { ChannelRequests, type RequestsOptions } from '../../io/requests/request.js';
 import type { RequestContext } from '../../io/requests/serve.js';
 import type { ReplicatedLog } from '../log/replicated-log.js';
@@ -54,6 +55,11 @@ const MOST_REQUESTS = 131_072;
 export function openStateRequests(transport: Transport, group: string, settings: RequestsOptions): ChannelRequests {
   const channel = transport.channel(`${group}/calls`);
   return new ChannelRequests(channel, { ...settings, maxPending: MOST_REQUESTS, maxServing: MOST_REQUESTS });
+}
+
+/** How many bytes fit into one of those requests or its answer: at least 1, and finite, so that any codec can send it. */
+export function roomOf(transport: Transport, group: string): number {
+  return Math.max(1, Math.min(maxPayloadBytes(transport.channel(`${group}/calls`)), 2 ** 30));
 }
 
 /** What a member does for clients, for other members, and for itself. */

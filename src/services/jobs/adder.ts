@@ -3,7 +3,7 @@ import { Batch, checkSignal, deferred, waitAtMost, type Deferred } from '../../b
 import { MAX_BATCH, type NewJob } from './engine.js';
 import { withUnknownOutcome } from '../link/link.js';
 import type { Link } from './link.js';
-import { weightOf } from './values.js';
+import { maxBatchOf, weightOf } from './values.js';
 
 /** How many jobs may wait in a process, and how long their inputs may be together. */
 const [MAX_WAITING_JOBS, MAX_WAITING_MIB] = [100 * MAX_BATCH, 128];
@@ -51,9 +51,10 @@ export class Adder {
 
   constructor(link: Link) {
     this.#link = link;
+    const maxBatch = maxBatchOf(link.engine);
     const joining = { clock: link.clock, weightOf: ({ weight }: Request) => weight };
-    this.#batch = new Batch(MAX_BATCH, (requests) => this.#sendChecked(requests), joining);
-    this.#aside = new Batch(MAX_BATCH, (requests) => this.#send(requests, true, [], true), joining);
+    this.#batch = new Batch(maxBatch, (requests) => this.#sendChecked(requests), joining);
+    this.#aside = new Batch(maxBatch, (requests) => this.#send(requests, true, [], true), joining);
   }
 
   /** Call it before `add`. It throws at once, so that a burst does not hold on to what is refused. @throws OverloadedError */

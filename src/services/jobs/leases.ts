@@ -1,10 +1,11 @@
 import { reasonOf } from '../../base/core/reason.js';
 import type { Report } from '../../base/core/report.js';
 import { Batch, Deadlines, doubled, pauseInBackground, retryForever } from '../../base/waiting/index.js';
-import { MAX_BATCH, type Settlement } from './engine.js';
+import type { Settlement } from './engine.js';
 import { ATTEMPT_MS, BACK_OFF } from '../link/link.js';
 import type { Link } from './link.js';
 import { leaseLost, type Run } from './run.js';
+import { maxBatchOf } from './values.js';
 
 /** The least time that the engine gets for a write, however short the lease. */
 const MIN_ATTEMPT_MS = 1000;
@@ -41,8 +42,9 @@ export class Leases {
 
   constructor(settings: Settings) {
     const { clock } = settings.link;
+    const maxBatch = maxBatchOf(settings.link.engine);
     this.#settings = settings;
-    this.#batch = new Batch(MAX_BATCH, (writes) => this.#send(writes), { clock, weightOf: ({ run }) => run.weight });
+    this.#batch = new Batch(maxBatch, (writes) => this.#send(writes), { clock, weightOf: ({ run }) => run.weight });
     this.#deadlines = new Deadlines({
       clock,
       count: () => this.#held.size,

@@ -74,6 +74,12 @@ export function weightOf(...texts: readonly (string | undefined)[]): number {
   return Math.max(1, (bytes * MAX_BATCH) / MAX_CALL_BYTES);
 }
 
+/** The weight up to which calls are joined. It is lower for an embedded engine whose transport has small messages. */
+export function maxBatchOf(engine: object): number {
+  const { roomBytes = Infinity } = engine as { readonly roomBytes?: number };
+  return Math.ceil(MAX_BATCH * Math.min(1, roomBytes / 2 / MAX_CALL_BYTES)); // ids and keys take room too
+}
+
 /** The outcome of an attempt that threw this. Never throws. */
 export function failureOf(thrown: unknown): string {
   const ifText = (value: unknown): string | undefined =>

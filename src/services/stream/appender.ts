@@ -1,6 +1,7 @@
 import { ClosedError, InvalidOptionError, OverloadedError, QuorateError } from '../../base/core/errors.js';
 import { Batch, deferred, onAbort, unlessAborted, type Deferred } from '../../base/waiting/index.js';
 import type { DriverQuery } from '../../io/sql/query.js';
+import type { WithRoom } from '../../replication/state/client.js';
 import { withUnknownOutcome } from '../link/link.js';
 import {
   MAX_APPEND_BYTES,
@@ -60,8 +61,9 @@ export class Appender {
   constructor(log: Log, unsent: Set<Promise<void>>) {
     this.log = log;
     this.#unsent = unsent;
+    const callBytes = Math.min(MAX_CALL_BYTES, ((log.link.engine as WithRoom).roomBytes ?? Infinity) / 2);
     const weightOf = ({ records, bytes }: Waiting): number =>
-      Math.max(records.length, (bytes * MAX_RECORDS) / MAX_CALL_BYTES);
+      Math.max(records.length, (bytes * MAX_RECORDS) / callBytes);
     this.#batch = new Batch(MAX_RECORDS, (requests) => this.#send(requests), { clock: log.link.clock, weightOf });
   }
 

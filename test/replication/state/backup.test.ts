@@ -41,6 +41,15 @@ describe('a backup that a client takes', () => {
     expect(groups[0]!.lastIndex).toBeGreaterThanOrEqual(commitIndex);
   });
 
+  it('comes in pieces that fit small frames', async () => {
+    const listen = { host: '127.0.0.1', port: 0 };
+    const place = { members: { a: '127.0.0.1:1' }, listen, directory: join(folder, 'small') };
+    await using small = await openMember({ id: 'a', ...place, state, maxFrameBytes: 99_000 });
+    await using operator = await connect({ members: { a: small.transport.address! }, state });
+    for (const key of 'abc') await operator.state.put(key, 'x'.repeat(50_000));
+    expect((await operator.backUp(join(folder, 'pieces'))).groups).toHaveLength(1);
+  });
+
   it('tells its progress up to the total', async () => {
     const shares: number[] = [];
     await client.backUp(join(folder, 'told'), { onProgress: (bytes, total) => shares.push(bytes / total) });

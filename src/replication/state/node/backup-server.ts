@@ -38,11 +38,13 @@ interface OpenBackup {
 export class BackupServer {
   readonly #journal: FileJournal;
   readonly #clock: Clock;
+  readonly #pieceBytes: number;
   readonly #open = new Map<string, OpenBackup>();
   #opening = 0;
   #isClosed = false;
 
-  constructor(journal: FileJournal, clock: Clock) {
+  constructor(journal: FileJournal, clock: Clock, maxFrameBytes = Infinity) {
+    this.#pieceBytes = Math.min(PIECE_BYTES, Math.floor(maxFrameBytes / 2));
     this.#journal = journal;
     this.#clock = clock;
   }
@@ -94,7 +96,7 @@ export class BackupServer {
     const isPlace = typeof offset === 'number' && Number.isInteger(offset) && offset >= 0;
     if (file === undefined || !isPlace || offset >= file.bytes)
       throw new MalformedError('the requested file or offset is not in the backup');
-    const piece = new Uint8Array(Math.min(PIECE_BYTES, file.bytes - offset));
+    const piece = new Uint8Array(Math.min(this.#pieceBytes, file.bytes - offset));
     return piece.subarray(0, await file.read(piece, offset));
   }
 

@@ -174,7 +174,7 @@ async function openMemberBy<State extends AnyState, Node extends ReplicaNode>(
     opened.push({ close: () => file.close() });
     const isNew = returning !== null && !(await hasHistory(file, group));
     if (isNew) file = await forgetFormerRun(returning, file).then(openFile);
-    const backups = new BackupServer(file, clock);
+    const backups = new BackupServer(file, clock, options.maxFrameBytes);
     opened.push(backups);
     const journal = encryption === undefined ? file : new EncryptedJournal(file, encryption);
     // Last, since what comes before the replica is there gets no answer: clients would wait until their time is up.

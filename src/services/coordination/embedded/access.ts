@@ -5,7 +5,7 @@ import { pickOptions } from '../../../base/core/options.js';
 import { systemRandom } from '../../../base/core/system.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import type { CallSettings } from '../../../replication/state/caller.js';
-import type { WithNews } from '../../../replication/state/client.js';
+import type { WithNews, WithRoom } from '../../../replication/state/client.js';
 import type { Calls } from '../../../replication/state/define.js';
 import { keepNews, type StoreOptions } from '../background.js';
 import { createStore, STORE_KEYS } from '../create-store.js';
@@ -22,7 +22,7 @@ import type { WatchAnswer, WatchRequest } from './watch-hub.js';
 export type StoreCalls = Calls<typeof storeState>;
 
 /** The way of a member or of a client to an embedded store. */
-export interface StoreAccess extends WithNews {
+export interface StoreAccess extends WithNews, WithRoom {
   readonly clock: Clock;
   with(settings: CallSettings): StoreCalls;
   watch(request: WatchRequest, signal?: AbortSignal): Promise<WatchAnswer>;

@@ -8,6 +8,7 @@ import {
   type ClientSettings,
   type StateClient,
   type WithNews,
+  type WithRoom,
 } from '../../../replication/state/client.js';
 import { clusterCallsOf, type ClusterCalls } from '../../../replication/state/cluster/calls.js';
 import type { CoordinationStore } from '../store.js';
@@ -45,13 +46,15 @@ export function storeOf(
   options: Pick<ClientSettings, 'clock' | 'random'> & ReportOptions,
 ): StoreClient {
   const { clock, random } = options;
+  const { roomBytes } = client as WithRoom;
   const access: StoreAccess = {
+    roomBytes,
     clock: checkClock(clock),
     news: (client as WithNews).news,
     with: (settings) => client.with(settings),
     watch: (watch, signal) => {
       const limit = { timeoutMs: WATCH_MS + GRACE_MS, signal, idempotent: true };
-      return changesInPages(async (skip) => (await client.ask({ watch, skip }, limit)) as ChangesPage);
+      return changesInPages(async (skip) => (await client.ask({ watch, skip, roomBytes }, limit)) as ChangesPage);
     },
     grant: granting(client, random),
     renew: async (renew, signal) => (await client.ask({ renew }, { signal, idempotent: true })) as readonly number[],

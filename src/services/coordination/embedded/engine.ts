@@ -96,7 +96,8 @@ export class EmbeddedEngine implements StoreEngine {
 
   async list(prefix: string, signal?: AbortSignal, limit?: number): Promise<Listing> {
     const range = rangeOf(toBinary(prefix));
-    const listing = rowsInPages({ ...range, ...(limit !== undefined && { limit }) }, (page) =>
+    const { roomBytes } = this.#access;
+    const listing = rowsInPages({ ...range, roomBytes, ...(limit !== undefined && { limit }) }, (page) =>
       this.#with(signal).range(page),
     );
     const { rows, revision } = this.#answered(await answerTo('list', 'reads', listing));

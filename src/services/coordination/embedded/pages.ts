@@ -1,4 +1,5 @@
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
+import type { WithRoom } from '../../../replication/state/client.js';
 import { ROW_BYTES } from './history.js';
 import { rowsAt, type Change, type KeyRow, type RangeRequest, type RangeResult } from './read.js';
 import { headOf, type ReadableStore, type Row } from './rows.js';
@@ -7,11 +8,16 @@ import type { WatchAnswer } from './watch-hub.js';
 /** What the rows of one answer take at most, unless it has only one. Encoded, that can be twice as much. */
 export const PAGE_BYTES = 1024 ** 2;
 
+/** The size of a page for a client whose messages have this much room. */
+function pageBytes(roomBytes = Infinity): number {
+  return Math.min(PAGE_BYTES, roomBytes / 2);
+}
+
 /** How often a listing begins when the store forgets its revision before the last page. */
 const MOST_LISTINGS = 5;
 
 /** The rows that are wanted, in the order of their keys. */
-type Wanted = Pick<RangeRequest, 'from' | 'to' | 'revision' | 'limit'>;
+type Wanted = Pick<RangeRequest, 'from' | 'to' | 'revision' | 'limit'> & WithRoom;
 
 /** Asks for the first rows of a range. Members of former versions do not know `paged`, and answer with all up to the limit. */
 export interface PageRequest extends Wanted {
@@ -29,10 +35,11 @@ function bytesOf(key: string, row: Row | null): number {
 export function readPage(state: ReadableStore, request: Wanted): Page {
   const { revision } = headOf(state);
   const rows: KeyRow[] = [];
+  const maxBytes = pageBytes(request.roomBytes);
   let bytes = 0;
   for (const keyRow of rowsAt(state, request, request.revision ?? revision)) {
     bytes += bytesOf(keyRow[0], keyRow[1]);
-    if (rows.length === request.limit || (bytes > PAGE_BYTES && rows.length > 0)) return { rows, more: true, revision };
+    if (rows.length === request.limit || (bytes > maxBytes && rows.length > 0)) return { rows, more: true, revision };
     rows.push(keyRow);
   }
   return { rows, more: false, revision };
@@ -84,7 +91,7 @@ export interface ChangesPage extends WatchAnswer {
  *
  * @param skip - how many of the changes the client has; `undefined` for one of a former version, which cannot take a part of a revision
  */
-export function pageOfChanges(answer: WatchAnswer, skip: number | undefined): ChangesPage {
+export function pageOfChanges(answer: WatchAnswer, skip: number | undefined, roomBytes?: number): ChangesPage {
   const { changes } = answer;
   const first = skip ?? 0;
   if (changes === null || changes.length <= first) return answer;
@@ -94,7 +101,7 @@ export function pageOfChanges(answer: WatchAnswer, skip: number | undefined): Ch
   for (let bytes = 0; at < changes.length; at++) {
     const [key, revision, row] = changes[at]!;
     bytes += bytesOf(key, row);
-    if (bytes > PAGE_BYTES && (end > first || (skip !== undefined && at > first))) break;
+    if (bytes > pageBytes(roomBytes) && (end > first || (skip !== undefined && at > first))) break;
     if (changes[at + 1]?.[1] !== revision) end = at + 1;
   }
   const continues = first > 0 && { continues: true };

@@ -18,7 +18,7 @@ import { WatchHub, type WatchAnswer, type WatchRequest } from './watch-hub.js';
 
 /** What clients ask the leader for besides the calls of the state. */
 export type StoreRequest =
-  | { readonly watch: WatchRequest; readonly skip?: number }
+  | { readonly watch: WatchRequest; readonly skip?: number; readonly roomBytes?: number }
   /** Leases that live on. */
   | { readonly renew: readonly string[] }
   /** Leases whose time that is left is asked for. */
@@ -103,7 +103,7 @@ export class StoreService {
     if ('renew' in request) return this.#keeper.renew(request.renew);
     if ('left' in request) return this.#keeper.left(request.left);
     this.#requireLeading(); // a member that is cut off would know of no change
-    return this.watch(request.watch, signal).then((answer) => pageOfChanges(answer, request.skip));
+    return this.watch(request.watch, signal).then((answer) => pageOfChanges(answer, request.skip, request.roomBytes));
   }
 
   get #leads(): boolean {
@@ -170,14 +170,15 @@ export class StoreService {
 /** @throws MalformedError */
 function parse(body: unknown): StoreRequest {
   if (body === 'status') return body;
-  const { watch, skip, renew, left } = Object(body) as Readonly<Record<string, unknown>>;
+  const { watch, skip, roomBytes, renew, left } = Object(body) as Readonly<Record<string, unknown>>;
   if (isTexts(renew)) return { renew };
   if (isTexts(left)) return { left };
   const { from, to, after } = Object(watch) as Partial<Record<keyof WatchRequest, unknown>>;
   const isRange = typeof from === 'string' && (to === undefined || typeof to === 'string');
   const skips = typeof skip === 'number' && Number.isInteger(skip) && skip >= 0 && { skip };
+  const room = typeof roomBytes === 'number' && { roomBytes };
   if (isRange && typeof after === 'number' && after >= 0)
-    return { watch: { from, after, ...(to !== undefined && { to }) }, ...skips };
+    return { watch: { from, after, ...(to !== undefined && { to }) }, ...skips, ...room };
   throw new MalformedError(
     'the member does not know this request; if the client has a newer version, upgrade the members first',
   );

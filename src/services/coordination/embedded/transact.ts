@@ -112,7 +112,9 @@ export async function listAt(
   const range = rangeOf(toBinary(checkPrefix(store, prefix)));
   const at = Number(checkRevision('revision', revision));
   const calls = accessOf(store).with({ signal: signalOf('listAt', options) });
-  const listing = rowsInPages({ ...range, revision: at }, (page) => calls.range(page));
+  const listing = rowsInPages({ ...range, revision: at, roomBytes: accessOf(store).roomBytes }, (page) =>
+    calls.range(page),
+  );
   const { rows } = await answerTo('listAt', 'reads', listing);
   return { entries: rows.map(toEntry), revision };
 }

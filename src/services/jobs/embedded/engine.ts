@@ -3,17 +3,21 @@ import { isTemporary } from '../../../base/core/error-meaning.js';
 import { ClosedError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { pauseInBackground } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
+import { isTooLarge } from '../../../replication/sessions/attempts.js';
+import type { WithRoom } from '../../../replication/state/client.js';
 import type { Calls } from '../../../replication/state/define.js';
 import { withUnknownOutcome } from '../../link/link.js';
 import type * as Seam from '../engine.js';
-import { receivedJob, type SweepRule } from './read.js';
+import { receivedJob, type SentJob, type SweepRule } from './read.js';
 import type { JobsState } from './state.js';
 
 type Topic = 'ready' | 'finished';
 type Answer<Name extends Exclude<keyof Seam.JobEngine, 'name' | 'caps'>> = ReturnType<Seam.JobEngine[Name]>;
 
 /** How an engine reaches its state: as a member, as a client, or in memory. */
-export interface JobsAccess {
+export interface JobsAccess extends WithRoom {
+  /** Whether answers to queries need no message, as on a member. */
+  readonly readsLocally?: boolean;
   with(settings: CallOptions): Calls<JobsState>;
   watch(query: 'news', args: readonly [string, Topic], options: CallOptions): AsyncIterable<unknown>;
   close(): Promise<void>;
@@ -29,6 +33,8 @@ const REWATCH_MS = 1000;
 export class EmbeddedEngine implements Seam.JobEngine {
   readonly name = 'the embedded engine';
   readonly caps = { wakes: true, transactions: false, exactMaxJobs: true };
+  readonly roomBytes: number | undefined;
+  readonly #answerBytes: number | undefined;
   readonly #access: JobsAccess;
   readonly #clock: Clock;
   readonly #watches = new Set<AbortController>();
@@ -37,6 +43,8 @@ export class EmbeddedEngine implements Seam.JobEngine {
   #closing: Promise<void> | undefined;
 
   constructor(access: JobsAccess, clock: Clock) {
+    this.roomBytes = access.roomBytes;
+    this.#answerBytes = access.readsLocally ? undefined : access.roomBytes;
     this.#access = access;
     this.#clock = clock;
   }
@@ -53,7 +61,8 @@ export class EmbeddedEngine implements Seam.JobEngine {
       }
       const result = await state.claim(queue, claim);
       if (result.nextInMs === 0) this.#promising.add(queue);
-      const sent = 'jobs' in result ? result.jobs : await state.claimed(claim.id, result.numbers).catch(afterCommand);
+      const sent =
+        'jobs' in result ? result.jobs : await claimedJobs(state, claim.id, result.numbers).catch(afterCommand);
       const jobs = sent.map(receivedJob).map(([job, wasLost]) => Object.assign(job, { wasLost }));
       return { jobs, nextInMs: result.nextInMs };
     });
@@ -74,14 +83,16 @@ export class EmbeddedEngine implements Seam.JobEngine {
 
   async list(queue: string, page: Parameters<Seam.JobEngine['list']>[1], options?: CallOptions): Answer<'list'> {
     for (let { after } = page; ;) {
-      const { jobs, next } = await this.#call(options, (state) => state.page(queue, page.state, after, page.limit));
+      const { jobs, next } = await this.#call(options, (state) =>
+        state.page(queue, page.state, after, page.limit, this.#answerBytes),
+      );
       if (jobs.length > 0 || next === null) return { jobs: jobs.map((sent) => receivedJob(sent)[0]), next };
       after = next;
     }
   }
 
   childOutcomes(queue: string, id: string, from: number, options?: CallOptions): Answer<'childOutcomes'> {
-    return this.#call(options, (state) => state.childOutcomes(queue, id, from));
+    return this.#call(options, (state) => state.childOutcomes(queue, id, from, this.#answerBytes));
   }
 
   counts(queue: string, options?: CallOptions): Answer<'counts'> {
@@ -157,6 +168,21 @@ export class EmbeddedEngine implements Seam.JobEngine {
       const passes = OF_SESSIONS.includes(error.code) || isTemporary(error);
       throw passes ? new QuorateError('unavailable', error.message, { cause: error, outcome: error.outcome }) : error;
     }
+  }
+}
+
+/** Fetches the jobs of a claim, in halves if they do not fit into one answer. */
+async function claimedJobs(
+  state: Calls<JobsState>,
+  claim: string,
+  numbers: readonly number[],
+): Promise<readonly SentJob[]> {
+  try {
+    return await state.claimed(claim, numbers);
+  } catch (error) {
+    if (numbers.length < 2 || !isQuorateError(error) || !isTooLarge(error)) throw error;
+    const halves = [numbers.slice(0, numbers.length >> 1), numbers.slice(numbers.length >> 1)];
+    return (await Promise.all(halves.map((half) => claimedJobs(state, claim, half)))).flat();
   }
 }
 

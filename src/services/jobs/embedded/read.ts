@@ -29,6 +29,9 @@ export type SentJob = readonly [number, row: string, input: string, meta: string
 /** How many jobs one query looks at for a list. */
 const MOST_SCANNED = 10_000;
 
+/** What a child takes in an answer besides its outcome. */
+const CHILD_BYTES = 32;
+
 export function sentJob(state: Readable, number: number): SentJob {
   const { rows, input, meta, progress, checkpoint, outcome } = state;
   return [
@@ -82,15 +85,24 @@ export function countsOf(state: Readable, queue: string): JobCounts {
 }
 
 /** A page of jobs. It may be empty and have a next one, when the jobs that it looked at were in other states. */
-export function pageOf(state: Readable, queue: string, wanted: JobState, after: Text, limit: number): JobPage<SentJob> {
+export function pageOf(
+  state: Readable,
+  queue: string,
+  wanted: JobState,
+  after: Text,
+  limit: number,
+  roomBytes = Infinity,
+): JobPage<SentJob> {
   const jobs: SentJob[] = [];
   let [bytes, scanned, next] = [0, 0, after];
   for (const [place, number] of tallyOf(state, queue)[wanted] === 0 ? [] : candidates(state, queue, wanted, after)) {
     if (++scanned > MOST_SCANNED) return { jobs, next };
     if (rowAt(state, number).state === wanted) {
       if (jobs.length === limit || bytes > MAX_ANSWER_BYTES) return { jobs, next };
-      jobs.push(sentJob(state, number));
-      bytes += bytesOf(jobs.at(-1)!);
+      const job = sentJob(state, number);
+      bytes += bytesOf(job);
+      if (jobs.length > 0 && bytes > roomBytes) return { jobs, next };
+      jobs.push(job);
     }
     next = place;
   }
@@ -112,13 +124,21 @@ function* candidates(state: Readable, queue: string, wanted: JobState, after: Te
   }
 }
 
-export function outcomesOf(state: Readable, queue: string, id: string, from: number): ChildOutcome[] {
+export function outcomesOf(
+  state: Readable,
+  queue: string,
+  id: string,
+  from: number,
+  roomBytes = Infinity,
+): ChildOutcome[] {
   const parent = state.numbers.get(named(queue, id));
   const found: ChildOutcome[] = [];
   let bytes = 0;
   for (const child of parent === undefined ? [] : state.children.values({ prefix: [parent], from: [parent, from] })) {
+    bytes += bytesOf([child.outcome]);
+    if (found.length > 0 && bytes + found.length * CHILD_BYTES > roomBytes) break;
     found.push(child);
-    if ((bytes += bytesOf([child.outcome])) > MAX_ANSWER_BYTES) break;
+    if (bytes > MAX_ANSWER_BYTES) break;
   }
   return found;
 }

@@ -1,6 +1,12 @@
 import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
 import { checkClock } from '../../../base/core/system.js';
-import { CLIENT_KEYS, openClient, type ClientOptions, type StateClient } from '../../../replication/state/client.js';
+import {
+  CLIENT_KEYS,
+  openClient,
+  type ClientOptions,
+  type StateClient,
+  type WithRoom,
+} from '../../../replication/state/client.js';
 import { clusterCallsOf, type ClusterCalls } from '../../../replication/state/cluster/calls.js';
 import { openReplica, REPLICA_KEYS, type Replica, type ReplicaOptions } from '../../../replication/state/replica.js';
 import type { WithoutState } from '../../coordination/embedded/replica.js';
@@ -73,7 +79,14 @@ export async function openMemberJobs(
   ledSince = clock.now();
   replica.node.on('leader', () => (ledSince = clock.now()));
   const { watch } = replica;
-  const access = { with: replica.with.bind(replica), watch, close: () => replica.stop() };
+  const { roomBytes } = replica as WithRoom;
+  const access = {
+    with: replica.with.bind(replica),
+    watch,
+    roomBytes,
+    readsLocally: true,
+    close: () => replica.stop(),
+  };
   const member = operated(replica);
   try {
     return Object.assign(new Jobs(new EmbeddedEngine(access, clock), pickOptions(options, LINK_KEYS)), { member });

@@ -6,7 +6,7 @@ import { pauseUntilNews, retryTemporary } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { isWorthRepeating } from '../../../replication/sessions/attempts.js';
 import type { AskOptions } from '../../../replication/sessions/leader-route.js';
-import type { ClientSettings } from '../../../replication/state/client.js';
+import type { ClientSettings, WithRoom } from '../../../replication/state/client.js';
 import type { CoordinationStore } from '../../coordination/store.js';
 import { ATTEMPT_MS, withUnknownOutcome } from '../../link/link.js';
 import type * as Seam from '../engine.js';
@@ -19,7 +19,7 @@ type Answer<Name extends 'open' | 'list' | 'append' | 'read' | 'bounds' | 'readK
 >;
 
 /** How an engine reaches the leader, as a member or as a client. */
-export interface StreamsAccess {
+export interface StreamsAccess extends WithRoom {
   /** Keeps the groups. Closing it closes the member or the client. */
   readonly store: CoordinationStore;
   ask(request: Request, options: AskOptions): Promise<unknown>;
@@ -40,6 +40,7 @@ export class EmbeddedEngine implements Seam.StreamEngine {
   readonly name = 'the embedded engine';
   readonly caps = { wakes: true, versions: true, transactions: false, deduplicates: true, administers: true };
   readonly groups: Seam.GroupEngine;
+  readonly roomBytes: number | undefined;
   readonly #access: StreamsAccess;
   readonly #retries: typeof BACK_OFF & { clock: Clock; random: () => number; news: () => AbortSignal };
   readonly #callTimeoutMs: number;
@@ -49,6 +50,7 @@ export class EmbeddedEngine implements Seam.StreamEngine {
   constructor(access: StreamsAccess, options: Omit<ClientSettings, 'state'>) {
     const { random = systemRandom, callTimeoutMs = 30_000 } = options;
     this.#access = access;
+    this.roomBytes = access.roomBytes;
     this.#retries = { ...BACK_OFF, clock: checkClock(options.clock), random, news: access.news };
     this.#callTimeoutMs = callTimeoutMs;
     this.groups = storeGroups(access.store);
@@ -79,7 +81,8 @@ export class EmbeddedEngine implements Seam.StreamEngine {
 
   async read(stream: Seam.StreamInfo, partition: number, from: number, options?: CallOptions): Answer<'read'> {
     const { name, id, versioned } = stream;
-    const { frames, next, end } = await this.#ask<Page>({ $stream: 'read', name, id, partition, from }, options);
+    const request = { $stream: 'read', name, id, partition, from, roomBytes: this.roomBytes } as const;
+    const { frames, next, end } = await this.#ask<Page>(request, options);
     return { records: decodeFrames(frames, versioned), next, end };
   }
 
@@ -96,7 +99,7 @@ export class EmbeddedEngine implements Seam.StreamEngine {
     { partition, key, afterVersion }: Parameters<Seam.StreamEngine['readKey']>[1],
     options?: CallOptions,
   ): Answer<'readKey'> {
-    const request = { $stream: 'readKey', name, id, partition, key, afterVersion } as const;
+    const request = { $stream: 'readKey', name, id, partition, key, afterVersion, roomBytes: this.roomBytes } as const;
     const { frames, version } = await this.#ask<KeyPage>(request, options);
     return { records: decodeFrames(frames, true), version };
   }

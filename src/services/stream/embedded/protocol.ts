@@ -1,6 +1,7 @@
 import { messagePackCodec } from '../../../base/codec/messagepack.js';
 import { isBytes, joinBytes } from '../../../base/core/bytes.js';
 import { MalformedError, QuorateError } from '../../../base/core/errors.js';
+import type { WithRoom } from '../../../replication/state/client.js';
 import { MAX_PARTITIONS, type StreamDefinition } from '../engine.js';
 import { isIntact, sentRecords } from './frames.js';
 import type { Mark } from './partition.js';
@@ -30,9 +31,9 @@ export type Request =
   | { readonly $stream: 'list' }
   | ({ readonly $stream: 'bounds' } & OfStream)
   | ({ readonly $stream: 'sweep' } & OfStream)
-  | ({ readonly $stream: 'read'; readonly from: number } & OfPartition)
+  | ({ readonly $stream: 'read'; readonly from: number } & OfPartition & WithRoom)
   | ({ readonly $stream: 'offsetAt'; readonly time: number } & OfPartition)
-  | ({ readonly $stream: 'readKey'; readonly key: string; readonly afterVersion: number } & OfPartition)
+  | ({ readonly $stream: 'readKey'; readonly key: string; readonly afterVersion: number } & OfPartition & WithRoom)
   | ({ readonly $stream: 'trim'; readonly before: number } & OfPartition)
   | ({ readonly $stream: 'watch'; readonly after: number } & OfStream);
 
@@ -87,9 +88,9 @@ const FIELDS: Readonly<Record<Request['$stream'], Readonly<Record<string, Test>>
   list: {},
   bounds: OF_STREAM,
   sweep: OF_STREAM,
-  read: { ...OF_PARTITION, from: isCount },
+  read: { ...OF_PARTITION, from: isCount, roomBytes: isLimit },
   offsetAt: { ...OF_PARTITION, time: isNumber },
-  readKey: { ...OF_PARTITION, key: isText, afterVersion: isCount },
+  readKey: { ...OF_PARTITION, key: isText, afterVersion: isCount, roomBytes: isLimit },
   trim: { ...OF_PARTITION, before: isNumber },
   watch: { ...OF_STREAM, after: isCount },
 };

@@ -15,7 +15,13 @@ const USUAL_BYTES = 1024;
 const bookmarks = new WeakMap<Partition, Map<number, number>>();
 
 /** @throws `trimmed`; QuorateError with code `journal-corrupt` */
-export async function readPage(info: StreamInfo, partition: Partition, number: number, from: number): Promise<Page> {
+export async function readPage(
+  info: StreamInfo,
+  partition: Partition,
+  number: number,
+  from: number,
+  roomBytes = Infinity,
+): Promise<Page> {
   const { offset: end, position: to } = partition.end;
   const gaps = info.gaps?.filter((gap) => gap.partition === number) ?? [];
   const pastGaps = (offset: number): number =>
@@ -26,9 +32,11 @@ export async function readPage(info: StreamInfo, partition: Partition, number: n
   const known = bookmarks.get(partition) ?? new Map<number, number>();
   bookmarks.set(partition, known);
   let position = known.get(from) ?? (await partition.find(({ offset }) => offset >= from)).position;
+  const last = position + roomBytes;
   const pieces: { readonly bytes: Uint8Array; to: number }[] = [];
   await partition.scan(position, to, (frame) => {
     if (frame.offset !== next || !frame.hasBody()) throw partition.damaged(position);
+    if (count > 0 && position + frame.end - frame.at > last) return false;
     if (frame.at === 0) pieces.push({ bytes: frame.bytes, to: 0 });
     pieces.at(-1)!.to = frame.end;
     position += frame.end - frame.at;
@@ -42,7 +50,13 @@ export async function readPage(info: StreamInfo, partition: Partition, number: n
 }
 
 /** @throws `keyErased`; QuorateError with code `journal-corrupt` */
-export async function readKey(info: StreamInfo, partition: Partition, key: string, after: number): Promise<KeyPage> {
+export async function readKey(
+  info: StreamInfo,
+  partition: Partition,
+  key: string,
+  after: number,
+  roomBytes = Infinity,
+): Promise<KeyPage> {
   const { version, last, erasedAt } = partition.keys.get(digestOfKey(partition, key));
   if (erasedAt > 0) throw keyErased(info, key);
   const highest = after + MAX_RECORDS;
@@ -56,8 +70,11 @@ export async function readKey(info: StreamInfo, partition: Partition, key: strin
     [at, position] = leapsTo >= highest ? [leapsTo, head.links.leap] : [at - 1, head.links.previous];
   }
   const frames: Uint8Array[] = [];
+  let bytes = 0;
   for (let counted = 0; counted <= MAX_PAGE_BYTES && found.length > 0;) {
     const { position, head } = found.pop()!;
+    bytes += head.end;
+    if (frames.length > 0 && bytes > roomBytes) break;
     const frame = head.end > head.bytes.length ? await partition.frameAt(position, head.end) : head;
     if (!frame.hasBody()) throw partition.damaged(position);
     if (frame.isErased) throw keyErased(info, key);

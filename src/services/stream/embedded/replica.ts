@@ -2,14 +2,14 @@ import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
 import { reporter } from '../../../base/core/report.js';
 import { checkClock, systemRandom } from '../../../base/core/system.js';
-import { maxPayloadBytes } from '../../../io/driver/group.js';
+import { advisedPayloadBytes } from '../../../io/driver/group.js';
 import { ChannelRequests } from '../../../io/requests/request.js';
 import { NotLeaderError } from '../../../replication/log/log-errors.js';
 import { onNodeFailure } from '../../../replication/log/node-failure.js';
 import { RAFT_TUNING_KEYS } from '../../../replication/raft/node-options.js';
 import { RaftNode } from '../../../replication/raft/node.js';
 import { CLIENT_KEYS, openClient } from '../../../replication/state/client.js';
-import type { ClientOptions, StateClient, WithNews } from '../../../replication/state/client.js';
+import type { ClientOptions, StateClient, WithNews, WithRoom } from '../../../replication/state/client.js';
 import { clusterCallsOf, type ClusterCalls } from '../../../replication/state/cluster/calls.js';
 import type { CollectionMachine } from '../../../replication/state/machine.js';
 import { LOG_REPLICA_KEYS, openReplicaOn, REPLICA_KEYS } from '../../../replication/state/replica.js';
@@ -114,6 +114,7 @@ export function clientStreams<Cluster>(
       store,
       ask: client.ask.bind(client),
       news: (client as WithNews).news!,
+      roomBytes: (client as WithRoom).roomBytes,
       close: () => store.close(),
     };
     return Object.assign(new Streams(new EmbeddedEngine(access, options), pickOptions(options, LINK_KEYS)), {
@@ -153,6 +154,7 @@ export async function openMemberStreams(
       store,
       ask: replica!.ask.bind(replica),
       news: (replica as WithNews).news!,
+      roomBytes: (replica as WithRoom).roomBytes,
       follow: (stream, tell) => records.service.follow(stream, 0, tell),
       close: () => store.close().finally(() => records.close()),
     };
@@ -206,7 +208,7 @@ class Records {
         const followers = Object.keys(addresses).filter((member) => member !== id && member !== leader);
         return leader === null || leader === id ? followers : [...followers, leader];
       },
-      maxBytesFrom: (member) => maxPayloadBytes(channel, [member]),
+      maxBytesFrom: (member) => advisedPayloadBytes(channel, member),
       ask: (member, request) => requests.request(member, request),
     });
     this.#opened.push(machine, requests);

@@ -92,9 +92,9 @@ export class StreamsService {
       case 'bounds':
         return partitions.map(({ start, end, bytes }) => ({ start: start.offset, end: end.offset, bytes }));
       case 'read':
-        return readPage(info, partition(request), request.partition, request.from);
+        return readPage(info, partition(request), request.partition, request.from, request.roomBytes);
       case 'readKey':
-        return readKey(info, partition(request), request.key, request.afterVersion);
+        return readKey(info, partition(request), request.key, request.afterVersion, request.roomBytes);
       case 'offsetAt':
         return (await partition(request).find(({ time }) => time >= request.time)).offset;
       case 'trim':
