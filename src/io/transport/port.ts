@@ -15,6 +15,8 @@ export interface PortHost {
   trySend(port: Port, to: NodeId, message: unknown): DropReason | null;
   /** See `Channel.maxBytesTo`. */
   maxBytesTo(to: NodeId, port: Port): number | undefined;
+  /** See `Channel.advisedBytesTo`. */
+  advisedBytesTo?(to: NodeId): number;
 }
 
 /** The longest name of a channel, in characters. */
@@ -56,6 +58,10 @@ export class Port implements Channel {
 
   maxBytesTo(to: NodeId): number | undefined {
     return this.#host.maxBytesTo(to, this);
+  }
+
+  advisedBytesTo(to: NodeId): number | undefined {
+    return this.#host.advisedBytesTo?.(to);
   }
 
   listen(listener: ChannelListener): () => void {

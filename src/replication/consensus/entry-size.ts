@@ -10,15 +10,17 @@ export function payloadBytes(data: Uint8Array): number {
  * The longest prefix of `entries` that fits into a message of `maxBytes`; empty if the first entry is too large.
  *
  * @param bytesOf - the size of an entry, including {@link ENTRY_OVERHEAD_BYTES}
+ * @param batchBytes - a lower limit, which the first entry alone may exceed
  */
 export function fittingOf<Entry>(
   entries: readonly Entry[],
   maxBytes: number,
   bytesOf: (entry: Entry) => number,
+  batchBytes = maxBytes,
 ): readonly Entry[] {
-  if (maxBytes === Infinity) return entries;
+  if (batchBytes === Infinity) return entries;
   let bytes = 0;
-  const count = entries.findIndex((entry) => (bytes += bytesOf(entry)) > maxBytes);
+  const count = entries.findIndex((entry) => (bytes += bytesOf(entry)) > batchBytes);
   if (count < 0) return entries;
   const isFirstAlone = count === 0 && bytesOf(entries[0]!) - ENTRY_OVERHEAD_BYTES <= maxBytes;
   return entries.slice(0, isFirstAlone ? 1 : count);

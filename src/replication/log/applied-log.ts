@@ -55,6 +55,8 @@ export interface AppliedLogOptions<Command, Entry, Result> {
    * "a message".
    */
   readonly smallestMessage?: () => string;
+  /** Returns the error for a command of this size that a new leader has replaced. @internal */
+  readonly replaced?: (bytes: number) => QuorateError;
   /** The size in bytes of the entry for a payload. */
   readonly bytesOf: (payload: Uint8Array) => number;
   /** The term of a command that may have been proposed here. It distinguishes commands at the same index. */

@@ -54,6 +54,13 @@ export function replacedError(): QuorateError {
   return new QuorateError('replaced', 'a new leader replaced the proposal before it was committed; propose it again');
 }
 
+/** As {@link replacedError}, for a command whose size may have cost the leader its office. */
+export function oversizedError(bytes: number): QuorateError {
+  const found = `a new leader replaced the proposal before it was committed; its ${bytes} bytes may be too large for what carries the packets`;
+  const remedy = 'if so, split it, and set maxMessageBytes of createTransport below that limit; if not, retry';
+  return new QuorateError('replaced', `${found}: ${remedy}`);
+}
+
 /** The node lost sight of a proposal. Code `proposal-lost`, outcome `unknown`. */
 export function lostError(): QuorateError {
   return lost('the proposal', 'read the state machine to find out');

@@ -8,7 +8,7 @@ import { trySend } from '../../base/core/transport.js';
 import { checkSignal, linkAbort, pauseInBackground, watchLimit, whileHeld } from '../../base/waiting/index.js';
 import { appendRecords } from '../../io/driver/append-records.js';
 import { ChannelDriver, type ChannelDriverOptions } from '../../io/driver/channel-driver.js';
-import { maxPayloadBytes, smallestMessage } from '../../io/driver/group.js';
+import { maxPayloadBytes } from '../../io/driver/group.js';
 import { MemberAddresses } from '../../io/driver/member-addresses.js';
 import { idsOf, type Member } from '../../io/driver/members.js';
 import { isRoutine, tell } from '../../io/driver/node-events.js';
@@ -19,6 +19,7 @@ import { divergedError, journalLostError, lostChangeError, refusedError, tooLarg
 import type { LogMachineCommand, LogMachineOutput } from './log-machine.js';
 import type { ResolvedLogNodeOptions } from './log-options.js';
 import { MemberChanges, type ProtocolMembers } from './member-changes.js';
+import { MessageLimits } from './message-limits.js';
 import { tellNodeFailure } from './node-failure.js';
 import { ProblemWatch } from './problem-watch.js';
 import { failureProblem, type Acquaintance, type MemberProblem, type ProtocolStanding } from './problems.js';
@@ -133,6 +134,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
   readonly snapshots: SnapshotTaking;
   readonly addresses: MemberAddresses;
   readonly witness: Witness<Message>;
+  readonly messageLimits: MessageLimits;
   steward: Steward | null = null;
   #leader: NodeId | null = null;
   #leaderChanges = 0;
@@ -157,13 +159,14 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     this.#report = reporter(options, `a task of the log ${group} failed`);
     this.#watch = new ProblemWatch(options, this.#report);
     this.#limits = { reads: options.maxPendingReads, proposedBytes: options.maxProposedBytes };
-    const memberIds = (): NodeId[] => options.currentMembers().map(({ id }) => id);
+    this.messageLimits = new MessageLimits(options, (limit) => this.driver.command(limit));
     this.log = new AppliedLog<Command, Entry, Result>({
       ...options,
       appliedIndex: state.lastApplied,
       maxCommandBytes: maxPayloadBytes(channel),
-      takenByAll: () => maxPayloadBytes(channel, memberIds()),
-      smallestMessage: () => smallestMessage(channel, memberIds()),
+      takenByAll: () => this.messageLimits.largestCommand(),
+      smallestMessage: () => this.messageLimits.describe(),
+      replaced: (bytes) => this.messageLimits.replaced(bytes),
       submit: (command) => this.driver.command(options.prepare?.(command) ?? command),
       applied: (entries, bytes) => {
         options.applied?.(entries);
@@ -250,7 +253,10 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     this.#roundTrips.received(from, message);
     this.#rollCalls.received(from, message);
     this.witness.received(from, message);
-    if (this.#options.roundsOf.answered(message) > 0) this.#watch.heartbeatAnswered();
+    if (this.#options.roundsOf.answered(message) > 0) {
+      this.#watch.heartbeatAnswered();
+      this.messageLimits.forgetOldRefusals();
+    }
     this.#options.received?.(from, message);
   }
 

@@ -24,8 +24,11 @@ export type LogMachineCommand<Entry> =
   | { readonly type: 'firstCommand'; readonly data: Uint8Array | null }
   /** Lead without waiting for an election timeout, if this node is the only voter. Give it after the first wake and `firstCommand`. */
   | { readonly type: 'leadIfAlone' }
-  /** Limit the bytes of entries in one message to a member; a dropped message may have been larger. */
-  | { readonly type: 'limit'; readonly peer: NodeId; readonly maxBytes: number }
+  /**
+   * Limit the bytes of entries in one message to a member; a dropped message may have been larger. `batchBytes` is a
+   * lower limit for batches and snapshot pieces, which a single entry may exceed.
+   */
+  | { readonly type: 'limit'; readonly peer: NodeId; readonly maxBytes: number; readonly batchBytes?: number }
   /** Answers `apply`: the state machine has applied everything up to `index`. */
   | { readonly type: 'applied'; readonly index: number }
   /** Answers `readLog` with the requested entries that the journal has; possibly none. */

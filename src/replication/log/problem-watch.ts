@@ -9,6 +9,7 @@ import {
   stuckProblem,
   type Acquaintance,
   type MemberProblem,
+  type Position,
   type ProtocolStanding,
 } from './problems.js';
 
@@ -28,12 +29,16 @@ interface WatchedNode {
   readonly standing: (silentMs: number) => ProtocolStanding;
 }
 
+function isSame(one: Position, other: Position): boolean {
+  return one.index === other.index && one.snapshotBytes === other.snapshotBytes;
+}
+
 /** Finds the problems of a running node. On a leader, it also watches for followers that answer but do not advance. */
 export class ProblemWatch {
   readonly #node: WatchedNode;
   readonly #report: Report;
-  /** The last index of each follower that is behind, and at how many checks it has answered without advancing. */
-  #behind = new Map<NodeId, { readonly index: number; readonly checks: number }>();
+  /** The position of each follower that is behind, and at how many checks it has answered without advancing. */
+  #behind = new Map<NodeId, Position & { readonly checks: number }>();
   #checkedAt = -Infinity;
 
   constructor(node: WatchedNode, report: Report) {
@@ -49,13 +54,14 @@ export class ProblemWatch {
     const { behind = [], silent } = standing(electionTimeoutMs);
     const before = this.#behind;
     this.#behind = new Map();
-    for (const { id, index } of behind) {
+    for (const position of behind) {
+      const { id } = position;
       const known = before.get(id);
       const answers = !silent.includes(id);
-      const checks = known?.index === index ? known.checks + Number(answers) : 0;
-      this.#behind.set(id, { index, checks });
+      const checks = known && isSame(known, position) ? known.checks + Number(answers) : 0;
+      this.#behind.set(id, { ...position, checks });
       if (!answers || checks !== STUCK_CHECKS) continue;
-      const { message, remedy } = stuckProblem({ id, index });
+      const { message, remedy } = stuckProblem(position);
       this.#report(new QuorateError('unavailable', `${message}; ${remedy}`));
     }
   }
@@ -63,9 +69,9 @@ export class ProblemWatch {
   find(diskSilentMs: number): MemberProblem[] {
     const { transport, machine, currentMembers, stalledWriteMs, electionTimeoutMs } = this.#node;
     const standing = this.#node.standing(electionTimeoutMs);
-    const stuck = (standing.behind ?? []).filter(({ id, index }) => {
-      const known = this.#behind.get(id);
-      return known?.index === index && known.checks >= STUCK_CHECKS;
+    const stuck = (standing.behind ?? []).filter((position) => {
+      const known = this.#behind.get(position.id);
+      return known && isSame(known, position) && known.checks >= STUCK_CHECKS;
     });
     return findProblems({
       ...standing,

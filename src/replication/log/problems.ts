@@ -11,7 +11,7 @@ import { rejoinRemedy, seePage } from './log-errors.js';
  * - `never-up`: the member has never been up since the cluster was founded;
  * - `no-address`, `invalid-address`: the member's address is unknown, or the transport cannot use it;
  * - `not-answering`: the transport reaches the member, and its node does not answer. Or it answers heartbeats, but has
- *   taken none of the entries that it lacks for five election timeouts, and at least 5 seconds;
+ *   taken no entry or snapshot piece that it lacks for five election timeouts, and at least 5 seconds;
  * - `no-majority`: too few members are reachable to decide anything;
  * - `no-leader`: enough members are reachable, but none of them is the leader yet;
  * - `not-a-member`: this node was removed, or waits to be added;
@@ -72,9 +72,11 @@ export interface Acquaintance {
 }
 
 /** A follower, and the last index that it has confirmed. */
-interface Position {
+export interface Position {
   readonly id: NodeId;
   readonly index: number;
+  /** How much it has of a snapshot that is being sent. */
+  readonly snapshotBytes: number;
 }
 
 /** What a node of a replicated log knows of itself and the others. */
@@ -93,8 +95,8 @@ export interface Standing {
   /** Members that have not answered a request from the leader, or from this node as a candidate. */
   readonly silent: readonly NodeId[];
   /**
-   * On a leader: the followers that lack entries. Those that have received a piece of a snapshot are left out, since
-   * sending and restoring it may take any time.
+   * On a leader: the followers that lack entries. Those that have received a whole snapshot are left out, since
+   * restoring it may take any time.
    */
   readonly behind?: readonly Position[];
   /** Those of them that answer, but have not advanced for long. */
@@ -214,8 +216,9 @@ function connectedProblem(
 }
 
 /** A follower answers, but does not advance. */
-export function stuckProblem({ id, index }: Position): MemberProblem {
-  const message = `${id} answers heartbeats, but does not advance beyond entry ${index}`;
+export function stuckProblem({ id, index, snapshotBytes }: Position): MemberProblem {
+  const place = snapshotBytes > 0 ? `byte ${snapshotBytes} of a snapshot` : `entry ${index}`;
+  const message = `${id} answers heartbeats, but does not advance beyond ${place}`;
   const remedy =
     'if large packets are lost on the way, set maxMessageBytes of the transport below their limit; else look at the status and the disk of that member';
   return { member: id, reason: 'not-answering', message, remedy, isRunning: true };

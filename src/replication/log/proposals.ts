@@ -10,6 +10,7 @@ import { LIMITS_SECONDS } from './round-trips.js';
 interface Proposal<Result> extends OpenCall<Result> {
   /** The term or ballot round of its entry. It distinguishes the entry from another leader's at the same index. */
   term: number;
+  bytes: number;
 }
 
 /** Proposals of one turn of the event loop. */
@@ -29,6 +30,8 @@ export interface ProposalsOptions {
   readonly bytesOf: (payload: Uint8Array) => number;
   /** Called when a proposal is refused because the queue is full. */
   readonly overloaded?: () => void;
+  /** Returns the error for a command of this size that a new leader has replaced. @internal */
+  readonly replaced?: (bytes: number) => QuorateError;
   /** Returns the id of the next request to the machine. */
   readonly nextId: () => number;
   /** Gives the machine a batch. The answer comes through {@link Proposals.accepted} or {@link Proposals.refused}. */
@@ -85,6 +88,7 @@ export class Proposals<Result> {
     gathering.bytes = bytes;
     gathering.payloads.push(copyBytes(payload)); // the log keeps it for those that are behind
     proposal.term = 0;
+    proposal.bytes = payload.length;
     gathering.proposals.push(proposal);
   }
 
@@ -135,7 +139,7 @@ export class Proposals<Result> {
   applied(index: number, term: number | null, result: Result | undefined, now?: number): void {
     const proposal = this.#waiting.take(index);
     if (proposal === undefined) return;
-    if (proposal.term !== term) return proposal.reject(replacedError());
+    if (proposal.term !== term) return proposal.reject(this.#options.replaced?.(proposal.bytes) ?? replacedError());
     if (now !== undefined) this.seconds.add((now - proposal.deadline + this.#options.timeoutMs) / 1000);
     proposal.resolve(result as Result);
   }

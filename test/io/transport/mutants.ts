@@ -241,6 +241,27 @@ export const transportMutants: readonly Mutant[] = [
     replace: 'if (this.#socket.bufferedAmount >= 0) written();',
   },
   {
+    name: 'takes a refused batch for a refused command',
+    suite: 'test/replication/log/custom-transport.test.ts',
+    file: 'replication/log/message-limits.ts',
+    find: 'entries.length === 1',
+    replace: 'entries.length > 0',
+  },
+  {
+    name: 'waits for a member as long as it was away',
+    suite: 'test/replication/log/custom-transport.test.ts',
+    file: 'replication/consensus/leader-log/replication.ts',
+    find: 'message.round - peer.round - 1',
+    replace: '0',
+  },
+  {
+    name: 'overlooks a snapshot that stalls',
+    suite: 'test/replication/log/custom-transport.test.ts',
+    file: 'replication/consensus/leader-log/node/status.ts',
+    find: 'snapshot.offset !== snapshot.size',
+    replace: 'snapshot.offset === 0',
+  },
+  {
     name: 'seals all messages with one nonce',
     suite: 'test/io/transport/gossip-seal.test.ts',
     file: 'io/transport/gossip/seal.ts',

@@ -21,7 +21,12 @@ const LIMIT = 20_000;
 async function start(open: Open, declared: { maxMessageBytes?: number } = {}) {
   const errors: string[] = [];
   const onError = (error: unknown): void => void errors.push((error as Error).message);
-  const carrier = { limit: LIMIT, refuse: (): unknown => undefined, change: (packet: Uint8Array) => packet };
+  const carrier = {
+    limit: LIMIT,
+    unlimited: '',
+    refuse: (): unknown => undefined,
+    change: (packet: Uint8Array) => packet,
+  };
   const transports = new Map<string, CustomTransport>();
   const openOnCarrier: Open = (options) => {
     const transport = createTransport({
@@ -29,7 +34,9 @@ async function start(open: Open, declared: { maxMessageBytes?: number } = {}) {
       id: options.transport.id,
       onError,
       send: (packet, to) =>
-        packet.length > carrier.limit ? carrier.refuse() : transports.get(to.id)?.receive(carrier.change(packet)),
+        packet.length > carrier.limit && to.id !== carrier.unlimited
+          ? carrier.refuse()
+          : transports.get(to.id)?.receive(carrier.change(packet)),
     });
     transports.set(transport.id, transport);
     return open({ ...options, transport, onError });
@@ -63,7 +70,7 @@ describe.each<[string, Open]>([
   ['ZabNode', (options) => ZabNode.open(options)],
   ['PrimaryBackupNode', (options) => openOnStore(options)],
   ['MultiPaxosNode', (options) => MultiPaxosNode.open(options)],
-])('%s on a custom transport', (_, open) => {
+])('%s on a custom transport', (name, open) => {
   describe.each(['entries', 'a snapshot'])('with a member that lacks %s', (lacks) => {
     it('fits its messages to a declared limit', async () => {
       const { cluster, errors, fallBehind } = await start(open, { maxMessageBytes: LIMIT - 1000 });
@@ -84,7 +91,7 @@ describe.each<[string, Open]>([
     it('shows that member while large packets vanish', async () => {
       const { cluster, leader, late, carrier, errors, fallBehind } = await start(open);
       await fallBehind(lacks);
-      await cluster.run(9000);
+      await cluster.run(14_000);
       expect(leader.node.status().problems).toContainEqual(
         expect.objectContaining({ member: late, isRunning: true, remedy: expect.stringContaining('maxMessageBytes') }),
       );
@@ -103,6 +110,75 @@ describe.each<[string, Open]>([
       await cluster.run(15_000);
       expect([notebook.lines.length, errors]).toEqual([20, []]);
     });
+  });
+
+  it('shows a snapshot that stalls after its first piece', async () => {
+    const { cluster, carrier, errors, fallBehind } = await start(open, { maxMessageBytes: LIMIT - 1000 });
+    await fallBehind('a snapshot');
+    carrier.change = (packet) => {
+      if (packet.length > 10_000) carrier.limit = 10_000;
+      return packet;
+    };
+    await cluster.run(14_000);
+    expect(errors).toEqual([expect.stringContaining('does not advance')]);
+  });
+
+  it('raises no alarm while a snapshot of one piece is restored', async () => {
+    const { cluster, carrier, errors, fallBehind } = await start(open);
+    carrier.limit = Infinity;
+    const { notebook } = await fallBehind('a snapshot');
+    const restore = notebook.restore.bind(notebook);
+    notebook.restore = (chunks) => pause(cluster.clock, 10_000).then(() => restore(chunks));
+    await cluster.run(12_000);
+    expect([notebook.lines.length, errors]).toEqual([20, []]);
+  });
+
+  it('resumes a snapshot soon after a long outage', async () => {
+    const { cluster, late, carrier, fallBehind } = await start(open, { maxMessageBytes: LIMIT - 1000 });
+    await fallBehind('a snapshot');
+    carrier.limit = 10_000;
+    await cluster.run(1000);
+    await cluster.stop(late);
+    await cluster.run(35_000);
+    carrier.limit = LIMIT;
+    const { notebook } = await cluster.start(late);
+    await cluster.run(3000);
+    expect(notebook.lines).toHaveLength(20);
+  });
+
+  it('commits any command that fits, after a 413 for a batch', async () => {
+    const { cluster, leader, carrier } = await start(open);
+    carrier.refuse = () => ({ status: 413 });
+    await cluster.settled(Promise.all(many(3, 'x'.repeat(7000)).map((text) => leader.node.propose(line(text)))));
+    await write(cluster, leader, ...many(3, 'x'.repeat(LIMIT - 200)));
+    await cluster.run(1000);
+    for (const { notebook } of cluster.running.values())
+      expect([notebook.lines.length, notebook.restored]).toEqual([6, 0]);
+  });
+
+  it('commits commands that only a minority refuses', async () => {
+    const { cluster, leader, late, carrier } = await start(open);
+    carrier.refuse = () => ({ status: 413 });
+    carrier.unlimited = late;
+    for (const text of many(3, 'x'.repeat(LIMIT))) {
+      await write(cluster, leader, text);
+      await cluster.run(7000);
+    }
+    for (const { notebook } of cluster.running.values()) expect(notebook.lines).toHaveLength(3);
+  });
+
+  it('names the size of a command that all refuse', async () => {
+    const { cluster, leader, carrier } = await start(open);
+    carrier.refuse = () => ({ status: 413 });
+    const propose = () => leader.node.propose(line('x'.repeat(LIMIT)));
+    const failure = propose().catch(String);
+    await cluster.run(4000);
+    await write(cluster, await cluster.leader(), 'small');
+    expect(await cluster.settled(failure)).toMatch(/20000 bytes.*maxMessageBytes/);
+    if (name === 'PrimaryBackupNode') return; // backups alone are not a quorum
+    expect(await cluster.failure(propose())).toMatchObject({ code: 'too-large' });
+    await cluster.run(60_000);
+    expect(await cluster.failure(propose())).toMatchObject({ code: 'not-leader' });
   });
 
   it('refuses a command that cannot fit, and goes on leading', async () => {

@@ -106,8 +106,8 @@ export const hostMutants: readonly Mutant[] = [
     name: 'a proposal gets the result of the one that took its place',
     suite: raftCalls,
     file: 'replication/log/proposals.ts',
-    find: 'if (proposal.term !== term) return proposal.reject(replacedError());',
-    replace: 'if (term === null) return proposal.reject(replacedError());',
+    find: 'if (proposal.term !== term) return proposal.reject(this.#options.replaced?.(proposal.bytes) ?? replacedError());',
+    replace: 'if (term === null) return proposal.reject(this.#options.replaced?.(proposal.bytes) ?? replacedError());',
   },
   {
     name: 'a proposal that a snapshot overtook waits for ever',

@@ -3,6 +3,7 @@ import type { Channel, NodeId, Transport } from '../../../src/entries/core.js';
 import type { RaftCommand } from '../../../src/entries/raft.js';
 import type { LeaderLogMessage } from '../../../src/replication/consensus/leader-log/messages.js';
 import { DroppedMessages } from '../../../src/replication/consensus/leader-log/node/drops.js';
+import { MessageLimits } from '../../../src/replication/log/message-limits.js';
 import { intercept } from '../../io/requests/intercept.js';
 import { line, many, startCluster, write } from './node-cluster.js';
 
@@ -54,7 +55,11 @@ describe('a message that the transport drops at once', () => {
     const told: RaftCommand[] = [];
     const sizes: Readonly<Record<NodeId, number>> = { b: 10_000 };
     const channel = { supports: { maxBytes: 20_000 }, maxBytesTo: (id: NodeId) => sizes[id] } as unknown as Channel;
-    const drops = new DroppedMessages(channel, (command) => told.push(command));
+    const limits = new MessageLimits({ channel } as never, (command) => told.push(command));
+    const drops = new DroppedMessages(
+      () => limits,
+      (command) => told.push(command),
+    );
     const append = { type: 'appendEntries', entries: [{}] } as unknown as LeaderLogMessage;
     const piece = { type: 'installSnapshot' } as LeaderLogMessage;
     for (let i = 0; i < 100; i++) drops.note('b', append);

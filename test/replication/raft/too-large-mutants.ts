@@ -9,8 +9,8 @@ export const tooLargeMutants: readonly Mutant[] = [
     name: 'sends a follower as much as the leader may send, whatever it takes',
     suite,
     file: 'replication/consensus/entry-size.ts',
-    find: '  if (maxBytes === Infinity) return entries;\n',
-    replace: '  if (maxBytes > 0) return entries;\n',
+    find: '  if (batchBytes === Infinity) return entries;\n',
+    replace: '  if (batchBytes > 0) return entries;\n',
   },
   {
     name: 'sends an entry that does not fit for ever',
@@ -65,7 +65,7 @@ export const tooLargeMutants: readonly Mutant[] = [
     name: 'sends a snapshot in pieces that do not fit',
     suite,
     file: 'replication/consensus/leader-log/snapshot-sending.ts',
-    find: 'Math.min(server.options.snapshotChunkBytes, Math.max(peer.maxBytes ?? Infinity, 1))',
+    find: 'Math.min(server.options.snapshotChunkBytes, Math.max(peer.batchBytes ?? peer.maxBytes ?? Infinity, 1))',
     replace: 'raft.options.snapshotChunkBytes',
   },
 ];

@@ -146,8 +146,11 @@ export class CustomNode implements CustomTransport, PortHost {
   }
 
   maxBytesTo(to: NodeId): number | undefined {
-    if (this.#addressOf(to) === undefined) return undefined;
-    return Math.min(this.#options.maxMessageBytes, this.#peers.get(to)?.advisedBytes ?? Infinity);
+    return this.#addressOf(to) === undefined ? undefined : this.#options.maxMessageBytes;
+  }
+
+  advisedBytesTo(to: NodeId): number {
+    return this.#peers.get(to)?.advisedBytes ?? Infinity;
   }
 
   trySend(port: Port, to: NodeId, message: unknown): DropReason | null {

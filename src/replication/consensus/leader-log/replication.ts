@@ -9,7 +9,7 @@ import { lastIndexOfTerm, memoryFrom, sliceEntries, termAt } from './log.js';
 import type { AppendAccepted, AppendEntriesReply, AppendRejected } from './messages.js';
 import { clearInflight, hasRoom, noteArrived, reachedByQuorum, startProbing } from './progress.js';
 import { becomeFollower, refuse } from './roles.js';
-import { beginSnapshot, continueSnapshot } from './snapshot-sending.js';
+import { beginSnapshot, continueSnapshot, missedHeartbeats } from './snapshot-sending.js';
 import type { PeerState } from './state.js';
 import { awaitSnapshot, skip } from './too-large.js';
 
@@ -106,7 +106,7 @@ function sendEntries(server: Server, peer: PeerState): void {
 }
 
 function sendFitting(server: Server, peer: PeerState, entries: readonly Entry[]): void {
-  const fitting = fittingOf(entries, peer.maxBytes ?? Infinity, entryBytes);
+  const fitting = fittingOf(entries, peer.maxBytes ?? Infinity, entryBytes, peer.batchBytes);
   const { index } = entries[0]!;
   if (fitting.length > 0) sendAppend(server, peer, fitting, 0);
   else if (index <= (peer.skipped ?? 0)) awaitSnapshot(server, peer);
@@ -180,6 +180,7 @@ function bytesOf(entries: readonly Entry[]): number {
 /** Handles a follower's reply, which has either its match index or a hint for the next probe (section 5.3). */
 export function handleAppendEntriesReply(server: Server, peer: PeerState, message: AppendEntriesReply): void {
   if (message.round > peer.round) {
+    missedHeartbeats(server, peer, message.round - peer.round - 1);
     peer.round = message.round;
     server.turn.readsChanged = true;
   }

@@ -148,7 +148,7 @@ export function runCommand(server: Server, command: LeaderLogCommand): void {
       return forgetLeader(server);
     case 'limit': {
       const peer = peerOf(server, command.peer);
-      return peer === undefined ? undefined : limitMessages(peer, command.maxBytes);
+      return peer === undefined ? undefined : limitMessages(peer, command.maxBytes, command.batchBytes);
     }
     case 'unreachable':
       return unreachable(server, command.peer);

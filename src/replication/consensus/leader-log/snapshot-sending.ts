@@ -36,6 +36,12 @@ export function continueSnapshot(server: Server, peer: PeerState): void {
   readPiece(server, peer);
 }
 
+/** A follower that has missed many heartbeats was away, not slow, so the long wait for its answer ends. */
+export function missedHeartbeats({ options }: Server, { snapshot }: PeerState, count: number): void {
+  if (snapshot !== null && count * options.heartbeatIntervalMs > options.electionTimeoutMs)
+    snapshot.patienceMs = options.electionTimeoutMs;
+}
+
 /** Whether a snapshot is being sent to a follower that was heard from after `since`. */
 export function isSendingSnapshot({ peers }: LeaderLogState, since: number): boolean {
   return peers.some(({ snapshot, heardAt }) => snapshot !== null && heardAt > since);
@@ -49,7 +55,7 @@ export function snapshotFailed(peer: PeerState | undefined): void {
 function readPiece(server: Server, peer: PeerState): void {
   const { index, offset, configuration } = peer.snapshot!;
   peer.snapshot!.step = 'reading';
-  const most = Math.min(server.options.snapshotChunkBytes, Math.max(peer.maxBytes ?? Infinity, 1));
+  const most = Math.min(server.options.snapshotChunkBytes, Math.max(peer.batchBytes ?? peer.maxBytes ?? Infinity, 1));
   // The chunk and the configuration share one message.
   const maxBytes = Math.max(Math.ceil(most / 2), most - configurationBytes(configuration));
   output(server, { type: 'readSnapshot', to: peer.id, index, offset, maxBytes });
@@ -72,6 +78,7 @@ export function snapshotRead(
   }
   snapshot.step = 'sent';
   snapshot.sentAt = server.now;
+  if (command.done) snapshot.size = offset + command.data.length;
   send(server, peer.id, {
     type: 'installSnapshot',
     term: state.currentTerm,

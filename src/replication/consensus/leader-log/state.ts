@@ -101,6 +101,8 @@ export interface PeerState {
   inflightBytes: number[];
   /** The maximum size of the entries in one message to this follower; `Infinity` until the host sets a limit. */
   maxBytes?: number;
+  /** A lower limit for batches and snapshot pieces, if the host has set one. A single entry may exceed it. */
+  batchBytes?: number;
   /**
    * The index of the last entry larger than `maxBytes` that the leader skipped, because the follower may already have
    * it; 0 for none.
@@ -141,6 +143,8 @@ export interface SendingSnapshot {
   sentAt: number;
   /** How long to wait for the answer before resending the piece. */
   patienceMs: number;
+  /** The size of the snapshot in bytes, once its last piece was read. */
+  size?: number;
 }
 
 /** The progress of a snapshot that is being received. @group Machine */

@@ -14,10 +14,12 @@ import { currentConfiguration, type PeerState } from './state.js';
  */
 
 /** Sets the maximum bytes of entries in one message to a peer. An unchanged limit causes no resend. */
-export function limitMessages(peer: PeerState, maxBytes: number): void {
-  if (maxBytes === peer.maxBytes) return;
+export function limitMessages(peer: PeerState, maxBytes: number, batchBytes?: number): void {
+  if (maxBytes === peer.maxBytes && batchBytes === peer.batchBytes) return;
   if (maxBytes > (peer.maxBytes ?? Infinity)) peer.skipped = peer.lacks = 0;
   peer.maxBytes = maxBytes;
+  if (batchBytes === undefined) delete peer.batchBytes;
+  else peer.batchBytes = batchBytes;
   clearInflight(peer);
 }
 

@@ -3,7 +3,7 @@ import { MalformedError } from '../../../base/core/errors.js';
 import type { CheckpointPiece } from '../../../base/core/journal.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { checkpoint, chunksOf } from '../../../io/driver/checkpoint.js';
-import { maxPayloadBytes } from '../../../io/driver/group.js';
+import { advisedPayloadBytes } from '../../../io/driver/group.js';
 import { openRequests, type Requests } from '../../../io/requests/request.js';
 import type { MultiPaxosOutput, SnapshotHeader } from './commands.js';
 import type { ResolvedNodeOptions } from './node-options.js';
@@ -12,8 +12,21 @@ import { encodeRecords, snapshotHeader } from './record-codec.js';
 /** The maximum bytes of a checkpoint in one reply. */
 const PIECE_BYTES = 256 * 1024;
 
-/** Limits the size of `#offsets`, because requests can claim any number of sender ids. */
-const MOST_OFFSETS = 1024;
+/** Limits the size of `#fetches`, because requests can claim any number of sender ids. */
+const MOST_FETCHES = 1024;
+
+/** How far a member has come with fetching a checkpoint. */
+interface Fetch {
+  /** The offset that it asked for last. */
+  readonly offset: number;
+  /** When it was sent the last piece; `-Infinity` before that. */
+  readonly endedAt: number;
+  /** Whether it probably has all pieces. */
+  readonly isComplete: boolean;
+}
+
+/** A member that has lost the last piece asks for it again within this time. */
+const RETRIED_WITHIN_MS = 15_000;
 
 /** Transfers checkpoints between members. A member that is far behind fetches another's checkpoint in pieces. */
 export class CheckpointTransfers {
@@ -21,32 +34,42 @@ export class CheckpointTransfers {
   readonly #requests: Requests;
   /** When another member last asked for a piece. */
   #askedAt = -Infinity;
-  /** The offset that each member asked for last. */
-  readonly #offsets = new Map<NodeId, number>();
+  readonly #fetches = new Map<NodeId, Fetch>();
 
   constructor(options: ResolvedNodeOptions<unknown>) {
     this.#options = options;
     const { transport, group, clock, journal, onError, log } = options;
     const channel = transport.channel(`${group}/checkpoints`);
-    const most = Math.min(PIECE_BYTES, maxPayloadBytes(channel));
     this.#requests = openRequests(channel, {
       clock,
       onError,
       log,
-      handler: (offset, { from }) => {
+      handler: async (offset, { from }) => {
         if (!Number.isSafeInteger(offset))
           throw new MalformedError('a request for a piece of a checkpoint needs an offset');
         this.#askedAt = clock.now();
-        if (this.#offsets.size === MOST_OFFSETS) this.#offsets.clear();
-        this.#offsets.set(from, offset as number);
-        return journal.readCheckpoint(group, offset as number, Math.min(most, maxPayloadBytes(channel, [from])));
+        const maxBytes = Math.min(PIECE_BYTES, advisedPayloadBytes(channel, from));
+        const piece = await journal.readCheckpoint(group, offset as number, maxBytes);
+        if (piece !== null) this.#served(from, piece);
+        return piece;
       },
     });
   }
 
-  /** Whether a member got beyond the first piece when it last fetched the checkpoint. */
-  hasFirstPiece(member: NodeId): boolean {
-    return (this.#offsets.get(member) ?? 0) > 0;
+  /** Nobody acknowledges the last piece, so it counts as received unless the member asks for it again. */
+  #served(member: NodeId, { offset, data, size }: CheckpointPiece): void {
+    const now = this.#options.clock.now();
+    const before = this.#fetches.get(member)?.endedAt ?? -Infinity;
+    const isLast = offset + data.length === size;
+    const isComplete = isLast && now - before > RETRIED_WITHIN_MS;
+    if (this.#fetches.size === MOST_FETCHES) this.#fetches.clear();
+    this.#fetches.set(member, { offset, endedAt: isLast ? now : before, isComplete });
+  }
+
+  /** How much of the checkpoint a member got when it last fetched it. */
+  bytesFetchedBy(member: NodeId): number | 'all' {
+    const { offset = 0, isComplete = false } = this.#fetches.get(member) ?? {};
+    return isComplete ? 'all' : offset;
   }
 
   /** Whether another member is fetching this node's checkpoint. */

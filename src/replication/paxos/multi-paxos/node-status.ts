@@ -93,7 +93,7 @@ export function standing(
   options: ResolvedMultiPaxosOptions,
   state: MultiPaxosState,
   silentSince: number,
-  hasFirstPiece: (member: NodeId) => boolean,
+  bytesFetchedBy: (member: NodeId) => number | 'all',
 ): ProtocolStanding {
   const membership = currentMembership(state).data;
   const quorums = quorumsOf(options, membership);
@@ -109,7 +109,9 @@ export function standing(
         : promises.filter(({ next }) => next !== null).map(({ id }) => id),
     behind: peers
       .filter(({ acceptedIndex }) => acceptedIndex < state.acceptedIndex)
-      .filter(({ id, acceptedIndex }) => acceptedIndex >= state.log.snapshotIndex || !hasFirstPiece(id))
-      .map(({ id, acceptedIndex }) => ({ id, index: acceptedIndex })),
+      .flatMap(({ id, acceptedIndex: index }) => {
+        const snapshotBytes = index < state.log.snapshotIndex ? bytesFetchedBy(id) : 0;
+        return snapshotBytes === 'all' ? [] : { id, index, snapshotBytes };
+      }),
   };
 }

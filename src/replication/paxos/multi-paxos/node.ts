@@ -1,7 +1,7 @@
 import type { NodeId } from '../../../base/core/node-id.js';
-import { trySend } from '../../../base/core/transport.js';
+import { trySend, type DropReason } from '../../../base/core/transport.js';
 import { Emitter, type NodeEmitter } from '../../../io/driver/emitter.js';
-import { maxPayloadBytes, requireOwn } from '../../../io/driver/group.js';
+import { requireOwn } from '../../../io/driver/group.js';
 import { idsOf, type Member } from '../../../io/driver/members.js';
 import { tell } from '../../../io/driver/node-events.js';
 import { checkCallOptions, type CallOptions } from '../../../io/requests/call-options.js';
@@ -134,12 +134,12 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
       membership: () => currentMembership(state).data,
       canReach: (target, alive) => canReach(paxos, currentMembership(state).data, target, alive),
       standing: (silentMs) =>
-        standing(paxos, state, options.clock.now() - silentMs, (id) => this.#transfers.hasFirstPiece(id)),
+        standing(paxos, state, options.clock.now() - silentMs, (id) => this.#transfers.bytesFetchedBy(id)),
       isNew: () => state.hasCommands === false,
       isSending: () => this.#transfers.isSending(),
       events: this,
       deliver: (output) => this.#deliver(output),
-      dropped: (to, message) => this.#dropped(to, message),
+      dropped: (to, message, reason) => this.#dropped(to, message, reason),
       ended: () => this.#transfers.close(),
     });
   }
@@ -253,9 +253,11 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
   }
 
   /** A dropped message may have been too large. Gives the machine the peer's size limit, so that the retry fits. */
-  #dropped(peer: NodeId, message: MultiPaxosMessage): void {
+  #dropped(peer: NodeId, message: MultiPaxosMessage, reason: DropReason): void {
     if (message.type !== 'promised' && (message.type !== 'accept' || message.entries.length === 0)) return;
-    this.#host.driver.command({ type: 'limit', peer, maxBytes: maxPayloadBytes(this.#options.channel, [peer]) });
+    const entries = message.type === 'accept' ? message.entries : message.votes.map(({ entry }) => entry);
+    if (reason === 'too-large') this.#host.messageLimits.refused(peer, entries);
+    this.#host.messageLimits.tell(peer);
   }
 
   #useMembership(membership: Membership): void {

@@ -108,7 +108,7 @@ export function runCommand(node: Node, command: MultiPaxosCommand): void {
     case 'installed':
       return installed(node, command.index, command.membership);
     case 'limit':
-      return limited(node, command.peer, command.maxBytes);
+      return limited(node, command.peer, command.maxBytes, command.batchBytes);
     case 'installFailed':
       node.state.installing = false;
       return;
@@ -127,6 +127,7 @@ export function runCommand(node: Node, command: MultiPaxosCommand): void {
  */
 export function peerChanged(node: Node, id: NodeId): void {
   delete node.state.limits?.[id];
+  delete node.state.batchLimits?.[id];
   const peer = peerOf(node, id);
   if (peer === undefined) return;
   peer.tooLarge = 0;
@@ -134,11 +135,13 @@ export function peerChanged(node: Node, id: NodeId): void {
 }
 
 /** Records a member's message size limit. Entries are resent only if the limit has changed. */
-function limited(node: Node, id: NodeId, maxBytes: number): void {
+function limited(node: Node, id: NodeId, maxBytes: number, batchBytes?: number): void {
   const limits = (node.state.limits ??= {});
-  if (limits[id] === maxBytes || !otherMembers(node).includes(id)) return;
+  const isKnown = limits[id] === maxBytes && node.state.batchLimits?.[id] === batchBytes;
+  if (isKnown || !otherMembers(node).includes(id)) return;
   peerChanged(node, id);
   limits[id] = maxBytes;
+  if (batchBytes !== undefined) (node.state.batchLimits ??= {})[id] = batchBytes;
 }
 
 /** Runs the timers that are due. The first call after a start sets the election timer. */

@@ -70,6 +70,8 @@ export interface MultiPaxosState extends LogMachineState {
 
   /** The maximum bytes of entries in one message, by receiving member, where the host has set a limit. */
   limits?: Record<NodeId, number>;
+  /** Lower limits for batches, where the host has set one. A single entry may exceed them. */
+  batchLimits?: Record<NodeId, number>;
   /** The last chosen index that was written to the journal. */
   savedIndex?: number;
   /** Whether this node is receiving another member's checkpoint. Nothing is applied meanwhile. */

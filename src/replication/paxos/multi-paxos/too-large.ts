@@ -15,7 +15,7 @@ import type { PeerState } from './state.js';
 
 /** The longest prefix of `entries` that fits into one message to a member. */
 export function fittingFor(node: Node, to: NodeId, entries: readonly LogEntry[]): readonly LogEntry[] {
-  return fittingOf(entries, node.state.limits?.[to] ?? Infinity, entryBytes);
+  return fittingOf(entries, node.state.limits?.[to] ?? Infinity, entryBytes, node.state.batchLimits?.[to]);
 }
 
 /** Whether a member waits for a checkpoint, because its next entry exceeds its message size limit. */

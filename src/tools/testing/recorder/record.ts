@@ -137,6 +137,10 @@ class RecordingChannel implements Channel {
     return this.#inner.maxBytesTo === undefined ? this.supports.maxBytes : this.#inner.maxBytesTo(to);
   }
 
+  advisedBytesTo(to: NodeId): number | undefined {
+    return this.#inner.advisedBytesTo?.(to);
+  }
+
   listen(listener: ChannelListener): () => void {
     const channel = this.name;
     return this.#inner.listen({

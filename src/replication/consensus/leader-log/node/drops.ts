@@ -1,6 +1,6 @@
 import type { NodeId } from '../../../../base/core/node-id.js';
-import type { Channel } from '../../../../base/core/transport.js';
-import { maxPayloadBytes } from '../../../../io/driver/group.js';
+import type { DropReason } from '../../../../base/core/transport.js';
+import type { MessageLimits } from '../../../log/message-limits.js';
 import type { LeaderLogCommand } from '../commands.js';
 import type { LeaderLogMessage } from '../messages.js';
 
@@ -18,17 +18,18 @@ function reportOf(message: LeaderLogMessage): Report | null {
  * connection has dropped.
  */
 export class DroppedMessages {
-  readonly #channel: Channel;
+  readonly #limits: () => MessageLimits;
   readonly #submit: (command: LeaderLogCommand) => void;
   readonly #reports = new Map<NodeId, Report>();
 
-  constructor(channel: Channel, submit: (command: LeaderLogCommand) => void) {
-    this.#channel = channel;
+  constructor(limits: () => MessageLimits, submit: (command: LeaderLogCommand) => void) {
+    this.#limits = limits;
     this.#submit = submit;
   }
 
   /** Records a message that the transport dropped without sending. */
-  note(to: NodeId, message: LeaderLogMessage): void {
+  note(to: NodeId, message: LeaderLogMessage, reason?: DropReason): void {
+    if (reason === 'too-large' && message.type === 'appendEntries') this.#limits().refused(to, message.entries);
     const report = reportOf(message);
     if (report === null) return;
     if (this.#reports.size === 0) queueMicrotask(() => this.#tell());
@@ -38,7 +39,7 @@ export class DroppedMessages {
   #tell(): void {
     for (const [peer, type] of this.#reports) {
       // Update the size limit, since the message may have been too large.
-      this.#submit({ type: 'limit', peer, maxBytes: maxPayloadBytes(this.#channel, [peer]) });
+      this.#limits().tell(peer);
       this.#submit({ type, peer });
     }
     this.#reports.clear();

@@ -125,7 +125,10 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
   }
 
   #openHost({ machine, parse, canReach, ended }: NodeProtocol): Host<Result> {
-    const drops = new DroppedMessages(this.#options.channel, (command) => this.#host.driver.command(command));
+    const drops = new DroppedMessages(
+      () => this.#host.messageLimits,
+      (command) => this.#host.driver.command(command),
+    );
     return new LogHost({
       ...hostOptionsOf(this.#options, this.#state),
       ...({ machine, parse } as Pick<HostOptions<Result>, 'machine' | 'parse'>),
@@ -134,7 +137,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
       events: this.#events,
       prepare: (command) => this.#leaderships.prepare(command),
       deliver: (output) => this.#deliver(output),
-      dropped: (to, message) => drops.note(to, message),
+      dropped: (to, message, reason) => drops.note(to, message, reason),
       overloaded: () => {
         this.#held.refused();
         this.#leaderships.overloaded();

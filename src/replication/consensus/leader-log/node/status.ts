@@ -113,8 +113,11 @@ export function standing(id: NodeId, state: LeaderLogState, silentSince: number)
     voters,
     silent: silentMembers(state, voters, silentSince),
     behind: state.peers
-      .filter(({ matchIndex, snapshot }) => matchIndex < state.log.lastIndex && (snapshot?.offset ?? 0) === 0)
-      .map((peer) => ({ id: peer.id, index: peer.matchIndex })),
+      .filter(
+        ({ matchIndex, snapshot }) =>
+          matchIndex < state.log.lastIndex && (snapshot === null || snapshot.offset !== snapshot.size),
+      )
+      .map((peer) => ({ id: peer.id, index: peer.matchIndex, snapshotBytes: peer.snapshot?.offset ?? 0 })),
   };
 }
 

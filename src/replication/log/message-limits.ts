@@ -1,0 +1,99 @@
+import { isBytes } from '../../base/core/bytes.js';
+import type { Clock } from '../../base/core/clock.js';
+import type { QuorateError } from '../../base/core/errors.js';
+import type { NodeId } from '../../base/core/node-id.js';
+import type { Channel } from '../../base/core/transport.js';
+import { advisedPayloadBytes, maxPayloadBytes, smallestMessage } from '../../io/driver/group.js';
+import { idsOf, type Member } from '../../io/driver/members.js';
+import { oversizedError, replacedError } from './log-errors.js';
+import type { LogMachineCommand } from './log-machine.js';
+import type { ProtocolStanding } from './problems.js';
+
+/** After this time a refused size is tried again, in case the limit was raised. */
+const REFUSED_MS = 60_000;
+
+/** Hardly any carrier has a lower limit, so the size of a smaller command explains nothing. */
+const SUSPECT_BYTES = 7000;
+
+type Limit = Extract<LogMachineCommand<never>, { type: 'limit' }>;
+
+interface LimitedNode {
+  readonly clock: Clock;
+  readonly channel: Channel;
+  readonly currentMembers: () => readonly Member[];
+  readonly standing: (silentMs: number) => ProtocolStanding;
+}
+
+/**
+ * The sizes that the members of a log accept. Most limits are declared, but a user's transport may find one by a
+ * refusal. Its guess at that limit only makes batches smaller: a command is too large only if one of its size was refused.
+ */
+export class MessageLimits {
+  readonly #node: LimitedNode;
+  readonly #submit: (limit: Limit) => void;
+  /** For each member, the last command that was refused alone in its message. */
+  readonly #refused = new Map<NodeId, { readonly bytes: number; readonly at: number }>();
+
+  constructor(node: LimitedNode, submit: (limit: Limit) => void) {
+    this.#node = node;
+    this.#submit = submit;
+  }
+
+  /** The transport dropped a message with these entries as too large. */
+  refused(member: NodeId, entries: readonly { readonly data: unknown }[]): void {
+    const data = entries.length === 1 && entries[0]!.data;
+    if (isBytes(data) && this.#isUndeclared(member))
+      this.#refused.set(member, { bytes: data.length, at: this.#node.clock.now() });
+  }
+
+  /** Tells the machine what a member accepts. */
+  tell(peer: NodeId): void {
+    const { channel } = this.#node;
+    const maxBytes = Math.min(maxPayloadBytes(channel, [peer]), this.#notRefusedBy(peer));
+    const batchBytes = advisedPayloadBytes(channel, peer);
+    this.#submit({ type: 'limit', peer, maxBytes, ...(batchBytes < maxBytes && { batchBytes }) });
+  }
+
+  forgetOldRefusals(): void {
+    for (const [member, { at }] of this.#refused) {
+      if (this.#node.clock.now() - at < REFUSED_MS) continue;
+      this.#refused.delete(member);
+      this.tell(member);
+    }
+  }
+
+  /** The largest command that is within all declared limits, and that no quorum has refused. */
+  largestCommand(): number {
+    const members = idsOf(this.#node.currentMembers());
+    const declared = maxPayloadBytes(this.#node.channel, members);
+    if (this.#refused.size === 0) return declared;
+    this.forgetOldRefusals();
+    const { isQuorum } = this.#node.standing(0);
+    const sizes = members.map((member) => this.#notRefusedBy(member));
+    const refusesMore = (size: number): boolean => isQuorum(members.filter((_, i) => sizes[i]! <= size));
+    return Math.min(declared, ...sizes.filter(refusesMore));
+  }
+
+  /** For an error: names the limit behind {@link largestCommand}. */
+  describe(): string {
+    const { channel, currentMembers } = this.#node;
+    const members = idsOf(currentMembers());
+    if (this.largestCommand() === maxPayloadBytes(channel, members)) return smallestMessage(channel, members);
+    return 'a message, and perhaps fewer: other members have refused that size (set maxMessageBytes of the transport)';
+  }
+
+  /** The error for a command of this size that a new leader has replaced. */
+  replaced(bytes: number): QuorateError {
+    const isSuspect = bytes >= SUSPECT_BYTES && this.#node.currentMembers().some(({ id }) => this.#isUndeclared(id));
+    return isSuspect ? oversizedError(bytes) : replacedError();
+  }
+
+  /** Whether the way to a member may have a lower limit than the transport says. */
+  #isUndeclared(member: NodeId): boolean {
+    return this.#node.channel.advisedBytesTo?.(member) !== undefined;
+  }
+
+  #notRefusedBy(member: NodeId): number {
+    return (this.#refused.get(member)?.bytes ?? Infinity) - 1;
+  }
+}
