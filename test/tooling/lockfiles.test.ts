@@ -15,7 +15,7 @@ function read<T>(file: string): T {
   return JSON.parse(readFileSync(file, 'utf8')) as T;
 }
 
-describe.each(['', 'bench/', 'test/orms/', 'test/frameworks/'])('the lockfile of ./%s', (folder) => {
+describe.each(['', 'bench/', 'test/orms/', 'test/frameworks/', 'test/carriers/'])('the lockfile of ./%s', (folder) => {
   const { packages } = read<Lockfile>(`${folder}package-lock.json`);
 
   it('names no registry: whoever installs uses their own', () => {
