@@ -51,7 +51,7 @@ export interface RetryOptions extends RepeatRules {
 const KEYS = 'idempotent wasNotDone budget maxAttempts isRetryable backoffMs maxBackoffMs onRetry signal random clock';
 
 const NOT_RETRIED =
-  'retrying did not retry a failed connection, since the error does not name the picked server. If send makes one ' +
+  'retrying did not retry a failed connection, since it cannot tell whether that is safe. If send makes one ' +
   'request, follows no redirects and pipes no body, pass wasNotDone: wasNotSent (from quorate/core); ' +
   'otherwise wasNotDone: () => false';
 
@@ -59,9 +59,8 @@ const NOT_RETRIED =
  * Sends a request, and retries it on other servers if it fails. It retries only if that is safe and the budget allows
  * it. The balancer learns how each attempt ended.
  *
- * A request that is not idempotent is also retried if the error shows that the picked server took no connection. If
- * `send` makes several requests to that server, pass `wasNotDone`, which replaces this rule. With an explicit
- * `idempotent: false`, the rule covers only errors of `fetch`: set that if you pipe a body into the request.
+ * A request that is not idempotent is also retried if an error of `fetch` shows that the picked server took no
+ * connection. With another client, or if `send` makes several requests, pass `wasNotDone`, which replaces this rule.
  *
  * Call `retrying(balancer, send)`, or `retrying(balancer, key, send)` if the strategy needs a key. With
  * `CookieSessions`, pass the request: `retrying(sessions, request, (node, { forward, respond }) => ...)`. If servers
@@ -109,10 +108,10 @@ export async function retrying<Context, T>(
 
 function mayRepeat(error: unknown, node: string, options: RetryOptions): boolean {
   // `fetch` fails with a TypeError. Other clients may have used up a piped body, and would send an empty one.
-  const mayResend = options.idempotent === undefined || error instanceof TypeError;
+  const mayResend = error instanceof TypeError;
   const { idempotent = false, isRetryable, wasNotDone = () => mayResend && wasNotSentTo(error, node) } = options;
   const rules = { idempotent, wasNotDone };
-  if (mayResend && options.wasNotDone === undefined && wasNotSent(error) && !canRepeat(error, rules))
+  if (options.wasNotDone === undefined && wasNotSent(error) && !canRepeat(error, rules))
     warnOnce('not retried', 'invalid-option', () => NOT_RETRIED);
   if (isRetryable === undefined) return isSafeToRepeat(error, rules);
   return canRepeat(error, rules) && warnIfAsync('isRetryable', isRetryable(error));

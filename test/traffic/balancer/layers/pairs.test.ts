@@ -97,7 +97,7 @@ const orders = pairs.flatMap((pair) =>
 const allowed = [NAMES, ...orders.filter((order) => refusalOf(order) === undefined)];
 
 const failure = (code: string, syscall: string): Error =>
-  Object.assign(new Error(code), { code, syscall, address: '127.0.0.1', port: 1 });
+  Object.assign(new TypeError(code), { code, syscall, address: '127.0.0.1', port: 1 });
 const REFUSED = failure('ECONNREFUSED', 'connect');
 const RESET = failure('ECONNRESET', 'read');
 const outcomeOf = (call: Promise<unknown>): Promise<string> =>
