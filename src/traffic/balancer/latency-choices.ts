@@ -80,7 +80,7 @@ function timedLease(member: LatencyMember, learner: Learner): Lease {
     const ended = open;
     open = undefined;
     ended.ended();
-    if (ended.order === order) learner.requestEnded(ended, began, readResult(result)); // else it was added again
+    if (ended.order === order) learner.requestEnded(ended, began, result); // else it was added again
   };
   return { node: member.node, done };
 }
@@ -116,7 +116,8 @@ export abstract class LatencyChoices<M extends LatencyMember> extends TwoChoices
   }
 
   /** @internal */
-  requestEnded(member: M, began: number, result: RequestResult | undefined): void {
+  requestEnded(member: M, began: number, given: RequestResult | undefined): void {
+    const result = readResult(given);
     const now = this.now();
     let latency = Math.max(now - began, LEAST_MS);
     if (result?.aborted === true) {

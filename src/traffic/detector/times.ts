@@ -6,7 +6,11 @@ export const CLOCKS_APART_MS = 1e12;
 
 /** A user's time in milliseconds. A `Date`, or a number as text, is converted. @throws InvalidOptionError */
 export function readTime(name: string, time: unknown): number {
-  const ms = typeof time === 'number' ? time : Number(time || NaN);
+  return typeof time === 'number' && !isNaN(time) ? time : convertTime(name, time);
+}
+
+function convertTime(name: string, time: unknown): number {
+  const ms = Number(time || NaN);
   if (Number.isNaN(ms)) throw new InvalidOptionError(name, time, 'a time in milliseconds, such as performance.now()');
   return ms;
 }
