@@ -104,10 +104,10 @@ const budgets = {
 
 /** Small primitives, each imported alone: minified but not compressed, in bytes. */
 const singleBudgets = [
-  { name: 'RoundRobin', from: ['.', './balancer'], bytes: 5_300 },
-  { name: 'HashRing', from: ['.', './hashing'], bytes: 16_700 },
-  { name: 'LogisticPhi', from: ['.', './detector'], bytes: 6_350 },
-  { name: 'hmacSigner', from: ['./balancer/node'], bytes: 2_700 },
+  { name: 'RoundRobin', from: ['.', './balancer'], bytes: 5_450 },
+  { name: 'HashRing', from: ['.', './hashing'], bytes: 16_800 },
+  { name: 'LogisticPhi', from: ['.', './detector'], bytes: 6_500 },
+  { name: 'hmacSigner', from: ['./balancer/node'], bytes: 2_800 },
 ];
 
 /**

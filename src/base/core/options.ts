@@ -138,6 +138,13 @@ function listOf(keys: string): ReadonlySet<string> {
   return lists.get(keys) ?? lists.set(keys, new Set(keys.trim().split(/\s+/))).get(keys)!;
 }
 
+/** Whether the options are an object. Warns of a number, which would silently give the defaults. */
+function hasKeys(call: string, options: unknown): options is object {
+  if (typeof options === 'number')
+    warnOnce(call, 'invalid-option', () => `${call} takes an object of options, not a number`);
+  return typeof options === 'object' && options !== null;
+}
+
 /**
  * Warns of each unknown option, with the nearest name. It never throws, since programs pass whole sections of their
  * settings. Values are never shown. About 20 ns for each key.
@@ -151,8 +158,7 @@ export function checkOptionKeys<Options extends object | undefined, const Keys e
   options: Options,
   keys: Keys & NoInfer<AllKeys<NonNullable<Options>, Keys>>,
 ): Options {
-  if (typeof options === 'number') warn({}, 'invalid-option', `${call} takes an object of options, not a number`);
-  if (typeof options !== 'object' || options === null) return options; // `checkOptions` refuses these
+  if (!hasKeys(call, options)) return options;
   const known = listOf(keys);
   const given = options as Readonly<Record<string, unknown>>;
   for (const key of Object.keys(given)) {
@@ -174,7 +180,7 @@ export function checkFewKeys<Options extends object | undefined, const Keys exte
   options: Options,
   keys: Keys & NoInfer<AllKeys<NonNullable<Options>, Keys>>,
 ): Options {
-  if (typeof options !== 'object' || options === null) return options; // `checkOptions` refuses these
+  if (!hasKeys(call, options)) return options;
   const known = listOf(keys);
   for (const key of Object.keys(options)) {
     if (known.has(key) || Reflect.get(options, key) === undefined) continue;
