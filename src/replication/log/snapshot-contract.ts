@@ -174,7 +174,8 @@ export async function restoreFrom(machine: AnyStateMachine, chunks: AsyncIterabl
 }
 
 /**
- * Restores a state machine, and checks that it took all bytes. It need not ask for more after the last one.
+ * Restores a state machine, and checks that it took all bytes. It need not ask for more after the last one. Leaving
+ * its loop early only gets a warning: the first chunk may have shown that its own database has that state already.
  *
  * @throws QuorateError with code `state-machine`, and what `restore` or the chunks throw
  */
@@ -185,26 +186,30 @@ export async function restoreWhole(machine: AnyStateMachine, chunks: AsyncIterab
   }
   const source = chunks[Symbol.asyncIterator]();
   let hasReturned = false;
+  let hasLeftLoop = false;
   // A read whose result `restore` has not got: it is still under way, or has failed.
   let openRead: Promise<IteratorResult<Uint8Array>> | undefined;
   async function* watched(): AsyncGenerator<Uint8Array> {
-    for (;;) {
-      openRead ??= source.next();
-      const next = await openRead;
-      if (next.done === true) return;
-      if (hasReturned) await new Promise(() => {}); // an error here would be an unhandled rejection in the user's code
-      openRead = undefined;
-      yield next.value;
+    try {
+      for (;;) {
+        openRead ??= source.next();
+        const next = await openRead;
+        if (next.done === true) return;
+        if (hasReturned) await new Promise(() => {}); // an error here would be an unhandled rejection in the user's code
+        openRead = undefined;
+        yield next.value;
+      }
+    } finally {
+      hasLeftLoop = true;
     }
   }
   await machine.restore(watched());
   hasReturned = true;
   openRead ??= source.next();
   for (let next = await openRead; next.done !== true; next = await source.next()) {
-    if (next.value.length > 0)
-      throw new QuorateError(
-        'state-machine',
-        `the state machine left a part of the snapshot unread; ${RESTORE_REMEDY}`,
-      );
+    if (next.value.length === 0) continue;
+    const message = `the state machine left a part of the snapshot unread; ${RESTORE_REMEDY}`;
+    if (!hasLeftLoop) throw new QuorateError('state-machine', message);
+    warn({}, 'state-machine', message);
   }
 }

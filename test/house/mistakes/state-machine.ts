@@ -157,6 +157,13 @@ export default {
     ['is a stub', proposing({ restore() {} }), { warns: 'restore does not read' }],
     ['is a bound stub', proposing({ restore: (() => {}).bind(null) }), { warns: 'restore does not read' }],
     ['reads one chunk of three', restoring((chunks) => chunks[Symbol.asyncIterator]().next()), { refused: 'unread' }],
+    [
+      'leaves its loop early',
+      restoring(async (chunks) => {
+        for await (const _ of chunks) return;
+      }),
+      { warns: 'unread' },
+    ],
     ['does not await its reading', restoring((chunks) => void buffer(chunks)), { refused: 'unread' }],
   ],
   checkCommand: [
