@@ -159,6 +159,33 @@ it('has room again after each packet that could not be sent', async () => {
   expect(node.status().peers).toMatchObject([{ sent: 3, queuedBytes: 0 }]);
 });
 
+it('has room again after send has transferred each packet, as to a worker', async () => {
+  await using node = createTransport({
+    id: 'a',
+    send: (packet) => void structuredClone(packet, { transfer: [packet.buffer] }),
+  });
+  for (const length of [10, 5000, 70_000]) node.channel('c').send('b', new Uint8Array(length));
+  await new Promise((resolve) => setImmediate(resolve));
+  expect(node.status().peers).toMatchObject([{ sent: 3, dropped: 0, queuedBytes: 0 }]);
+});
+
+it('keeps messages intact when the caller of receive reuses its buffer', async () => {
+  const sent = [10, 5000, 9000].map((length) => new Uint8Array(length).fill(7));
+  const received: unknown[] = [];
+  await using receiver = createTransport({ id: 'b', send() {} });
+  await using sender = createTransport({
+    id: 'a',
+    send(packet) {
+      receiver.receive(packet);
+      packet.fill(0);
+    },
+  });
+  receiver.channel('c').listen({ message: (_, message) => void received.push(message) });
+  for (const message of sent) sender.channel('c').send('b', message);
+  await new Promise((resolve) => setImmediate(resolve));
+  expect(received).toEqual(sent);
+});
+
 it.each(['a', 'not an id'])('a custom transport of the node a does not send to %j', (to) => {
   expect(createTransport({ id: 'a', send() {} }).channel('c').trySend!(to, 1)).toBe('unreachable');
 });

@@ -275,4 +275,18 @@ export const transportMutants: readonly Mutant[] = [
     find: '(last ? ws.send(part, sent) : ws.send(part))',
     replace: '(last ? ws.send(part, sent) : ws.send(part, sent))',
   },
+  {
+    name: 'never frees the room of a transferred packet',
+    suite: 'test/io/transport/custom.test.ts',
+    file: 'io/transport/custom/transport.ts',
+    find: 'peer.counts.queuedBytes -= queuedBytes;',
+    replace: 'peer.counts.queuedBytes -= Math.max(packet.length, LEAST_BYTES);',
+  },
+  {
+    name: 'delivers views of a buffer that the caller reuses',
+    suite: 'test/io/transport/custom.test.ts',
+    file: 'io/transport/custom/transport.ts',
+    find: 'copyBytes(bytes)',
+    replace: 'bytes',
+  },
 ];

@@ -438,4 +438,18 @@ export const hostMutants: readonly Mutant[] = [
     find: '    this.#question = null;\n',
     replace: '',
   },
+  {
+    name: 'a node that waits to be added hides why it drops packets',
+    suite: 'test/replication/log/problems.test.ts',
+    file: 'replication/log/problems.ts',
+    find: '[notAMember(id, members), ...packetProblems(standing)]',
+    replace: '[notAMember(id, members)]',
+  },
+  {
+    name: 'packets of another cluster make a working one look unhealthy',
+    suite: 'test/replication/log/problems.test.ts',
+    file: 'replication/log/problems.ts',
+    find: "reason !== 'other-cluster' || state.leader === null",
+    replace: 'true',
+  },
 ];

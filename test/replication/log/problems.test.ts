@@ -5,6 +5,9 @@ import { NotReadyError } from '../../../src/replication/log/ready.js';
 
 const up = (id: string) => ({ id, address: id, connected: true });
 const down = (id: string, reason?: string) => ({ ...up(id), connected: false, problem: reason && { reason } });
+const dropping = (...reasons: string[]) => ({
+  transport: { address: 'a:1', peers: [up('b'), up('c')], problems: reasons.map((reason) => ({ reason })) },
+});
 const founding = { leader: null, admitted: false, introduced: false, introductions: { b: false } };
 
 it.each<[string, { state?: object; c?: object; b?: object; rest?: object }, string[]]>([
@@ -17,6 +20,17 @@ it.each<[string, { state?: object; c?: object; b?: object; rest?: object }, stri
   ],
   ['a leader that reaches one peer', { c: down('c') }, ['c unreachable']],
   ['a leader that reaches none', { b: down('b'), c: down('c') }, ['a no-majority', 'b unreachable', 'c unreachable']],
+  ['a leader that drops packets', { rest: dropping('other-cluster', 'refused') }, ['a refused']],
+  [
+    'a candidate that drops packets',
+    { state: { leader: null }, rest: dropping('other-cluster') },
+    ['a no-leader', 'a other-cluster'],
+  ],
+  [
+    'a new node that drops packets',
+    { state: { leader: null }, rest: { ...dropping('other-cluster', 'refused'), isMember: false } },
+    ['a not-a-member', 'a other-cluster', 'a refused'],
+  ],
   ['an election', { state: { leader: null } }, ['a no-leader']],
   ['a follower without connections', { state: { leader: 'b' }, b: down('b'), c: down('c') }, []],
   ['a follower whose dial failed', { state: { leader: 'b' }, c: down('c', 'not-listening') }, ['c not-listening']],

@@ -145,6 +145,18 @@ describe('connecting', () => {
     expect(await received(dial(port))).toBe(servers[index] ?? RESET);
   });
 
+  it.each([
+    [3000, 1499, 0],
+    [3000, 1500, 1],
+    [60_000, 4999, 0],
+    [60_000, 5000, 1],
+  ])('with only timeoutMs %i, after a connect of %i ms uses server %i', async (timeoutMs, ms, index) => {
+    const servers = [await naming(), await naming()];
+    const { port, front, clock } = await proxying({ servers, timeoutMs });
+    front.server.on('connection', () => clock.advance(ms));
+    expect(await received(dial(port))).toBe(servers[index]);
+  });
+
   it('serves a crowd of clients that all try a dead server first', async () => {
     const alive = await naming();
     const { port } = await proxying({ servers: [{ url: await refusing(), weight: 1000 }, alive], ejection: false });
@@ -332,6 +344,15 @@ describe('close', () => {
     const { proxy, client, open } = await tunnel();
     const closed = proxy.close().then(open);
     client.resetAndDestroy();
+    expect(await closed).toEqual([0]);
+  });
+
+  it.each(['close', Symbol.asyncDispose] as const)('by %s waits 5 seconds for open connections', async (method) => {
+    const { proxy, client, server, clock, open } = await tunnel();
+    const closed = proxy[method]().then(open);
+    clock.advance(4999);
+    await pass(client, server);
+    clock.advance(1);
     expect(await closed).toEqual([0]);
   });
 

@@ -1,0 +1,28 @@
+import { Socket } from 'node:net';
+import { expect, it, vi } from 'vitest';
+import { plainIp, prepare, reset } from '../../../src/traffic/tcp/node/sockets.js';
+import { dial, listening } from './loopback.js';
+
+it('resets a socket that was ended, but still has data to send', async () => {
+  const { port, next } = await listening();
+  dial(port);
+  const socket = await next();
+  const resetAndDestroy = vi.spyOn(socket, 'resetAndDestroy');
+  socket.end(Buffer.alloc(64 << 20)); // more than the kernel buffers
+  reset(socket);
+  expect(resetAndDestroy).toHaveBeenCalledOnce();
+});
+
+it.each([
+  ['sends small writes at once', 'setNoDelay', [true]],
+  ['probes a peer that is silent for a minute', 'setKeepAlive', [true, 60_000]],
+] as const)('a prepared socket %s', (_, method, expected) => {
+  const socket = new Socket();
+  const set = vi.spyOn(socket, method);
+  prepare(socket);
+  expect(set.mock.calls).toEqual([expected]);
+});
+
+it('reads a link-local address without its zone', () => {
+  expect(plainIp('fe80::1%eth0')).toBe('fe80::1');
+});
