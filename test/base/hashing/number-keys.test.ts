@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { BoundedLoads, hashKey32, HashRing, JumpHash, spreadOverZones } from 'quorate/hashing';
+import { BoundedLoads, hashKey32, HashRing, MementoHash, spreadOverZones } from 'quorate/hashing';
 
 const nodes = ['a', 'b', 'c'];
 const keysOf = (calls: unknown[][]) => [...new Set(calls.map(([key]) => key))];
@@ -20,7 +20,7 @@ describe.each([0, 42, 2n ** 63n + 1n])('the key %s arrives unchanged', (key) => 
     expect(keysOf(lookup.mock.calls)).toEqual([key]);
   });
 
-  it.each(Object.entries({ HashRing, JumpHash }))('in the hash function of %s, from getN', (_, Placement) => {
+  it.each(Object.entries({ HashRing, MementoHash }))('in the hash function of %s, from getN', (_, Placement) => {
     const hash = vi.fn(hashKey32);
     new Placement(nodes, { hash }).getN(key, 3);
     expect(keysOf(hash.mock.calls)).toContain(key);
