@@ -201,7 +201,8 @@ export class SnapshotTaking {
     const { journal, group, clock } = this.#options;
     const other = checkpointUnderWay(journal, group);
     // Ask the machine again afterwards, since the records to carry may have changed by then.
-    if (other !== undefined) return void other.then(() => this.#options.submit(index));
+    // The machine remembers one request only, so a dropped snapshot must not displace the next one.
+    if (other !== undefined) return void other.then(() => this.#snapshot === snapshot && this.#options.submit(index));
     checkpoint(journal, group, snapshot.behind(header), { keepFrom, carry }).then(
       () => {
         if (this.#options.isOver()) return;

@@ -4,7 +4,7 @@ import type { Codec } from '../../base/core/codec.js';
 import { checkOptionKeys } from '../../base/core/options.js';
 import { warnOnce } from '../../base/core/report.js';
 import { checkStateMachine } from '../../io/driver/check-methods.js';
-import { noteWrapper, restoreWhole, snapshotOf, type Chunks } from '../log/snapshot-contract.js';
+import { iteratorOf, noteWrapper, restoreWhole, snapshotOf, type Chunks } from '../log/snapshot-contract.js';
 import {
   applyTo,
   checkBy,
@@ -321,6 +321,12 @@ function refused(code: SessionRefusal): SessionAnswer<never> {
 }
 
 async function* chain(first: Iterable<Uint8Array>, rest: Chunks): AsyncGenerator<Uint8Array> {
-  yield* first;
+  let isAbandoned = true;
+  try {
+    yield* first;
+    isAbandoned = false;
+  } finally {
+    if (isAbandoned) await iteratorOf(rest).return?.(); // a frozen snapshot has started, and may hold resources
+  }
   yield* rest;
 }

@@ -99,7 +99,7 @@ export const hostMutants: readonly Mutant[] = [
     name: 'a snapshot that waited for another one carries the vote from before',
     suite: 'test/replication/log/snapshot-taking.test.ts',
     file: 'replication/log/snapshot-taking.ts',
-    find: 'other.then(() => this.#options.submit(index))',
+    find: 'other.then(() => this.#snapshot === snapshot && this.#options.submit(index))',
     replace: 'other.then(() => this.store({ index, header, keepFrom, carry }, stored))',
   },
   {
@@ -430,6 +430,20 @@ export const hostMutants: readonly Mutant[] = [
     file: 'replication/log/roll-call.ts',
     find: 'if (alive.includes(from)) return;',
     replace: '',
+  },
+  {
+    name: 'a dropped snapshot displaces the next one',
+    suite: 'test/replication/log/snapshot-taking.test.ts',
+    file: 'replication/log/snapshot-taking.ts',
+    find: 'this.#snapshot === snapshot && ',
+    replace: '',
+  },
+  {
+    name: 'sessions never release a frozen snapshot that was not read',
+    suite: 'test/replication/log/snapshot-taking.test.ts',
+    file: 'replication/sessions/with-sessions.ts',
+    find: 'let isAbandoned = true;',
+    replace: 'let isAbandoned = false;',
   },
   {
     name: 'compares only the first read of a follower',

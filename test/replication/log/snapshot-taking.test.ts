@@ -3,7 +3,9 @@ import { buffer } from 'node:stream/consumers';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { deferred } from '../../../src/base/waiting/index.js';
 import type { Journal, JournalRecord } from '../../../src/entries/core.js';
+import { withSessions } from '../../../src/entries/host/sessions.js';
 import { openFileJournal } from '../../../src/entries/storage/file.js';
 import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
@@ -222,6 +224,63 @@ describe('taking snapshots', () => {
     expect(host.taking.last).toBeNull();
   });
 
+  it('does not ask the machine again for a dropped snapshot, which would displace the next one', async () => {
+    const journal = new MemoryJournal();
+    const other = deferred();
+    journal.checkpoint = () => other.promise;
+    void checkpoint(journal, 'g', (async function* () {})(), { keepFrom: 1, carry: [] });
+    const submitted: number[] = [];
+    const host = new Host(journal, { submit: (index) => submitted.push(index) });
+    const good = host.snapshot;
+    const chunk = deferred<Uint8Array>();
+    host.snapshot = async function* () {
+      yield await chunk.promise;
+    };
+    await host.apply(10);
+    host.taking.store({ index: 10, header: new Uint8Array(0), keepFrom: 10, carry: [] }, () => {});
+    chunk.reject(new Error('no room'));
+    host.snapshot = good;
+    await host.apply(10);
+    other.resolve();
+    await host.apply(1);
+    expect(submitted).toEqual([10, 20]);
+  });
+
+  it.each(['alone', 'with sessions'])('releases a frozen snapshot that was never read, %s', async (how) => {
+    const release = vi.fn();
+    const machine = {
+      snapshotIsFrozen: true,
+      apply: () => [],
+      restore: async (chunks: AsyncIterable<Uint8Array>) => void (await buffer(chunks)),
+      *snapshot() {
+        try {
+          yield Uint8Array.of(1);
+        } finally {
+          release();
+        }
+      },
+    };
+    const stateMachine = how === 'alone' ? machine : withSessions(machine);
+    const host = new Host(new MemoryJournal(), { stateMachine, submit() {} });
+    await host.apply(10);
+    host.taking.close(new Error('closed'));
+    await new Promise(setImmediate);
+    expect(release).toHaveBeenCalledOnce();
+  });
+
+  it.each([
+    [1000, 5500],
+    [20_000, 10_500],
+  ])('with callTimeoutMs %i drops a hanging snapshot after %i ms, and reports it once', async (callTimeoutMs, at) => {
+    const clock = new VirtualClock();
+    const host = new Host(new MemoryJournal(), { clock, callTimeoutMs, log() {} });
+    host.snapshot = () => new Promise(() => {}) as never;
+    await host.apply(10);
+    await clock.run(20_000);
+    expect(host.taking.failure?.at).toBe(at);
+    expect(host.failures).toHaveLength(1);
+  });
+
   it('copies 64 MiB ahead of the journal, then follows its pace, and warns once', async () => {
     const journal = new MemoryJournal();
     const log = vi.fn();
@@ -258,6 +317,8 @@ describe('taking snapshots', () => {
     host.taking.install(5, () => {});
     expect(await taken).toBe(5);
     expect(host.failures).toEqual([]);
+    await host.apply(14);
+    expect(host.asked.at(-1)).toBe(15);
   });
 
   const noRoom = new Error('no room');
