@@ -44,7 +44,7 @@ describe('with messages of 99,000 bytes', () => {
 
   it('jobs are added, listed, claimed and finished', async () => {
     const { member, client } = connected();
-    await using _ = await openJobsReplica(member);
+    await using local = await openJobsReplica(member);
     await using jobs = openJobsClient(client);
     const queue = jobs.queue<string, string>('echo');
     const added = await Promise.all(texts.map((text) => queue.add(text)));
@@ -55,6 +55,7 @@ describe('with messages of 99,000 bytes', () => {
       listed.push(...page.jobs);
     }
     expect(listed).toHaveLength(30);
+    expect((await local.queue('echo').list('waiting')).jobs).toHaveLength(30);
     queue.work(({ input }) => input, { concurrency: 30 });
     expect(await Promise.all(added.map(({ id }) => queue.result(id)))).toEqual(texts);
   });

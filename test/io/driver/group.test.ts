@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { checkGroup } from '../../../src/entries/host.js';
-import { maxPayloadBytes } from '../../../src/io/driver/group.js';
+import { fittedSize, maxPayloadBytes } from '../../../src/io/driver/group.js';
 
 it('the name of a group has 64 characters at most', () => {
   expect(checkGroup('g'.repeat(64))).toHaveLength(64);
@@ -13,4 +13,11 @@ it('a payload fits the smallest limit among this node and its known peers', () =
   expect(['abcd', 'ba', 'da', 'c'].map((ids) => maxPayloadBytes(channel as never, [...ids]))).toEqual([
     1000, 1000, 3000, 5000,
   ]);
+});
+
+it('a default size shrinks to fit a message, and a given size must fit', () => {
+  const usual = { size: 10 };
+  expect([1, 9, 11].map((most) => fittedSize('size', {}, usual, most))).toEqual([1, 9, 10]);
+  expect(() => fittedSize('size', {}, usual, 0)).toThrow('none does');
+  expect(() => fittedSize('size', usual, usual, 9)).toThrow('at most 9');
 });

@@ -100,3 +100,13 @@ test('a change that is larger than a page comes alone', () => {
   const pages = [0, 1, 2].map((skip) => pageOfChanges({ changes, revision: 2 }, skip));
   expect(pages.map((page) => page.changes?.map(([key]) => key))).toEqual([['a'], ['b'], ['c']]);
 });
+
+test.each([
+  [1, 1],
+  [2 * PAGE_BYTES - 1, 1],
+  [2 * PAGE_BYTES, 2],
+  [9 * PAGE_BYTES, 2],
+])('a page for a message of %d bytes has %d rows or changes', (roomBytes, count) => {
+  expect(storeWith('abc').read({ from: '', paged: true, roomBytes }).rows).toHaveLength(count);
+  expect(pageOfChanges(backlog, 1, roomBytes).changes).toHaveLength(count);
+});

@@ -3,6 +3,7 @@ import { QuorateError } from '../../../../src/entries/core.js';
 import { VirtualClock } from '../../../../src/entries/testing.js';
 import { EmbeddedEngine } from '../../../../src/services/jobs/embedded/engine.js';
 import { MemoryAccess } from '../../../../src/services/jobs/embedded/memory.js';
+import { outcomesOf } from '../../../../src/services/jobs/embedded/read.js';
 import { jobsState } from '../../../../src/services/jobs/embedded/state.js';
 import { away } from '../world.js';
 import { claimOf, newJobs } from './drafts.js';
@@ -59,4 +60,21 @@ it('keeps its time when the clock goes back', async () => {
   const { engine, clock } = await open();
   vi.spyOn(clock, 'wall').mockReturnValue(1.7e12);
   expect((await engine.schedules('q', null)).now).toBe(1.8e12);
+});
+
+it.each([
+  [1, 1],
+  [13_000, 2],
+])('a page for a message of %i bytes has %i jobs, and the next page skips none', async (roomBytes, count) => {
+  const { calls } = await open();
+  const { jobs, next } = await calls.page('q', 'waiting', null, 9, roomBytes);
+  expect(jobs).toHaveLength(count);
+  expect((await calls.page('q', 'waiting', next, 9)).jobs).toHaveLength(3 - count);
+});
+
+it('a page has the outcomes of children that fit into a message, and one at least', () => {
+  const children = [...'abc'].map((letter) => ({ outcome: letter.repeat(96) }));
+  const state = { numbers: { get: () => 1 }, children: { values: () => children } };
+  const pages = [1, 231, 232, undefined].map((roomBytes) => outcomesOf(state as never, 'q', 'j', 0, roomBytes));
+  expect(pages.map(({ length }) => length)).toEqual([1, 1, 2, 3]);
 });

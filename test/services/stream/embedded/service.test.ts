@@ -1,5 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import { deferred } from '../../../../src/base/waiting/index.js';
+import type { KeyPage } from '../../../../src/services/stream/embedded/protocol.js';
 import { range } from '../../jobs/world.js';
 import { bareMember, LAYOUT } from './bare-member.js';
 
@@ -69,3 +70,17 @@ it('ends a page of a key after the record that passes 1 MiB', async () => {
   const { records, version } = await engine.readKey(info, { partition: 1, key: 'k', afterVersion: 0 });
   expect([records.map(({ data }) => data.at(-1)), version]).toEqual([['1', '2', '3'], 4]);
 });
+
+it.each(['read', 'readKey'] as const)(
+  '%s gives the records that fit into a message, and one at least',
+  async ($stream) => {
+    const { service, info, append } = await bareMember({ versioned: true });
+    const request = { $stream, ...info, partition: 0, from: 0, key: 'k', afterVersion: 0 };
+    const bytesIn = async (roomBytes?: number) =>
+      ((await service.answer({ ...request, roomBytes }, undefined)) as KeyPage).frames.length;
+    const one = await append(0).then(() => bytesIn());
+    const two = await append(0).then(() => bytesIn());
+    await append(0);
+    expect(await Promise.all([1, two - 1, two].map(bytesIn))).toEqual([one, one, two]);
+  },
+);

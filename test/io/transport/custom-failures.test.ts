@@ -1,0 +1,68 @@
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { damaged, DroppedPackets } from '../../../src/io/transport/custom/dropped-packets.js';
+import { bytesIn, encodePacket, parsePacket } from '../../../src/io/transport/custom/packet.js';
+import { failureOfError, failureOfResult } from '../../../src/io/transport/custom/send-failure.js';
+
+const problem = damaged('a', 'text');
+
+function watch() {
+  const now = vi.spyOn(performance, 'now').mockReturnValue(0);
+  onTestFinished(() => now.mockRestore());
+  const reportedAt: number[] = [];
+  return { now, reportedAt, packets: new DroppedPackets(() => void reportedAt.push(performance.now())) };
+}
+
+it.each([
+  [3000, true],
+  [60_000, false],
+])('shows a dropped packet for %i ms (a later one has passed: %s)', (ms, hasPassed) => {
+  const { now, packets } = watch();
+  packets.accepted();
+  packets.dropped('malformed', problem);
+  if (hasPassed) packets.accepted();
+  now.mockReturnValue(ms - 1);
+  expect(packets.problems).toEqual([problem]);
+  now.mockReturnValue(ms);
+  expect(packets.problems).toEqual([]);
+});
+
+it('reports each kind of drop again only after a minute without it', () => {
+  const { now, packets, reportedAt } = watch();
+  packets.dropped('cluster', problem);
+  for (const at of [1, 60_000, 100_000, 160_000]) {
+    now.mockReturnValue(at);
+    packets.dropped('malformed', problem);
+  }
+  expect(reportedAt).toEqual([0, 1, 160_000]);
+});
+
+it.each([
+  [undefined, [200, 299, 600, '500']],
+  ['refused', [300, 404, 413, 500, 599]],
+  ['unreachable', [408, 429, 502, 503, 504]],
+])('finds the problem %s for the statuses %j', (reason, statuses) => {
+  for (const response of statuses.flatMap((status) => [{ status }, { statusCode: status }]))
+    expect(failureOfResult(response, 'b', 1)?.problem.reason).toBe(reason);
+});
+
+it('finds a 413 in the error of an HTTP client', () => {
+  const errors = [{ response: { status: 413 } }, { response: { status: 500 } }, null];
+  expect(errors.map((error) => failureOfError(error).isTooLarge)).toEqual([true, false, false]);
+});
+
+it('releases the refusals of undici and node:http', () => {
+  const release = vi.fn();
+  failureOfResult({ statusCode: 500, body: { dump: release } }, 'b', 1);
+  failureOfResult({ statusCode: 500, resume: release }, 'b', 1);
+  expect(release).toHaveBeenCalledTimes(2);
+});
+
+it('reads only the bytes within a view', () => {
+  expect(bytesIn(new DataView(Uint8Array.of(1, 2, 3, 4).buffer, 1, 2))).toEqual(Uint8Array.of(2, 3));
+});
+
+it('accepts a cluster name of 255 characters at most', () => {
+  const packet = { from: 'a', replyTo: '', to: 'b', channel: 'c', body: Uint8Array.of(1) };
+  const parsed = [255, 256].map((length) => parsePacket(encodePacket({ ...packet, cluster: 'x'.repeat(length) })));
+  expect(parsed).toMatchObject([packet, null]);
+});

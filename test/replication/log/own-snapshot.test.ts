@@ -1,0 +1,66 @@
+import { buffer } from 'node:stream/consumers';
+import { expect, it, vi } from 'vitest';
+import { pause } from '../../../src/base/waiting/index.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { OwnSnapshot } from '../../../src/replication/log/own-snapshot.js';
+
+/** A snapshot that makes a chunk after each pause, while commands wait. */
+function snapshotWith(pausesMs: readonly number[]) {
+  const clock = new VirtualClock();
+  async function* chunks() {
+    for (const ms of pausesMs) yield await pause(clock, ms).then(() => Uint8Array.of(1));
+  }
+  const warn = vi.fn();
+  const snapshot = new OwnSnapshot(1, chunks(), { clock, stalledMs: 2000, hasBacklog: () => true, warn });
+  const write = () => buffer(snapshot.behind(Uint8Array.of(0))).then((bytes) => bytes.join(''), String);
+  return { clock, snapshot, warn, write };
+}
+
+it.each([
+  [1400, 0],
+  [1600, 1],
+])('a copy of %i ms gets %i warnings', async (ms, count) => {
+  const { clock, snapshot, warn } = snapshotWith([ms]);
+  await Promise.all([snapshot.copy(), clock.run(5000)]);
+  expect(warn).toHaveBeenCalledTimes(count);
+});
+
+it('a copy that advances is kept, although the journal has not begun', async () => {
+  const { clock, snapshot, write } = snapshotWith([1900, 1900, 1900]);
+  await Promise.all([snapshot.copy(), clock.run(6000)]);
+  expect(await write()).toBe('0111');
+});
+
+it.each([
+  [1900, '0111'],
+  [2600, 'no progress'],
+])('a frozen snapshot that blocks installations, with a chunk each %i ms: %s', async (ms, result) => {
+  const { clock, snapshot, write } = snapshotWith([ms, ms, ms]);
+  for (let i = 0; i < 3; i++) snapshot.noteBlockedInstall();
+  const written = write();
+  await clock.run(9000);
+  expect(await written).toContain(result);
+});
+
+it.each(['complete', 'closed'])('a copy that is %s sets no more timers', async (how) => {
+  const { clock, snapshot } = snapshotWith([100]);
+  snapshot.copy().catch(() => {});
+  if (how === 'closed') snapshot.close();
+  await clock.run(200);
+  const after = vi.spyOn(clock, 'after');
+  await clock.run(2000);
+  expect(after).not.toHaveBeenCalled();
+});
+
+it('a busy copy rests after 10 ms, and gives the journal no partial snapshot if it is closed then', async () => {
+  const clock = new VirtualClock();
+  let made = 0;
+  vi.spyOn(clock, 'now').mockImplementation(() => made);
+  const chunks = { [Symbol.iterator]: () => ({ next: () => ({ done: ++made > 50, value: Uint8Array.of(1) }) }) };
+  const snapshot = new OwnSnapshot(1, chunks, { clock, stalledMs: 2000, hasBacklog: () => true, warn() {} });
+  const copied = snapshot.copy();
+  snapshot.close();
+  await Promise.all([copied, clock.run(1)]);
+  expect(made).toBe(10);
+  await expect(buffer(snapshot.behind(Uint8Array.of(0)))).rejects.toMatchObject({ code: 'snapshot-abandoned' });
+});
