@@ -55,6 +55,7 @@ export class ServerQueue {
     const free = this.length === 0 ? pickIfFree(pick) : undefined;
     if (free) return free;
     const waiting = this.#waiting.wait(pick, options) as Promise<T>;
+    waiting.catch(() => this.serveSoon()); // a retry that avoids a free server holds up the requests behind it
     this.#keepTrying();
     return await waiting;
   }

@@ -10,6 +10,27 @@ export const requestsMutants: readonly Mutant[] = [
     replace: '',
   },
   {
+    name: 'a retry that leaves the queue wakes nobody',
+    suite: 'test/traffic/balancer/layers/server-queue.test.ts',
+    file: 'traffic/balancer/layers/server-queue.ts',
+    find: 'waiting.catch(() => this.serveSoon());',
+    replace: '',
+  },
+  {
+    name: 'a retry that waits costs no budget',
+    suite: 'test/traffic/balancer/layers/server-queue.test.ts',
+    file: 'traffic/balancer/layers/attempts.ts',
+    find: ' && this.rules.budget.withdraw()',
+    replace: '',
+  },
+  {
+    name: 'a hedged request is sent from the queue after its caller gave up',
+    suite: 'test/traffic/balancer/layers/server-queue.test.ts',
+    file: 'traffic/balancer/layers/hedge.ts',
+    find: 'this.#ended ? lease.done(ABORTED) : ',
+    replace: '',
+  },
+  {
     name: 'closed limits serve a request that need not wait',
     suite: 'test/traffic/balancer/layers/pairs.test.ts',
     file: 'traffic/balancer/layers/server-queue.ts',
