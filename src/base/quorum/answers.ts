@@ -2,11 +2,6 @@ import { QuorateError } from '../core/errors.js';
 import { warnOnce } from '../core/report.js';
 import { isGenerator } from '../core/returned.js';
 
-/** The member could not handle the request now, so this status is no answer to it. */
-export function isUnavailable(status: number): boolean {
-  return status === 408 || status === 429 || (status >= 500 && status !== 501);
-}
-
 /** A deletion, or a write that is repeated or out of date, may rightly be answered with these. */
 const AMBIGUOUS_STATUSES: readonly number[] = [400, 404, 409, 410, 412, 422];
 

@@ -1,13 +1,13 @@
 import type { Cancel, Clock } from '../core/clock.js';
-import { describeValue, InvalidOptionError, isQuorateError, QuorateError, TimeoutError } from '../core/errors.js';
+import { InvalidOptionError, isQuorateError, QuorateError, TimeoutError } from '../core/errors.js';
+import { isUnavailable } from '../core/http-status.js';
 import type { NodeId } from '../core/node-id.js';
 import { checkFunction, checkList, checkNumber, checkOptionKeys, checkOptions } from '../core/options.js';
 import { reasonOf } from '../core/reason.js';
-import { warnOnce } from '../core/report.js';
-import { isPromise } from '../core/returned.js';
+import { isPromise, warnOfValue } from '../core/returned.js';
 import { checkClock } from '../core/system.js';
 import { checkSignal, deferred, holdProcess, onAbort, onDeadline, type Deferred } from '../waiting/index.js';
-import { checkResponse, expectPromise, isUnavailable } from './answers.js';
+import { checkResponse, expectPromise } from './answers.js';
 import { hasReached } from './reached.js';
 import { checkSystem, formatSystem, type QuorumSystem } from './system.js';
 
@@ -295,13 +295,7 @@ function needsNobody(system: QuorumSystem): boolean {
 /** Only `false` skips a member: asking one too many does not make a decision wrong. */
 function allowsAsking(verdict: unknown): boolean {
   if (verdict === false) return false;
-  if (verdict && !isPromise(verdict)) return true;
-  const remedy = 'return true or false, without async';
-  warnOnce(
-    'mayAsk',
-    'invalid-option',
-    () => `mayAsk returned ${describeValue(verdict)}, so the member is asked; ${remedy}`,
-  );
+  if (!verdict || isPromise(verdict)) warnOfValue('the result of mayAsk', verdict, 'true, or false to skip the member');
   return true;
 }
 

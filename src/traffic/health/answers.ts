@@ -1,6 +1,7 @@
 import { describeValue, QuorateError } from '../../base/core/errors.js';
-import { checkFunction } from '../../base/core/options.js';
+import { isErrorStatus, isServerFailure, statusIn } from '../../base/core/http-status.js';
 import { warnOnce } from '../../base/core/report.js';
+import { numberSource } from '../../base/core/returned.js';
 import { systemRandom } from '../../base/core/system.js';
 
 /** Texts that probably mean "unhealthy". */
@@ -14,11 +15,12 @@ const BAD_NEWS = /^(false|down|unhealthy|error|fail(ed)?)$/i;
  */
 export function failureIn(name: string, answer: unknown): Error | null {
   if (answer instanceof Error) return answer;
-  const { ok, healthy, statusCode, status = statusCode } = Object(answer) as Readonly<Record<string, unknown>>;
+  const { ok, healthy } = Object(answer) as Readonly<Record<string, unknown>>;
+  const status = statusIn(answer);
   const isResponse = isErrorStatus(status);
   const says = `${name} returned ${isResponse ? `status ${status}` : describeValue(answer)}`;
   const isNo = answer === false || healthy === false || (ok === false && typeof status !== 'number');
-  if (isNo || (isResponse && status >= 500 && status !== 501)) return new QuorateError('health-check-failed', says);
+  if (isNo || (isResponse && isServerFailure(status))) return new QuorateError('health-check-failed', says);
   if (looksBad(status ?? answer))
     warnOnce(name, 'invalid-option', () => `${says}, which counts as healthy; return true or false`);
   return null;
@@ -42,10 +44,6 @@ export function resultReader(): (answer: unknown) => Error | null {
   };
 }
 
-function isErrorStatus(value: unknown): value is number {
-  return typeof value === 'number' && value >= 400 && value < 600;
-}
-
 function looksBad(value: unknown): boolean {
   if (typeof value === 'string') return BAD_NEWS.test(value);
   return value === null || value === 0 || typeof value === 'function' || isErrorStatus(value);
@@ -53,11 +51,9 @@ function looksBad(value: unknown): boolean {
 
 /** Checks the option `random`, and each of its results: a pause of NaN would flood the servers. */
 export function checkRandom(option: (() => number) | undefined): () => number {
-  const random = checkFunction('random', option ?? systemRandom);
+  const random = numberSource('random', option, systemRandom);
   return () => {
     const drawn = random();
-    if (!isNaN(drawn)) return drawn;
-    warnOnce('random', 'invalid-option', () => `random() returned ${describeValue(drawn)}; it must return a number`);
-    return 0.5;
+    return Number.isNaN(drawn) ? 0.5 : drawn;
   };
 }

@@ -1,4 +1,5 @@
 import type { Clock } from '../../base/core/clock.js';
+import { isErrorStatus, isUnavailable, statusIn } from '../../base/core/http-status.js';
 import { causesOf, retryAfterOf } from '../../base/core/reason.js';
 import { warn } from '../../base/core/report.js';
 import { parseRetryAfter } from '../../base/core/system.js';
@@ -7,19 +8,18 @@ import { parseRetryAfter } from '../../base/core/system.js';
 interface HttpResponse {
   readonly ok?: unknown;
   readonly status?: unknown;
-  readonly statusCode?: unknown;
   readonly headers?: { get?(name: string): unknown; readonly 'retry-after'?: unknown };
   readonly body?: { cancel?(): Promise<void>; destroy?(): void } | null;
 }
 
 /** What clients such as axios, got and ky add to their errors. */
-interface HttpError extends Error, Pick<HttpResponse, 'status' | 'statusCode'> {
+interface HttpError extends Error {
   readonly response?: HttpResponse | null;
 }
 
 /** Whether the same request would get this status again, however healthy the server is. */
 function isFinalStatus(status: number): boolean {
-  return status < 500 ? status !== 408 && status !== 429 : status === 501 || status === 505;
+  return !isUnavailable(status) || status === 505;
 }
 
 /** The error by which policies judge a task that returned the `Response` of a failure. It is never thrown. */
@@ -66,8 +66,8 @@ export function discard(response: unknown): void {
 /** The HTTP status from 400 to 599 that an error or one of its causes has. */
 export function statusOf(error: unknown): number | undefined {
   return (causesOf(error) as HttpError[])
-    .map(({ response, status, statusCode }) => response?.status ?? response?.statusCode ?? status ?? statusCode)
-    .find((status): status is number => typeof status === 'number' && status >= 400 && status < 600);
+    .map((cause) => statusIn(cause.response) ?? statusIn(cause))
+    .find(isErrorStatus);
 }
 
 /** How long an error asks its caller to wait, by `retryAfterMs` or by the header `Retry-After`; 0 if it does not. */

@@ -1,7 +1,7 @@
 import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { numberSource } from '../../base/core/returned.js';
 import { systemNow } from '../../base/core/system.js';
 import { TimeWindow } from './breaker/outcome-window.js';
-import { numberSource } from './mistakes.js';
 
 /** Options of {@link RetryBudget}. */
 export interface RetryBudgetOptions {

@@ -1,9 +1,9 @@
 import type { Clock } from '../../base/core/clock.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { numberSource } from '../../base/core/returned.js';
 import { checkClock, systemRandom } from '../../base/core/system.js';
 import { TimeWindow } from './breaker/outcome-window.js';
 import { failureIn, tryToJudge } from './http-answers.js';
-import { numberSource } from './mistakes.js';
 import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from './policy.js';
 import { checkVerdict, verdictOf, type Verdict } from './verdict.js';
 

@@ -2,8 +2,8 @@ import { meaningOf } from '../../base/core/error-meaning.js';
 import { ERRORS } from '../../base/core/error-table.js';
 import { isQuorateError } from '../../base/core/errors.js';
 import { causesOf } from '../../base/core/reason.js';
+import { warnOfValue } from '../../base/core/returned.js';
 import { ReturnedFailure, statusOf } from './http-answers.js';
-import { warnOfValue } from './mistakes.js';
 
 /** Whether an error counts as a failure of the service or is ignored. */
 export type Verdict = 'failed' | 'ignored';

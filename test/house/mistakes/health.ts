@@ -64,7 +64,7 @@ export default {
     ]),
     ['false after true', () => failsAfter(true), { gives: true }],
     ['false after undefined', () => failsAfter(undefined), { gives: true }],
-    ['random without a result', () => passes(true, { random() {} }), { warns: 'random()' }],
+    ['random without a result', () => passes(true, { random() {} }), { warns: 'result of random' }],
     ['no server', () => new HealthChecks({ check() {} }).add(untyped(undefined)), { refused: 'node' }],
   ],
   rollingRestart: [

@@ -129,8 +129,12 @@ export default {
     sloppyQuorum(request, homes, { ...options, fallbacks: ['x'] }),
   ),
   mayAsk: [
-    ['no return', () => gather(stored, system, { mayAsk: noReturn }), { warns: 'mayAsk returned undefined' }],
-    ['async', () => gather(stored, system, { mayAsk: () => promise }), { warns: 'without async' }],
+    ['no return', () => gather(stored, system, { mayAsk: noReturn }), { warns: 'mayAsk is a wrong value' }],
+    [
+      'async',
+      () => gather(stored, system, { mayAsk: () => untyped(Promise.reject(new Error('no'))) }),
+      { warns: 'mayAsk is a promise' },
+    ],
   ],
   readRepair: [
     ['a write with status 500', () => repair({ write: http(500) }), { refused: 'write was answered' }],

@@ -1,5 +1,6 @@
 import { isTemporary } from '../../../base/core/error-meaning.js';
 import { QuorateError } from '../../../base/core/errors.js';
+import { statusIn } from '../../../base/core/http-status.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { reasonWithCauses } from '../../../base/core/reason.js';
 import type { PeerProblem } from '../../../base/core/transport.js';
@@ -15,8 +16,6 @@ export interface SendFailure {
 
 /** A response of `fetch`, `node:http` or another HTTP client. */
 interface HttpResponse {
-  readonly status?: unknown;
-  readonly statusCode?: unknown;
   readonly body?: { readonly cancel?: () => unknown; readonly dump?: () => unknown } | null;
   readonly resume?: () => unknown;
 }
@@ -32,7 +31,7 @@ const DECLARE_LIMIT = 'set maxMessageBytes of createTransport 1000 bytes below t
 
 /** The failure of a `send` that threw or rejected. Clients such as axios and got put the response into their error. */
 export function failureOfError(error: unknown): SendFailure {
-  const isTooLarge = statusOf((error as { readonly response?: unknown } | null)?.response) === TOO_LARGE;
+  const isTooLarge = statusIn((error as { readonly response?: unknown } | null)?.response) === TOO_LARGE;
   const isExpected = isTemporary(error);
   const usualRemedy = isExpected ? CHECK_PEER : `${CHECK_PEER}; if only large packets fail, set maxMessageBytes`;
   const remedy = isTooLarge ? DECLARE_LIMIT : usualRemedy;
@@ -46,8 +45,8 @@ export function failureOfError(error: unknown): SendFailure {
 
 /** The failure of a `send` whose result is an HTTP error, whose body is then released; `null` for any other result. */
 export function failureOfResult(result: unknown, to: NodeId, packetBytes: number): SendFailure | null {
-  const status = statusOf(result);
-  if (!(status >= 300 && status < 600)) return null;
+  const status = statusIn(result);
+  if (!(typeof status === 'number' && status >= 300 && status < 600)) return null;
   release(result as HttpResponse).catch(() => {}); // it fails if `send` has read the body
   const isTooLarge = status === TOO_LARGE;
   const isExpected = TEMPORARY.includes(status);
@@ -61,13 +60,6 @@ export function failureOfResult(result: unknown, to: NodeId, packetBytes: number
     isExpected,
     isTooLarge,
   };
-}
-
-/** 0 if the value is not a response. */
-function statusOf(value: unknown): number {
-  const response = value as HttpResponse | null | undefined;
-  const status = response?.status ?? response?.statusCode;
-  return typeof status === 'number' ? status : 0;
 }
 
 /** An unread body holds its connection. */

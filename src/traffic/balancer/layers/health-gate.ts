@@ -1,6 +1,6 @@
 import { checkBoolean, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { readFlag, warnIfAsync } from '../../../base/core/returned.js';
 import type { HealthSource } from '../../health/health-source.js';
-import { readFlag, warnIfAsync } from '../../resilience/mistakes.js';
 import type { Balancer } from '../balancer.js';
 import { Layer, withAllInside } from './layer.js';
 import type { OutlierEjection } from './outlier-ejection.js';

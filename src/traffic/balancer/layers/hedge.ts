@@ -1,7 +1,7 @@
 import type { Cancel, Clock } from '../../../base/core/clock.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { readFlag, warnOfValue } from '../../../base/core/returned.js';
 import { deferred, watchLimit } from '../../../base/waiting/index.js';
-import { readFlag, warnOfValue } from '../../resilience/mistakes.js';
 import type { RetryBudget } from '../../resilience/retry-budget.js';
 import { isSameEverywhere } from '../../resilience/verdict.js';
 import type { Balancer, Lease } from '../balancer.js';

@@ -1,6 +1,6 @@
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { numberSource } from '../../../base/core/returned.js';
 import { systemNow } from '../../../base/core/system.js';
-import { numberSource } from '../../resilience/mistakes.js';
 import type { Balancer } from '../balancer.js';
 import type { Grouped } from './grouped.js';
 import { Layer, LayerOrderError, refuseInside, withAllInside } from './layer.js';

@@ -9,8 +9,8 @@ import {
   checkOptions,
   checkRecord,
 } from '../../../base/core/options.js';
+import { readFlag } from '../../../base/core/returned.js';
 import { checkClock } from '../../../base/core/system.js';
-import { readFlag } from '../mistakes.js';
 import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
 
 /** The settings of one feature that can be switched off under high load. */

@@ -1,11 +1,11 @@
 import { tell } from '../../../base/core/call-listener.js';
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkFunction, checkList, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { readFlag } from '../../../base/core/returned.js';
 import { checkSignal } from '../../../base/waiting/index.js';
 import { CircuitBreaker, type BreakerState, type CircuitBreakerOptions } from '../breaker/circuit-breaker.js';
 import { canRepeat, isWorthRepeating, type RepeatRules } from '../calls/repeating.js';
 import { discard, failureIn, tryToJudge } from '../http-answers.js';
-import { readFlag } from '../mistakes.js';
 import type { CallOptions } from '../policy.js';
 
 /** Options of {@link Failover}. */

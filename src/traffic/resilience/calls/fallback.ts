@@ -1,6 +1,6 @@
 import { meaningOf } from '../../../base/core/error-meaning.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { warnIfAsync } from '../mistakes.js';
+import { isPromise, warnIfAsync } from '../../../base/core/returned.js';
 import { signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
 import { isSameEverywhere } from '../verdict.js';
 
@@ -85,8 +85,7 @@ export class Fallback<Result> implements Policy {
       try {
         // That the types are the same only the user can say: a policy runs tasks of any type.
         const given = (isRefused ? this.#useWhenRefused : this.#use)(error, signal) as unknown as T | Promise<T>;
-        const isPending = typeof (given as Partial<Promise<T>> | undefined)?.then === 'function';
-        const result = isPending ? await given : given; // a plain value holds no place
+        const result = isPromise(given) ? await given : given; // a plain value holds no place
         this.#used++;
         return result;
       } finally {

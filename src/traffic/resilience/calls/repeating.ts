@@ -2,9 +2,9 @@ import type { Clock } from '../../../base/core/clock.js';
 import { isFinal } from '../../../base/core/error-meaning.js';
 import { isQuorateError } from '../../../base/core/errors.js';
 import { causesOf } from '../../../base/core/reason.js';
+import { readFlag, warnIfAsync } from '../../../base/core/returned.js';
 import { checkClock, systemRandom } from '../../../base/core/system.js';
 import { checkSignal, pause } from '../../../base/waiting/index.js';
-import { readFlag, warnIfAsync } from '../mistakes.js';
 import { isBadArgument, isCallersMistake, isSameEverywhere } from '../verdict.js';
 
 /** The options that decide whether a request may be sent again. */

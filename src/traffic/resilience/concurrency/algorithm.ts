@@ -1,6 +1,6 @@
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { numberSource } from '../../../base/core/returned.js';
 import { systemRandom } from '../../../base/core/system.js';
-import { numberSource } from '../mistakes.js';
 
 /** Measurements of the calls in one window. */
 export interface ConcurrencySample {

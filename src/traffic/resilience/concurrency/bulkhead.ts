@@ -1,6 +1,6 @@
 import { OverloadedError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { warnIfObject } from '../mistakes.js';
+import { warnIfObject } from '../limit-key.js';
 import { signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
 
 /** Options of {@link Bulkhead}. */

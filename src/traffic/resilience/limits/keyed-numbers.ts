@@ -1,4 +1,4 @@
-import { warnIfObject } from '../mistakes.js';
+import { warnIfObject } from '../limit-key.js';
 
 /** A part of the table: where the numbers of each key begin, and the numbers. */
 interface Generation {

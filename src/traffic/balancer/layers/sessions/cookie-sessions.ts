@@ -1,8 +1,8 @@
 import { InvalidOptionError } from '../../../../base/core/errors.js';
 import { checkList } from '../../../../base/core/options.js';
+import { numberSource, readFlag } from '../../../../base/core/returned.js';
 import { systemClock } from '../../../../base/core/system.js';
 import { checkSignal } from '../../../../base/waiting/index.js';
-import { numberSource, readFlag } from '../../../resilience/mistakes.js';
 import type { WaitOptions } from '../../../resilience/policy.js';
 import type { Balancer, Lease } from '../../balancer.js';
 import { checkBalancer, checkFunction, hasNode } from '../../checks.js';

@@ -1,5 +1,5 @@
 import { InvalidOptionError } from '../../../../base/core/errors.js';
-import { warnOfValue } from '../../../resilience/mistakes.js';
+import { warnOfValue } from '../../../../base/core/returned.js';
 import type { Balancer } from '../../balancer.js';
 import type { Member, Members } from '../../members.js';
 

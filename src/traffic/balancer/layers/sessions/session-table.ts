@@ -1,9 +1,8 @@
 import { LinkedMap } from '../../../../base/collections/linked-map.js';
 import { InvalidOptionError } from '../../../../base/core/errors.js';
 import { checkBoolean, checkNumber, checkOptionKeys, checkOptions } from '../../../../base/core/options.js';
-import { checkSync } from '../../../../base/core/returned.js';
+import { checkSync, numberSource } from '../../../../base/core/returned.js';
 import { systemNow } from '../../../../base/core/system.js';
-import { numberSource } from '../../../resilience/mistakes.js';
 import { heardLease, type Balancer, type Lease, type RequestResult } from '../../balancer.js';
 import { checkFunction } from '../../checks.js';
 import { Layer, refuseInside } from '../layer.js';
