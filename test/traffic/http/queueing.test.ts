@@ -63,3 +63,60 @@ it('a proxy queues requests with their bodies beside a dead server, and forgets 
   lease.done();
   expect(await Promise.all(answers)).toEqual(['a', 'b', 'c']);
 });
+
+/** The only server is full until `held` is done, and never answers. */
+function silentFetch() {
+  const clock = new VirtualClock();
+  const balancer = new ConnectionLimits(new RoundRobin(), { maxPerNode: 1, clock });
+  const fetch = vi.fn(
+    (_url: unknown, init?: RequestInit) =>
+      new Promise<Response>((_, reject) => {
+        const signal = init!.signal!;
+        signal.throwIfAborted();
+        signal.addEventListener('abort', () => reject(signal.reason as Error));
+      }),
+  );
+  const api = balancedFetch({ servers: ['a.test'], balancer, clock, timeoutMs: 1000, attemptTimeoutMs: 200, fetch });
+  return { api, balancer, clock, fetch, held: balancer.pick(), onError: vi.fn(), caller: new AbortController() };
+}
+
+it('a fetch that is aborted just as it gets a server ends, and frees that server', async () => {
+  const { api, balancer, held, onError, caller } = silentFetch();
+  held.done();
+  api.fetch('/', { method: 'POST', signal: caller.signal }).catch(onError);
+  caller.abort();
+  await nextTurn();
+  expect(onError).toHaveBeenCalledWith(caller.signal.reason);
+  expect(balancer.inFlight(held.node)).toBe(0);
+});
+
+it('the time in the queue counts towards timeoutMs', async () => {
+  const { api, clock, held, onError } = silentFetch();
+  api.fetch('/', { method: 'POST' }).catch(onError);
+  await clock.run(600);
+  held.done();
+  await clock.run(399);
+  expect(onError).not.toHaveBeenCalled();
+  await clock.run(2);
+  expect(onError).toHaveBeenCalledOnce();
+});
+
+it('a fetch does not queue again for the server that was too slow', async () => {
+  const { api, clock, fetch, held, onError } = silentFetch();
+  held.done();
+  api.fetch('/').catch(onError);
+  await clock.run(1000);
+  expect(fetch).toHaveBeenCalledOnce();
+});
+
+it.each(['aborted', 'no-answer'])('a retry that waits in vain ends as %s', async (code) => {
+  const { api, balancer, clock, fetch, onError, caller } = silentFetch();
+  api.setServers(['a.test', 'b.test']);
+  fetch.mockRejectedValueOnce(Object.assign(new Error('refused'), { code: 'ECONNREFUSED', syscall: 'connect' }));
+  api.fetch('/', { signal: caller.signal }).catch(onError);
+  await clock.run(990);
+  expect(balancer.queued).toBe(1);
+  if (code === 'aborted') caller.abort({ code });
+  await clock.run(code === 'aborted' ? 1 : 11);
+  expect(onError.mock.calls).toMatchObject([[{ code }]]);
+});

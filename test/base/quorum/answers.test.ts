@@ -1,0 +1,18 @@
+import { expect, it } from 'vitest';
+import { checkResponse } from '../../../src/base/quorum/answers.js';
+import { catchWarnings } from '../../warnings.js';
+
+it.each([304, 400, 404, 409, 410, 412, 422])('a write with status %i succeeds with a warning', (status) => {
+  const warnings = catchWarnings();
+  checkResponse('write', new Response(null, { status }));
+  expect(warnings).toHaveLength(1);
+});
+
+it.each([new Response(), { ok: false, status: 500 }, null])(
+  'a good response or plain data passes silently (%#)',
+  (answer) => {
+    const warnings = catchWarnings();
+    expect(checkResponse('write', answer)).toBe(answer);
+    expect(warnings).toEqual([]);
+  },
+);

@@ -1,0 +1,39 @@
+import { beforeEach, expect, it } from 'vitest';
+import { ChenNfdE, FixedTimeout } from 'quorate/detector';
+import { forgetWarnings } from '../../../src/base/core/report.js';
+import { catchWarnings } from '../../warnings.js';
+
+beforeEach(forgetWarnings);
+
+it.each([
+  [0, 1e12, 0],
+  [0, 1e12 + 1, 1],
+  [0, Number.MAX_SAFE_INTEGER, 0],
+  [9, 5, 0],
+  [2e12, 0, 1],
+])('after a heartbeat at %d, a query at %d is answered with %i warnings', (at, now, count) => {
+  const warnings = catchWarnings();
+  const detector = new FixedTimeout();
+  detector.heartbeat(at);
+  expect(detector.isSuspect(now)).toBe(now > at);
+  expect(warnings).toHaveLength(count);
+});
+
+it.each([
+  { intervalMs: 100, lateMs: 1001, inARow: 20, count: 1 },
+  { intervalMs: 100, lateMs: 1001, inARow: 19, count: 0 },
+  { intervalMs: 100, lateMs: 1000, inARow: 20, count: 0 },
+  { intervalMs: 5000, lateMs: 5000, inARow: 20, count: 0 },
+])(
+  'only 20 heartbeats in a row that are far off schedule get a warning: %j',
+  ({ intervalMs, lateMs, inARow, count }) => {
+    const warnings = catchWarnings();
+    const detector = new ChenNfdE({ intervalMs, windowSize: 1 });
+    let at = 0;
+    for (let round = 0; round < 3; round++) {
+      detector.heartbeat((at += intervalMs));
+      for (let i = 0; i < inARow; i++) detector.heartbeat((at += intervalMs + lateMs));
+    }
+    expect(warnings).toHaveLength(count);
+  },
+);
