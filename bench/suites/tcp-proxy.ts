@@ -11,6 +11,8 @@ import { NGINX_STREAM, nginxVersion, startNginxStream, startNode, type Listening
 const SMALL = Buffer.alloc(64);
 const LARGE = Buffer.alloc(1 << 20);
 const WARM_UP_SECONDS = 1.5;
+/** Code that runs once for each connection is optimized only after thousands of them, whatever time they take. */
+const WARM_UP_CONNECTIONS = 15_000;
 
 interface Workload {
   readonly name: string;
@@ -56,6 +58,12 @@ async function run(port: number, { clients, message, reconnects }: Workload, sec
   return echoes;
 }
 
+/** @param share - the part of a full warm-up, below 1 in short runs */
+async function warmUp(port: number, workload: Workload, share: number): Promise<void> {
+  let left = workload.reconnects ? share * WARM_UP_CONNECTIONS : 1;
+  while (left > 0) left -= await run(port, workload, share * WARM_UP_SECONDS);
+}
+
 function caseOf(workload: Workload, proxy: Listening, peer: string | undefined): Case {
   let isWarm = false;
   return {
@@ -63,7 +71,7 @@ function caseOf(workload: Workload, proxy: Listening, peer: string | undefined):
     unit: 'ops/s',
     ...(peer !== undefined && { peer }),
     async measure(seconds) {
-      if (!isWarm) await run(proxy.port, workload, Math.min(WARM_UP_SECONDS, 3 * seconds));
+      if (!isWarm) await warmUp(proxy.port, workload, Math.min(1, (3 * seconds) / WARM_UP_SECONDS));
       isWarm = true;
       const before = proxy.cpuSeconds;
       const echoes = await run(proxy.port, workload, seconds);

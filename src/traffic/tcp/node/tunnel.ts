@@ -14,6 +14,13 @@ import type { Settings } from './options.js';
 import { headerFor, prepare, reset } from './sockets.js';
 
 const target = /* @__PURE__ */ targetOf(undefined);
+const targets = /* @__PURE__ */ new WeakMap<Server, ReturnType<typeof target>>();
+
+/** Parses the address of a server only once. */
+function connectTo(server: Server): Socket {
+  if (!targets.has(server)) targets.set(server, target(server.url));
+  return connect(targets.get(server)!);
+}
 
 /** What all tunnels of a proxy share. */
 interface TunnelHost {
@@ -103,7 +110,7 @@ export class Tunnel {
   #connect(turn: Turn): void {
     const { pool, settings } = this.#host;
     this.#turn = turn;
-    const upstream = (this.#upstream = connect(target(turn.server.url)));
+    const upstream = (this.#upstream = connectTo(turn.server));
     const limitMs = Math.min(settings.connectTimeoutMs, Math.ceil(this.#attempts.leftMs));
     this.#cancelTimer = onDeadline(pool.clock, limitMs, () => {
       upstream.destroy(new TimeoutError('the connect', limitMs, { outcome: 'failed' }));
@@ -155,7 +162,8 @@ export class Tunnel {
   #closed(socket: Socket, other: Socket | undefined): void {
     if (this.#state !== 'open' || !socket.readableEnded || other!.destroyed) return this.destroy();
     // The socket sent a complete stream, so the other side still gets the rest of it.
-    other!.unpipe().resume().destroySoon();
+    if (!other!.readableEnded) other!.unpipe().resume();
+    other!.destroySoon();
   }
 
   /** Lowers the limit. Until there is one, forwarding does not read the clock. */
