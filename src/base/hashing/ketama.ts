@@ -2,7 +2,7 @@ import { isBytes } from '../core/bytes.js';
 import { InvalidOptionError } from '../core/errors.js';
 import { checkNumber, checkFewKeys, checkOptions } from '../core/options.js';
 import type { NodesLike } from './consistent-hash.js';
-import { bytesOf, toKey, type Key } from './key.js';
+import { bytesOf, type Key } from './key.js';
 import { wordAt } from './mix.js';
 import type { PointList } from './points.js';
 import { MAX_POINTS, Ring } from './ring.js';
@@ -41,7 +41,7 @@ export class KetamaRing extends Ring {
     checkFewKeys('KetamaRing', options, 'md5');
     checkOptions('options', options, 'an object with md5, such as that of quorate/hashing/node');
     const md5 = checkMd5(options.md5);
-    super(nodes, (key) => wordAt(md5(bytesOf(toKey(key))), 0) >>> 0);
+    super(nodes, (key) => wordAt(md5(bytesOf(key)), 0) >>> 0);
     this.#md5 = md5;
   }
 

@@ -12,9 +12,8 @@ export type Key = string | Uint8Array;
 /** What a lookup takes: a {@link Key}, or a finite number or a bigint. `42`, `42n` and `'42'` are the same key. */
 export type KeyLike = Key | number | bigint;
 
-/** Turns a number into its text. `bytesOf` refuses other values. */
+/** Turns a number into its text. */
 export function toKey(key: KeyLike): Key {
-  if (typeof key === 'string') return key;
   return typeof key === 'bigint' || Number.isFinite(key) ? String(key) : (key as Key);
 }
 
@@ -31,9 +30,15 @@ export type KeyHash = (key: Key, seed?: number) => number;
  * @throws InvalidOptionError for anything but a number: a hash without `return` would place all keys on one node
  */
 export function bitsOf(value: number, name = 'the result of hash', remedy = ''): number {
-  const bits = value >>> 0;
+  const bits = refuseBigint(value, name) >>> 0;
   if (bits === 0) checkZero(value, name, remedy);
   return bits;
+}
+
+/** Returns a hash or a seed. @throws InvalidOptionError for a bigint, as many 64-bit hash functions return */
+export function refuseBigint(value: number, name = 'the result of hash'): number {
+  if (typeof value !== 'bigint') return value;
+  throw new InvalidOptionError(name, value, 'a number, not a bigint; use Number(BigInt.asUintN(32, value))');
 }
 
 function checkZero(value: number, name: string, remedy: string): void {
@@ -44,7 +49,7 @@ function checkZero(value: number, name: string, remedy: string): void {
 }
 
 function checkSeed(seed: number): number {
-  return seed === 0 ? 0 : bitsOf(seed, 'seed', '; use 0 to keep stored hashes');
+  return bitsOf(seed, 'seed', '; use 0 to keep stored hashes');
 }
 
 const BUFFER_BYTES = 1024;
@@ -62,8 +67,8 @@ const views: Uint8Array[] = [];
  * @throws InvalidOptionError for an invalid key, or a seed that is not a number
  */
 export function hashKey32(key: KeyLike, seed = 0): number {
-  const bytes = bytesOf(toKey(key));
-  const bits = checkSeed(seed);
+  const bytes = bytesOf(key);
+  const bits = seed === 0 ? 0 : checkSeed(seed);
   const { inputValidation } = murmur;
   murmur.inputValidation = false; // it would look at each byte; other users of the package keep their setting
   const hash = murmur.x86.hash32(bytes, bits);
@@ -78,15 +83,15 @@ export function hashKey32(key: KeyLike, seed = 0): number {
  * @param seed - a whole number of 32 bits; each gives a different hash function. @defaultValue 0
  */
 export function hashKey128(key: KeyLike, seed = 0): string {
-  return murmur.x64.hash128(bytesOf(toKey(key)), checkSeed(seed));
+  return murmur.x64.hash128(bytesOf(key), checkSeed(seed));
 }
 
 /** Up to this length characters are copied one by one; beyond it the call of the encoder costs less. */
 const COPIED_LENGTH = 24;
 
 /** The bytes of a key. Those of a short string are valid until the next call. */
-export function bytesOf(key: Key): Uint8Array {
-  if (typeof key !== 'string') return checkKey(key);
+export function bytesOf(key: KeyLike): Uint8Array {
+  if (typeof key !== 'string') return bytesOfOther(key);
   if (key.length > COPIED_LENGTH) return encoded(key);
   for (let i = 0; i < key.length; i++) {
     const unit = key.charCodeAt(i);
@@ -96,8 +101,10 @@ export function bytesOf(key: Key): Uint8Array {
   return view(key.length);
 }
 
-function checkKey(key: Uint8Array): Uint8Array {
+function bytesOfOther(key: Exclude<KeyLike, string>): Uint8Array {
   if (isBytes(key)) return key;
+  const text = toKey(key);
+  if (typeof text === 'string') return bytesOf(text);
   throw new InvalidOptionError('key', key, 'a string or bytes, or a finite number');
 }
 

@@ -2,7 +2,7 @@ import { InvalidOptionError } from '../core/errors.js';
 import { checkFunction, checkNumber, checkFewKeys, checkOptions } from '../core/options.js';
 import { checkSync } from '../core/returned.js';
 import type { NodesLike } from './consistent-hash.js';
-import { hashKey32, type KeyHash } from './key.js';
+import { hashKey32, refuseBigint, type KeyHash } from './key.js';
 import { LaidOut, type Layout } from './laid-out.js';
 import { mix32 } from './mix.js';
 
@@ -91,7 +91,7 @@ export class Maglev extends LaidOut {
 
 function permutationBy(hash: KeyHash): (node: string, tableSize: number) => MaglevPermutation {
   return (node, size) => {
-    const own = hash(node) >>> 0;
+    const own = refuseBigint(hash(node)) >>> 0;
     return { offset: own % size, skip: (mix32(own ^ SKIP) % (size - 1)) + 1 };
   };
 }

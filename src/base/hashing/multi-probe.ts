@@ -1,6 +1,6 @@
 import { checkNumber, checkFewKeys, checkOptions } from '../core/options.js';
 import { checkEqualWeight, type NodesLike } from './consistent-hash.js';
-import { hashKey32, type KeyHash } from './key.js';
+import { hashKey32, refuseBigint, type KeyHash } from './key.js';
 import { LaidOut, type Layout } from './laid-out.js';
 import { derive32 } from './mix.js';
 import { KeptPoints, type Points } from './points.js';
@@ -51,7 +51,7 @@ export class MultiProbe extends LaidOut {
   /** @internal */
   protected layOut(names: readonly string[], weights: readonly number[]): Layout {
     const points = this.#kept.update(names, weights, (nodes, _, list) =>
-      nodes.forEach((name, node) => list.add(this.#nodeHash(name), node)),
+      nodes.forEach((name, node) => list.add(refuseBigint(this.#nodeHash(name)), node)),
     );
     return new Probed(points, this.#probes);
   }

@@ -2,7 +2,7 @@ import { crc32, crc32Word } from '../core/crc32.js';
 import { InvalidOptionError } from '../core/errors.js';
 import { checkNumber } from '../core/options.js';
 import type { NodesLike } from './consistent-hash.js';
-import { bytesOf, toKey } from './key.js';
+import { bytesOf } from './key.js';
 import type { PointList } from './points.js';
 import { Ring } from './ring.js';
 
@@ -26,7 +26,7 @@ const MAX_TOTAL_WEIGHT = 104_857;
  */
 export class NginxRing extends Ring {
   constructor(nodes: NodesLike = []) {
-    super(nodes, (key) => crc32(bytesOf(toKey(key))));
+    super(nodes, (key) => crc32(bytesOf(key)));
   }
 
   /** nginx drops duplicate points, which affects the choice after a failed server. @internal */

@@ -1,6 +1,6 @@
 import { checkFewKeys, checkOptions } from '../core/options.js';
 import type { NodesLike } from './consistent-hash.js';
-import { hashKey32, type KeyHash } from './key.js';
+import { hashKey32, refuseBigint, type KeyHash } from './key.js';
 import { LaidOut, type Layout } from './laid-out.js';
 import { mix32 } from './mix.js';
 
@@ -35,9 +35,9 @@ export class RendezvousHash extends LaidOut {
 
   /** @internal */
   protected layOut(names: readonly string[], weights: readonly number[]): Layout {
-    const hashes = Uint32Array.from(names, (name) => this.#nodeHash(name, 0));
+    const hashes = Uint32Array.from(names, (name) => refuseBigint(this.#nodeHash(name, 0)));
     // A second hash sets nodes apart whose first ones collide: one of them would have no keys at all.
-    const offsets = Uint32Array.from(names, (name) => this.#nodeHash(name, 1));
+    const offsets = Uint32Array.from(names, (name) => refuseBigint(this.#nodeHash(name, 1)));
     const equal = weights.every((weight) => weight === weights[0]);
     return equal ? new EqualScores(hashes, offsets) : new Scores(hashes, offsets, Float64Array.from(weights));
   }

@@ -1,7 +1,7 @@
 import { InvalidOptionError } from '../core/errors.js';
 import { checkNumber, checkFewKeys, checkOptions } from '../core/options.js';
 import type { NodesLike } from './consistent-hash.js';
-import { hashKey32, type KeyHash } from './key.js';
+import { hashKey32, refuseBigint, type KeyHash } from './key.js';
 import { LaidOut, type Layout } from './laid-out.js';
 import { hashNumbered } from './numbered.js';
 import { KeptPoints, type PointList, type Points } from './points.js';
@@ -159,7 +159,7 @@ export class HashRing extends Ring {
     nodes.forEach((node, number) => {
       const count = counts[number]!;
       if (count >= MANY_POINTS && this.#pointHash === hashKey32) points.addAll(hashNumbered(`${node}#`, count), number);
-      else for (let i = 0; i < count; i++) points.add(this.#pointHash(`${node}#${i}`), number);
+      else for (let i = 0; i < count; i++) points.add(refuseBigint(this.#pointHash(`${node}#${i}`)), number);
     });
   }
 }

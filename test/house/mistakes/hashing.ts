@@ -30,6 +30,7 @@ function functionMistakes(use: (given: never) => unknown, refused: string): Mist
   return [
     ['a text for the function', () => use(untyped('x')), { refused }],
     ['a function without return', () => use(untyped(() => {})), { refused }],
+    ['a function that returns a bigint', () => use(untyped(() => 5n)), { refused }],
     ['an async function', () => use(untyped(async () => 1)), { refused }],
   ];
 }
