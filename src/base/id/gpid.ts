@@ -47,10 +47,10 @@ const COLON = ':'.charCodeAt(0);
  * Formats a gpid as `ip:port:start_time:pid` or `ip:port:start_time:pid-nonce`, with decimal numbers. Equal gpids give
  * equal strings, however the address was spelled, so you can compare the strings and use them as keys.
  *
- * @throws InvalidOptionError naming the field that is wrong; MalformedError for a string that is not a gpid
+ * @throws InvalidOptionError naming the field that is wrong, or for a string that is not a gpid
  */
 export function formatGpid(gpid: Gpid | string): string {
-  if (typeof gpid === 'string') return formatGpid(parseGpidFields(gpid));
+  if (typeof gpid === 'string') return formatGpid(parseOption('gpid', gpid, parseGpidFields));
   const ip = canonicalIp(checkOptions('gpid', gpid, 'a Gpid, such as localGpid() from quorate/id/node').ip);
   if (ip === null) throw new InvalidOptionError('ip', gpid.ip, 'an IPv4 or IPv6 address without a zone');
   const port = checkNumber('port', gpid.port, { min: 0, max: 65535 });
@@ -58,6 +58,15 @@ export function formatGpid(gpid: Gpid | string): string {
   const pid = checkNumber('pid', gpid.pid, { min: 1, max: MAX_UINT32 });
   const text = `${ip}:${port}:${start}:${pid}`;
   return gpid.nonce === undefined ? text : `${text}-${checkNumber('nonce', gpid.nonce, { min: 0, max: MAX_UINT32 })}`;
+}
+
+/** Parses an id that the program itself passes, so a wrong text is a wrong call. @throws InvalidOptionError */
+export function parseOption<Id>(name: string, text: string, parse: (text: string) => Id): Id {
+  try {
+    return parse(text);
+  } catch (error) {
+    throw new InvalidOptionError(name, text, `a valid ${name} (${(error as MalformedError).message})`);
+  }
 }
 
 /**

@@ -1,7 +1,7 @@
 import { MalformedError, QuorateError } from '../core/errors.js';
 import { checkNumber, checkFewKeys, checkOptions } from '../core/options.js';
 import { warnOnce } from '../core/report.js';
-import { compareGpids, formatGpid, parseGpid, type Gpid } from './gpid.js';
+import { compareGpids, formatGpid, parseGpid, parseOption, type Gpid } from './gpid.js';
 
 /** The parts of a message id. */
 export interface MessageId {
@@ -75,7 +75,7 @@ export function messageIds(gpid: Gpid | string, options: MessageIdsOptions = {})
  * @throws InvalidOptionError naming the field that is wrong
  */
 export function formatMessageId(id: MessageIdLike): string {
-  id = partsOf(id);
+  id = typeof id === 'string' ? parseOption('id', id, parseMessageId) : partsOf(id);
   return `${formatGpid(id.gpid)}/${checkNumber('counter', id.counter, { min: 1 })}`;
 }
 

@@ -1,11 +1,11 @@
 import { formatAddress, parseAddress } from '../../base/core/address.js';
 import type { Transport } from '../../base/core/transport.js';
-import { parseGpid, type Gpid } from '../../base/id/gpid.js';
+import { parseGpid, parseOption, type Gpid } from '../../base/id/gpid.js';
 
 /** Where others reach the transport, as far as that is known. */
 export function addressOf(transport: Transport, gpid: Gpid | string): string | null {
   const { address } = transport.status();
   if (address === null || !/^(0\.0\.0\.0|\[::\]):\d+$/.test(address)) return address;
-  const { ip } = typeof gpid === 'string' ? parseGpid(gpid) : gpid;
+  const { ip } = typeof gpid === 'string' ? parseOption('gpid', gpid, parseGpid) : gpid;
   return formatAddress(ip, parseAddress('address', address).port);
 }

@@ -30,12 +30,21 @@ function notIds(use: (value: never) => unknown): Mistake[] {
   ];
 }
 
+function invalidText(use: (text: string) => unknown): Mistake {
+  const codeOf = (error: unknown): unknown => (error as { code: unknown }).code;
+  return [
+    'the code for an invalid text',
+    () => Promise.resolve('x').then(use).catch(codeOf),
+    { gives: 'invalid-option' },
+  ];
+}
+
 function asOption(Part: typeof Heartbeats | typeof Membership): Mistake[] {
   const use = async (gpid: string): Promise<void> => {
     await using transport = new MemoryNetwork().transport('a');
     await new Part({ transport, gpid }).close();
   };
-  return [...notIds(use), ['a text', () => use(last), { gives: undefined }]];
+  return [...notIds(use), invalidText(use), ['a text', () => use(last), { gives: undefined }]];
 }
 
 export default {
@@ -61,14 +70,20 @@ export default {
     ...notIds((value) => id.compareGpids(value, early)),
     ['texts', () => [last, early, later].sort(id.compareGpids), { gives: [early, later, last] }],
   ],
-  formatGpid: [...notIds(id.formatGpid), ['a text', () => id.formatGpid(last), { gives: last }]],
+  formatGpid: [
+    ...notIds(id.formatGpid),
+    invalidText(id.formatGpid),
+    ['a text', () => id.formatGpid(last), { gives: last }],
+  ],
   messageIds: [
     ...notIds(id.messageIds),
+    invalidText(id.messageIds),
     ['a text', () => id.messageIds(early).next(), { gives: `${early}/1` }],
     ['a generator for each id', () => [1, 2, 3].map(() => id.messageIds(later).next()), { warns: 'same ids' }],
   ],
   formatMessageId: [
     ...notIds(id.formatMessageId),
+    invalidText(id.formatMessageId),
     ['a text for the gpid', () => id.formatMessageId({ gpid: early, counter: 3 }), { gives: `${early}/3` }],
   ],
   compareMessageIds: [
