@@ -156,6 +156,20 @@ describe.each<[string, Open]>([
       expect([notebook.lines.length, notebook.restored]).toEqual([6, 0]);
   });
 
+  it('sends a command again after a single 413', async () => {
+    const { cluster, leader, carrier } = await start(open);
+    carrier.refuse = () => ({ status: 413 });
+    for (const text of many(3, 'x'.repeat(LIMIT))) {
+      carrier.limit = LIMIT;
+      const proposal = leader.node.propose(line(text));
+      await cluster.run(10);
+      carrier.limit = Infinity;
+      await cluster.settled(proposal);
+      await cluster.run(1000);
+    }
+    for (const { notebook } of cluster.running.values()) expect(notebook.lines).toHaveLength(3);
+  });
+
   it('commits commands that only a minority refuses', async () => {
     const { cluster, leader, late, carrier } = await start(open);
     carrier.refuse = () => ({ status: 413 });

@@ -39,7 +39,7 @@ export interface CustomTransportOptions extends ReportOptions {
    * It has failed if it throws, rejects, or gives an HTTP response with a status of 300 or more, whose body is then
    * released. Other results are ignored. A failure shows in `dropped` and `problem` of the peer in `status()`. The
    * first of a series also goes to `onError` or `log`, unless it is temporary: a network error, or the status 408, 429,
-   * 502, 503 or 504. After a 413, replicated logs send that peer smaller batches.
+   * 502, 503 or 504. After three 413s in a row, replicated logs send that peer smaller batches.
    */
   readonly send: (packet: Uint8Array<ArrayBuffer>, to: Destination) => unknown;
   /** Where others reach this node, in any form that `send` understands. @defaultValue none: `send` finds nodes by their ids */

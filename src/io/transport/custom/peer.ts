@@ -6,6 +6,9 @@ import type { SendFailure } from './send-failure.js';
 /** A refusal of a smaller message sets no limit: half of it would leave a log no room for entries. */
 const LEAST_REFUSED_BYTES = 10_000;
 
+/** A single 413 may be temporary, or come from one gateway of several. So many in a row show a limit. */
+const REFUSALS_FOR_LIMIT = 3;
+
 /** The size of a message that failed, and the time. */
 interface Failed {
   readonly bytes: number;
@@ -22,8 +25,8 @@ export class Peer {
   isDown = false;
   /** The last failure of a series, with the smallest size in that series. */
   #failure: (Failed & { readonly problem: PeerProblem; readonly isReported: boolean }) | null = null;
-  /** The smallest message that was refused for its size, and a size that is likely to pass. */
-  #limit: (Failed & { readonly advisedBytes: number }) | null = null;
+  /** The smallest message that was refused for its size, a size that is likely to pass, and the refusals in a row. */
+  #limit: (Failed & { readonly advisedBytes: number; readonly refusals: number }) | null = null;
   #largestSent = 0;
 
   constructor(id: NodeId) {
@@ -41,9 +44,13 @@ export class Peer {
     return this.#limit?.advisedBytes ?? Infinity;
   }
 
-  /** Whether a message of this size was refused lately. Later it is tried again, in case the limit was raised. */
+  /** Whether this size was refused several times lately. Later it is tried again, in case the limit was raised. */
   refuses(bytes: number): boolean {
-    return this.#limit !== null && bytes >= this.#limit.bytes && performance.now() - this.#limit.at < REMEMBERED_MS;
+    return this.#limit !== null && bytes >= this.#limit.bytes && this.#recentRefusals() >= REFUSALS_FOR_LIMIT;
+  }
+
+  #recentRefusals(): number {
+    return this.#limit !== null && performance.now() - this.#limit.at < REMEMBERED_MS ? this.#limit.refusals : 0;
   }
 
   succeeded(bytes: number): void {
@@ -75,6 +82,6 @@ export class Peer {
     const bytes = Math.min(refusedBytes, this.#limit?.bytes ?? Infinity);
     if (this.#largestSent >= bytes) this.#largestSent = 0; // the peer has lowered its limit
     const advisedBytes = Math.min(this.advisedBytes, Math.max(Math.floor(bytes / 2), this.#largestSent));
-    this.#limit = { bytes, at: performance.now(), advisedBytes };
+    this.#limit = { bytes, at: performance.now(), advisedBytes, refusals: this.#recentRefusals() + 1 };
   }
 }
