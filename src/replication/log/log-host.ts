@@ -33,6 +33,7 @@ import type {
 } from './replicated-log.js';
 import { RollCalls } from './roll-call.js';
 import { RoundTrips, type RoundsOf } from './round-trips.js';
+import { warnIfShared } from './shared-machine.js';
 import { SnapshotTaking, type SnapshotTakingOptions, type StoredSnapshot } from './snapshot-taking.js';
 import type { Steward } from './steward.js';
 import { Witness, type Evidence } from './witness.js';
@@ -208,6 +209,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     });
     this.addresses = new MemberAddresses(transport);
     try {
+      warnIfShared(options, this.#over.signal);
       this.addresses.add(options.currentMembers());
       this.#offerFirstCommand();
       this.driver.command({ type: 'leadIfAlone' }); // before any call, so that none is refused
