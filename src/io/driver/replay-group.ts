@@ -1,5 +1,6 @@
-import { QuorateError } from '../../base/core/errors.js';
+import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
 import type { Journal, JournalRecord } from '../../base/core/journal.js';
+import { isPromise } from '../../base/core/returned.js';
 import { isSealed } from '../../base/core/sealed.js';
 import { checkpointUnderWay } from './checkpoint.js';
 
@@ -14,7 +15,8 @@ export async function replayGroup(
   restore?: (chunks: AsyncIterable<Uint8Array>) => Promise<void>,
 ): Promise<void> {
   await checkpointUnderWay(journal, group);
-  for await (const item of journal.replay({ group })) {
+  for await (const item of checkReplay(journal.replay({ group }))) {
+    checkItem(item);
     if (item.type === 'checkpoint') {
       if (item.group === group) await restore?.(refuseSealedChunks(group, item.chunks));
     } else if (item.record.group === group) {
@@ -22,6 +24,20 @@ export async function replayGroup(
       replay(item.record);
     }
   }
+}
+
+/** Checks that `for await` can read what a user's journal has returned. */
+function checkReplay<Items>(items: Items, name = 'the result of journal.replay'): Items {
+  if (Symbol.asyncIterator in Object(items) || Symbol.iterator in Object(items)) return items;
+  if (isPromise(items)) items.then(null, () => {}); // the caller gets the error below
+  throw new InvalidOptionError(name, items, 'an async iterable, as an async generator returns');
+}
+
+function checkItem(item: unknown): void {
+  const { type, record } = Object(item) as { readonly type?: unknown; readonly record?: unknown };
+  if (type === 'checkpoint' || record) return;
+  const allowed = "{ type: 'record', record } or { type: 'checkpoint', group, chunks }";
+  throw new InvalidOptionError('an item of journal.replay', item, allowed);
 }
 
 /** Refuses data that is still encrypted, which no protocol can read. @throws QuorateError with code `journal-key` */
@@ -37,7 +53,7 @@ export async function* refuseSealedChunks(
   chunks: AsyncIterable<Uint8Array>,
 ): AsyncGenerator<Uint8Array, void, void> {
   let isFirst = true;
-  for await (const chunk of chunks) {
+  for await (const chunk of checkReplay(chunks, 'chunks of a checkpoint from journal.replay')) {
     if (isFirst) refuseSealed(group, chunk);
     isFirst = false;
     yield chunk;

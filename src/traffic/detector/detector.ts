@@ -135,7 +135,13 @@ function readUnusualTime(now: number, from: number): number {
 /** @throws InvalidOptionError unless `at` is a finite time, `last` or later */
 function checkTime(at: number, last: number): void {
   if (isSoonAfter(at, last)) return;
-  if (!(at >= last && at < Infinity)) throw new InvalidOptionError('at', at, `a finite time, ${last} or later`);
+  if (typeof at === 'bigint') throw new InvalidOptionError('at', at, 'a time in milliseconds, not a bigint');
+  if (!(at >= last && at < Infinity))
+    throw new InvalidOptionError(
+      'at',
+      at,
+      `a finite time, ${last > -Infinity ? `${last} or later` : 'in milliseconds'}`,
+    );
   checkSameClock(readTime('at', at), last);
 }
 

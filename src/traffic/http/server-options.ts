@@ -38,7 +38,7 @@ export function parseServers(
   parseName: ParseName,
   skip?: (error: unknown) => void,
 ): [url: string, weight: number][] {
-  return Array.from(checkList('servers', list, 'URLs')).flatMap((server, i) => {
+  return Array.from(checkList('servers', list, 'addresses')).flatMap((server, i) => {
     try {
       return [parseServer(`servers[${i}]`, server, parseName)];
     } catch (error) {

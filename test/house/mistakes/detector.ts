@@ -46,6 +46,8 @@ function ofDetector(make: (intervalMs: number) => FailureDetector): Mistake[] {
         { refused: 'time' },
       ]),
     ),
+    ['a bigint', () => heard(5n), { refused: 'not a bigint' }],
+    ['no time for the first heartbeat', () => heard(undefined), { refused: 'in milliseconds' }],
     ['a Date', () => heard(new Date(5)).suspicion(untyped(new Date(3000))), { gives: heard(5).suspicion(3000) }],
     ['a text for a time', () => heard('5').suspicion(untyped('3000')), { gives: heard(5).suspicion(3000) }],
     ['a query by the wall clock', () => heard(5).isSuspect(WALL_CLOCK), { warns: 'Date.now()' }],

@@ -59,6 +59,13 @@ export default {
     [`is named ${node}`, () => attemptsIfRefused(node), { gives: 1 }],
     [`is named ${node}, and that is reported`, () => attemptsIfRefused(node), { warns: 'wasNotDone' }],
   ]),
+  'the inner balancer of ConnectionLimits': [
+    [
+      'gets the servers',
+      () => pickFromFilledInner((inner) => new layers.ConnectionLimits(inner, { maxPerNode: 1 })),
+      { refused: 'outermost layer' },
+    ],
+  ],
   'the inner balancer': [
     (inner: Balancer) => new layers.HealthGate(inner),
     (inner: Balancer) => new layers.OutlierEjection(inner),

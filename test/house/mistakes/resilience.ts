@@ -43,7 +43,10 @@ export default {
     ['the text false', () => isSafeToRepeat(new Error('lost'), { idempotent: untyped('false') }), { gives: false }],
     ['a function', () => isSafeToRepeat(new Error('lost'), { idempotent: no }), { warns: 'idempotent' }],
   ],
-  wasNotDone: [['is async', () => fail(new Retry({ wasNotDone: no })), { warns: 'wasNotDone' }]],
+  wasNotDone: [
+    ['is true', () => fail(new Retry({ wasNotDone: untyped(true) })), { warns: 'wasNotDone' }],
+    ['is async', () => fail(new Retry({ wasNotDone: no })), { warns: 'wasNotDone' }],
+  ],
   isRetryable: [
     ['is async', () => fail(new Retry({ idempotent: true, backoffMs: 0, isRetryable: no })), { warns: 'isRetryable' }],
   ],

@@ -69,6 +69,9 @@ const withJournal = (methods: object) => async () => {
   await node.snapshot();
 };
 
+const replaying = (replay: () => unknown) => () =>
+  RaftNode.open({ ...parts(), journal: Object.assign(new MemoryJournal(), { replay }), stateMachine: { apply } });
+
 /** Opens a session on a node that leads only after it has refused 12 attempts. */
 const openingOnFollower = (repeat?: unknown) => () =>
   onLog(withSessions({ apply }), (node) => {
@@ -183,6 +186,10 @@ export default {
     ['is async', encodingResults(() => Promise.resolve(bytes)), { warns: 'resultCodec' }],
   ],
   'a journal': [
+    ['replay without a result', replaying(() => {}), { refused: 'journal.replay' }],
+    ['replay promises a list', replaying(() => Promise.resolve([])), { refused: 'journal.replay' }],
+    ['replay gives bare records', replaying(() => [{ group: 'raft', data: bytes }]), { refused: 'journal.replay' }],
+    ['replay gives no chunks', replaying(() => [{ type: 'checkpoint', group: 'raft' }]), { refused: 'journal.replay' }],
     ['append without a promise', withJournal({ append() {} }), { refused: 'journal.append' }],
     ['checkpoint without a promise', withJournal({ checkpoint() {} }), { refused: 'journal.checkpoint' }],
   ],

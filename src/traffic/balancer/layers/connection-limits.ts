@@ -1,5 +1,5 @@
 import type { Clock } from '../../../base/core/clock.js';
-import { isQuorateError, OverloadedError } from '../../../base/core/errors.js';
+import { InvalidOptionError, isQuorateError, OverloadedError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { checkClock } from '../../../base/core/system.js';
 import type { WaitOptions } from '../../resilience/policy.js';
@@ -147,7 +147,7 @@ export class ConnectionLimits<Context = void> extends Layer<Context> implements 
 
   protected override given(lease: Lease): Lease {
     const { node } = lease;
-    const requests = this.#inFlight.get(node)!;
+    const requests = this.#inFlight.get(node) ?? refuseUnknown(lease);
     if (++requests.count === this.#maxPerNode) this.#setFull(node, true);
     return heardLease(lease, () => {
       if (requests.count-- === this.#maxPerNode) this.#setFull(node, false);
@@ -168,6 +168,11 @@ export class ConnectionLimits<Context = void> extends Layer<Context> implements 
     for (const node of this.#full) if (this.wasToldAvailable(node)) return true;
     return false;
   }
+}
+
+/** A server that was added past this layer cannot be limited. */
+function refuseUnknown({ node }: Lease): never {
+  throw new InvalidOptionError('the picked server', node, 'added to the outermost layer, not to an inner balancer');
 }
 
 /** @throws LayerOrderError if each group has its own */
