@@ -86,11 +86,13 @@ export abstract class PhiAccrual extends WindowedDetector {
     return silence < Infinity ? this.phi(silence) : 0;
   }
 
+  /** Returns all that the detector has learned, as numbers for `restore`. */
   override state(): readonly number[] {
     // The released format has no slot for the count. It is added to the arrival, which otherwise repeats `From`.
     return super.state().with(Slot.Arrival, this.at(Slot.Arrival) + this.outliers);
   }
 
+  /** Takes over the `state()` of a detector with the same options. @throws InvalidOptionError */
   override restore(state: readonly number[]): void {
     super.restore(state);
     if (this.at(Slot.Arrival) === -Infinity) return;

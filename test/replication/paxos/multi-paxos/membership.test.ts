@@ -23,7 +23,7 @@ it.each([
     id: 'a',
     quorums: (ids) => ({ phase1: choose(first, ...ids), phase2: choose(second, ...ids) }),
   });
-  const cluster = standing(options, new Member().state, 0, () => false);
+  const cluster = standing(options, new Member().state, 0, () => 0);
   expect([cluster.isQuorum([...'ab']), cluster.isQuorum([...'abc'])]).toEqual([false, true]);
 });
 
