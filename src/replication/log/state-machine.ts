@@ -114,7 +114,7 @@ export interface StateMachine<Result = unknown> {
  *
  * @typeParam Result - what a proposal resolves with
  */
-export interface AnyStateMachine<Result = unknown> extends Omit<StateMachine<Result>, 'snapshot' | 'restore'> {
+export interface AnyStateMachine<Result = unknown> extends Pick<StateMachine<Result>, 'apply' | 'snapshotIsFrozen'> {
   /** As {@link StateMachine.snapshot}. It may also return bare bytes, or a promise. */
   snapshot?: () =>
     | Uint8Array
@@ -123,4 +123,12 @@ export interface AnyStateMachine<Result = unknown> extends Omit<StateMachine<Res
     | PromiseLike<Uint8Array | Iterable<Uint8Array> | AsyncIterable<Uint8Array>>;
   /** See {@link StateMachine.restore}. */
   restore?: StateMachine['restore'];
+  /** See {@link StateMachine.firstCommand}. */
+  firstCommand?: NonNullable<StateMachine['firstCommand']>;
+  /** See {@link StateMachine.checkCommand}. */
+  checkCommand?: NonNullable<StateMachine['checkCommand']>;
+  /** See {@link StateMachine.restoredFromBackup}. */
+  restoredFromBackup?: NonNullable<StateMachine['restoredFromBackup']>;
+  /** @deprecated is not called: commands are applied at once */
+  maxApplyDelayMs?(): number;
 }

@@ -279,6 +279,6 @@ export class MembershipMachine implements Machine<
 }
 
 /** Creates a machine that continues from the given state. @throws InvalidOptionError @group Machine */
-export function create(options: WithGpidOrText<MembershipMachineOptions>, state: MembershipState): MembershipMachine {
+export function create(options: MembershipMachineOptions, state: MembershipState): MembershipMachine {
   return new MembershipMachine(options, state);
 }

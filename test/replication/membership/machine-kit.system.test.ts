@@ -42,6 +42,12 @@ function narrow(seed: number): MembershipMachineOptions {
   };
 }
 
+/** News of a later process that has taken this member's name. Random updates seldom say that. */
+function displacing(self: Member): MembershipInput {
+  const member: Member = { ...self, run: runOf(100), address: 'there', state: 'alive' };
+  return { type: 'message', from: 'b', message: { type: 'gossip', updates: [{ member, accuser: null }], events: [] } };
+}
+
 class RandomInputs {
   readonly #random: () => number;
 
@@ -59,6 +65,7 @@ class RandomInputs {
       { type: 'locate', coordinate: [1, 2] },
       this.#random() < 0.5 ? { type: 'leave' } : { type: 'locate', coordinate: null },
     );
+    if (command.type === 'leave' && this.#random() < 0.5) return displacing(state.self);
     return this.#one<MembershipInput>(
       { type: 'command', command },
       { type: 'peer', id: 'b', up: true },

@@ -153,6 +153,6 @@ export class HeartbeatMachine implements Machine<
 }
 
 /** Creates a machine from a state. @throws InvalidOptionError @group Machine */
-export function create(options: WithGpidOrText<HeartbeatOptions>, state: HeartbeatState): HeartbeatMachine {
+export function create(options: HeartbeatOptions, state: HeartbeatState): HeartbeatMachine {
   return new HeartbeatMachine(options, state);
 }
