@@ -15,6 +15,7 @@ export type { RaftNodeStatus, RaftPeerStatus, RaftQueues } from '../replication/
 export type { RaftNodeOptions } from '../replication/raft/node-options.js';
 export type { Leadership } from '../replication/consensus/leader-log/node/leadership.js';
 export type { LeaderLogEvents } from '../replication/consensus/leader-log/node/node.js';
+export type { FailbackOptions } from '../replication/consensus/leader-log/node/failback.js';
 export type { LeaderLogNodeOptions } from '../replication/consensus/leader-log/node/options.js';
 export type {
   FollowerStatus,

@@ -14,7 +14,8 @@ export interface RaftNodeOptions<Result = unknown, Machine = StateMachine<Result
   extends Omit<RaftOptions, 'id' | 'trailingEntries'>, LeaderLogNodeOptions<Result, Machine> {}
 
 /** The options that replicas and members pass on to their node. */
-export const RAFT_TUNING_KEYS = `${LOG_TUNING_KEYS} ${FLOW_KEYS} preVote checkQuorum electionPriority` as const;
+export const RAFT_TUNING_KEYS =
+  `${LOG_TUNING_KEYS} ${FLOW_KEYS} preVote checkQuorum electionPriority failback` as const;
 
 /** @throws InvalidOptionError */
 export function resolveNodeOptions<Result>(

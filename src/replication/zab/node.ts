@@ -25,7 +25,8 @@ export type ZabNodeEvents = LeaderLogEvents<ZabRole>;
 /** The status of a {@link ZabNode}. `term` is the last epoch that the node has promised. */
 export type ZabNodeStatus = LeaderLogStatus<ZabRole>;
 
-const KEYS = `${LOG_TUNING_KEYS} ${LOG_NODE_KEYS} ${FLOW_KEYS} checkQuorum finalizeWaitMs forwardProposals` as const;
+const KEYS =
+  `${LOG_TUNING_KEYS} ${LOG_NODE_KEYS} ${FLOW_KEYS} checkQuorum finalizeWaitMs forwardProposals failback` as const;
 
 /**
  * One server of a Zab ensemble: runs a {@link ZabMachine} on a transport, a journal and a clock, and drives a state

@@ -46,7 +46,7 @@ const STORE = 'a store of quorate/coordination';
 export const KEYS =
   `${LOG_NODE_KEYS} ${FLOW_KEYS} members newCluster snapshotEveryEntries snapshotEveryBytes electionTimeoutMs
   heartbeatIntervalMs electionPriority maxApplyBytes maxPendingReads logMemoryBytes trailingEntries maxTrailingEntries stalledWriteMs seed
-  store key storeTimeoutMs minInSync maxLagMs failover` as const;
+  store key storeTimeoutMs minInSync maxLagMs failover failback` as const;
 
 /** {@link PrimaryBackupNodeOptions}, checked and complete. */
 export interface Settings<Result> extends ResolvedNodeOptions<Result, ResolvedPrimaryBackupOptions> {

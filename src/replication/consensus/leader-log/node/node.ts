@@ -26,6 +26,7 @@ import { Forwarding } from '../forwarding.js';
 import { termAt } from '../log.js';
 import type { LeaderLogMachine } from '../machine.js';
 import { DroppedMessages } from './drops.js';
+import { runFailback } from './failback.js';
 import { handOver } from './handover.js';
 import { hostOptionsOf, type Host, type HostOptions } from './host.js';
 import { Leaderships, type Leadership } from './leadership.js';
@@ -122,6 +123,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
       this.#forwarding?.close();
       throw error;
     }
+    void runFailback(this, this.#host, options);
   }
 
   #openHost({ machine, parse, canReach, ended }: NodeProtocol): Host<Result> {
@@ -426,13 +428,8 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
     }
   }
 
-  #storeSnapshot({
-    index,
-    term,
-    configuration,
-    firstIndex: first,
-    carry,
-  }: LeaderLogOutput & { type: 'checkpoint' }): void {
+  #storeSnapshot(output: LeaderLogOutput & { type: 'checkpoint' }): void {
+    const { index, term, configuration, firstIndex: first, carry } = output;
     const firstIndex = this.#host.snapshots.firstToKeep(index, first);
     const header = snapshotHeader.encode({ index, term, configuration });
     this.#host.storeSnapshot({ index, header, keepFrom: firstIndex }, firstIndex, carry);

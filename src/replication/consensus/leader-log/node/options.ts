@@ -7,6 +7,7 @@ import type { AnyStateMachine, StateMachine } from '../../../log/state-machine.j
 import { leaderLogCodec } from '../message-codec.js';
 import type { ProtocolName } from '../protocol.js';
 import type { LeaderLogOptions, ResolvedLeaderLogOptions } from '../options.js';
+import { resolveFailback, type FailbackOptions } from './failback.js';
 
 /** The options that the nodes of Raft, Zab and primary-backup share, besides those of their machines. */
 export interface LeaderLogNodeOptions<Result = unknown, Machine = StateMachine<Result>> extends LogNodeOptions<
@@ -25,6 +26,12 @@ export interface LeaderLogNodeOptions<Result = unknown, Machine = StateMachine<R
    * @defaultValue `false`: callers learn the leader and then call it directly
    */
   readonly forwardProposals?: boolean;
+  /**
+   * Names a preferred leader. Any other leader transfers leadership to it, once it has caught up and stayed healthy
+   * for `afterMs`. Must be the same on all members.
+   * @defaultValue none: a leader stays until it fails or stops
+   */
+  readonly failback?: FailbackOptions;
 }
 
 /** The machine's options for the leader's flow control. */
@@ -37,6 +44,7 @@ export interface ResolvedNodeOptions<Result, Tuning = ResolvedLeaderLogOptions> 
   readonly tuning: Tuning;
   readonly channel: Channel;
   readonly forwardProposals: boolean;
+  readonly failback: Required<FailbackOptions> | null;
 }
 
 /**
@@ -72,5 +80,6 @@ export function resolveLeaderLogNodeOptions<
     snapshotChunkBytes: fittedSize('snapshotChunkBytes', options, usual, maxPayloadBytes(channel)),
   };
   const forwardProposals = checkBoolean('forwardProposals', options.forwardProposals ?? false);
-  return { ...node, protocol, tuning, channel, forwardProposals };
+  const failback = resolveFailback(options.failback, tuning.electionTimeoutMs);
+  return { ...node, protocol, tuning, channel, forwardProposals, failback };
 }

@@ -1,0 +1,113 @@
+import type { Clock } from '../../../../base/core/clock.js';
+import { checkNodeId, type NodeId } from '../../../../base/core/node-id.js';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../../base/core/options.js';
+import { reporter, warn, type ReportOptions } from '../../../../base/core/report.js';
+import type { LeaderLogStatus } from './status.js';
+
+/** The option `failback`: which member should lead whenever it can. */
+export interface FailbackOptions {
+  /** The id of the preferred member. It must be a voter. */
+  readonly to: NodeId;
+  /**
+   * How long that member must answer and keep up with the log, without a break, before it leads again. In milliseconds.
+   * @defaultValue 30 election timeouts
+   */
+  readonly afterMs?: number;
+}
+
+/** @throws InvalidOptionError */
+export function resolveFailback(
+  given: FailbackOptions | undefined,
+  electionTimeoutMs: number,
+): Required<FailbackOptions> | null {
+  if (given === undefined) return null;
+  checkOptions('failback', given, "an object with the id of the preferred member, such as { to: 'a' }");
+  const { to, afterMs = 30 * electionTimeoutMs } = checkOptionKeys('failback', given, 'to afterMs');
+  return {
+    to: checkNodeId('failback.to', to),
+    afterMs: checkNumber('failback.afterMs', afterMs, { min: 0, integer: false }),
+  };
+}
+
+/** A transfer holds up writes, so the next one after a failure waits for at least this many election timeouts. */
+const RETRY_TIMEOUTS = 30;
+
+type Status = Pick<
+  LeaderLogStatus,
+  'id' | 'leader' | 'term' | 'members' | 'learners' | 'peers' | 'commitIndex' | 'changing' | 'transferringTo'
+>;
+
+interface Node {
+  status(): Status;
+  transferLeadership(to: NodeId): Promise<unknown>;
+}
+
+interface Host {
+  readonly driver: { readonly over: unknown };
+  heartbeat(): Promise<void>;
+}
+
+interface Settings extends ReportOptions {
+  readonly clock: Clock;
+  readonly failback: Required<FailbackOptions> | null;
+  readonly tuning: { readonly electionTimeoutMs: number };
+}
+
+/** Transfers leadership to the preferred member whenever it has been healthy for long enough, until the node ends. */
+export async function runFailback(node: Node, host: Host, settings: Settings): Promise<void> {
+  if (settings.failback === null) return;
+  const { clock } = settings;
+  const { to, afterMs } = settings.failback;
+  const { electionTimeoutMs } = settings.tuning;
+  const report = reporter(settings, `the failback to ${to} failed`);
+  const health = new FollowerHealth(to, electionTimeoutMs);
+  const isOpen = (): boolean => host.driver.over === null;
+  let retryAt = -Infinity;
+  let hasWarned = false;
+  while (isOpen()) {
+    await host.heartbeat();
+    const status = node.status();
+    if (status.leader !== status.id) continue;
+    if (!hasWarned && !status.members.includes(to) && !status.learners.includes(to)) {
+      hasWarned = true;
+      warn(
+        settings,
+        'invalid-option',
+        `failback.to is ${to}, but the voters are ${status.members.join(', ')}; name one of them, or add ${to}`,
+      );
+    }
+    const dueAt = Math.max(health.healthySince(status, clock.now()) + afterMs, retryAt);
+    if (clock.now() < dueAt || status.changing || status.transferringTo !== null) continue;
+    try {
+      await node.transferLeadership(to);
+    } catch (error) {
+      retryAt = clock.now() + Math.max(afterMs, RETRY_TIMEOUTS * electionTimeoutMs);
+      if (isOpen()) report(error);
+    }
+  }
+}
+
+/** A voter is healthy while it answers, and stores each committed entry, within a time limit. */
+class FollowerHealth {
+  readonly #id: NodeId;
+  readonly #limitMs: number;
+  #since = Infinity;
+  /** A recent commit index. Under load, even a healthy follower may never have the current one. */
+  #target = { term: 0, index: 0, at: -Infinity };
+
+  constructor(id: NodeId, limitMs: number) {
+    this.#id = id;
+    this.#limitMs = limitMs;
+  }
+
+  /** Takes the leader's status at each heartbeat. Returns `Infinity` if the follower is not healthy. */
+  healthySince({ term, peers, commitIndex }: Status, now: number): number {
+    const peer = peers.find(({ id }) => id === this.#id);
+    const answers = peer !== undefined && peer.voter && peer.silentMs < this.#limitMs;
+    const isBroken = !answers || term !== this.#target.term || now - this.#target.at > this.#limitMs;
+    if (!isBroken && peer.matchIndex < this.#target.index) return this.#since;
+    this.#since = isBroken ? Infinity : Math.min(this.#since, now);
+    this.#target = { term, index: Math.max(1, commitIndex), at: now };
+    return this.#since;
+  }
+}
