@@ -15,6 +15,7 @@ export default {
         'test/house/{tables,mistakes}/*.ts',
         'test/commands/*.ts',
         'test/browser/page.ts',
+        'test/tooling/first-calls.ts',
         'test/loader/*.js',
         'test/released/{run-examples,lib/server-keeper}.ts',
         'test/replication/state/stateful-set/pod-program.ts',
@@ -24,8 +25,8 @@ export default {
         'test/{process/{file-journal-writer,shutdown-program,stopping-member,store-waiter},base/id/print-gpid,services/{jobs,stream}/kill-process,services/primary-backup/node-process,io/transport/cluster-workers,tools/supervisor/upgrading-agent}.ts',
       ],
       project: ['src/**/*.ts', 'test/**/*.ts', 'examples/**/*.ts', 'scripts/**/*.{ts,js,mjs,cjs}', '*.{ts,js}'],
-      // Tests load them by name.
-      ignoreDependencies: ['yjs', '@automerge/automerge'],
+      // Tests and scripts load or run them by name.
+      ignoreDependencies: ['yjs', '@automerge/automerge', 'typescript-least', 'vitepress'],
     },
     bench: {
       entry: ['suites/*.ts', '{jobs,stream}/member.ts', 'proxy/{program.js,fetching.ts}'],

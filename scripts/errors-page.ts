@@ -1,8 +1,8 @@
 /** Makes the guide to errors from the table of errors and the comments in its source. */
 import { readFileSync } from 'node:fs';
-import { format, resolveConfig } from 'prettier';
 import { ERRORS, type ErrorCode } from '../src/base/core/error-table.js';
 import { httpStatusOf, QuorateError } from '../src/entries/core.js';
+import { formatAs } from './format.js';
 
 /** Where the page is kept. */
 export const PAGE = new URL('../docs/guide/errors.md', import.meta.url);
@@ -76,5 +76,5 @@ export async function errorsPage(): Promise<string> {
     const rows = [...sections[i + 1]!.matchAll(ROW)].map(rowOf);
     parts.push(`## ${sections[i]}`, table(['Code', 'Meaning and remedy', 'Kind', 'Outcome', 'HTTP', 'gRPC'], rows));
   }
-  return format(parts.join('\n\n'), { ...(await resolveConfig(PAGE)), parser: 'markdown' });
+  return formatAs('md', parts.join('\n\n'));
 }

@@ -1,4 +1,3 @@
-import { format, resolveConfig } from 'prettier';
 import {
   grid,
   hierarchical,
@@ -12,6 +11,7 @@ import {
   type ReadWriteSystem,
 } from '../src/entries/quorum.js';
 import { failureProbability, load, minimalQuorums, resilience } from '../src/entries/quorum/analysis.js';
+import { formatAs } from './format.js';
 
 const BEGIN = '<!-- computed by npm run docs:quorum -->';
 const END = '<!-- end of what is computed -->';
@@ -40,7 +40,7 @@ export async function withTable(guide: string): Promise<string> {
   const [, after] = (rest ?? '').split(END);
   if (after === undefined) throw new Error(`The guide must have ${BEGIN} and ${END}`);
   const text = `${before}${BEGIN}\n\n${await table()}\n\n${END}${after}`;
-  return format(text, { ...(await resolveConfig('docs/guide/quorum.md')), parser: 'markdown' });
+  return formatAs('md', text);
 }
 
 async function table(): Promise<string> {

@@ -1,4 +1,4 @@
-import { format } from 'prettier';
+import { formatAs } from './format.js';
 
 const BLOCK = /(?<=^```[tj]s\b.*\n)[^]*?(?=^```$)/gm;
 const TRAILING_COMMENT = /^( *)(\S.*?) (\/\/ .*)$/;
@@ -11,7 +11,7 @@ export async function withNarrowCode(page: string, columns: number): Promise<str
 
 async function narrow(code: string, columns: number): Promise<string> {
   if (!code.startsWith('import ') || code.split('\n').every((line) => line.length <= columns)) return code;
-  const formatted = await format(code, { parser: 'typescript', printWidth: columns, singleQuote: true });
+  const formatted = await formatAs('ts', code, { printWidth: columns });
   return formatted
     .split('\n')
     .map((line) => (line.length > columns ? withCommentApart(line) : line))

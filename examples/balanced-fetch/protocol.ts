@@ -9,4 +9,5 @@ export interface Start {
 
 /** What a server process says. */
 export type FromServer =
-  { readonly type: 'listening'; readonly port: number } | { readonly type: 'failed'; readonly message: string };
+  | { readonly type: 'listening'; readonly port: number }
+  | { readonly type: 'failed'; readonly message: string };

@@ -13,4 +13,5 @@ export interface Start {
 
 /** What a server says of itself. */
 export type FromServer =
-  { readonly type: 'listening'; readonly port: number } | { readonly type: 'failed'; readonly message: string };
+  | { readonly type: 'listening'; readonly port: number }
+  | { readonly type: 'failed'; readonly message: string };

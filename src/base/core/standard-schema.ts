@@ -16,7 +16,8 @@ export interface StandardSchema<Input = unknown, Output = Input> {
 
 /** The result of validation: the value, possibly converted, or a list of issues. */
 export type SchemaResult<Output> =
-  { readonly value: Output; readonly issues?: undefined } | { readonly issues: readonly SchemaIssue[] };
+  | { readonly value: Output; readonly issues?: undefined }
+  | { readonly issues: readonly SchemaIssue[] };
 
 /** One thing that is wrong with a value. */
 export interface SchemaIssue {

@@ -17,7 +17,8 @@ export type MembershipChange =
 
 /** A {@link MembershipChange} as nodes accept it: `role` is optional when adding a member, and defaults to voter. */
 export type MembershipRequest =
-  MembershipChange | { readonly type: 'add'; readonly member: Member; readonly role?: 'voter' | 'learner' };
+  | MembershipChange
+  | { readonly type: 'add'; readonly member: Member; readonly role?: 'voter' | 'learner' };
 
 /** Options of `changeMembers`. */
 export interface ChangeMembersOptions extends CallOptions {

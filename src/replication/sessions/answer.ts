@@ -15,7 +15,12 @@ import { isLimits, type SessionLimits } from './limits.js';
  * - `too-many-sessions`: `maxSessions` is reached; not opened.
  */
 export type SessionRefusal =
-  'session-expired' | 'already-answered' | 'overloaded' | 'result-not-kept' | 'malformed' | 'too-many-sessions';
+  | 'session-expired'
+  | 'already-answered'
+  | 'overloaded'
+  | 'result-not-kept'
+  | 'malformed'
+  | 'too-many-sessions';
 
 /**
  * The answer of a state machine with sessions. If the results are plain data, so is the answer, and it can be sent over

@@ -52,7 +52,8 @@ export interface Job<Input = unknown> {
 
 /** How an attempt ends. */
 export type Ending = { readonly outcome?: string; readonly isUncounted?: boolean } & (
-  { readonly type: 'retry'; readonly delayMs: number } | { readonly type: 'done' | 'dead' }
+  | { readonly type: 'retry'; readonly delayMs: number }
+  | { readonly type: 'done' | 'dead' }
 );
 
 /** Stores what a run has to say, and says whether it still had the job. */

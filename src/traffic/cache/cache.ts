@@ -395,8 +395,7 @@ class Loads<Key, Value> {
       };
       let unwatch: Cancel = () => {};
       load.result.promise.then(resolve, reject).finally(() => unwatch());
-      if (signal?.aborted === true)
-        leave(signal.reason); // by the loader itself
+      if (signal?.aborted === true) leave(signal.reason); // by the loader itself
       else unwatch = watchLimit({ clock: this.#options.clock, signal }, () => {}, leave);
     });
   }

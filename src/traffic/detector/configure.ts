@@ -153,7 +153,10 @@ function chooseInterval(wanted: MistakeRequirements, { link, requirement, detect
 
 /** A requirement that `configureNfdS` or `configureNfdE` may be unable to meet. */
 export type QualityRequirement =
-  'detectionTimeMs' | 'detectionBeyondDelayMs' | 'mistakeRecurrenceMs' | 'mistakeDurationMs';
+  | 'detectionTimeMs'
+  | 'detectionBeyondDelayMs'
+  | 'mistakeRecurrenceMs'
+  | 'mistakeDurationMs';
 
 /**
  * No detector meets the requirements over this link. Code `unattainable-quality`. The message names the requested value

@@ -11,8 +11,7 @@ export function onFairTimeout(clock: Clock, ms: number, expire: () => void): Can
     const began = clock.now();
     return onDeadline(clock, Math.min(left, ms / 8), (now) => {
       left -= Math.min(now - began, ms / 4);
-      if (now + left > now)
-        cancel = wait(); // only if the remainder is above the clock's precision
+      if (now + left > now) cancel = wait(); // only if the remainder is above the clock's precision
       else expire();
     });
   };

@@ -21,7 +21,9 @@ import type { ClientSettings } from './service-client.js';
  * both the address and the id of a server.
  */
 export type RpcServers =
-  Iterable<NodeId> | Readonly<Record<NodeId, string>> | AsyncIterable<readonly Endpoint[] | readonly string[]>;
+  | Iterable<NodeId>
+  | Readonly<Record<NodeId, string>>
+  | AsyncIterable<readonly Endpoint[] | readonly string[]>;
 
 /** Knows where the servers of a client are. */
 export interface Addresses {

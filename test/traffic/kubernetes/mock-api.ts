@@ -18,7 +18,9 @@ export interface Seen extends ApiRequest {
 
 /** An answer, an error of the network, or none at all. */
 export type Reply =
-  { readonly status?: number; readonly retryAfter?: string; readonly body?: unknown } | Error | 'silence';
+  | { readonly status?: number; readonly retryAfter?: string; readonly body?: unknown }
+  | Error
+  | 'silence';
 
 /** An EndpointSlice of the Service `stock`. A text stands for an endpoint with that address. */
 export function slice(name: string, endpoints: readonly (string | object)[] | null, more: object = {}) {

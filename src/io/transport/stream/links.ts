@@ -129,8 +129,7 @@ export class Links implements ConnectionOwner {
     const stranger = findStranger(dialed, connection.certificate);
     const peer = this.peers.get(dialed);
     if (peer?.attempt === connection && connection.answers === 0) peer.connectMs = performance.now() - peer.dialedAt;
-    if (stranger !== null)
-      connection.refuse(stranger.reason, stranger.detail); // who hears nothing of this node
+    if (stranger !== null) connection.refuse(stranger.reason, stranger.detail); // who hears nothing of this node
     else if (!peer?.connection || peer.hasMoved || connection.answers >= ANSWERS) {
       connection.sendControl(connection.handshake.start(dialed));
     } else if (peer.connection.knowsPing) connection.ping();

@@ -18,7 +18,8 @@ import type { Comparison, Operation } from './transaction.js';
  * does not exist.
  */
 export type StoreCondition =
-  { readonly key: string; readonly revision: bigint } | { readonly key: string; readonly value: string | Uint8Array };
+  | { readonly key: string; readonly revision: bigint }
+  | { readonly key: string; readonly value: string | Uint8Array };
 
 /** A step of a {@link StoreTransaction}. */
 export type StoreStep =

@@ -15,7 +15,15 @@ const MAX_TTL = 9_000_000_000;
 
 /** The calls of {@link EtcdCalls} that take one request and give one answer. */
 export type UnaryCall =
-  'range' | 'put' | 'deleteRange' | 'txn' | 'compact' | 'grant' | 'revoke' | 'timeToLive' | 'leases';
+  | 'range'
+  | 'put'
+  | 'deleteRange'
+  | 'txn'
+  | 'compact'
+  | 'grant'
+  | 'revoke'
+  | 'timeToLive'
+  | 'leases';
 
 /** What etcd's calls mean on an embedded store, for JSON and gRPC alike. A signal gives up a read; a write always runs to its end. */
 export class EtcdCalls {

@@ -59,16 +59,16 @@ export class StoreTables extends SqlSession<'head' | 'sessions' | 'entries'> {
     const greatest = raw(this.dialect === 'sqlite' ? 'max' : 'greatest');
     await this.run`INSERT INTO ${head} (id, revision) VALUES (1, ${time})
       ${otherwise} revision = ${greatest}(${head}.revision + 1, ${time})`;
-    const rows = await this
-      .run`SELECT revision, s.id FROM ${head} LEFT JOIN ${this.table('sessions')} s ON ends_at <= ${this.now}`;
+    const rows =
+      await this.run`SELECT revision, s.id FROM ${head} LEFT JOIN ${this.table('sessions')} s ON ends_at <= ${this.now}`;
     for (const { id } of rows) if (id !== null) await this.#expire(textOf(id));
     return toRevision(rows[0]!['revision']);
   }
 
   /** A renewal that is under way may have come in time. */
   async #expire(id: string): Promise<void> {
-    const rows = await this
-      .run`SELECT id FROM ${this.table('sessions')} WHERE id = ${id} AND ends_at <= ${this.now} ${this.lock('skip')}`;
+    const rows =
+      await this.run`SELECT id FROM ${this.table('sessions')} WHERE id = ${id} AND ends_at <= ${this.now} ${this.lock('skip')}`;
     if (rows.length > 0) await this.end(id);
   }
 

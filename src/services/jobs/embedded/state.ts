@@ -38,7 +38,8 @@ const SMALL_OUTCOME = 1024;
 
 /** What a claim returns: its jobs, or only their numbers if they are too large for a result. */
 type ClaimResult = { readonly nextInMs: number | null } & (
-  { readonly jobs: readonly SentJob[] } | { readonly numbers: readonly number[] }
+  | { readonly jobs: readonly SentJob[] }
+  | { readonly numbers: readonly number[] }
 );
 
 /** The state of an embedded engine. */

@@ -11,7 +11,8 @@ import type { DecisionLog, DecisionRecord } from './protocol.js';
 const REMEMBERED = 100_000;
 
 type Command =
-  (DecisionRecord & { readonly type: 'record' }) | { readonly type: 'forget'; readonly transaction: string };
+  | (DecisionRecord & { readonly type: 'record' })
+  | { readonly type: 'forget'; readonly transaction: string };
 
 /** The answer of a {@link DecisionTable} to a command: the winning decision, if the command asks for one. */
 export type DecisionAnswer = DecisionRecord | null;

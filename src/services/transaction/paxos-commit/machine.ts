@@ -117,8 +117,7 @@ function wake(pc: PaxosCommit): void {
       continue;
     }
     timers[name] = Infinity;
-    if (at === -Infinity)
-      awaitLeader(pc, transactions[name]!); // this node has just started
+    if (at === -Infinity) awaitLeader(pc, transactions[name]!); // this node has just started
     else proceed(pc, transactions[name]!);
   }
 }

@@ -94,7 +94,16 @@ export interface Forget extends OfTransaction {
 
 /** What the nodes of a `PaxosCommitMachine` send each other. */
 export type PaxosCommitMessage =
-  Prepare | Voted | Begin | PromiseReply | Propose | AcceptedReply | Refused | End | Ended | Forget;
+  | Prepare
+  | Voted
+  | Begin
+  | PromiseReply
+  | Propose
+  | AcceptedReply
+  | Refused
+  | End
+  | Ended
+  | Forget;
 
 /** A journal record of Paxos Commit. */
 export type PaxosCommitRecord =

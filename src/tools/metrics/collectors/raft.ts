@@ -40,7 +40,8 @@ export interface ObservedLogNode<Status> {
 
 /** A node of a replicated log, or a member that has such a node in its field `node`. */
 export type ObservedLog<Status> =
-  ObservedLogNode<Status> | (Omit<ObservedMember, 'node'> & { readonly node: ObservedLogNode<Status> });
+  | ObservedLogNode<Status>
+  | (Omit<ObservedMember, 'node'> & { readonly node: ObservedLogNode<Status> });
 
 /** The data that the collector reads from an {@link ObservedLog} at each scrape. */
 export type LogReading<Status> = Omit<MemberReading, 'node'> & { readonly node: Status };

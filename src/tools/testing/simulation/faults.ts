@@ -39,7 +39,8 @@ export type Fault =
 
 /** When a {@link Fault} happens: at a time, or right after the n-th step that any node takes. */
 export type TimedFault =
-  { readonly at: number; readonly fault: Fault } | { readonly afterStep: number; readonly fault: Fault };
+  | { readonly at: number; readonly fault: Fault }
+  | { readonly afterStep: number; readonly fault: Fault };
 
 /**
  * How often {@link nemesis} injects each kind of fault, and how long it lasts. Each `...EveryMs` is the mean time

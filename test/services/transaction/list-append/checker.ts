@@ -1,6 +1,7 @@
 /** What a transaction did with a list: it appended a value that no other one appends, or it read all of it. */
 export type ListOperation =
-  { readonly list: string; readonly append: number } | { readonly list: string; readonly read: readonly number[] };
+  | { readonly list: string; readonly append: number }
+  | { readonly list: string; readonly read: readonly number[] };
 
 /** A transaction that has ended. */
 export interface ListTransaction {
