@@ -6,7 +6,6 @@ import { checkNumber, checkOptions } from '../../base/core/options.js';
 import { reporter, type Report } from '../../base/core/report.js';
 import { trySend } from '../../base/core/transport.js';
 import { checkSignal, linkAbort, pauseInBackground, watchLimit, whileHeld } from '../../base/waiting/index.js';
-import { appendRecords } from '../../io/driver/append-records.js';
 import { ChannelDriver, type ChannelDriverOptions } from '../../io/driver/channel-driver.js';
 import { maxPayloadBytes } from '../../io/driver/group.js';
 import { MemberAddresses } from '../../io/driver/member-addresses.js';
@@ -18,6 +17,7 @@ import { CommitNotices, type CommitRole } from './commit-notices.js';
 import { divergedError, journalLostError, lostChangeError, refusedError, tooLargeEntryError } from './log-errors.js';
 import type { LogMachineCommand, LogMachineOutput } from './log-machine.js';
 import type { ResolvedLogNodeOptions } from './log-options.js';
+import { storeLastCommit, storeWrites, type LogWrites } from './log-writes.js';
 import { MemberChanges, type ProtocolMembers } from './member-changes.js';
 import { MessageLimits } from './message-limits.js';
 import { tellNodeFailure } from './node-failure.js';
@@ -87,6 +87,7 @@ export interface LogHostOptions<Message, Command, Output, Write, State, Entry, R
   extends
     ResolvedLogNodeOptions<Result>,
     ProtocolMembers,
+    LogWrites<Write>,
     Pick<
       ChannelDriverOptions<Message, NoInfer<Command> | LogMachineCommand<Entry>, Output, Write, State>,
       'channel' | 'machine' | 'parse' | 'dropped' | 'deliver'
@@ -99,7 +100,6 @@ export interface LogHostOptions<Message, Command, Output, Write, State, Entry, R
   readonly electionTimeoutMs: number;
   readonly heartbeatIntervalMs: number;
   readonly stalledWriteMs: number;
-  readonly encode: (group: string, writes: readonly Write[]) => readonly JournalRecord[];
   readonly decodeEntry: (record: JournalRecord) => Entry;
   /** Tells heartbeats and their answers from other messages. */
   readonly roundsOf: RoundsOf<Message>;
@@ -154,7 +154,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
 
   /** @throws what the transport throws: then the node does not take part */
   constructor(options: LogHostOptions<Message, Command, Output, Write, State, Entry, Result>) {
-    const { machine, journal, group, channel, transport, stateMachine, encode, events } = options;
+    const { machine, group, channel, transport, stateMachine, events } = options;
     const state = machine.state();
     this.#options = options;
     this.#report = reporter(options, `a task of the log ${group} failed`);
@@ -202,7 +202,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
       holds: (to, message) => this.#notices.holds(to, message),
       sent: (to, message) => this.#sent(to, message),
       received: (from, message) => this.#received(from, message),
-      store: (writes, stored) => appendRecords(journal, encode(group, writes), stored),
+      store: (writes, stored) => storeWrites(options, writes, stored),
       peerChanged: () => this.#peerChanged(),
       ended: (reason) => this.#ended(reason),
       failed: (error) => tell(() => events.emit('failed', error) || this.unheard(error)),
@@ -477,6 +477,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
   }
 
   #ended(reason: Error): void {
+    void storeLastCommit(this.#options);
     this.#notices.flush();
     this.#over.abort();
     this.log.close(reason);

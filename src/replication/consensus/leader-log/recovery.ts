@@ -3,6 +3,7 @@ import { requireOwn } from '../../../io/driver/group.js';
 import type { Founding } from '../../log/log-options.js';
 import { otherProtocolError, recoverOwnLog } from '../own-journal.js';
 import { introductionsNeeded } from './admission.js';
+import { recallCommit } from './commit-note.js';
 import { configurationOf } from './configuration.js';
 import type { Identity, LeaderLogRecord } from './entry.js';
 import { jump } from './jump.js';
@@ -39,6 +40,7 @@ export async function recover<State extends LeaderLogState>(
     },
   });
   checkEnd(state);
+  recallCommit(state);
   requireOwn(state.identity, options.tuning.id);
   if (identity !== undefined) await jump(state, { ...options, identity, wallMs: clock.wall() });
   if (options.members.length > 0) await bootstrap(journal, group, state, options);

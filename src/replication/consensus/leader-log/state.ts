@@ -22,6 +22,8 @@ export interface LeaderLogState extends LogMachineState {
   log: LogState;
   /** Highest index known to be committed. */
   commitIndex: number;
+  /** The commit index that the node last noted in its journal. After a restart it is above `commitIndex`. */
+  notedCommit?: number;
   /** On leaders: the replication progress of each other member, including `nextIndex[]` and `matchIndex[]`. */
   peers: PeerState[];
 

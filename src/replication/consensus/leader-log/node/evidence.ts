@@ -1,4 +1,5 @@
 import type { Confirmed, Evidence } from '../../../log/witness.js';
+import { knownCommit } from '../commit-note.js';
 import { memberIdsIn } from '../configuration.js';
 import { termAt } from '../log.js';
 import type { LeaderLogMessage } from '../messages.js';
@@ -8,7 +9,7 @@ import { configurationIndex, currentConfiguration, type LeaderLogState } from '.
 export function evidenceOf(state: LeaderLogState): Evidence<LeaderLogMessage> {
   return {
     reign: () => (state.role === 'leader' ? state.currentTerm : 0),
-    committed: () => state.commitIndex,
+    committed: () => knownCommit(state),
     confirms: (message) => {
       if (message.type !== 'appendEntriesReply' || !message.success || message.term !== state.currentTerm) return 0;
       // A match index before the last membership change may be a late reply from a former member with the same id.
@@ -41,7 +42,7 @@ function contradicts(state: LeaderLogState, message: LeaderLogMessage): number {
   if (state.role === 'leader' && memberIdsIn(currentConfiguration(state)).length === 1) return 0;
   if (message.type === 'installSnapshot') return differsAt(state, message.lastIncludedIndex, message.lastIncludedTerm);
   const { prevLogIndex, prevLogTerm, entries } = message;
-  const count = Math.min(entries.length, state.commitIndex - prevLogIndex);
+  const count = Math.min(entries.length, knownCommit(state) - prevLogIndex);
   if (count <= 0) return differsAt(state, prevLogIndex, prevLogTerm);
   return differsAt(state, prevLogIndex + count, entries[count - 1]!.term);
 }
@@ -50,8 +51,9 @@ function contradicts(state: LeaderLogState, message: LeaderLogMessage): number {
  * Returns `index` if the entry there is committed and does not have `term`, else 0. For a compacted entry, only an
  * upper bound on the term is known.
  */
-function differsAt({ commitIndex, log }: LeaderLogState, index: number, term: number): number {
-  if (index > commitIndex) return 0;
+function differsAt(state: LeaderLogState, index: number, term: number): number {
+  if (index > knownCommit(state)) return 0;
+  const { log } = state;
   const own = termAt(log, index);
   return (own === undefined ? term > log.snapshotTerm : term !== own) ? index : 0;
 }

@@ -3,6 +3,7 @@ import { commitRoleOf } from '../../../log/commit-notices.js';
 import { roundNumber } from '../../../log/round-trips.js';
 import { payloadBytes } from '../../entry-size.js';
 import type { LeaderLogCommand, LeaderLogOutput } from '../commands.js';
+import { takeCommitNote } from '../commit-note.js';
 import { membersIn } from '../configuration.js';
 import type { Entry, LeaderLogRecord } from '../entry.js';
 import { isNew } from '../log.js';
@@ -55,6 +56,7 @@ export function hostOptionsOf<Result>(
       answered: (message) => (message.type === 'appendEntriesReply' ? roundNumber(message.term, message.round) : 0),
     },
     commitRoleOf: (message) => (message.type === 'appendEntries' ? commitRoleOf(message) : null),
+    takeCommitNote: () => takeCommitNote(state),
     evidence: evidenceOf(state),
     currentMembers: () => membersIn(currentConfiguration(state)),
     membership: () => currentConfiguration(state),

@@ -1,0 +1,31 @@
+import type { Journal, JournalRecord } from '../../base/core/journal.js';
+import { appendRecords } from '../../io/driver/append-records.js';
+
+/** Where and how the node of a log writes its records. */
+export interface LogWrites<Write> {
+  readonly journal: Journal;
+  readonly group: string;
+  readonly encode: (group: string, writes: readonly Write[]) => readonly JournalRecord[];
+  /** Returns a record of the commit index, if that has advanced since the last such record. */
+  readonly takeCommitNote?: () => Write | null;
+}
+
+/** Appends the machine's writes. The commit index shares their append, and so their fsync. */
+export function storeWrites<Write>(
+  { journal, group, encode, takeCommitNote }: LogWrites<Write>,
+  writes: readonly Write[],
+  stored: (count: number) => void,
+): Promise<void> {
+  const note = takeCommitNote?.();
+  return appendRecords(journal, encode(group, note ? [...writes, note] : writes), stored);
+}
+
+/** Appends the commit index when the node ends. Never rejects. */
+export async function storeLastCommit<Write>(log: LogWrites<Write>): Promise<void> {
+  try {
+    const note = log.takeCommitNote?.();
+    if (note) await log.journal.append(log.encode(log.group, [note]));
+  } catch {
+    // The journal is already closed or broken. It keeps the previous note.
+  }
+}
