@@ -13,6 +13,21 @@ interface Shared {
 
 const transports = new WeakMap<Transport, Shared>();
 
+/** Maps the members as a log stores them to where they are reached. A member with the address `null` is not dialed. */
+export type Redirect = (stored: readonly Member[]) => readonly Member[];
+
+const redirects = new WeakMap<Transport, Redirect>();
+
+/** Overrides stored addresses on this transport. Call it before a node opens: a copied log names the original's servers. */
+export function setRedirect(transport: Transport, redirect: Redirect): void {
+  redirects.set(transport, redirect);
+}
+
+/** The members with the addresses to dial, and to give to clients. */
+export function redirected(transport: Transport, stored: readonly Member[]): readonly Member[] {
+  return redirects.get(transport)?.(stored) ?? stored;
+}
+
 /** Keeps a transport's addresses up to date as the members of a group change. */
 export class MemberAddresses {
   readonly #transport: Transport;
@@ -32,7 +47,7 @@ export class MemberAddresses {
    */
   add(members: readonly Member[]): void {
     const before = this.#dialed();
-    for (const { id, address } of members) {
+    for (const { id, address } of redirected(this.#transport, members)) {
       this.#members.add(id);
       if (id === this.#transport.id || address === null) continue;
       try {

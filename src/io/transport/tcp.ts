@@ -20,8 +20,16 @@ export interface TcpTransport extends SecureTransport {
  * @throws QuorateError with code `address-in-use` when another program listens on the address, `address-unavailable`
  * when this machine cannot listen there
  */
-export async function openTcpTransport(options: TcpTransportOptions): Promise<TcpTransport> {
-  const checked = checkTcpOptions(options);
+export function openTcpTransport(options: TcpTransportOptions): Promise<TcpTransport> {
+  return openTcpTransportIn(undefined, options);
+}
+
+/** As {@link openTcpTransport}. With a domain, it refuses peers that have another one. */
+export async function openTcpTransportIn(
+  domain: string | undefined,
+  options: TcpTransportOptions,
+): Promise<TcpTransport> {
+  const checked = { ...checkTcpOptions(options), domain };
   const edge = new TcpEdge(checked);
   if (checked.listen !== null) await edge.bind(checked.listen);
   return new SecureNode(checked, edge);

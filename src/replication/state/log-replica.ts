@@ -96,6 +96,7 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
     const leaderNews = new LeaderNews(node, clock, MOST_QUESTIONS);
     const service = (this.#service = new StateService({
       log: node,
+      transport: parts.transport,
       machine,
       commands,
       dispatcher,

@@ -3,6 +3,7 @@ import { MalformedError, QuorateError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import type { Transport } from '../../base/core/transport.js';
 import { maxPayloadBytes } from '../../io/driver/group.js';
+import { redirected } from '../../io/driver/member-addresses.js';
 import { ChannelRequests, type RequestsOptions } from '../../io/requests/request.js';
 import type { RequestContext } from '../../io/requests/serve.js';
 import type { ReplicatedLog } from '../log/replicated-log.js';
@@ -33,6 +34,7 @@ export const EFFECTS = '$effects';
 /** What a {@link StateService} stands on. */
 export interface ServiceOptions {
   readonly log: ReplicatedLog<Answer>;
+  readonly transport: Transport;
   readonly machine: CollectionMachine;
   readonly commands: CommandService;
   readonly dispatcher: Dispatcher;
@@ -125,8 +127,11 @@ export class StateService {
 
   /** As clients of any log are told: see `serveClients`. */
   #members(tellsAddresses: boolean): Readonly<Record<NodeId, string | null>> {
-    const { addresses } = this.#options.log.status();
-    return tellsAddresses ? addresses : Object.fromEntries(Object.keys(addresses).map((id) => [id, null]));
+    const { log, transport } = this.#options;
+    const stored = Object.entries(log.status().addresses).map(([id, address]) => ({ id, address }));
+    return Object.fromEntries(
+      redirected(transport, stored).map(({ id, address }) => [id, tellsAddresses ? address : null]),
+    );
   }
 }
 

@@ -96,7 +96,7 @@ it.each([
 ])('a %s that has moved stores its address as %j', async (role, roles) => {
   const { clock } = new VirtualTime();
   const member = { ...listing(role), node: { status: () => ({}) }, transport: { id: 'b' } };
-  const attempts = moveTo({ b: 'new' }, member as never, { clock, report() {} });
+  const attempts = moveTo(new Map([['b', 'new']]), member as never, { clock, report() {} });
   await clock.run(10);
   await attempts.close();
   expect(member.changeMembers.mock.calls).toMatchObject(roles.map(addedAs));

@@ -1,23 +1,53 @@
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { VirtualClock } from '../../../src/entries/testing.js';
-import { moveTo } from '../../../src/replication/state/node/moved.js';
+import type { Redirect } from '../../../src/io/driver/member-addresses.js';
+import { apartFromOriginal, moveTo, toGiven } from '../../../src/replication/state/node/moved.js';
 
-it('uses the given address of each member until a log with a leader has it, or it is closed', async () => {
+const dialed = (redirect: Redirect, stored: Record<string, string>) =>
+  redirect(Object.entries(stored).map(([id, address]) => ({ id, address }))).map(({ address }) => address);
+
+const OLD = { a: 'old:1', b: 'old:2', c: 'old:3' };
+const NEW = { a: 'new:1', b: 'new:2', c: 'new:3' };
+
+it.each([
+  ['all addresses are new', { members: NEW }, NEW, 1],
+  ['it listens at its new address', { members: NEW, listen: { host: 'new', port: 1 } }, NEW, 1],
+  ['a member is not listed', { members: { a: NEW.a, b: NEW.b } }, { ...NEW, c: null }, 1],
+  ['its list may be outdated', { members: NEW, listen: { host: '0.0.0.0', port: 1 } }, OLD, 1],
+  ['it lists only itself', { members: { a: NEW.a } }, OLD, 1],
+  ['its own address agrees', { members: { ...NEW, a: OLD.a } }, OLD, 0],
+  ['another address agrees', { members: { ...NEW, c: OLD.c } }, OLD, 0],
+  ['it is not a member yet', { id: 'd', members: { ...NEW, d: 'new:4' } }, OLD, 0],
+])('chooses whom to dial without moved when %s', (_, options, expected, warnings) => {
+  const log = vi.fn();
+  const redirect = apartFromOriginal({ id: 'a', log, ...options });
+  expect(dialed(redirect, OLD)).toEqual(Object.values(expected));
+  expect(dialed(redirect, { ...OLD, b: 'later:2' })).toEqual([expected.a, 'later:2', expected.c]);
+  expect(log).toHaveBeenCalledTimes(warnings);
+});
+
+it('does not warn a lone member of its new address', () => {
+  const log = vi.fn();
+  dialed(apartFromOriginal({ id: 'a', members: NEW, log }), { a: OLD.a });
+  expect(log).not.toHaveBeenCalled();
+});
+
+it('uses the given address of each member until a log with a leader has it', async () => {
   const clock = new VirtualClock();
-  const status = { leader: null as string | null, addresses: { a: 'old', b: 'new', c: 'old' } };
-  const set: string[] = [];
-  const transport = { id: 'a', setAddress: (id: string, address: string) => set.push(`${id} ${address}`) };
-  const member = { transport, node: { status: () => status }, clusterStatus: async () => ({ members: [] }) };
-  const moving = moveTo({ a: 'new', b: 'new', c: 'new', removed: 'new' }, member as never, { clock, report() {} });
-  await clock.run(1);
-  expect(set.splice(0)).toEqual(['b new', 'c new']);
+  const status = { leader: null as string | null, addresses: { ...OLD, b: NEW.b } };
+  const member = {
+    transport: { id: 'a' },
+    node: { status: () => status },
+    clusterStatus: async () => ({ members: [] }),
+  };
+  const unstored = new Map(Object.entries(NEW));
+  const moving = moveTo(unstored, member as never, { clock, report() {} });
+  await clock.run(251);
+  expect(dialed(toGiven(unstored), OLD)).toEqual(Object.values(NEW));
   status.leader = 'b';
   await clock.run(250);
-  status.addresses.b = 'newer';
-  await clock.run(250);
   await moving.close();
-  await clock.run(250);
-  expect(set).toEqual(['c new', 'c new']);
+  expect(dialed(toGiven(unstored), OLD)).toEqual([NEW.a, OLD.b, NEW.c]);
 });
 
 it.each([
@@ -33,7 +63,7 @@ it.each([
     clusterStatus: async () => ({ members: [{ id: 'b' }, { id: 'a', address, voter }] }),
     changeMembers: (change: object) => changes.push(change),
   };
-  const moving = moveTo({ a: 'new' }, member as never, { clock, report() {} });
+  const moving = moveTo(new Map([['a', 'new']]), member as never, { clock, report() {} });
   await clock.run(1);
   await moving.close();
   expect(changes).toEqual(roles.map((role) => ({ type: 'add', member: { id: 'a', address: 'new' }, role })));

@@ -5,6 +5,7 @@ import {
   encodeProof,
   encodeWelcome,
   findForeigner,
+  isSameDomain,
   NONCE_BYTES,
   parseHandshakeFrame,
   PROTOCOL_VERSION,
@@ -19,6 +20,8 @@ import type { RefusalReason } from './refusal.js';
 export interface HandshakeSelf {
   readonly id: NodeId;
   readonly cluster: string;
+  /** Keeps pods apart from their clones, which have the same cluster, ids and secret. */
+  readonly domain?: string | undefined;
   readonly incarnation: string;
   readonly maxFrameBytes: number;
   /** `null`: this side has no secret, proves nothing and asks for no proof. */
@@ -156,10 +159,20 @@ export class Handshake {
   }
 
   #hello(to: NodeId): Uint8Array {
-    const { id, cluster, incarnation, maxFrameBytes, prover } = this.#self;
+    const { id, cluster, incarnation, maxFrameBytes, prover, domain } = this.#self;
     const nonce = prover === null ? null : crypto.getRandomValues(new Uint8Array(NONCE_BYTES));
     const [version, features] = [PROTOCOL_VERSION, STREAM_FEATURES];
-    return encodeHello({ version, id, cluster, incarnation, to, maxFrameBytes, nonce, features });
+    return encodeHello({
+      version,
+      id,
+      cluster,
+      incarnation,
+      to,
+      maxFrameBytes,
+      nonce,
+      features,
+      ...(domain && { domain }),
+    });
   }
 
   /** A dialer is told why. An acceptor without a secret has taken the connection on already, and sees it hang up. */
@@ -170,6 +183,10 @@ export class Handshake {
 
 /** Compares the hello of the other side with this side's: why it must be refused, or `null`. */
 function findMismatch(mine: HandshakeSelf, theirs: Hello, dialed: NodeId | null): StreamRefusal | null {
+  if (mine.domain && theirs.domain && !isSameDomain(mine.domain, theirs.domain)) {
+    const found = `it is a pod of ${JSON.stringify(theirs.domain)}, and this is one of "${mine.domain}"`;
+    return { reason: 'unexpected-id', detail: `${found}; to move a set, restart all its pods` };
+  }
   if (theirs.id === mine.id) return { reason: 'own-id', detail: `it has the id of this node, ${mine.id}` };
   if (dialed !== null && theirs.id !== dialed) {
     return { reason: 'unexpected-id', detail: `${dialed} was expected there, and ${theirs.id} answered` };

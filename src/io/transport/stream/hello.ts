@@ -41,6 +41,8 @@ export interface Hello {
   readonly nonce: Uint8Array | null;
   /** The sender's features. The first version neither sends nor reads this field. */
   readonly features: readonly string[];
+  /** The DNS domain of a pod of a StatefulSet. Other nodes, and versions up to 0.2, send none. */
+  readonly domain?: string;
 }
 
 /** A frame of the handshake. */
@@ -94,13 +96,23 @@ export function parseHandshakeFrame(body: Uint8Array): HandshakeFrame {
 }
 
 function parseHello(fields: Record<string, unknown>): Hello {
-  const { version, cluster, id, incarnation, to, maxFrameBytes, nonce, features = [] } = fields;
+  const { version, cluster, id, incarnation, to, maxFrameBytes, nonce, features = [], domain } = fields;
   const named = isWhole(version) && isLabel(cluster) && isNodeId(id) && isLabel(incarnation) && isNodeId(to);
   const proven = nonce === undefined || isBytes(nonce, NONCE_BYTES);
   if (!named || !isWhole(maxFrameBytes) || !proven || !areFeatures(features)) {
     throw new MalformedError('a field of the hello is missing or invalid');
   }
-  return { version, cluster, id, incarnation, to, maxFrameBytes, nonce: nonce ?? null, features };
+  return {
+    version,
+    cluster,
+    id,
+    incarnation,
+    to,
+    maxFrameBytes,
+    nonce: nonce ?? null,
+    features,
+    ...(isLabel(domain) && { domain }),
+  };
 }
 
 /** Why the other side is refused when it has another version or cluster; otherwise `null`. */
@@ -113,6 +125,11 @@ export function findForeigner(mine: Pick<Hello, 'version' | 'cluster'>, theirs: 
     return { reason: 'cluster', detail: `it belongs to cluster ${names}` };
   }
   return null;
+}
+
+/** Whether two DNS domains are equal, or one is short for the other, as `app.shop.svc` is for `app.shop.svc.cluster.local`. */
+export function isSameDomain(a: string, b: string): boolean {
+  return a === b || a.startsWith(`${b}.`) || b.startsWith(`${a}.`);
 }
 
 /** Whether an untrusted value is a list of feature names. Unknown names are allowed. */

@@ -5,11 +5,12 @@ import { checkOptions, checkProtectedKeys, checkRecord, pickOptions } from '../.
 import { reporter, warn, type LogOptions } from '../../../base/core/report.js';
 import { checkClock, systemLabel } from '../../../base/core/system.js';
 import { stopOnSignals } from '../../../base/waiting/shutdown.js';
+import { setRedirect } from '../../../io/driver/member-addresses.js';
 import { EncryptedJournal } from '../../../io/storage/encrypted/encrypted-journal.js';
 import type { EncryptionOptions } from '../../../io/storage/encrypted/keyring.js';
 import type { FileJournal } from '../../../io/storage/file/file-journal.js';
 import { openFileJournal } from '../../../io/storage/file/open.js';
-import { openTcpTransport, type TcpTransport } from '../../../io/transport/tcp.js';
+import { openTcpTransportIn, type TcpTransport } from '../../../io/transport/tcp.js';
 import { ELECTION_TIMEOUT_MS } from '../../log/log-options.js';
 import { RAFT_TUNING_KEYS } from '../../raft/node-options.js';
 import { RaftNode } from '../../raft/node.js';
@@ -28,7 +29,7 @@ import type { PodSet } from '../stateful-set/set.js';
 import { VOLUME_ID_LENGTH } from '../stateful-set/volume.js';
 import { BackupServer } from './backup-server.js';
 import { CLUSTER, connect, CONNECT_KEYS, TRANSPORT_KEYS, type ConnectionOptions } from './connect.js';
-import { moveTo } from './moved.js';
+import { apartFromOriginal, moveTo, toGiven } from './moved.js';
 import { checkName, forgetFormerRun, hasHistory, regainVote, type Returning } from './rejoin.js';
 import { checkBesideStatefulSet, findPod, type InStatefulSet } from './stateful-set.js';
 import { volumeFile } from './volume-file.js';
@@ -95,7 +96,7 @@ export interface MemberOptions<State extends AnyState = AnyState>
    * Set this when the addresses in `members` have changed. They override the addresses in the log, and the cluster
    * stores the new address of this member.
    *
-   * @defaultValue `false`: the addresses in the log are used
+   * @defaultValue `false`: the addresses in the log are used, unless `members` places the whole cluster elsewhere
    */
   readonly moved?: boolean;
   /**
@@ -179,8 +180,10 @@ async function openMemberBy<State extends AnyState, Node extends ReplicaNode>(
     const journal = encryption === undefined ? file : new EncryptedJournal(file, encryption);
     // Last, since what comes before the replica is there gets no answer: clients would wait until their time is up.
     const connection = pickOptions(options, TRANSPORT_KEYS);
-    const transport = await openTcpTransport({ ...connection, id, cluster, listen, addresses: members });
+    const transport = await openTcpTransportIn(set?.domain, { ...connection, id, cluster, listen, addresses: members });
     opened.push(transport);
+    const unstored = new Map(Object.entries(members));
+    if (set === null) setRedirect(transport, options.moved === true ? toGiven(unstored) : apartFromOriginal(options));
     const { members: _, ...tuning } = pickOptions(options, RAFT_TUNING_KEYS);
     const open = async (parts: NodeParts): Promise<Node> => {
       if (set === null) return openNode({ ...tuning, ...(!join && { members }), ...parts });
@@ -197,7 +200,7 @@ async function openMemberBy<State extends AnyState, Node extends ReplicaNode>(
     if (returning !== null) opened.push(regainVote(returning, isNew, reporter(options, `${id} cannot rejoin yet`)));
     if (options.moved === true)
       opened.push(
-        moveTo(members, replica, { clock, report: reporter(options, `${id} cannot store its new address yet`) }),
+        moveTo(unstored, replica, { clock, report: reporter(options, `${id} cannot store its new address yet`) }),
       );
     if (options.stopOnSignals === true) {
       const release = stopOnSignals(() => replica.stop(), reporting);

@@ -1,22 +1,67 @@
+import { formatAddress, type HostPort } from '../../../base/core/address.js';
 import type { Clock } from '../../../base/core/clock.js';
 import type { NodeId } from '../../../base/core/node-id.js';
-import type { Report } from '../../../base/core/report.js';
+import { warn, type LogOptions, type Report } from '../../../base/core/report.js';
 import type { Transport } from '../../../base/core/transport.js';
+import type { Redirect } from '../../../io/driver/member-addresses.js';
+import type { Member } from '../../../io/driver/members.js';
+import { seePage } from '../../log/log-errors.js';
 import type { ClusterCalls } from '../cluster/calls.js';
 import { every } from '../every.js';
 import type { ReplicaNode } from '../replica.js';
 import { untilDone } from './until-done.js';
 
-/** How often the given addresses are set again, in milliseconds: each change of members brings back those of the log. */
-const AGAIN_MS = 250;
+/** How often to check whether the log has the given addresses, in milliseconds. */
+const CHECK_MS = 250;
+
+/** What the options of a member say about addresses. */
+interface Place extends LogOptions {
+  readonly id: NodeId;
+  readonly members: Readonly<Record<NodeId, string>>;
+  readonly listen?: HostPort;
+}
+
+/** For a member with `moved`: the given addresses that the log does not have yet override the log's. */
+export function toGiven(unstored: ReadonlyMap<NodeId, string>): Redirect {
+  return (stored) => stored.map(({ id, address }) => ({ id, address: unstored.get(id) ?? address }));
+}
+
+/** For a member without `moved`: if it opens a copy of a log at other addresses, it never uses those of the original. */
+export function apartFromOriginal(place: Place): Redirect {
+  const given = new Map(Object.entries(place.members));
+  let original: readonly Member[] | undefined;
+  return (stored) => {
+    const avoided = (original ??= originalOf(place, stored));
+    return stored.map(({ id, address }) => {
+      const isOriginal = avoided.some((member) => member.id === id && member.address === address);
+      return { id, address: isOriginal ? (given.get(id) ?? null) : address };
+    });
+  };
+}
+
+/** The stored members if the options place the whole cluster elsewhere, and otherwise none. Warns if no address agrees. */
+function originalOf(place: Place, stored: readonly Member[]): readonly Member[] {
+  const { id, members, listen } = place;
+  const own = stored.find((member) => member.id === id)?.address;
+  if (!own || stored.length === 1 || stored.some((member) => member.address === members[member.id])) return [];
+  // A member that listens elsewhere may have kept its founding list while `changeMembers` changed every address.
+  const isListCurrent = listen === undefined || formatAddress(listen.host, listen.port) === members[id];
+  const isApart = isListCurrent && stored.some((member) => member.id !== id && Object.hasOwn(members, member.id));
+  const found = `the log has ${id} at ${own}, but the option members has it at ${members[id]}`;
+  const effect = isApart ? 'it dials only the addresses in members' : 'it dials the addresses in the log';
+  const remedy = `if the directory was moved or copied, list all members and set moved ${seePage('new-addresses')}`;
+  warn(place, 'invalid-option', `${found}; ${effect}; ${remedy}`);
+  return isApart ? stored : [];
+}
 
 /**
- * Uses the given addresses in the place of those in the log until the log has them, and has the cluster store that of this member.
+ * Has the cluster store the address of this member.
  *
+ * @param unstored - the given addresses; each is deleted once the log has it
  * @returns what gives it up
  */
 export function moveTo(
-  addresses: Readonly<Record<NodeId, string>>,
+  unstored: Map<NodeId, string>,
   {
     node,
     transport,
@@ -25,16 +70,12 @@ export function moveTo(
   }: ClusterCalls & { readonly node: ReplicaNode; readonly transport: Transport },
   { clock, report }: { readonly clock: Clock; readonly report: Report },
 ): { close(): Promise<void> } {
-  const { [transport.id]: address, ...others } = addresses;
-  const unstored = new Map(Object.entries(others));
-  const use = async (): Promise<void> => {
+  const address = unstored.get(transport.id);
+  const check = async (): Promise<void> => {
     const { leader, addresses: stored } = node.status();
-    for (const [id, given] of unstored) {
-      if (leader !== null && stored[id] === given) unstored.delete(id);
-      else if (Object.hasOwn(stored, id)) transport.setAddress(id, given);
-    }
+    for (const [id, given] of unstored) if (leader !== null && stored[id] === given) unstored.delete(id);
   };
-  const stopUsing = every(clock, AGAIN_MS, use, 0);
+  const stopChecking = every(clock, CHECK_MS, check);
   const store = async (signal: AbortSignal): Promise<void> => {
     const listed = (await clusterStatus({ signal })).members.find(({ id }) => id === transport.id);
     if (listed === undefined || listed.address === address) return;
@@ -42,5 +83,5 @@ export function moveTo(
     await changeMembers({ type: 'add', member, role: listed.voter ? 'voter' : 'learner' }, { signal });
   };
   const attempts = untilDone(clock, store, report);
-  return { close: () => (stopUsing(), attempts.close()) };
+  return { close: () => (stopChecking(), attempts.close()) };
 }

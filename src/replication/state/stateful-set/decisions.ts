@@ -1,6 +1,7 @@
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { FollowerStatus } from '../../consensus/leader-log/node/status.js';
-import { firstPods, isFounder, isMeantToVote, ordinalOf, type PodSet } from './set.js';
+import type { ReplicatedLogStatus } from '../../log/replicated-log.js';
+import { firstPods, hasMoved, isFounder, isMeantToVote, ordinalOf, type PodSet } from './set.js';
 import { clusterOf, type Founding, type Volume } from './volume.js';
 
 /* What the pods of a StatefulSet decide, as functions of what one of them knows. Decision 26 has the reasons. */
@@ -55,7 +56,7 @@ export type Step =
   /** Remove the member of that name, if there is one, and then let the blank volume take part. */
   | { readonly type: 'welcome'; readonly id: NodeId; readonly volume: string }
   | { readonly type: 'remove'; readonly id: NodeId }
-  /** Add it, or change its role. */
+  /** Add it, or change its role or address. */
   | { readonly type: 'learner' | 'voter'; readonly id: NodeId };
 
 /** What the leader knows of another member. */
@@ -90,4 +91,18 @@ function stepOfMember(set: PodSet, { id, voter, flow, lag, silentMs }: Follower)
   if (silentMs >= set.removeAfterMs) return isFounder(set, id) ? null : { type: 'remove', id };
   if (!isMeantToVote(set, id)) return voter ? { type: 'learner', id } : null;
   return !voter && flow === 'replicate' && lag <= CAUGHT_UP_LAG ? { type: 'voter', id } : null;
+}
+
+/**
+ * The step that stores the new address of one pod. There is none while a member is not a pod, because only the old
+ * addresses keep a clone from dialing that member.
+ */
+export function nextMove(
+  set: PodSet,
+  { addresses, members }: Pick<ReplicatedLogStatus, 'addresses' | 'members'>,
+): Step | null {
+  const stored = Object.entries(addresses).map(([id, address]) => ({ id, address }));
+  if (stored.some(({ id }) => ordinalOf(set, id) === null)) return null;
+  const id = stored.find((member) => hasMoved(set, member))?.id;
+  return id === undefined ? null : { type: members.includes(id) ? 'voter' : 'learner', id };
 }

@@ -4,15 +4,17 @@ import type { NodeId } from '../../../base/core/node-id.js';
 import { reporter, warn, type Report, type ReportOptions } from '../../../base/core/report.js';
 import type { Channel, Transport } from '../../../base/core/transport.js';
 import { pauseInBackground, WakeablePause, withLimit } from '../../../base/waiting/index.js';
+import { setRedirect } from '../../../io/driver/member-addresses.js';
 import { inOrder } from '../../../io/driver/members.js';
+import { isSameDomain } from '../../../io/transport/stream/hello.js';
 import type { MemberProblem } from '../../log/problems.js';
 import type { Steward } from '../../log/steward.js';
 import { every } from '../every.js';
-import { isStranger, newFounding, nextSteps, ownFounding, type PodView, type Step } from './decisions.js';
+import { isStranger, newFounding, nextMove, nextSteps, ownFounding, type PodView, type Step } from './decisions.js';
 import { Gate } from './gate.js';
 import { parsePodMessage, type Hello, type Welcome } from './messages.js';
 import { hasRole, podProblems, strangerProblem } from './problems.js';
-import { addressOf, firstPods, isFounder, ordinalOf, type PodSet } from './set.js';
+import { addressOf, firstPods, isFounder, ordinalOf, withinDomain, type PodSet } from './set.js';
 import { changeFor, isRoutine, type PodNode } from './steps.js';
 import { clusterOf, resumed, type Founding, type Volume, type VolumeStore } from './volume.js';
 
@@ -48,6 +50,8 @@ export async function openPod<Node extends { close(): Promise<void> }>(
 ): Promise<{ readonly node: Node; close(): Promise<void> }> {
   const noted = await options.store.read();
   const gate = new Gate(options.transport);
+  for (const transport of [options.transport, gate])
+    setRedirect(transport, (stored) => withinDomain(options.set, stored));
   const node = await openNode(gate);
   try {
     if (!('found' in node) || 'promote' in node)
@@ -138,9 +142,7 @@ class Pod implements Steward {
       this.#welcomed = message.volume;
       this.#pause.wake();
     }
-    if (message?.type !== 'hello') return;
-    // Only the domain tells the set of a blank volume. Two with logs compare their foundings, so a set may change its domain.
-    if (message.domain !== set.domain && (message.volume.founding === null || this.#volume.founding === null)) return;
+    if (message?.type !== 'hello' || !isSameDomain(message.domain, set.domain)) return;
     const before = this.#heard.get(from)?.volume;
     this.#heard.set(from, { ...message, at: clock.now() });
     if (before?.id === message.volume.id && (before.founding === null) === (message.volume.founding === null)) return;
@@ -167,6 +169,8 @@ class Pod implements Steward {
     const { term, peers, addresses } = this.#node.status();
     const followers = peers.filter(({ id }) => Object.hasOwn(addresses, id));
     for (const step of nextSteps(this.#view(), followers)) if (this.#leadsIn(term)) await this.#take(step, term);
+    const move = nextMove(this.#options.set, this.#node.status());
+    if (move !== null && this.#leadsIn(term)) await this.#take(move, term);
   }
 
   /**
@@ -224,7 +228,7 @@ class Pod implements Steward {
   }
 
   async #take(step: Step, term: number): Promise<void> {
-    const { set, clock, electionTimeoutMs } = this.#options;
+    const { set, clock, electionTimeoutMs, log, onError } = this.#options;
     const wasMember = Object.hasOwn(this.#node.status().addresses, step.id);
     const limit = { clock, timeoutMs: STEP_WITHIN * electionTimeoutMs, signal: this.#end.signal };
     try {
@@ -236,7 +240,8 @@ class Pod implements Steward {
       return;
     }
     if (step.type !== 'welcome' || !this.#leadsIn(term)) return;
-    if (wasMember)
+    // The repair is not a failure for `onError`, and a program that has `onError` expects no process warning.
+    if (wasMember && (log !== undefined || onError === undefined))
       warn(this.#options, 'journal-lost', `${step.id} came back without its log, and joins as a new member`);
     const welcome: Welcome = { type: 'welcome', volume: { id: step.volume, founding: this.#volume.founding } };
     this.#channel.send(step.id, welcome);

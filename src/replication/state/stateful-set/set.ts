@@ -1,5 +1,5 @@
 import type { NodeId } from '../../../base/core/node-id.js';
-import { MAX_MEMBERS } from '../../../io/driver/members.js';
+import { MAX_MEMBERS, type Member } from '../../../io/driver/members.js';
 
 /** What all pods of a StatefulSet have in common. */
 export interface PodSet {
@@ -30,6 +30,17 @@ export function ordinalOf({ name }: Pick<PodSet, 'name'>, id: NodeId): number | 
 /** A name, never an IP address: a pod has another one at each start. */
 export function addressOf({ domain, port }: PodSet, id: NodeId): string {
   return `${id}.${domain}:${port}`;
+}
+
+/** Whether the log has a pod at another address than its set gives it: the volumes were moved or cloned. */
+export function hasMoved(set: PodSet, { id, address }: Member): boolean {
+  return ordinalOf(set, id) !== null && address !== addressOf(set, id);
+}
+
+/** Pods are reached in their own domain. Other members of a moved log are not dialed: they may belong to the original. */
+export function withinDomain(set: PodSet, stored: readonly Member[]): readonly Member[] {
+  if (!stored.some((member) => hasMoved(set, member))) return stored;
+  return stored.map(({ id }) => ({ id, address: ordinalOf(set, id) === null ? null : addressOf(set, id) }));
 }
 
 /** Whether a pod is one that scaling never stops. */

@@ -37,6 +37,7 @@ export interface RunningPod {
 
 export interface ControllerOptions {
   readonly founders?: number;
+  readonly domain?: string;
   readonly seed?: number;
   readonly open?: (options: LogNodeOptions<string> & { readonly electionTimeoutMs: number }) => Promise<Node>;
 }
@@ -67,8 +68,13 @@ export class Controller {
   readonly #isolated = new Set<number>();
   #written = 0;
 
-  constructor({ founders = 3, seed = 1, open = (options) => RaftNode.open(options) }: ControllerOptions = {}) {
-    this.#set = { name: 'app', domain: 'app.svc.test', port: 4100, founders, removeAfterMs: 5 * ELECTION_MS };
+  constructor({
+    founders = 3,
+    domain = 'app.svc.test',
+    seed = 1,
+    open = (options) => RaftNode.open(options),
+  }: ControllerOptions = {}) {
+    this.#set = { name: 'app', domain, port: 4100, founders, removeAfterMs: 5 * ELECTION_MS };
     this.#open = open;
     this.#random = seededRandom(seed);
     onTestFinished(() => this.kill(...this.pods.keys()));
@@ -87,7 +93,11 @@ export class Controller {
     const set = this.foreign.has(ordinal) ? { ...this.#set, domain: 'other.svc.test' } : this.#set;
     const transport = this.#network.transport(idOf(ordinal));
     const dials = new Set(firstPods(set, set.founders));
-    transport.setAddress = (id, address) => void (address === null ? dials.delete(id) : dials.add(id));
+    transport.setAddress = (id, address) => {
+      if (address === null) dials.delete(id);
+      else if (address === `${id}.${set.domain}:${set.port}`) dials.add(id);
+      else if (id !== transport.id) this.errors.push(`${transport.id} dials ${address}, outside its domain`);
+    };
     const store = { read: async () => claim.noted, write: async (volume: Volume) => void (claim.noted = volume) };
     const onError = (error: unknown): void => void this.errors.push(error);
     const log = (_: string, message: string): void => void this.warnings.push(message);
@@ -127,6 +137,16 @@ export class Controller {
     await this.kill(...ordinals);
     for (const ordinal of ordinals) this.claims.delete(ordinal);
     await this.start(...ordinals);
+  }
+
+  /** A set in another domain, on copies of the volumes as they are now. None of its pods runs yet. */
+  clone(): Controller {
+    const clone = new Controller({ domain: 'app.staging.test', founders: this.#set.founders, open: this.#open });
+    for (const [ordinal, { journal, noted }] of this.claims)
+      clone.claims.set(ordinal, { journal: Object.assign(new MemoryStore(), structuredClone(journal)), noted });
+    clone.acknowledged.push(...this.acknowledged);
+    clone.#written = this.#written;
+    return clone;
   }
 
   /** As `kubectl scale` with `Parallel`. */

@@ -2,10 +2,25 @@ import type { Mutant } from '../../../mutants.js';
 
 const pods = 'test/replication/state/stateful-set/pods.system.test.ts';
 const volumes = 'test/replication/state/stateful-set/volumes.test.ts';
+const clones = 'test/replication/state/stateful-set/clones.test.ts';
 const folder = 'replication/state/stateful-set';
 
 /** Bugs by which pods lose writes or their quorum, or begin a second cluster. */
 export const statefulSetMutants: readonly Mutant[] = [
+  {
+    name: 'a clone dials the original',
+    suite: clones,
+    file: `${folder}/pod.ts`,
+    find: '[options.transport, gate]',
+    replace: '[options.transport]',
+  },
+  {
+    name: 'a clone sends its clients to the original',
+    suite: clones,
+    file: `${folder}/pod.ts`,
+    find: '[options.transport, gate]',
+    replace: '[gate]',
+  },
   {
     name: 'lets a blank volume take part as soon as it hears of a cluster',
     suite: volumes,

@@ -117,6 +117,16 @@ it.each(['closes', 'fails'])('notes no founding if it %s before the first entry 
   expect(store.write).not.toHaveBeenCalled();
 });
 
+it('emits no process warning for a replaced volume if it has onError', async () => {
+  const emitWarning = vi.spyOn(process, 'emitWarning');
+  onTestFinished(() => emitWarning.mockRestore());
+  const { status, open, receive, receiversOf } = mocks('leader');
+  status.addresses = { 'app-0': 'app-0.app.test:4100' };
+  await open();
+  await receive('hello', { id: volumeId(7), founding: null });
+  expect([receiversOf('welcome'), emitWarning.mock.calls]).toEqual([['app-0'], []]);
+});
+
 it('reports a pod of another cluster once', async () => {
   const { onError, open, receive } = mocks('leader');
   await open();

@@ -6,7 +6,15 @@ import { Controller, ELECTION_MS, MOST_PODS } from './controller.js';
 const FOUNDERS = 3;
 const SEEDS = Number(process.env['SEEDS'] ?? budget(1, 10));
 
-/** Scales, kills, wipes and cuts at random. Only one founder at a time loses its volume, and the set does not shrink meanwhile. */
+/** A clone has every acknowledged write, and dials no pod of the original. */
+async function runClone(original: Controller, replicas: number): Promise<void> {
+  const clone = original.clone();
+  await clone.scale(replicas);
+  expect([await clone.lost(), clone.errors]).toEqual([[], []]);
+  await clone.scale(0);
+}
+
+/** Scales, clones, kills, wipes and cuts at random. Only one founder at a time loses its volume, and the set does not shrink meanwhile. */
 async function simulate(seed: number): Promise<Controller> {
   const set = new Controller({ seed });
   const random = seededRandom(seed, 1);
@@ -43,6 +51,7 @@ async function simulate(seed: number): Promise<Controller> {
   await set.scale(replicas);
   for (let round = 0; round < budget(1, 3); round++) {
     await suffer([...mishaps, wipeOther, rescale, rescale], 10, keepsFounders);
+    await runClone(set, replicas);
     await mend();
     expect(await set.lost()).toEqual([]);
     set.isolate(anyPod()); // so that one member is behind

@@ -1,0 +1,62 @@
+import { expect, it } from 'vitest';
+import { ZabNode } from '../../../../src/entries/zab.js';
+import { Handshake } from '../../../../src/io/transport/stream/handshake.js';
+import { StateService } from '../../../../src/replication/state/service.js';
+import { nextMove } from '../../../../src/replication/state/stateful-set/decisions.js';
+import { withinDomain } from '../../../../src/replication/state/stateful-set/set.js';
+import { LONG, startPods, type ControllerOptions } from './controller.js';
+
+const set = { name: 'app', domain: 'new', port: 1, founders: 3, removeAfterMs: 5000 };
+
+it.each<[string, ControllerOptions]>([
+  ['Raft', {}],
+  ['Zab', { open: (options) => ZabNode.open(options) }],
+])('a clone on %s dials, tells clients and stores only its own addresses', async (_, options) => {
+  const clone = (await startPods(3, options)).clone();
+  await clone.scale(3);
+  const own = Object.fromEntries([0, 1, 2].map((at) => [`app-${at}`, `app-${at}.app.staging.test:4100`]));
+  const { node, transport } = clone.pods.get(1)!;
+  expect(new StateService({ log: node, transport } as never).answer('members', true, {} as never)).toEqual(own);
+  await clone.run(LONG);
+  expect([await clone.lost(), clone.errors, node.status().addresses]).toEqual([[], [], own]);
+});
+
+it.each([
+  ['app-1.new:1', 'outside:1'],
+  ['app-1.old:1', null],
+])('with a pod stored at %s, a member that is not a pod is dialed at %s', (address, expected) => {
+  const stored = [
+    { id: 'app-0', address: 'app-0.new:1' },
+    { id: 'app-1', address },
+    { id: 'x', address: 'outside:1' },
+  ];
+  expect(withinDomain(set, stored).map((member) => member.address)).toEqual(['app-0.new:1', 'app-1.new:1', expected]);
+});
+
+it.each([
+  [{}, null],
+  [{ 'app-1': 'old' }, { type: 'voter', id: 'app-1' }],
+  [{ 'app-2': 'old' }, { type: 'learner', id: 'app-2' }],
+  [{ 'app-1': 'old', x: 'outside:1' }, null],
+])('the move for the addresses %j is %j', (others, step) => {
+  expect(nextMove(set, { addresses: { 'app-0': 'app-0.new:1', ...others }, members: ['app-0', 'app-1'] })).toEqual(
+    step,
+  );
+});
+
+it.each([
+  ['app.shop.svc', 'app.shop.svc', 'accepted'],
+  ['app.shop.svc', 'app.shop.svc.cluster.local', 'accepted'],
+  ['app.shop.svc', undefined, 'accepted'],
+  ['app.shop.svc', 'app.staging.svc', 'refused'],
+  ['app.shop', 'app.shop-staging', 'refused'],
+])('a connection between the domains %s and %s is %s', (one, other, type) => {
+  const self = { cluster: 'shop', incarnation: '1', maxFrameBytes: 1000, prover: null };
+  for (const [from, to] of [
+    [one, other],
+    [other, one],
+  ]) {
+    const hello = new Handshake({ ...self, id: 'a', domain: from }, 'b', () => null).start('b');
+    expect(new Handshake({ ...self, id: 'b', domain: to }, null, () => null).receive(hello)).toMatchObject({ type });
+  }
+});
