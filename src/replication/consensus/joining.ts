@@ -38,7 +38,8 @@ export function positionIn(note: string): Position | null {
   return Number.isSafeInteger(term) && Number.isSafeInteger(index) ? { term, index } : null;
 }
 
-function isBefore(one: Position, other: Position): boolean {
+/** Whether a log that ends at `one` is less recent than a log that ends at `other`. */
+export function isBefore(one: Position, other: Position): boolean {
   return one.term === other.term ? one.index < other.index : one.term < other.term;
 }
 

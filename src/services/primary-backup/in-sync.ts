@@ -44,7 +44,7 @@ export function newOffice({ now }: Member, record: EpochRecord): Office {
 export function noteGone(member: Member, office: Office, id: NodeId): void {
   if (peerOf(member, id) === undefined) return;
   lagOf(member, office, id).goneUntil = member.now + member.options.maxLagMs;
-  office.reviewAt = member.now;
+  office.reviewAt = Math.min(office.reviewAt, member.now);
 }
 
 function lagOf({ state, now }: Member, { lags }: Office, id: NodeId): Lag {
@@ -53,14 +53,25 @@ function lagOf({ state, now }: Member, { lags }: Office, id: NodeId): Lag {
   return lags[id]!;
 }
 
+/**
+ * How long this server was paused, judging by a timer that was due at `dueAt`. That time does not count against other
+ * members: their answers may be waiting unread.
+ */
+export function pauseSince({ now, options }: Member, dueAt: number): number {
+  return now - dueAt > options.heartbeatIntervalMs ? now - dueAt : 0;
+}
+
 /** Once a heartbeat: measures the lags, and chooses the next record, unless one may be on its way into the store. */
 export function review(member: Member, office: Office): void {
   const { state, options, now } = member;
+  const pausedMs = pauseSince(member, office.reviewAt);
   office.reviewAt = now + options.heartbeatIntervalMs;
   for (const id of Object.keys(office.lags)) if (peerOf(member, id) === undefined) delete office.lags[id];
   for (const { id, matchIndex, heardAt } of state.peers) {
     const lag = lagOf(member, office, id);
-    if (now < lag.goneUntil || matchIndex < lag.index || heardAt < lag.since) continue;
+    const isLagging = now < lag.goneUntil || matchIndex < lag.index || heardAt < lag.since;
+    lag.since = Math.min(now, lag.since + pausedMs);
+    if (isLagging) continue;
     Object.assign(lag, { index: state.log.lastIndex, since: now, isClose: now - lag.since <= options.maxLagMs / 2 });
   }
   if (office.isUnsure || office.repairRound > 0 || state.store.request?.isWrite === true) return;
@@ -82,7 +93,9 @@ function wantedRecord(member: Member, office: Office): EpochRecord {
   const copies = isByCount(options) ? Math.min(leastCopies(options), inSync.length) : inSync.length;
   const hasSuccessor = isVoter(member) || copies > 1;
   const isEnough = hasSuccessor && copies >= Math.min(leastCopies(options), record.copies, backups.length + 1);
-  return { ...record, ...(isEnough && { inSync, copies }), ...history(member, record) };
+  const wanted = { ...record, ...(isEnough && { inSync, copies }) };
+  if (!isSame(wanted, record)) wanted.changes = (record.changes ?? 0) + 1;
+  return { ...wanted, ...history(member, record) };
 }
 
 /** The voters, without those whom the next step of a change removes. */

@@ -1,8 +1,9 @@
-import { count, truth, type Kinds } from '../../replication/consensus/fields.js';
+import { count, parseFields, truth, type Kinds } from '../../replication/consensus/fields.js';
+import type { Position } from '../../replication/consensus/joining.js';
 import type { LeaderLogCommand, LeaderLogOutput } from '../../replication/consensus/leader-log/commands.js';
 import type { LeaderLogMessage } from '../../replication/consensus/leader-log/messages.js';
 import { parseLogMessage } from '../../replication/consensus/leader-log/parse.js';
-import type { EpochRecord } from './record.js';
+import { position, type EpochRecord } from './record.js';
 import type { PrimaryBackupRole } from './state.js';
 
 /** A message between a primary and its backups. `term` is the epoch. @group Machine */
@@ -19,6 +20,8 @@ export type FailoverMessage =
       readonly granted: boolean;
       readonly hearsPrimary: boolean;
       readonly isPrimary: boolean;
+      /** In a refusal: the last entry that the sender knows to be committed. */
+      readonly committed?: Position;
     }
   /** The store has given this epoch to the sender: take nothing of earlier epochs any more. */
   | { readonly type: 'fence'; readonly term: number; readonly lastLogTerm: number; readonly lastLogIndex: number }
@@ -78,10 +81,10 @@ export interface LostRange {
  * The reason why a server cannot become the primary.
  *
  * - `store`: the store did not answer;
- * - `noRecord`: the store has no record, though the cluster has run;
+ * - `noRecord`: the store has no record though the cluster has run, or an outdated record;
  * - `notInSync`: the server is not in the record's in-sync set;
  * - `oldCopy`: its log ends before the position in the record;
- * - `behind`: other in-sync members have more entries;
+ * - `behind`: other members have more entries;
  * - `tooFew`: too few others answer;
  * - `primaryAlive`: the primary answers;
  * - `busy`: it is receiving a snapshot, its disk hangs, or another call promotes it;
@@ -102,7 +105,9 @@ export type Obstacle =
   | 'notVoter'
   | 'overtaken';
 
-const KINDS: Kinds<FailoverMessage> = {
+type RequiredFields<Message> = Message extends unknown ? Omit<Message, 'committed'> : never;
+
+const KINDS: Kinds<RequiredFields<FailoverMessage>> = {
   poll: { id: count, lastLogTerm: count, lastLogIndex: count },
   pollReply: { id: count, granted: truth, hearsPrimary: truth, isPrimary: truth },
   fence: { term: count, lastLogTerm: count, lastLogIndex: count },
@@ -117,5 +122,7 @@ const KINDS: Kinds<FailoverMessage> = {
  * @group Machine
  */
 export function parseMessage(value: unknown): PrimaryBackupMessage | undefined {
-  return parseLogMessage<FailoverMessage>(value, KINDS);
+  const message = parseLogMessage<RequiredFields<FailoverMessage>>(value, KINDS);
+  if (message?.type !== 'pollReply') return message;
+  return { ...message, ...parseFields<{ committed: Position }>(value, { committed: position }) };
 }

@@ -1,12 +1,13 @@
 import { isQuorateError, QuorateError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import { voterIdsIn } from '../../replication/consensus/leader-log/configuration.js';
+import { lastTerm } from '../../replication/consensus/leader-log/log.js';
 import { currentConfiguration } from '../../replication/consensus/leader-log/state.js';
 import type { MemberProblem } from '../../replication/log/problems.js';
 import type { Obstacle } from './messages.js';
 import type { Settings } from './node-options.js';
 import { leastCopies } from './options.js';
-import { obstacleIn } from './promotion.js';
+import { isRecordOutdated, lacksReported, obstacleIn } from './promotion.js';
 import type { PrimaryBackupState } from './state.js';
 
 /** What the texts are made of. */
@@ -21,13 +22,13 @@ type Explanation = Pick<MemberProblem, 'message' | 'remedy'>;
 
 const FORCE =
   'call promote({ force: true }) on the member with the most recent log, which loses the commands that this log lacks (see docs/guide/primary-backup.md)';
+const OR_FORCE = `if that cannot be done, ${FORCE}`;
 
 function explain(obstacle: Obstacle, { settings, state, failure }: Situation): Explanation {
   const { key, store, tuning } = settings;
   const { id } = tuning;
   const { inSync = [] } = state.store.record ?? {};
   const others = inSync.filter((member) => member !== id).join(', ');
-  const orForce = `if that cannot be done, ${FORCE}`;
   switch (obstacle) {
     case 'store':
       return {
@@ -37,6 +38,7 @@ function explain(obstacle: Obstacle, { settings, state, failure }: Situation): E
           : 'repair the store: without it no backup takes over, and the in-sync set cannot change',
       };
     case 'noRecord':
+      if (isRecordOutdated(state)) return outdatedRecord(key, id, state);
       return {
         message: `the store has no record under ${key}, though this cluster has run`,
         remedy: `check the options store and key; if the record is lost, stop the former primary and ${FORCE}`,
@@ -44,20 +46,21 @@ function explain(obstacle: Obstacle, { settings, state, failure }: Situation): E
     case 'notInSync':
       return {
         message: `${id} is not in sync, so it may lack acknowledged commands`,
-        remedy: `start ${others}, and check that no other cluster uses the key ${key}; ${orForce}`,
+        remedy: `start ${others}, and check that no other cluster uses the key ${key}; ${OR_FORCE}`,
       };
     case 'oldCopy':
       return {
         message: `the journal of ${id} is older than the record under ${key}`,
-        remedy: `start a member that has its own journal, and check that no other cluster uses the key; ${orForce}`,
+        remedy: `start a member that has its own journal, and check that no other cluster uses the key; ${OR_FORCE}`,
       };
     case 'behind':
+      if (lacksReported(state)) return missingCommit(id, state);
       return {
         message: `other members have a more recent log than ${id}`,
-        remedy: `let ${oneOf(inSync, id)} take over; ${orForce}`,
+        remedy: `let ${oneOf(inSync, id)} take over; ${OR_FORCE}`,
       };
     case 'tooFew':
-      return { message: `too few members answer ${id}`, remedy: `start ${others || 'the other members'}; ${orForce}` };
+      return { message: `too few members answer ${id}`, remedy: `start ${others || 'the other members'}; ${OR_FORCE}` };
     case 'primaryAlive':
       return { message: 'the primary is alive', remedy: `call transferLeadership('${id}') on it, which loses nothing` };
     case 'notVoter':
@@ -73,6 +76,22 @@ function explain(obstacle: Obstacle, { settings, state, failure }: Situation): E
     case 'overtaken':
       return { message: 'another member has taken over meanwhile', remedy: 'see status().leader' };
   }
+}
+
+function outdatedRecord(key: string, id: NodeId, { store }: PrimaryBackupState): Explanation {
+  const { epoch, inSync } = store.record!;
+  return {
+    message: `the store has lost writes: ${id} knows of a newer record under ${key} than that of epoch ${epoch} with ${inSync.join(', ')} in sync`,
+    remedy: `start all members, so that they can compare their logs; ${OR_FORCE}`,
+  };
+}
+
+function missingCommit(id: NodeId, { reported, log }: PrimaryBackupState): Explanation {
+  const { by, term, index } = reported!;
+  return {
+    message: `${by} has a more recent log than ${id}: entry ${index} of epoch ${term} is committed, and the log of ${id} ends at entry ${log.lastIndex} of epoch ${lastTerm(log)}`,
+    remedy: `let ${by} take over, by promote() if failover is manual; ${OR_FORCE}`,
+  };
 }
 
 function oneOf(members: readonly NodeId[], without: NodeId): string {
@@ -139,6 +158,7 @@ function whyNoPrimary(situation: Situation): Explanation {
   const { settings, state } = situation;
   const obstacle = obstacleIn({ state, options: settings.tuning });
   if (obstacle !== null) return explain(obstacle, situation);
+  if (isRecordOutdated(state)) return explain('noRecord', situation);
   const { record } = state.store;
   if (settings.tuning.failover === 'manual' && record !== null && record.primary !== settings.tuning.id) {
     return {

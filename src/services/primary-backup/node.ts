@@ -12,6 +12,7 @@ import { termAt } from '../../replication/consensus/leader-log/log.js';
 import type { LeaderLogStatus } from '../../replication/consensus/leader-log/node/status.js';
 import { LeaderLogNode, type LeaderLogEvents } from '../../replication/consensus/leader-log/node/node.js';
 import { recover } from '../../replication/consensus/leader-log/recovery.js';
+import { READY_TIMEOUT_MS, type ReadyOptions } from '../../replication/log/ready.js';
 import type { ChangeMembersOptions, MembershipRequest } from '../../replication/log/replicated-log.js';
 import type { AnyStateMachine } from '../../replication/log/state-machine.js';
 import { quorumBy } from './in-sync.js';
@@ -127,6 +128,30 @@ export class PrimaryBackupNode<Result = unknown> extends LeaderLogNode<Result, P
     this.#owner = owner;
     this.#position = owner?.position ?? new AppliedPosition();
     this.#position.restored(state);
+  }
+
+  /**
+   * Resolves once this member is part of a working cluster, as on a `RaftNode`. A backup then also waits until it is in
+   * sync, so that it can take over. That wait ends without an error at `timeoutMs`, at the signal, or after twice the
+   * sum of `maxLagMs` and `electionTimeoutMs`: `status().inSync` shows whether the backup has joined.
+   *
+   * @throws QuorateError with code `not-ready`, whose message says why the member is not ready, or `closed`
+   */
+  override async ready(options: ReadyOptions = {}): Promise<void> {
+    const { clock, tuning } = this.#settings;
+    const startedAt = clock.now();
+    await super.ready(options);
+    const { timeoutMs = READY_TIMEOUT_MS, signal } = options;
+    const until = Math.min(startedAt + timeoutMs, clock.now() + 2 * (tuning.maxLagMs + tuning.electionTimeoutMs));
+    while (this.#isOutOfSync() && clock.now() < until && signal?.aborted !== true) {
+      await whileHeld(clock, this.host.heartbeat(signal));
+      this.host.requireOpen();
+    }
+  }
+
+  #isOutOfSync(): boolean {
+    const { id, members, inSync } = this.status();
+    return members.includes(id) && !inSync.includes(id);
   }
 
   /**

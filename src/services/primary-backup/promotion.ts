@@ -1,6 +1,7 @@
 import type { NodeId } from '../../base/core/node-id.js';
 import { tally, type VoteResult } from '../../base/quorum/decide.js';
 import { choose } from '../../base/quorum/system.js';
+import { isBefore, type Position } from '../../replication/consensus/joining.js';
 import {
   isEligible,
   isUpToDate,
@@ -10,7 +11,7 @@ import {
 } from '../../replication/consensus/leader-log/candidates.js';
 import { output, send } from '../../replication/consensus/leader-log/context.js';
 import { diskStalled } from '../../replication/consensus/leader-log/durability.js';
-import { lastTerm } from '../../replication/consensus/leader-log/log.js';
+import { lastTerm, termAt } from '../../replication/consensus/leader-log/log.js';
 import { becomeLeader } from '../../replication/consensus/leader-log/office.js';
 import {
   becomeFollower,
@@ -19,18 +20,22 @@ import {
   resetElectionTimer,
   voterIds,
 } from '../../replication/consensus/leader-log/roles.js';
-import { newOffice, noteGone } from './in-sync.js';
+import { newOffice, noteGone, pauseSince } from './in-sync.js';
 import type { FailoverMessage, FailoverOutput, Obstacle } from './messages.js';
 import { isByCount, leastCopies } from './options.js';
 import type { EpochRecord } from './record.js';
-import type { Member, Promotion } from './state.js';
+import type { Member, PrimaryBackupState, Promotion } from './state.js';
 import { readRecord, writeRecord } from './store-requests.js';
 
 /*
- * How a backup becomes the primary. It reads the record, and polls the others, which only avoids needless failovers. It then claims the next
- * epoch by a write that compares the revision, so an epoch has one primary, and the in-sync set is the one that it read. Last it fences so
- * many of that set that the former primary can commit nothing more, and makes sure that none of these has a more recent log. Where the
- * whole set commits, it is enough by itself.
+ * How a backup becomes the primary:
+ *
+ * 1. It reads the record.
+ * 2. It polls the other members. That avoids needless failovers, and shows if its journal or the record is an old copy.
+ * 3. It claims the next epoch by a write that compares the revision. So an epoch has one primary, and the in-sync set
+ *    is the one that it read.
+ * 4. It fences enough of that set that the former primary cannot commit, and checks that none of them has a more recent
+ *    log. If commits need the whole set, fencing itself is enough.
  */
 
 type Of<Type> = FailoverMessage & { readonly type: Type };
@@ -72,8 +77,23 @@ export function obstacleIn({ state, options }: Pick<Member, 'state' | 'options'>
   if (store.record === null) return currentTerm > 1 ? 'noRecord' : null;
   const { inSync, start, copies } = store.record;
   if (!inSync.includes(options.id)) return 'notInSync';
-  if (lastTerm(log) >= start.term) return null;
+  if (lastTerm(log) >= start.term) return lacksReported(state) ? 'behind' : null;
   return copies === inSync.length ? 'oldCopy' : 'behind';
+}
+
+/** Whether the log lacks an entry that another member knows to be committed. */
+export function lacksReported({ log, reported }: PrimaryBackupState): boolean {
+  return reported !== undefined && isBefore({ term: lastTerm(log), index: log.lastIndex }, reported);
+}
+
+/** Whether the store has lost writes: this server has seen a newer record, or a commit of a later epoch. */
+export function isRecordOutdated(state: PrimaryBackupState): boolean {
+  const { record, lost } = state.store;
+  return record !== null && (lost !== undefined || record.epoch < lastCommitted(state).term);
+}
+
+function lastCommitted({ log, commitIndex }: PrimaryBackupState): Position {
+  return { term: termAt(log, commitIndex)!, index: commitIndex };
 }
 
 /** The record was read for this attempt. */
@@ -119,11 +139,19 @@ function othersOf(member: Member): NodeId[] {
 
 /** A deadline of the attempt may be reached. */
 export function wakePromotion(member: Member, promotion: Promotion): void {
-  if (member.now >= promotion.endAt)
-    return endPromotion(member, Object.values(promotion.answers).includes(false) ? 'behind' : 'tooFew');
+  if (promotion.step === 'poll' && promotion.isExtended !== true && pauseSince(member, promotion.resendAt) > 0) {
+    promotion.isExtended = true;
+    return beginAsking(member, promotion, 'poll');
+  }
+  if (member.now >= promotion.endAt) return endPromotion(member, whyTimedOut(member, promotion));
   if (member.now < promotion.resendAt) return;
   ask(member, promotion);
   if (promotion.step === 'poll') countAnswers(member, promotion, true);
+}
+
+function whyTimedOut({ state }: Member, { answers }: Promotion): Obstacle {
+  if (Object.values(answers).includes(false)) return 'behind';
+  return isRecordOutdated(state) ? 'noRecord' : 'tooFew';
 }
 
 /** Answers a poll. A server that knows no members has lost its journal, and cannot say what was committed. */
@@ -132,15 +160,20 @@ export function handlePoll(member: Member, from: NodeId, message: Of<'poll'>): v
   const { state } = member;
   const granted = isUpToDate(member, message);
   const primary = { hearsPrimary: leaderIsAlive(member), isPrimary: state.role === 'leader' };
-  send<FailoverMessage>(member, from, { type: 'pollReply', id: message.id, granted, ...primary });
+  const reply = { type: 'pollReply', id: message.id, granted, ...primary } as const;
+  send<FailoverMessage>(member, from, granted ? reply : { ...reply, committed: lastCommitted(state) });
   // The other lets this server go first only once, so it does not wait for its own timeout.
   if (!granted && state.leader === null && state.admitted) promote(member, 'timeout');
 }
 
 /** Counts an answer. A caller of `promote` may know sooner than the backups that the primary is gone. */
 export function handlePollReply(member: Member, from: NodeId, message: Of<'pollReply'>): void {
-  const { promotion, store } = member.state;
-  if (promotion?.step !== 'poll' || message.id !== store.requests || !othersOf(member).includes(from)) return;
+  const { state } = member;
+  const { promotion, store, reported = NOWHERE } = state;
+  const { committed = NOWHERE } = message;
+  if (!othersOf(member).includes(from)) return;
+  if (isBefore(reported, committed)) state.reported = { ...committed, by: from }; // also true of a late answer
+  if (promotion?.step !== 'poll' || message.id !== store.requests) return;
   if (promotion.cause === 'timeout' ? message.hearsPrimary : message.isPrimary)
     return endPromotion(member, 'primaryAlive');
   promotion.answers[from] = message.granted;
@@ -156,6 +189,9 @@ function countAnswers(member: Member, promotion: Promotion, hasWaited: boolean):
   const isBehind = record.inSync.some((id) => answers[id] === false);
   if (result === 'lost') return endPromotion(member, 'behind');
   if (isBehind && state.store.record === null) return endPromotion(member, 'noRecord');
+  if (lacksReported(state)) return endPromotion(member, 'behind');
+  // An outdated record does not say who has the committed entries, so every voter must agree.
+  if (isRecordOutdated(state) && voterIds(member).some((id) => id !== options.id && answers[id] !== true)) return;
   // What the other has more may be acknowledged: in asynchronous mode, or if this journal is an old copy.
   if (isBehind && promotion.cause === 'call' && options.acks === 'all') return endPromotion(member, 'behind');
   if (isBehind && promotion.cause === 'timeout' && !state.hasDeferred) {
@@ -183,7 +219,8 @@ function foundingRecord(member: Member): EpochRecord {
 function claim(member: Member, promotion: Promotion): void {
   const { state, options } = member;
   const before = state.store.record ?? foundingRecord(member);
-  const epoch = Math.max(before.epoch, state.currentTerm) + 1;
+  const seen = Math.max(state.currentTerm, state.store.lost?.epoch ?? 0, state.reported?.term ?? 0);
+  const epoch = Math.max(before.epoch, seen) + 1;
   if (isBusy(member) || !Number.isSafeInteger(epoch)) return endPromotion(member, 'busy');
   Object.assign(promotion, { step: 'claim', resendAt: Infinity, endAt: Infinity });
   writeRecord(member, {
@@ -209,6 +246,7 @@ export function recordClaimed(member: Member, promotion: Promotion, record: Epoc
   const { state, options } = member;
   if (record?.primary !== options.id || record.epoch <= state.currentTerm) return endPromotion(member, 'overtaken');
   becomeFollower(member, record.epoch, null);
+  if (promotion.cause !== 'force' && lacksReported(state)) return endPromotion(member, 'behind');
   if (isBusy(member)) return endPromotion(member, 'busy');
   state.role = 'candidate';
   state.votedFor = options.id;

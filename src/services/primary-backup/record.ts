@@ -30,12 +30,28 @@ export interface EpochRecord {
   readonly start: Position;
   /** The last entry of each recent earlier epoch, in ascending order. */
   readonly ends: readonly Position[];
+  /** Counts the changes of `inSync`, to order the records of one epoch. Absent means 0. */
+  readonly changes?: number;
 }
 
 /** The text that the store gets. Equal records have the same. */
-export function formatRecord({ epoch, primary, inSync, copies, start, ends }: EpochRecord): string {
+export function formatRecord({ epoch, primary, inSync, copies, start, ends, changes }: EpochRecord): string {
   const plain = ({ term, index }: Position): Position => ({ term, index });
-  return JSON.stringify({ format: FORMAT, epoch, primary, inSync, copies, start: plain(start), ends: ends.map(plain) });
+  return JSON.stringify({
+    format: FORMAT,
+    epoch,
+    primary,
+    inSync,
+    copies,
+    start: plain(start),
+    ends: ends.map(plain),
+    changes,
+  });
+}
+
+/** Whether `one` was written before `other`. Revisions do not tell: a store that is restored may renumber them. */
+export function isOlder(one: EpochRecord, other: EpochRecord): boolean {
+  return one.epoch === other.epoch ? (one.changes ?? 0) < (other.changes ?? 0) : one.epoch < other.epoch;
 }
 
 /** Whether two records say the same. */
@@ -43,9 +59,11 @@ export function isSame(one: EpochRecord | null, other: EpochRecord | null): bool
   return one === other || (one !== null && other !== null && formatRecord(one) === formatRecord(other));
 }
 
-const position = (value: unknown): Position | undefined => parseFields<Position>(value, { term: count, index: count });
+/** Parses an untrusted log position. */
+export const position = (value: unknown): Position | undefined =>
+  parseFields<Position>(value, { term: count, index: count });
 
-const FIELDS: Fields<EpochRecord> = {
+const FIELDS: Fields<Omit<EpochRecord, 'changes'>> = {
   epoch: count,
   primary: nodeId,
   inSync: (value) => parseList(value, nodeId, MAX_MEMBERS + 1),
@@ -62,9 +80,10 @@ export function parseRecord(text: string): EpochRecord | undefined {
   } catch {
     return undefined;
   }
-  const record = parseFields<EpochRecord>(value, FIELDS);
+  const record = parseFields(value, FIELDS);
   if (record === undefined || (value as { readonly format?: unknown }).format !== FORMAT) return undefined;
   const { primary, inSync, copies } = record;
   const isSet = new Set(inSync).size === inSync.length && inSync.includes(primary);
-  return isSet && copies >= 1 && copies <= inSync.length ? record : undefined;
+  const isValid = isSet && copies >= 1 && copies <= inSync.length;
+  return isValid ? { ...record, ...parseFields<{ changes: number }>(value, { changes: count }) } : undefined;
 }

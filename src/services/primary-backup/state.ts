@@ -1,4 +1,5 @@
 import type { NodeId } from '../../base/core/node-id.js';
+import type { Position } from '../../replication/consensus/joining.js';
 import type { Server } from '../../replication/consensus/leader-log/context.js';
 import { blankState, type LeaderLogState } from '../../replication/consensus/leader-log/state.js';
 import { resolveOptions, type PrimaryBackupOptions, type ResolvedPrimaryBackupOptions } from './options.js';
@@ -23,6 +24,8 @@ export interface PrimaryBackupState extends LeaderLogState {
   promotion: Promotion | null;
   /** Whether this server has already let a backup with a longer log try first. It does so only once per failover. */
   hasDeferred: boolean;
+  /** The latest entry that another member has reported as committed. This server does not lead without that entry. */
+  reported?: Position & { readonly by: NodeId };
   /** The state that only the primary keeps. */
   office: Office | null;
   /**
@@ -38,6 +41,8 @@ export interface PrimaryBackupState extends LeaderLogState {
 export interface StoreView {
   /** The record as it was last read or written; `null` if no record is known. */
   record: EpochRecord | null;
+  /** Set while the store has an older record than it had before, or none: the newest record that this server saw. */
+  lost?: EpochRecord;
   /** The record's revision; `null` before the store has answered. */
   revision: string | null;
   /** Whether the last request failed. If so, the next request is a read. */
@@ -67,6 +72,8 @@ export interface Promotion {
   resendAt: number;
   /** When the attempt fails if too few members have agreed. */
   endAt: number;
+  /** Whether the poll was extended because this server was paused. That happens at most once per attempt. */
+  isExtended?: boolean;
 }
 
 /** The state that only the primary has: its record and the lag of each backup. @group Machine */

@@ -1,6 +1,6 @@
 import { output } from '../../replication/consensus/leader-log/context.js';
 import type { FailoverCommand, FailoverOutput } from './messages.js';
-import type { EpochRecord } from './record.js';
+import { isOlder, type EpochRecord } from './record.js';
 import type { Member } from './state.js';
 
 /** Has the host read the record. An answer to an earlier request no longer counts. */
@@ -31,6 +31,9 @@ export function noteAnswer(member: Member, answer: FailoverCommand & { type: 're
   const members = answer.record?.inSync ?? [];
   if (members.join() !== (store.record?.inSync ?? []).join())
     output<FailoverOutput>(member, { type: 'inSync', members });
+  const newest = store.lost ?? store.record;
+  if (newest !== null && (answer.record === null || isOlder(answer.record, newest))) store.lost = newest;
+  else delete store.lost;
   store.record = answer.record;
   store.revision = answer.revision;
 }

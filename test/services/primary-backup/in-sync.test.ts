@@ -260,7 +260,7 @@ describe('a store that has lost data', () => {
     cluster.command('a', { type: 'transfer', id: 1, to: 'b' });
     cluster.stop('b');
     cluster.register.put(old);
-    cluster.promote('a');
+    cluster.promote('a', true);
     expect(cluster.state('a').currentTerm).toBe(4);
   });
 });
@@ -441,4 +441,50 @@ it('a backup ignores that another one is leaving', () => {
   cluster.receive('b', 'c', { type: 'leaving' });
   cluster.pass(2 * HEARTBEAT);
   expect(cluster.inSync).toBe('abc');
+});
+
+describe('a primary that was paused', () => {
+  function pause(cluster: Cluster, ms: number): void {
+    cluster.now += ms;
+    cluster.step('a', { type: 'wake' });
+  }
+
+  it('keeps backups whose answers it has not read yet', () => {
+    const cluster = Cluster.led('abc');
+    cluster.cut.add('a');
+    cluster.pass(2 * HEARTBEAT);
+    pause(cluster, LAG);
+    cluster.heal();
+    cluster.pass(LAG);
+    expect(cluster.writes).toEqual([]);
+  });
+
+  it('drops only the backup that leaves, if it reads that message first', () => {
+    const cluster = Cluster.led('abc');
+    cluster.cut.add('a');
+    cluster.pass(2 * HEARTBEAT);
+    cluster.now += LAG;
+    cluster.receive('a', 'c', { type: 'leaving' });
+    cluster.heal();
+    expect(cluster.inSync).toBe('ab');
+  });
+
+  it('still drops a stalled backup, though all its timers are late', () => {
+    const cluster = Cluster.led('abc');
+    cluster.stalled.add('c');
+    cluster.propose('a');
+    for (let pauses = 0; pauses < 12; pauses++) pause(cluster, 3 * HEARTBEAT);
+    expect(cluster.inSync).toBe('ab');
+  });
+
+  it('extends its poll once, before it takes silent members for gone', () => {
+    const cluster = Cluster.led('ab');
+    cluster.start('a');
+    cluster.cut.add('a');
+    cluster.until(() => cluster.state('a').promotion?.step === 'poll');
+    pause(cluster, 3 * HEARTBEAT);
+    expect(cluster.primaries).toBe('');
+    pause(cluster, 3 * HEARTBEAT);
+    expect(cluster.primaries).toBe('a');
+  });
 });

@@ -63,6 +63,7 @@ export const primaryBackupMutants: readonly Mutant[] = [
     ],
     ['in-sync', 'takes a backup that answers for one that keeps up', 'matchIndex < lag.index || ', ''],
     ['in-sync', 'keeps a silent backup while nothing is written', ' || heardAt < lag.since', ''],
+    ['in-sync', 'counts its own pause as lag', 'lag.since + pausedMs', 'lag.since'],
     ['in-sync', 'adds a backup that has left', 'now < lag.goneUntil || ', ''],
     ['in-sync', 'adds a backup that is far behind', 'keepsUp && isClose', 'keepsUp'],
     ['in-sync', 'takes backups out where any k will do', 'keepsUp || isByCount(options)', 'keepsUp'],
@@ -101,12 +102,7 @@ export const primaryBackupMutants: readonly Mutant[] = [
       '',
     ],
     ['promotion', 'founds a cluster again that has run', "currentTerm > 1 ? 'noRecord' : null", 'null'],
-    [
-      'promotion',
-      'takes its epoch from the store alone',
-      'Math.max(before.epoch, state.currentTerm) + 1',
-      'before.epoch + 1',
-    ],
+    ['promotion', 'takes its epoch from the store alone', 'Math.max(before.epoch, seen) + 1', 'before.epoch + 1'],
   ]),
   ...foundBy('promotion', [
     [
@@ -151,7 +147,7 @@ export const primaryBackupMutants: readonly Mutant[] = [
     [
       'promotion',
       'takes its epoch from its journal alone',
-      'Math.max(before.epoch, state.currentTerm) + 1',
+      'Math.max(before.epoch, seen) + 1',
       'state.currentTerm + 1',
     ],
     ['promotion', 'claims an epoch with a disk that hangs', 'isBusy(member) || !Number', '!Number'],
@@ -184,6 +180,10 @@ export const primaryBackupMutants: readonly Mutant[] = [
       'false',
     ],
     ['rules', 'stays a candidate in an epoch that is over', "? role !== 'candidate' :", '? false :'],
+  ]),
+  ...foundBy('old-data', [
+    ['promotion', 'leads without an entry that another member has committed', 'reported !== undefined &&', 'false &&'],
+    ['record', 'overlooks an older record of the same epoch', '(one.changes ?? 0) < (other.changes ?? 0)', 'false'],
   ]),
   ...foundBy('asynchronous', [
     ['asynchronous', 'applies on top of lost entries', '  if (state.mustRewind) return 0;\n', ''],

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { deferred } from '../../../src/base/waiting/index.js';
 import { line, many } from '../../replication/log/log-cluster.js';
 import { errorLike, onlyStaleLeft, startSynchronous } from './node-cluster.js';
@@ -256,13 +256,46 @@ describe('stop', () => {
   });
 });
 
+describe('ready of a backup that returns', () => {
+  async function withBackupOut() {
+    const { scene, cluster } = await startSynchronous();
+    await cluster.settled(scene.node('b').stop());
+    await cluster.stop('b');
+    await scene.write('a', 'one');
+    return { scene, cluster };
+  }
+
+  it('resolves when the backup can take over', async () => {
+    const { scene, cluster } = await withBackupOut();
+    await cluster.settled((await cluster.start('b')).node.ready());
+    await cluster.stop('a');
+    await scene.untilLeads('b', ['b']);
+    expect(scene.lines('b')).toEqual(['one']);
+  });
+
+  it.each([
+    [200, 200],
+    [Infinity, 400],
+  ])('with timeoutMs %d resolves after %d ms if the set cannot change', async (timeoutMs, ms) => {
+    const { scene, cluster } = await withBackupOut();
+    scene.link('a').fault = 'refused';
+    const { node } = await cluster.start('b');
+    const ready = vi.fn();
+    void node.ready({ timeoutMs }).then(ready);
+    await cluster.run(ms - 10);
+    expect(ready).not.toHaveBeenCalled();
+    await cluster.run(60);
+    expect(ready).toHaveBeenCalled();
+  });
+});
+
 describe('transferLeadership', () => {
   it('waits for a backup that has just returned to be in sync', async () => {
     const { scene, cluster } = await startSynchronous();
     await cluster.settled(scene.node('b').stop());
     await cluster.stop('b');
     await scene.write('a', 'one');
-    await cluster.settled((await cluster.start('b')).node.ready());
+    await cluster.settled((await cluster.start('b')).node.ready({ timeoutMs: 40 }));
     expect(await cluster.settled(scene.node('a').transferLeadership('b'))).toBe('b');
   });
 

@@ -1,0 +1,119 @@
+import { describe, expect, it } from 'vitest';
+import { errorLike, KEY, startSynchronous } from './node-cluster.js';
+import { Cluster, HEARTBEAT, TIMEOUT } from './script.js';
+
+const AUTOMATIC = { failover: 'automatic' } as const;
+
+describe('a primary on an old copy of its journal', () => {
+  function restartedOnOldCopy(options = {}): Cluster {
+    const cluster = Cluster.led('ab', options);
+    const old = cluster.disk('a');
+    cluster.propose('a');
+    cluster.pass(HEARTBEAT);
+    cluster.start('a', old);
+    return cluster;
+  }
+
+  it.each([{}, AUTOMATIC, { acks: 0 }])('never overrules a backup with a committed entry: %o', (options) => {
+    const cluster = restartedOnOldCopy(options);
+    cluster.withoutStore.add('b');
+    cluster.pass(10 * TIMEOUT);
+    expect([cluster.promote('a'), cluster.record.epoch]).toEqual(['behind', 2]);
+  });
+
+  it('needs force also after that backup has stopped', () => {
+    const cluster = restartedOnOldCopy();
+    cluster.pass(3 * TIMEOUT);
+    cluster.stop('b');
+    expect([cluster.promote('a'), cluster.promote('a', true)]).toEqual(['behind', 'promoted']);
+  });
+
+  it('does not lead if the answer of the backup comes during its claim', () => {
+    const cluster = restartedOnOldCopy();
+    cluster.lose = ({ message }) => message.type === 'pollReply';
+    cluster.intercept = ({ type }) => (type === 'writeRecord' ? null : undefined);
+    cluster.until(() => cluster.writes.length > 0);
+    cluster.receive('a', 'b', cluster.sent('b', 'pollReply').at(-1)!);
+    cluster.command('a', cluster.register.run(cluster.writes[0]!));
+    expect(cluster.primaries).toBe('');
+  });
+
+  it('names the member to promote, and can lead again once it has caught up', async () => {
+    const { scene, cluster } = await startSynchronous({ failover: 'manual' });
+    const journal = await scene.copyOf('a');
+    await scene.write('a', 'one', 'two', 'three');
+    await cluster.stop('a');
+    await cluster.start('a', { journal });
+    expect(await cluster.failure(scene.node('a').ready({ timeoutMs: 800 }))).toMatchObject(
+      errorLike('not-ready', 'b has a more recent log than a: .* is committed.*let b take over'),
+    );
+    await cluster.settled(scene.node('b').promote());
+    await cluster.settled(scene.node('b').transferLeadership('a'));
+    await scene.untilHas('a', ['one', 'two', 'three']);
+  });
+});
+
+describe('a record that went back', () => {
+  it('promotes no backup that saw the newer record, until all members have compared their logs', () => {
+    const cluster = Cluster.led('abc', AUTOMATIC);
+    const old = cluster.record;
+    cluster.stop('b', 'c');
+    cluster.until(cluster.propose('a'));
+    cluster.stop('a');
+    for (const id of 'bc') cluster.start(id);
+    cluster.register.put(old);
+    cluster.pass(10 * TIMEOUT);
+    expect(cluster.promote('b')).toBe('noRecord');
+    cluster.start('a');
+    cluster.pass(10 * TIMEOUT);
+    expect([cluster.primaries, cluster.epochs('b')]).toEqual(['a', [1, 2, 2, 3]]);
+  });
+
+  it('allows failovers again once the primary has repaired it', () => {
+    const cluster = Cluster.led('abc');
+    const old = cluster.record;
+    cluster.stop('c');
+    cluster.pass(3 * TIMEOUT);
+    cluster.register.put(old);
+    cluster.withoutStore.add('a');
+    cluster.pass(TIMEOUT);
+    cluster.heal();
+    cluster.pass(TIMEOUT);
+    cluster.stop('a');
+    expect(cluster.promote('b')).toBe('promoted');
+  });
+
+  it('is noticed after a restart, by a commit of a later epoch', async () => {
+    const { scene, cluster } = await startSynchronous();
+    const old = await scene.store.get(KEY);
+    await cluster.settled(scene.node('a').transferLeadership('b'));
+    await scene.write('b', 'one', 'two', 'three');
+    for (const id of 'ab') await cluster.stop(id);
+    await scene.store.put(KEY, old!.text);
+    await cluster.start('a');
+    expect(await cluster.failure(scene.node('a').ready({ timeoutMs: 800 }))).toMatchObject(
+      errorLike('not-ready', 'the store has lost writes.*epoch 2.*start all members'),
+    );
+  });
+
+  it.each([0, 1])('stops a former primary that committed alone, %i epochs later', async (restarts) => {
+    const { scene, cluster } = await startSynchronous();
+    const old = await scene.store.get(KEY);
+    await cluster.stop('b');
+    if (restarts > 0) await cluster.stop('a').then(() => cluster.start('a'));
+    await scene.untilLeads('a', ['a']);
+    await scene.write('a', 'one', 'two', 'three');
+    const { lastIndex } = scene.node('a').status();
+    await cluster.stop('a');
+    await scene.store.put(KEY, old!.text);
+    await cluster.start('b');
+    await scene.untilLeads('b', ['b']);
+    await scene.write('b', 'four', 'five', 'six', 'seven');
+    await cluster.start('a');
+    await cluster.run(300);
+    expect([scene.errors, scene.node('a').status().lastIndex]).toMatchObject([
+      [{ code: 'journal-diverged' }],
+      lastIndex,
+    ]);
+  });
+});
