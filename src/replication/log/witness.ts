@@ -28,7 +28,7 @@ export interface Evidence<Message> {
   /** Leaders: whether the message answers a later round, and shows that the sender lacks what it had confirmed. */
   readonly lacks: (message: Message, confirmed: Confirmed) => boolean;
   /** An index that is committed here, and at which the sender's log has another entry; 0 for none. */
-  readonly contradicts: (message: Message) => number;
+  readonly contradicts: (message: Message, from: NodeId) => number;
 }
 
 /** What a {@link Witness} is made with. */
@@ -83,7 +83,7 @@ export class Witness<Message> {
   /** Call it before the machine gets the message. */
   received(from: NodeId, message: Message): void {
     const { evidence, diverged } = this.#options;
-    const index = evidence.contradicts(message) || this.#missedByRead(from, message as ReadMessage);
+    const index = evidence.contradicts(message, from) || this.#missedByRead(from, message as ReadMessage);
     if (index > 0) return diverged(from, index);
     const reign = evidence.reign();
     if (reign > 0) this.#compare(from, message, reign);

@@ -18,6 +18,7 @@ import type { AnyStateMachine } from '../../replication/log/state-machine.js';
 import { quorumBy } from './in-sync.js';
 import { PrimaryBackupMachine } from './machine.js';
 import { parseMessage, type FailoverCommand, type FailoverOutput, type LostRange } from './messages.js';
+import { evidenceOfEpochs } from './node-evidence.js';
 import { KEYS, resolveNodeOptions, type PrimaryBackupNodeOptions, type Settings } from './node-options.js';
 import { AppliedPosition, noTokenError, type SessionPositions } from './node-positions.js';
 import {
@@ -114,6 +115,7 @@ export class PrimaryBackupNode<Result = unknown> extends LeaderLogNode<Result, P
     super(settings, {
       machine: new PrimaryBackupMachine(settings.tuning, state),
       parse: parseMessage,
+      evidence: evidenceOfEpochs(state),
       ended: () => record.close(),
       standing: () => ({
         isQuorum: (ids) => state.store.record !== null && isQuorum(quorumBy(state.store.record), ids),

@@ -9,6 +9,7 @@ import {
   leaderIsAlive,
   mayVote,
 } from '../../replication/consensus/leader-log/candidates.js';
+import { knownCommit } from '../../replication/consensus/leader-log/commit-note.js';
 import { output, send } from '../../replication/consensus/leader-log/context.js';
 import { diskStalled } from '../../replication/consensus/leader-log/durability.js';
 import { lastTerm, termAt } from '../../replication/consensus/leader-log/log.js';
@@ -92,8 +93,9 @@ export function isRecordOutdated(state: PrimaryBackupState): boolean {
   return record !== null && (lost !== undefined || record.epoch < lastCommitted(state).term);
 }
 
-function lastCommitted({ log, commitIndex }: PrimaryBackupState): Position {
-  return { term: termAt(log, commitIndex)!, index: commitIndex };
+function lastCommitted(state: PrimaryBackupState): Position {
+  const index = knownCommit(state);
+  return { term: termAt(state.log, index)!, index };
 }
 
 /** The record was read for this attempt. */

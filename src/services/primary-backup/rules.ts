@@ -138,10 +138,18 @@ function dropOvertaken(member: Member): void {
     endPromotion(member, 'overtaken');
 }
 
+/** Stores the primary of the epoch as this server's vote, so that the node can notice a second one after a restart. */
+function notePrimary({ state, turn }: Member): void {
+  if (state.leader === null || state.votedFor === state.leader) return;
+  state.votedFor = state.leader;
+  turn.hardStateChanged = true;
+}
+
 function finishTurn(member: Member): void {
   const { state } = member;
   dropOvertaken(member);
   if (state.leader !== null) state.hasDeferred = false;
+  notePrimary(member);
   state.office = officeOf(member);
   if (state.office !== null) publish(member, state.office);
   trackAcknowledged(member);

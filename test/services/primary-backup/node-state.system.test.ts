@@ -135,3 +135,31 @@ it.runIf(isInstalled('redis'))('Redis is refused as the store', async () => {
     message: expect.stringContaining('Redis') as unknown,
   });
 });
+
+it('two machines back each other up, and each takes its own state back', async () => {
+  const folder = await temporaryDirectory();
+  const store = memoryStore();
+  const ports = await freePorts(4);
+  const open = async (id: string, name: string, at: number, to: string) => {
+    const members = { a: `127.0.0.1:${ports[at]}`, b: `127.0.0.1:${ports[at + 1]}` };
+    const options = { id, members, cluster: name, directory: join(folder, `${name}-${id}`), state: tally, ...TUNING };
+    const member = await openMemberOn(options, (parts) =>
+      PrimaryBackupNode.open({ ...parts, store, key: `${name}/primary`, failback: { to, afterMs: 300 } }),
+    );
+    onTestFinished(() => member.close());
+    return member;
+  };
+  const startMachine = (id: string) => Promise.all([open(id, 'orders', 0, 'a'), open(id, 'stock', 2, 'b')]);
+  const a = await startMachine('a');
+  const b = await startMachine('b');
+  const untilShared = () => until(async () => b.map((member) => member.status().leader).join() === 'a,b');
+  const addToBoth = (machine: typeof a) => Promise.all(machine.map(({ state }) => state.add('w')));
+  await untilShared();
+  await addToBoth(a);
+  for (const member of b) await member.ready();
+  for (const member of a) await member.close();
+  expect(await addToBoth(b)).toEqual([2, 2]);
+  const returned = await startMachine('a');
+  await untilShared();
+  expect(await addToBoth(returned)).toEqual([3, 3]);
+});

@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import { deferred } from '../../../src/base/waiting/index.js';
 import { line, many } from '../../replication/log/log-cluster.js';
-import { errorLike, onlyStaleLeft, startSynchronous } from './node-cluster.js';
+import { errorLike, onlyStaleLeft, startAsynchronous, startSynchronous } from './node-cluster.js';
 
 const THREE = ['a', 'b', 'c'];
 
@@ -408,3 +408,18 @@ it('a handover to a named backup is refused while only another one is in sync', 
   disk.resolve();
   expect(error).toMatchObject(errorLike('no-successor', 'c is not in sync'));
 });
+
+it.each([startSynchronous, startAsynchronous])(
+  'failback makes the preferred member the primary again: %$',
+  async (start) => {
+    const { scene, cluster } = await start({ failover: 'manual', failback: { to: 'a', afterMs: 500 } });
+    await cluster.stop('a');
+    await cluster.settled(scene.node('b').promote());
+    await scene.write('b', 'one');
+    await cluster.start('a');
+    await cluster.run(450);
+    await scene.write('b', 'two');
+    await scene.untilLeads('a', ['a', 'b']);
+    expect([scene.lines('a'), scene.errors]).toEqual([['one', 'two'], []]);
+  },
+);

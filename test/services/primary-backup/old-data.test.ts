@@ -117,3 +117,19 @@ describe('a record that went back', () => {
     ]);
   });
 });
+
+it('a backup does not mix the entries of two primaries that got the same epoch', async () => {
+  const { scene, cluster } = await startSynchronous({ ids: ['a', 'b', 'c'] });
+  const old = await scene.store.get(KEY);
+  await cluster.stop('c');
+  await cluster.settled(scene.node('a').transferLeadership('b'));
+  await scene.write('b', 'one');
+  for (const id of 'ab') await cluster.stop(id);
+  await scene.store.put(KEY, old!.text);
+  await cluster.start('c');
+  await scene.untilLeads('c', ['c']);
+  await scene.write('c', 'two', 'three');
+  await cluster.start('a');
+  await cluster.run(100);
+  expect([scene.errors, scene.lines('a')]).toMatchObject([[{ code: 'journal-diverged' }], []]);
+});

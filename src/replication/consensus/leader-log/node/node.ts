@@ -58,6 +58,8 @@ export interface NodeProtocol {
   /** For a protocol without majority quorums: overrides the facts from which the node diagnoses problems. */
   readonly standing?: () => Partial<ProtocolStanding>;
   readonly canReach?: ProtocolMembers['canReach'];
+  /** For a protocol that has further signs of diverged logs. */
+  readonly evidence?: HostOptions<unknown>['evidence'];
   /** Called when the node has closed or failed, possibly before its constructor has returned. */
   readonly ended?: () => void;
 }
@@ -126,7 +128,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
     void runFailback(this, this.#host, options);
   }
 
-  #openHost({ machine, parse, canReach, ended }: NodeProtocol): Host<Result> {
+  #openHost({ machine, parse, canReach, evidence, ended }: NodeProtocol): Host<Result> {
     const drops = new DroppedMessages(
       () => this.#host.messageLimits,
       (command) => this.#host.driver.command(command),
@@ -135,6 +137,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
       ...hostOptionsOf(this.#options, this.#state),
       ...({ machine, parse } as Pick<HostOptions<Result>, 'machine' | 'parse'>),
       ...(canReach && { canReach }),
+      ...(evidence && { evidence }),
       standing: this.#standing,
       events: this.#events,
       prepare: (command) => this.#leaderships.prepare(command),

@@ -1,0 +1,29 @@
+import type { NodeId } from '../../base/core/node-id.js';
+import { lastTerm } from '../../replication/consensus/leader-log/log.js';
+import type { LeaderLogMessage } from '../../replication/consensus/leader-log/messages.js';
+import { evidenceOf } from '../../replication/consensus/leader-log/node/evidence.js';
+import type { Evidence } from '../../replication/log/witness.js';
+import type { PrimaryBackupState } from './state.js';
+
+/**
+ * Adds a sign of diverged logs to the usual ones. A store that has lost writes can give an epoch to a second primary,
+ * whose entries then look like those of the first, by index and term.
+ */
+export function evidenceOfEpochs(state: PrimaryBackupState): Evidence<LeaderLogMessage> {
+  const usual = evidenceOf(state);
+  return {
+    ...usual,
+    contradicts: (message, from) =>
+      isSecondPrimary(state, message, from) ? state.log.lastIndex : usual.contradicts(message, from),
+  };
+}
+
+function isSecondPrimary(
+  { votedFor, currentTerm, log }: PrimaryBackupState,
+  message: LeaderLogMessage,
+  from: NodeId,
+): boolean {
+  if (votedFor === from || votedFor === null) return false;
+  if (message.type !== 'appendEntries' && message.type !== 'installSnapshot') return false;
+  return message.term === currentTerm && lastTerm(log) === currentTerm;
+}

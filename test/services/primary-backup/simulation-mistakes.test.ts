@@ -1,0 +1,65 @@
+import { describe, expect, it } from 'vitest';
+import { seededRandom } from '../../../src/entries/core.js';
+import { seedsFor } from '../../budget.js';
+import { line } from '../../replication/log/log-cluster.js';
+import { KEY, startSynchronous } from './node-cluster.js';
+
+/** Members that stop, start, write and take snapshots at random. They are whole nodes, since the node notes commits. */
+async function startRun(seed: number) {
+  const random = seededRandom(seed);
+  const one = <T>(choices: readonly T[]): T => choices[Math.floor(random() * choices.length)]!;
+  const ids = Array.from(one(['ab', 'abc']));
+  const { scene, cluster } = await startSynchronous({
+    ids,
+    seed,
+    acks: one(['all', 'all', 1] as const),
+    failover: one(['automatic', 'automatic', 'manual'] as const),
+    snapshotEveryEntries: one([4, 1000]),
+    trailingEntries: 0,
+  });
+  let written = 0;
+  const primaries = (): string[] => [...cluster.running.keys()].filter((id) => scene.node(id).status().leader === id);
+  async function work(): Promise<void> {
+    await cluster.run(one([0, 400, 400]));
+    for (const id of primaries()) {
+      const lines = Array.from({ length: one([1, 3, 9]) }, () => line(`line ${++written}`));
+      void Promise.allSettled(lines.map((command) => scene.node(id).propose(command)));
+    }
+    await cluster.run(30);
+  }
+  return { scene, cluster, ids, one, primaries, work };
+}
+
+describe.each(['record', 'journal'])('when an operator puts back an old %s', (mistake) => {
+  it.each(seedsFor(3, 150))('what a sound member applied is kept, or the loss is reported: seed %i', async (seed) => {
+    const { scene, cluster, ids, one, primaries, work } = await startRun(seed);
+    const victim = mistake === 'journal' ? one(ids) : null;
+    const journal = await scene.copyOf(victim ?? 'a');
+    const record = await scene.store.get(KEY);
+    const applied = new Set<string>();
+    const stop = (id: string): Promise<void> => {
+      if (id !== victim) for (const text of scene.lines(id)) applied.add(text);
+      return cluster.stop(id);
+    };
+    for (let step = 0; step < 4; step++) {
+      const id = one(ids);
+      await (cluster.running.has(id) ? stop(id) : cluster.start(id));
+      await work();
+    }
+    for (const id of [...cluster.running.keys()]) await stop(id);
+    expect(scene.errors).toEqual([]);
+
+    if (mistake === 'record') await scene.store.put(KEY, record!.text);
+    while (cluster.running.size < ids.length) {
+      const id = one(ids.filter((other) => !cluster.running.has(other)));
+      await cluster.start(id, id === victim ? { journal } : {});
+      await work();
+    }
+    await cluster.run(800);
+
+    const statuses = ids.map((id) => scene.node(id).status());
+    if (primaries().length === 0) expect(statuses.flatMap(({ problems }) => problems)).not.toEqual([]);
+    const lost = primaries().flatMap((id) => [...applied].filter((text) => !scene.lines(id).includes(text)));
+    if (lost.length > 0) expect(scene.errors).toContainEqual(expect.objectContaining({ code: 'journal-diverged' }));
+  });
+});
