@@ -6,6 +6,7 @@ const CLUSTER = `  quorate cluster start --id ID --directory DIRECTORY --member 
       --join                  waits for a running cluster to add it
       --rejoin                rejoins under its old name after losing its directory. Harmless if the directory is intact
       --moved                 uses the addresses of --member instead of the stored ones, and tells the cluster its own
+      --failback ID           ID leads whenever it has been healthy for 30 s; give all members the same ID
       --stateful-set SERVICE  in a pod, instead of --id and --member: its headless Service, or SERVICE:PORT
       --founders NUMBER       how many pods create the cluster; never scale below this; default 3
       --max-bytes NUMBER      how large the store may grow; default: what fits into the heap

@@ -13,6 +13,7 @@ it.each<[string, object]>([
   [START, { join: false, rejoin: false, moved: false, http: null, etcdPort: null, maxBytes: null }],
   [START, { store: { members: { a: 'a:1', b: 'b:2', c: 'c:3' } } }],
   [`${START} --join`, { join: true, rejoin: false, moved: false }],
+  [`${START} --failback b`, { failback: 'b' }],
   [`${START} --moved`, { join: false, rejoin: false, moved: true }],
   [
     `${START} --http-port 80 --allow-host x --allow-host y`,

@@ -16,6 +16,7 @@ const START_OPTIONS = {
   join: { type: 'boolean' },
   rejoin: { type: 'boolean' },
   moved: { type: 'boolean' },
+  failback: { type: 'string' },
   'max-bytes': { type: 'string' },
   'etcd-port': { type: 'string' },
   ...ETCD_OPTIONS,
@@ -52,6 +53,8 @@ export interface StartCommand {
   readonly join: boolean;
   readonly rejoin: boolean;
   readonly moved: boolean;
+  /** The id of the preferred leader. */
+  readonly failback: string | null;
   readonly maxBytes: number | null;
   readonly etcdPort: number | null;
   readonly etcd: EtcdAccess;
@@ -171,7 +174,7 @@ function startCommand(values: Values, environment: NodeJS.ProcessEnv): StartComm
   const http = httpOf(values);
   if (http === null && limits.etcdPort === null && (guards.hosts.length > 0 || guards.tokenFile !== null))
     throw wrong('--token-file and --allow-host need --http-port or --etcd-port');
-  const member = { keeps, directory, keys, listen, join, rejoin, moved };
+  const member = { keeps, directory, keys, listen, join, rejoin, moved, failback: values.failback ?? null };
   return { type: 'start', json, ...who, ...member, http, etcd: etcdAccessOf(values), ...limits, ...guards };
 }
 

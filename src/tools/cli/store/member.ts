@@ -80,6 +80,7 @@ async function open(call: StartCommand): Promise<Kept> {
     ...{ directory, ...connection },
     ...(keys !== null && { encryption: await readJournalKeys(keys) }),
     ...(listen !== null && { listen: parseAddress('--listen', listen) }),
+    ...(call.failback !== null && { failback: { to: call.failback } }),
     ...(maxBytes !== null && { maxBytes }),
   };
   return { store: openStore, [JOBS]: openJobs, [STREAMS]: openStreams }[keeps](options);

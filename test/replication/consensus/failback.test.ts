@@ -1,0 +1,108 @@
+import { describe, expect, it, vi } from 'vitest';
+import { RaftNode, type FollowerStatus, type RaftNodeOptions } from '../../../src/entries/raft.js';
+import { ZabNode } from '../../../src/entries/zab.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { resolveFailback, runFailback } from '../../../src/replication/consensus/leader-log/node/failback.js';
+import { many, startLogCluster, write, type AnyNode, type Open } from '../log/log-cluster.js';
+
+it.each<[string, Open<AnyNode, RaftNodeOptions<string>>]>([
+  ['Raft', (options) => RaftNode.open(options)],
+  ['Zab', (options) => ZabNode.open(options)],
+])('on %s, the preferred member leads again after each return', async (_, open) => {
+  const onError = vi.fn();
+  const cluster = await startLogCluster(open, { failback: { to: 'b', afterMs: 300 }, onError });
+  await cluster.until('b leads', () => cluster.get('a').node.status().leader === 'b');
+  for (const round of [1, 2]) {
+    await write(cluster, await cluster.leader(), 'before');
+    await cluster.stop('b');
+    const other = await cluster.leader();
+    await write(cluster, other, ...many(3));
+    const { node, notebook } = await cluster.start('b');
+    await cluster.run(290);
+    expect(node.status().leader).toBe(other.id);
+    await cluster.run(200);
+    expect(node.status().leader).toBe('b');
+    expect(notebook.lines).toHaveLength(4 * round);
+  }
+  expect(onError).not.toHaveBeenCalled();
+});
+
+type Status = ReturnType<Parameters<typeof runFailback>[0]['status']>;
+type Script = (now: number) => Partial<Omit<Status, 'id'> & Omit<FollowerStatus, 'id'>>;
+
+/** Plays a leader that commits one entry a millisecond, and whose transfers fail. Heartbeats are 10 ms apart. */
+async function play(script: Script, untilMs = 2000, afterMs = 500) {
+  const clock = new VirtualClock();
+  const driver = { over: null as unknown };
+  const heartbeat = async (): Promise<void> => {
+    clock.advance(10);
+    if (clock.now() >= untilMs) driver.over = 'closed';
+  };
+  const status = (): Status => {
+    const now = clock.now();
+    const peer = { voter: true, silentMs: 0, matchIndex: now };
+    const peers = [
+      { ...peer, id: 'c' },
+      { ...peer, ...script(now), id: 'b' },
+    ] as FollowerStatus[];
+    const usual = { id: 'a', leader: 'a', term: 1, members: ['a', 'b', 'c'], learners: [], changing: false };
+    return { ...usual, transferringTo: null, commitIndex: now, peers, ...script(now) };
+  };
+  const transfers: number[] = [];
+  const transferLeadership = async (): Promise<void> => {
+    transfers.push(clock.now());
+    throw new Error('no transfer');
+  };
+  const heard = { onError: vi.fn(), log: vi.fn() };
+  const settings = { ...heard, clock, failback: { to: 'b', afterMs }, tuning: { electionTimeoutMs: 100 } };
+  await runFailback({ status, transferLeadership }, { driver, heartbeat }, settings);
+  return { ...heard, transfers };
+}
+
+describe('failback', () => {
+  it.each<[string, Script, number[]]>([
+    ['comes after afterMs', () => ({}), [520]],
+    ['bears a short silence', () => ({ silentMs: 99 }), [520]],
+    ['waits again after a long silence', (now) => ({ silentMs: now === 400 ? 100 : 0 }), [910]],
+    ['waits again in a new term', (now) => ({ term: now < 400 ? 1 : 3 }), [910]],
+    ['bears a steady lag of an election timeout', (now) => ({ matchIndex: now - 100 }), [610]],
+    ['does not come with more lag', (now) => ({ matchIndex: now - 101 }), []],
+    ['does not come once the member stops storing', (now) => ({ matchIndex: Math.min(now, 300) }), []],
+    ['does not come before the member has stored anything', () => ({ commitIndex: 0, matchIndex: 0 }), []],
+    ['does not go to a learner', () => ({ voter: false }), []],
+    ['is left to the leader', () => ({ leader: 'c' }), []],
+    ['waits for a change of members', (now) => ({ changing: now < 700 }), [700]],
+    ['waits for another transfer', (now) => ({ transferringTo: now < 700 ? 'c' : null }), [700]],
+  ])('%s', async (_, script, expected) => {
+    expect((await play(script)).transfers).toEqual(expected);
+  });
+
+  it.each([
+    [500, [520, 3520, 6520]],
+    [4000, [4020, 8020]],
+  ])('reports a failed transfer, and pauses before the next (afterMs %i)', async (afterMs, expected) => {
+    const { transfers, onError } = await play(() => ({}), 9000, afterMs);
+    expect(transfers).toEqual(expected);
+    expect(onError).toHaveBeenCalledTimes(expected.length);
+  });
+
+  it('reports nothing once the node is closed', async () => {
+    expect((await play(() => ({}), 520)).onError).not.toHaveBeenCalled();
+  });
+
+  it.each([
+    [{}, 0],
+    [{ members: ['a'], learners: ['b'] }, 0],
+    [{ members: ['a'], peers: [] }, 1],
+  ])('warns once of an id that is not a member: %j', async (status, warnings) => {
+    expect((await play(() => status)).log).toHaveBeenCalledTimes(warnings);
+  });
+
+  it('waits for 30 election timeouts by default', () => {
+    expect(resolveFailback({ to: 'a' }, 70)).toEqual({ to: 'a', afterMs: 2100 });
+  });
+
+  it.each([true, 'a', {}, { to: 'a', afterMs: -1 }])('refuses the option %j', (given) => {
+    expect(() => resolveFailback(given as never, 100)).toThrow('failback');
+  });
+});
