@@ -258,3 +258,23 @@ describe('an encrypted checkpoint', () => {
     expect(await replayed(journal)).toEqual(['g=aabbcc']);
   });
 });
+
+describe('a journal with acceptPlain', () => {
+  it('refuses records and checkpoints of a key that it lacks', async () => {
+    const { below, journal } = encrypted();
+    await journal.checkpoint('g', source(), { keepFrom: 1, carry: [] });
+    await journal.append([entry('g', 1, '')]);
+    const wrong = encrypted(below, [NEW], true).journal;
+    const refusal = { code: 'journal-key' };
+    await expect(wrong.read('g', 1, 1)).rejects.toMatchObject(refusal);
+    await expect(wrong.readCheckpoint('g', 0, 9)).rejects.toMatchObject(refusal);
+    await expect(replayed(decryptReplay(below, { keys: [NEW], acceptPlain: true }))).rejects.toMatchObject(refusal);
+  });
+
+  it('reads a plain record that begins like an encrypted one, but is too short for that', async () => {
+    const { below, journal } = encrypted(undefined, [OLD], true);
+    const record = { group: 'g', index: 1, data: Uint8Array.of(0xc1, 1, ...new Uint8Array(37)) };
+    await below.append([record]);
+    expect(await journal.read('g', 1, 1)).toEqual([record]);
+  });
+});

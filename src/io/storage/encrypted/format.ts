@@ -8,12 +8,14 @@ export const NONCE_BYTES = 12;
 export const TAG_BYTES = 16;
 
 /**
- * Whether bytes are encrypted; false only where plain ones are accepted.
+ * Whether bytes are encrypted; false only where plain ones are accepted. Bytes that look encrypted count as encrypted
+ * even if their key is unknown, or a wrong key would give ciphertext as data.
  *
+ * @param minBytes - encrypted data is never shorter than this
  * @throws QuorateError with code `journal-plain`
  */
-export function needsKey(data: Uint8Array, keys: Keyring, what: string): boolean {
-  if (keys.acceptPlain) return isSealed(data) && keys.has(data.subarray(SEALED.length));
+export function needsKey(data: Uint8Array, keys: Keyring, what: string, minBytes: number): boolean {
+  if (keys.acceptPlain) return isSealed(data) && (data.length >= minBytes || keys.has(data.subarray(SEALED.length)));
   if (isSealed(data)) return true;
   const remedy =
     'if the journal was used without encryption before, set the option acceptPlain, or --accept-plain, until all data is encrypted';

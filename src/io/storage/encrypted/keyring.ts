@@ -35,7 +35,7 @@ export interface EncryptionOptions {
   readonly keys: readonly Uint8Array[];
   /**
    * Whether to read unencrypted data too. Use it while you migrate an unencrypted journal. Anyone who can write to the
-   * disk can then forge records.
+   * disk can then forge records. Data that was encrypted with a missing key is still refused, with `journal-key`.
    *
    * @defaultValue `false`: reading unencrypted data is an error
    */

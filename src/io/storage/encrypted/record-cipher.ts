@@ -50,7 +50,7 @@ export class RecordCipher {
   open(record: JournalRecord): JournalRecord {
     const { group, index, data } = record;
     const what = `record ${index} of group ${group}`;
-    if (!needsKey(data, this.#keys, what)) return record;
+    if (!needsKey(data, this.#keys, what, RECORD_OVERHEAD)) return record;
     if (data.length < RECORD_OVERHEAD) throw damaged(what);
     const key = this.#keys.find(PURPOSE, data.subarray(HEAD, COUNTER));
     const nonce = Buffer.alloc(NONCE_BYTES);
