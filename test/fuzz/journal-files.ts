@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import type { JournalRecord } from '../../src/entries/core.js';
 import { openFileJournal, type FileJournal } from '../../src/entries/storage/file.js';
 import { VirtualClock } from '../../src/entries/testing.js';
-import { newMetadata, writeMetadata } from '../../src/io/storage/file/metadata.js';
+import { newMetadata, readMetadata, writeMetadata } from '../../src/io/storage/file/metadata.js';
 import { DIRECTORY, MemoryFiles } from './memory-files.js';
 
 export const SEGMENT = 'segment-0000000000000000';
@@ -13,7 +13,7 @@ const SEGMENT_HEADER_BYTES = 28;
 const FRAME_HEADER_BYTES = 29;
 const IDENTITY = { cluster: 'cluster', node: 'node' };
 
-/** A journal as it was closed. */
+/** A journal as a crash after its last write leaves it. */
 export interface WrittenJournal {
   readonly files: ReadonlyMap<string, Uint8Array>;
   /** What its checkpoint replays; empty without one. */
@@ -50,6 +50,7 @@ export async function writeJournal(
   }
   await journal.close();
   const replayed = await replayJournal(layer);
+  await writeMetadata(layer, path, { ...(await readMetadata(layer, path)), minEnd: 0 });
   const ends = appends.map((records) => (end += frameBytes(records)));
   const texts = appends.map((records) => records.map(textOf));
   return {

@@ -58,6 +58,12 @@ export interface Journal extends AsyncDisposable {
    */
   checkpoint(group: string, chunks: AsyncIterable<Uint8Array>, options: CheckpointOptions): Promise<void>;
   /**
+   * Whether the journal wants an early checkpoint of a group, because its records keep much space of other groups from
+   * being freed. Returns the lowest `keepFrom` that frees the space, or `null`. Nodes ask after each write, so it must
+   * be cheap. A journal that frees records one by one does not need this method.
+   */
+  wantedCheckpoint?(group: string): Pick<CheckpointOptions, 'keepFrom'> | null;
+  /**
    * Reads a piece of a group's current checkpoint; `null` if there is none. A newer checkpoint may replace it between
    * two calls, so compare `sequence`.
    */

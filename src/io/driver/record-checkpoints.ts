@@ -53,7 +53,8 @@ export class RecordCheckpoints {
   appended(records: readonly JournalRecord[]): void {
     const { journal, group, everyBytes } = this.#options;
     for (const { data } of records) this.#bytesSince += data.length;
-    if (this.#isWriting || this.#bytesSince < Math.max(everyBytes, this.#bytesOfLast)) return;
+    const isDue = this.#bytesSince >= Math.max(everyBytes, this.#bytesOfLast);
+    if (this.#isWriting || !(isDue || journal.wantedCheckpoint?.(group))) return;
     this.#isWriting = true;
     this.#bytesSince = 0;
     const end = (error?: unknown): void => {

@@ -95,6 +95,8 @@ export class SnapshotTaking {
   #begun = 0;
   /** The average size of the entries before the last snapshot, in bytes. */
   #bytesEach = 0;
+  /** The `keepFrom` that the journal wanted when the last snapshot was begun; 0 for none. */
+  #keepFrom = 0;
 
   constructor(options: SnapshotTakingOptions) {
     this.#options = options;
@@ -118,11 +120,20 @@ export class SnapshotTaking {
    */
   #isDue(): boolean {
     const { snapshotEveryEntries, snapshotEveryBytes, maxTrailingEntries } = this.#options;
-    const [entries, bytes] = [this.#entriesSince(), this.#bytesSince];
-    if (entries === 0 || !(isDue(entries, snapshotEveryEntries) || isDue(bytes, snapshotEveryBytes))) return false;
+    const entries = this.#entriesSince();
+    const bytes = this.#bytesSince;
+    const isLong = isDue(entries, snapshotEveryEntries) || isDue(bytes, snapshotEveryBytes);
+    if (entries === 0 || !(isLong || this.#wantedKeepFrom() > this.#keepFrom)) return false;
     if (!hasSnapshots(this.#options.stateMachine)) return false;
     const isOverdue = entries >= snapshotEveryEntries + maxTrailingEntries || isDue(bytes, 2 * snapshotEveryBytes);
     return isOverdue || !this.#options.isSending();
+  }
+
+  /** The index below which a shared journal wants entries dropped; 0 for none, or if automatic snapshots are off. */
+  #wantedKeepFrom(): number {
+    const { journal, group, snapshotEveryEntries, snapshotEveryBytes } = this.#options;
+    if (snapshotEveryEntries === 0 && snapshotEveryBytes === 0) return 0;
+    return journal.wantedCheckpoint?.(group)?.keepFrom ?? 0;
   }
 
   /** How many entries were applied since a snapshot was begun. */
@@ -154,6 +165,7 @@ export class SnapshotTaking {
     if (index <= this.#latest()) return this.#settle(this.#latest());
     const entries = this.#entriesSince();
     if (entries > 0) this.#bytesEach = this.#bytesSince / entries;
+    this.#keepFrom = this.#wantedKeepFrom();
     this.#begun = index;
     this.#bytesSince = 0;
     try {
@@ -186,12 +198,13 @@ export class SnapshotTaking {
 
   /**
    * The first log index to keep with the snapshot at `index`; at least `firstIndex`. Keeps about `snapshotEveryBytes`
-   * of entries at most, so that large entries do not fill the disk.
+   * of entries at most, so that large entries do not fill the disk, and none that the journal wants dropped.
    */
   firstToKeep(index: number, firstIndex: number): number {
     const { snapshotEveryBytes } = this.#options;
-    if (snapshotEveryBytes === 0 || this.#bytesEach === 0) return firstIndex;
-    return Math.max(firstIndex, index + 1 - Math.ceil(snapshotEveryBytes / this.#bytesEach));
+    const first = Math.max(firstIndex, Math.min(this.#keepFrom, index + 1));
+    if (snapshotEveryBytes === 0 || this.#bytesEach === 0) return first;
+    return Math.max(first, index + 1 - Math.ceil(snapshotEveryBytes / this.#bytesEach));
   }
 
   /** Stores the snapshot that was taken, unless another was installed first. Calls `stored` once it is durable. */

@@ -23,6 +23,13 @@ describe('the next checkpoint of records', () => {
     expect(await checkpointsAfter([999, 1, 999, 1], 0)).toEqual([0, 1, 1, 2]);
   });
 
+  it('comes early when the journal wants one', () => {
+    const journal = Object.assign(new MemoryJournal(), { wantedCheckpoint: () => ({ keepFrom: 1 }) });
+    const written = vi.spyOn(journal, 'checkpoint');
+    new RecordCheckpoints({ journal, group: 'g', everyBytes: 1000, chunks: () => recordChunks([]) }).appended([]);
+    expect(written).toHaveBeenCalledOnce();
+  });
+
   it('comes no sooner than as much was appended as the last one holds', async () => {
     expect(await checkpointsAfter([1000, 5000, 4999, 1000], 10_000)).toEqual([1, 1, 1, 2]);
   });

@@ -6,7 +6,7 @@ import { encodeFrame } from '../../../src/io/storage/file/record-format.js';
 import { budget } from '../../budget.js';
 import { ForgetfulFileLayer } from './forgetful-file-layer.js';
 import { entry, loose, replayed, source } from './records.js';
-import { journalOptions, withJournal } from './temporary-place.js';
+import { forgetClose, journalOptions, withJournal } from './temporary-place.js';
 
 const SEGMENT = '/journal/segment-0000000000000000';
 const HEADER_BYTES = 28;
@@ -26,8 +26,9 @@ async function prepare(count: number, together: boolean): Promise<{ layer: Forge
   return { layer, intact: Buffer.from(layer.content(SEGMENT)) };
 }
 
-/** What a journal replays, or the error with which it refuses to open. */
+/** What a journal replays after a crash, or the error with which it refuses to open. */
 async function outcome(layer: ForgetfulFileLayer): Promise<string[] | JournalError> {
+  await forgetClose(layer).catch(() => undefined); // some tests damage the metadata
   try {
     return await withJournal(journalOptions('/journal', { fileLayer: layer }), replayed);
   } catch (error) {

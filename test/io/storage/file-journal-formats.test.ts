@@ -5,19 +5,20 @@ import { openFileJournal } from '../../../src/entries/storage/file.js';
 import { plant, uproot, type Mutant } from '../../mutants.js';
 import { ForgetfulFileLayer } from './forgetful-file-layer.js';
 import { entry, loose, replayed, source } from './records.js';
-import { journalOptions, withJournal } from './temporary-place.js';
+import { forgetClose, journalOptions, withJournal } from './temporary-place.js';
 
 const SEGMENT = 'segment-0000000000000000';
 const CHECKPOINT = 'checkpoint-0000000001-g';
 const HEADER_BYTES = 28;
 
-/** A closed journal of a checkpoint and three entries, each of which was durable before the next. */
+/** A crashed journal of a checkpoint and three entries, each of which was durable before the next. */
 async function prepare(data?: string): Promise<ForgetfulFileLayer> {
   const fileLayer = new ForgetfulFileLayer(seededRandom(1));
   await withJournal(journalOptions('/journal', { fileLayer }), async (journal) => {
     await journal.checkpoint('g', source('state'), { keepFrom: 1, carry: [loose('g', 'vote')] });
     for (const index of [1, 2, 3]) await journal.append([entry('g', index, data)]);
   });
+  await forgetClose(fileLayer);
   return fileLayer;
 }
 

@@ -1,9 +1,10 @@
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../src/entries/core.js';
+import { EncryptedJournal } from '../../../src/entries/storage/encrypted.js';
 import { openFileJournal } from '../../../src/entries/storage/file.js';
 import { ForgetfulFileLayer } from './forgetful-file-layer.js';
-import { entry, loose, replayed, source } from './records.js';
-import { journalOptions, withJournal } from './temporary-place.js';
+import { entry, gated, loose, replayed, source } from './records.js';
+import { journalOptions, openForTest, withJournal } from './temporary-place.js';
 
 it.each([
   ['a vote', 0, 'first'],
@@ -38,4 +39,53 @@ it('replaced entries whose predecessors were freed do not come back after a rest
     await journal.checkpoint('busy', source('state'), { keepFrom: 1, carry: [] });
   });
   expect(await withJournal(options, replayed)).toEqual(['busy=state', 'g1:g1', 'g2:new']);
+});
+
+describe('a quiet group beside a busy one', () => {
+  const keepAll = { keepFrom: 1, carry: [] };
+
+  /** The quiet group has one record in each segment. Each segment has 4,400 bytes of records. */
+  async function shared({ segments = 5, quietBytes = 40, stateBytes = 0, isLog = true }) {
+    const fileLayer = new ForgetfulFileLayer(seededRandom(1));
+    const journal = await openForTest('/journal', { fileLayer, segmentBytes: 4096 });
+    await journal.checkpoint('q', source('x'.repeat(stateBytes)), keepAll);
+    for (let index = 1; index <= segments; index++) {
+      const quiet = entry('q', isLog ? index : 0, 'x'.repeat(quietBytes - 30));
+      await journal.append([quiet, loose('b', 'x'.repeat(4400 - quietBytes - 30))]);
+    }
+    await journal.checkpoint('b', source('state'), keepAll);
+    return journal;
+  }
+
+  it.each([
+    [{ segments: 4 }, null],
+    [{ segments: 5 }, { keepFrom: 5 }],
+    [{ segments: 7 }, { keepFrom: 7 }],
+    [{ quietBytes: 1099 }, { keepFrom: 5 }],
+    [{ quietBytes: 1100 }, null],
+    [{ isLog: false }, { keepFrom: 1 }],
+    [{ isLog: false, quietBytes: 1100 }, null],
+    [{ stateBytes: 4 * 4428 }, { keepFrom: 5 }],
+    [{ stateBytes: 4 * 4428 + 1 }, null],
+  ])('with %j is asked for the checkpoint %j', async (given, wanted) => {
+    const journal = new EncryptedJournal(await shared(given), { keys: [new Uint8Array(32)] });
+    expect(['q', 'b', 'new'].map((group) => journal.wantedCheckpoint(group))).toEqual([wanted, null, null]);
+  });
+
+  it('frees the segments by that checkpoint', async () => {
+    const journal = await shared({});
+    await journal.checkpoint('q', source('state'), { ...journal.wantedCheckpoint('q')!, carry: [] });
+    expect(journal.status().segmentBytes).toBe(28 + 4428);
+  });
+
+  it('is not asked again during or after its own checkpoint', async () => {
+    const journal = await shared({});
+    const gate = gated('state');
+    const stored = journal.checkpoint('q', gate.chunks, keepAll);
+    expect(journal.wantedCheckpoint('q')).toBeNull();
+    await journal.checkpoint('b', source('state'), keepAll);
+    gate.open();
+    await stored;
+    expect(journal.wantedCheckpoint('q')).toBeNull();
+  });
 });

@@ -3,6 +3,27 @@ import type { Mutant } from '../../mutants.js';
 /** Bugs that journals have had, or might. Each must be found by its suite. */
 export const storageMutants: readonly Mutant[] = [
   {
+    name: 'a journal opens although it is shorter than at its close',
+    suite: 'test/io/storage/file-journal-length.test.ts',
+    file: 'io/storage/file/recovery.ts',
+    find: '  await checkEnd(store);',
+    replace: '',
+  },
+  {
+    name: 'a quiet group is never asked for a checkpoint',
+    suite: 'test/io/storage/file-journal-reclaim.test.ts',
+    file: 'io/storage/file/checkpoint-writer.ts',
+    find: 'askForCheckpoints(store, plan.group);',
+    replace: '',
+  },
+  {
+    name: 'with acceptPlain, ciphertext of an unknown key is read as data',
+    suite: 'test/io/storage/encrypted-journal.test.ts',
+    file: 'io/storage/encrypted/format.ts',
+    find: 'data.length >= minBytes || ',
+    replace: '',
+  },
+  {
     name: 'a file journal gives its lock back before it has cut the last segment',
     suite: 'test/io/storage/file-journal-open.test.ts',
     file: 'io/storage/file/file-journal.ts',

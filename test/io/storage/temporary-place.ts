@@ -3,6 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import { openFileJournal, type FileJournal, type FileJournalOptions } from '../../../src/entries/storage/file.js';
+import type { FileLayer } from '../../../src/io/storage/file/file-layer.js';
+import { readMetadata, writeMetadata } from '../../../src/io/storage/file/metadata.js';
 
 /** A directory that is removed when the test ends. */
 export async function temporaryDirectory(): Promise<string> {
@@ -37,4 +39,10 @@ export async function sharedIn(directory: string): Promise<string[]> {
   const names = await readdir(directory, { recursive: true });
   const modes = await Promise.all(names.map(async (name) => (await stat(join(directory, name))).mode));
   return names.filter((_, at) => (modes[at]! & 0o077) !== 0);
+}
+
+/** Makes the closed journal in `/journal` look as if its process had crashed. */
+export async function forgetClose(layer: FileLayer): Promise<void> {
+  const path = '/journal/journal.json';
+  await writeMetadata(layer, path, { ...(await readMetadata(layer, path)), minEnd: 0 });
 }

@@ -85,7 +85,7 @@ export const hostMutants: readonly Mutant[] = [
     name: `large commands stay in the journal behind a snapshot (${suite})`,
     suite,
     file: 'replication/log/snapshot-taking.ts',
-    find: 'if (snapshotEveryBytes === 0 || this.#bytesEach === 0) return firstIndex;',
+    find: 'if (snapshotEveryBytes === 0 || this.#bytesEach === 0) return first;',
     replace: 'if (snapshotEveryBytes > 0) return firstIndex;',
   })),
   ...['test/replication/raft/node-snapshots.test.ts', paxosNode].map((suite): Mutant => ({

@@ -393,3 +393,34 @@ it('a checkpoint is under way until it has ended, also when another one was refu
   await checkpointUnderWay(journal, 'g');
   expect(checkpointUnderWay(journal, 'g')).toBeUndefined();
 });
+
+describe('a journal that wants a checkpoint', () => {
+  const wanting = (wanted: { keepFrom: number }) =>
+    Object.assign(new MemoryJournal(), { wantedCheckpoint: () => wanted });
+
+  it('gets one snapshot for each request', async () => {
+    const wanted = { keepFrom: 1 };
+    const host = new Host(wanting(wanted));
+    await host.apply(3);
+    wanted.keepFrom = 3;
+    await host.apply(3);
+    expect(host.asked).toEqual([1, 4]);
+  });
+
+  it.each([0, 1000])(
+    'has trailing entries dropped, but none after the snapshot (snapshotEveryBytes %i)',
+    async (snapshotEveryBytes) => {
+      const host = new Host(wanting({ keepFrom: 5 }), { snapshotEveryBytes });
+      await host.apply(1);
+      expect([host.taking.firstToKeep(9, 1), host.taking.firstToKeep(9, 7), host.taking.firstToKeep(2, 1)]).toEqual([
+        5, 7, 3,
+      ]);
+    },
+  );
+
+  it('gets none if automatic snapshots are off', async () => {
+    const host = new Host(wanting({ keepFrom: 1 }), { snapshotEveryEntries: 0 });
+    await host.apply(3);
+    expect(host.asked).toEqual([]);
+  });
+});

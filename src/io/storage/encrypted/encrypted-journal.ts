@@ -107,6 +107,10 @@ export class EncryptedJournal implements Journal {
     await this.#journal.checkpoint(group, checkpoints.seal(group, chunks), { ...options, carry });
   }
 
+  wantedCheckpoint(group: string): Pick<CheckpointOptions, 'keepFrom'> | null {
+    return this.#journal.wantedCheckpoint?.(group) ?? null;
+  }
+
   async readCheckpoint(group: string, offset: number, maxBytes: number): Promise<CheckpointPiece | null> {
     checkCheckpointRead(group, offset, maxBytes);
     const read = (at: number, bytes: number): Promise<CheckpointPiece | null> =>

@@ -70,7 +70,7 @@ export async function sourceOf(store: Store): Promise<BackupSource> {
   for (const { checkpoint } of store.groups.values()) {
     if (checkpoint !== undefined) files.push(fileOf(checkpoint.path, checkpoint.file, await checkpoint.file.size()));
   }
-  return { metadata: store.currentMetadata(), files: [...files, ...(await attachedTo(store))] };
+  return { metadata: store.finalMetadata(), files: [...files, ...(await attachedTo(store))] };
 }
 
 async function attachedTo({ layer, directory }: Store): Promise<SourceFile[]> {

@@ -7,7 +7,7 @@ import { CheckpointDataWriter, CheckpointFile, checkpointPath, type CheckpointFa
 import type { OpenFile } from './file-layer.js';
 import type { GroupState } from './group-state.js';
 import { METADATA_NAME, TEMPORARY_SUFFIX, writeMetadata } from './metadata.js';
-import { reclaim } from './reclaim.js';
+import { askForCheckpoints, reclaim } from './reclaim.js';
 import type { Store } from './store.js';
 
 /** What a checkpoint is to say, as far as it is known at the call. */
@@ -74,6 +74,7 @@ export class CheckpointWriter {
       throw error;
     }
     await this.#reclaim(old);
+    askForCheckpoints(store, plan.group);
   }
 
   /** Writes and syncs all of the file but its final name. */
@@ -126,7 +127,7 @@ export class CheckpointWriter {
     return old;
   }
 
-  /** Before anything goes, the metadata say on whose authority. */
+  /** Records the new checkpoint in the metadata, and only then removes the files that it replaces. */
   #reclaim(old: CheckpointFile | undefined): Promise<void> {
     const store = this.#store;
     const run = async (): Promise<void> => {

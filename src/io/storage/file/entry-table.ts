@@ -98,6 +98,12 @@ export class EntryTable {
     return low;
   }
 
+  /** The total size of the entries from position `from` to before `to`. O(their number). */
+  bytesBetween(from: number, to: number): number {
+    const sizes = this.#sizes.subarray(this.#start + this.countBefore(from), this.#start + this.countBefore(to));
+    return sizes.reduce((sum, size) => sum + size, 0);
+  }
+
   /** The table as it is now, for reading, whatever happens to this one later. O(1); the next replacement copies the arrays. */
   snapshot(): EntryTable {
     this.#shared = true;

@@ -123,11 +123,17 @@ export class FileJournal implements Journal {
       );
     }
     state.checkpointing = true;
+    state.wantedCheckpoint = null;
     try {
       await this.#checkpoints.write(state, chunks, options);
     } finally {
       state.checkpointing = false;
     }
+  }
+
+  /** Asks for a checkpoint of a group whose few records keep at least four segments on the disk. O(1). */
+  wantedCheckpoint(group: string): Pick<CheckpointOptions, 'keepFrom'> | null {
+    return this.#store.groups.get(group)?.wantedCheckpoint ?? null;
   }
 
   /** A verified piece of the current checkpoint; null when there is none. */
@@ -145,8 +151,8 @@ export class FileJournal implements Journal {
   }
 
   /**
-   * Waits for appends in progress and unlocks the directory. Checkpoints that still wait for data from `chunks` reject
-   * with ClosedError.
+   * Waits for appends in progress, records the journal's length, and unlocks the directory. Checkpoints that still wait
+   * for data from `chunks` reject with ClosedError.
    *
    * If the disk hangs, this call and the appends in progress reject after `closeTimeoutMs`. The directory then stays
    * locked until the disk answers or the process ends, because a late write could damage a journal opened there.
@@ -175,6 +181,8 @@ export class FileJournal implements Journal {
 
   async #release(): Promise<void> {
     await Promise.all([this.#batches.idle(), this.#checkpoints.stop(new ClosedError('The journal'))]);
+    // A full disk must not fail the close. Without the length, the next open is like one after a crash.
+    await this.#store.recordEnd().catch(() => undefined);
     await this.#store.closeFiles();
     await this.#unlock();
   }

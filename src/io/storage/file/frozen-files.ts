@@ -60,10 +60,13 @@ export async function freeze(directory: string, access: DirectoryAccess = system
   const files = new Map<string, FileHandle>();
   try {
     for (let attempt = 0; attempt < ATTEMPTS; attempt += 1) {
+      // Attached files stay open, since opening thousands may take longer than from one checkpoint to the next.
+      for (const name of files.keys()) if (!isAttached(name)) await release(files, name);
+      // Opened before the listing, so that it cannot refer to a segment that is newer than the list.
+      await openAll(directory, new Set([METADATA_NAME]), files, access);
       const isWanted = (name: string): boolean => name === BACKUP_NAME || isOfJournal(name) || isAttached(name);
       const names = new Set((await access.list(directory)).filter(isWanted));
-      // Attached files stay open, since opening thousands may take longer than from one checkpoint to the next.
-      for (const name of files.keys()) if (!isAttached(name) || !names.has(name)) await release(files, name);
+      for (const name of files.keys()) if (!names.has(name)) await release(files, name);
       const frozen = (await openAll(directory, names, files, access)) && (await takeStock(directory, files, access));
       if (frozen) return requireMetadata(directory, frozen);
     }

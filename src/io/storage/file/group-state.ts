@@ -21,6 +21,8 @@ export class GroupState {
   checkpoint: CheckpointFile | undefined;
   /** Whether a checkpoint of the group is being written. */
   checkpointing = false;
+  /** See `Journal.wantedCheckpoint`. */
+  wantedCheckpoint: { readonly keepFrom: number } | null = null;
 
   constructor(name: string) {
     this.name = name;

@@ -20,7 +20,7 @@ export interface JournalReport {
   readonly bytes: number;
   /**
    * The incomplete last write, which the next open cuts off. A crash interrupted it, or it is still in progress. Damage
-   * to the very last write looks the same.
+   * to the very last write looks the same, unless the journal was closed cleanly since.
    */
   readonly unfinished: { readonly path: string; readonly offset: number; readonly bytes: number } | null;
 }

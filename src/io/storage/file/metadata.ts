@@ -31,6 +31,11 @@ export interface Metadata extends JournalIdentity {
    * removed by hand, since the records that it replaced are gone.
    */
   readonly checkpoints: Readonly<Record<string, number>>;
+  /**
+   * The position after the last record at the last clean close, or when the backup was taken. Positions only grow, so
+   * this stays a lower bound after a crash, and after a run of a version that does not update it.
+   */
+  readonly minEnd?: number;
   /** In a backup: when it was taken, by the clock of that machine. */
   readonly takenAt?: string;
 }

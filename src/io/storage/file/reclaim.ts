@@ -3,6 +3,12 @@ import { TEMPORARY_SUFFIX } from './metadata.js';
 import { encodeSegmentHeader, Segment } from './segment.js';
 import type { Store } from './store.js';
 
+/** A segment is sparse if less than this share of its bytes is still needed. */
+const SPARSE_SHARE = 1 / 4;
+
+/** A group is asked for a checkpoint once it has records in this many sparse segments. */
+const MIN_PINNED_SEGMENTS = 4;
+
 /**
  * Frees the segments that hold nothing which any group needs: a run of neighbours becomes one stub. The last segment
  * stays, because frames are added to it.
@@ -11,6 +17,31 @@ import type { Store } from './store.js';
  */
 export async function reclaim(store: Store): Promise<void> {
   for (const run of unneededRuns(store)) await replaceByStub(store, run);
+}
+
+/**
+ * After a checkpoint of one group, asks each other group for one if that would free more bytes than it writes.
+ * Otherwise each small write of a quiet group would keep a whole segment of a busy group on the disk.
+ */
+export function askForCheckpoints(store: Store, done: GroupState): void {
+  done.wantedCheckpoint = null;
+  const groups = [...store.groups.values()];
+  if (groups.length === 1) return;
+  const sparse = store.segments.slice(0, -1).filter((segment) => isSparse(groups, segment));
+  for (const group of groups) if (group !== done) group.wantedCheckpoint = checkpointToFree(group, sparse);
+}
+
+function isSparse(groups: readonly GroupState[], { base, end }: Segment): boolean {
+  let needed = 0;
+  for (const { entries, loose } of groups) needed += entries.bytesBetween(base, end) + loose.bytesBetween(base, end);
+  return needed < SPARSE_SHARE * (end - base);
+}
+
+function checkpointToFree(group: GroupState, sparse: readonly Segment[]): GroupState['wantedCheckpoint'] {
+  const pinned = sparse.filter((segment) => isNeeded([group], segment));
+  const bytes = pinned.reduce((sum, segment) => sum + segment.fileBytes, 0);
+  if (pinned.length < MIN_PINNED_SEGMENTS || bytes < (group.checkpoint?.facts.size ?? 0)) return null;
+  return { keepFrom: group.entries.first + group.entries.countBefore(pinned.at(-1)!.end) };
 }
 
 function unneededRuns(store: Store): Segment[][] {

@@ -40,6 +40,7 @@ export async function recover(
     if (!segment.stub) batchStart = await loadFrames(store, segment, segment === last);
   }
   for (const group of store.groups.values()) checkGroup(store, group);
+  await checkEnd(store);
   for (const name of [...unfinished, ...superseded]) await store.layer.remove(join(store.directory, name));
   if (last?.stub === false) await settleTail(last, batchStart, store.metadata.format);
 }
@@ -219,6 +220,20 @@ async function settleTail(segment: Segment, batchStart: number, format: number):
     offset += part.length;
   }
   await segment.file.sync('recovered-tail');
+}
+
+/** A crash cannot lose records that were there at a clean close. */
+async function checkEnd({ metadata, segments, directory, end }: Store): Promise<void> {
+  const { minEnd = 0, takenAt } = metadata;
+  if (end >= minEnd) return;
+  const when = takenAt === undefined ? 'it was last closed' : 'this backup was taken';
+  const what = `the journal ends at position ${end}, but reached ${minEnd} when ${when}`;
+  const next = segmentPath(directory, end);
+  const last = segments.at(-1);
+  if (last === undefined || last.stub) throw missingFile(next, what);
+  const looksWhole = last.end > last.base && (await last.file.size()) === last.fileBytes;
+  const why = looksWhole ? `was truncated, or ${basename(next)} is missing` : 'was truncated or damaged';
+  throw corruption(last.path, last.fileBytes, `${what}. This file ${why}`);
 }
 
 function checkGroup(store: Store, group: GroupState): void {

@@ -1,7 +1,8 @@
+import { join } from 'node:path';
 import type { JournalError } from './errors.js';
 import type { FileLayer } from './file-layer.js';
 import { GroupState } from './group-state.js';
-import type { Metadata } from './metadata.js';
+import { METADATA_NAME, readMetadata, writeMetadata, type Metadata } from './metadata.js';
 import type { Segment } from './segment.js';
 import type { SharedFile } from './shared-file.js';
 import { neverBegun, writeFailure } from './system-failure.js';
@@ -33,7 +34,7 @@ export class Store {
     return this.#failure;
   }
 
-  /** What the poisoned journal answers to what it never began. */
+  /** The error for calls that a failed journal has not started. */
   get refusal(): JournalError | undefined {
     return this.#failure && neverBegun(this.#failure);
   }
@@ -65,6 +66,20 @@ export class Store {
     return { ...this.metadata, checkpoints: Object.fromEntries(known) };
   }
 
+  /** The current metadata with the journal's length, for a close or a backup. */
+  finalMetadata(): Metadata {
+    return { ...this.currentMetadata(), minEnd: this.end };
+  }
+
+  /** Stores the journal's length, so that the next open notices lost records. */
+  async recordEnd(): Promise<void> {
+    if (this.#failure !== undefined || this.end === (this.metadata.minEnd ?? 0)) return;
+    const path = join(this.directory, METADATA_NAME);
+    // The directory may have been moved away, and another journal made in its place.
+    const { salt } = await readMetadata(this.layer, path);
+    if (salt === this.salt) await writeMetadata(this.layer, path, this.finalMetadata());
+  }
+
   /** Poisons the journal; the first failure stays. @param path - what was being changed */
   fail(cause: unknown, path = this.directory): JournalError {
     this.#failure ??= writeFailure(path, cause);
@@ -81,7 +96,7 @@ export class Store {
     }
   }
 
-  /** Cuts off what was written ahead and closes all files; errors of that are of no use to anybody any more. */
+  /** Cuts off the preallocated zeros and closes all files. Ignores errors, since all records are durable. */
   async closeFiles(): Promise<void> {
     const last = this.segments.at(-1);
     if (this.#failure === undefined) await last?.trim().catch(() => undefined);

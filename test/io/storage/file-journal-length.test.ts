@@ -1,0 +1,114 @@
+import { open, readdir, rename, stat, truncate } from 'node:fs/promises';
+import { join } from 'node:path';
+import { describe, expect, it, vi } from 'vitest';
+import { seededRandom } from '../../../src/entries/core.js';
+import { backupFileJournal, inspectFileJournal, openFileJournal } from '../../../src/entries/storage/file.js';
+import { freeze } from '../../../src/io/storage/file/frozen-files.js';
+import { ForgetfulFileLayer } from './forgetful-file-layer.js';
+import { entry, replayed, source } from './records.js';
+import { forgetClose, journalOptions, openForTest, temporaryDirectory, withJournal } from './temporary-place.js';
+
+const SEGMENT = 'segment-0000000000000000';
+const FIRST = `/journal/${SEGMENT}`;
+
+/** A journal of three entries, which was closed after each. */
+async function closed(data?: string) {
+  const layer = new ForgetfulFileLayer(seededRandom(1));
+  const options = journalOptions('/journal', { fileLayer: layer, segmentBytes: 4096 });
+  for (const index of [1, 2, 3]) await withJournal(options, (journal) => journal.append([entry('g', index, data)]));
+  return { layer, options };
+}
+
+describe('a journal that was closed cleanly', () => {
+  it.each([0, 27, 28, 60, 92, 123])('refuses a segment that was cut to %i bytes, and leaves it', async (size) => {
+    const { layer, options } = await closed();
+    layer.damage(FIRST, layer.content(FIRST).subarray(0, size));
+    await expect(openFileJournal(options)).rejects.toMatchObject({ code: 'journal-corrupt', path: FIRST });
+    expect(layer.content(FIRST)).toHaveLength(size);
+  });
+
+  it('refuses zeros in place of its last record, and names both lengths', async () => {
+    const { layer, options } = await closed();
+    layer.damage(FIRST, Buffer.from(layer.content(FIRST)).fill(0, 92));
+    await expect(openFileJournal(options)).rejects.toThrow(
+      /position 64, but reached 96 when it was last closed.*or damaged/,
+    );
+  });
+
+  it('names the newest segment that is missing, down to the first', async () => {
+    const { layer, options } = await closed('x'.repeat(4096));
+    for (const name of ['segment-0000000000008252', 'segment-0000000000004126', SEGMENT]) {
+      await layer.remove(`/journal/${name}`);
+      await expect(openFileJournal(options)).rejects.toThrow(`${name} is missing`);
+    }
+  });
+
+  it('misses its newest segment also when the others were freed', async () => {
+    const { layer, options } = await closed('x'.repeat(4096));
+    await withJournal(options, async (journal) => {
+      const stored = journal.checkpoint('g', source('state'), { keepFrom: 4, carry: [] });
+      await Promise.all([journal.append([entry('g', 4)]), stored]);
+    });
+    const path = '/journal/segment-0000000000012378';
+    await layer.remove(path);
+    await expect(openFileJournal(options)).rejects.toMatchObject({ code: 'journal-missing-file', path });
+  });
+
+  it('cuts off a torn write of a later run', async () => {
+    const { layer, options } = await closed();
+    const metadata = Buffer.from(layer.content('/journal/journal.json'));
+    await withJournal(options, (journal) => journal.append([entry('g', 4), entry('g', 5)]));
+    layer.damage('/journal/journal.json', metadata);
+    layer.damage(FIRST, layer.content(FIRST).subarray(0, -1));
+    expect(await withJournal(options, replayed)).toHaveLength(4);
+  });
+});
+
+describe('closing a journal', () => {
+  it('succeeds although the length cannot be written', async () => {
+    const { layer, options } = await closed();
+    await forgetClose(layer);
+    const renamed = vi.spyOn(layer, 'rename').mockRejectedValue(new Error('ENOSPC'));
+    expect(await withJournal(options, replayed)).toHaveLength(3);
+    expect(renamed).toHaveBeenCalledOnce();
+  });
+
+  it('writes no length that is already stored', async () => {
+    const { layer, options } = await closed();
+    const renamed = vi.spyOn(layer, 'rename');
+    await withJournal(options, replayed);
+    expect(renamed).not.toHaveBeenCalled();
+  });
+
+  it('leaves another journal alone that has taken its path', async () => {
+    const directory = join(await temporaryDirectory(), 'journal');
+    const moved = await openForTest(directory);
+    await moved.append([entry('g', 1)]);
+    await rename(directory, `${directory}-aside`);
+    await withJournal(journalOptions(directory), (journal) => journal.append([entry('h', 1)]));
+    await moved.close();
+    expect(await withJournal(journalOptions(directory), replayed)).toEqual(['h1:h1']);
+  });
+
+  it('during an inspection hides no segment from it', async () => {
+    const directory = await temporaryDirectory();
+    const journal = await openForTest(directory);
+    const list = vi.fn(() => readdir(directory));
+    list.mockImplementationOnce(async () => {
+      await journal.append([entry('g', 1)]);
+      await journal.close();
+      return ['journal.json'];
+    });
+    const files = await freeze(directory, { list, open, inode: async (path) => (await stat(path)).ino });
+    await files.close();
+    expect(files.names).toContain(SEGMENT);
+  });
+});
+
+it('a backup that was cut between two records is refused', async () => {
+  const journal = await openForTest(await temporaryDirectory());
+  await journal.append([1, 2, 3].map((index) => entry('g', index)));
+  const { directory } = await backupFileJournal(journal.directory, await temporaryDirectory());
+  await truncate(join(directory, SEGMENT), 92);
+  await expect(inspectFileJournal(directory)).rejects.toThrow('reached 96 when this backup was taken');
+});
