@@ -14,6 +14,7 @@ import { isRoutine, tell } from '../../io/driver/node-events.js';
 import { checkCallOptions } from '../../io/requests/call-options.js';
 import { AppliedLog, type AnyEntry, type AppliedLogOptions } from './applied-log.js';
 import { CommitNotices, type CommitRole } from './commit-notices.js';
+import { watchIgnoredMembers } from './ignored-members.js';
 import { divergedError, journalLostError, lostChangeError, refusedError, tooLargeEntryError } from './log-errors.js';
 import type { LogMachineCommand, LogMachineOutput } from './log-machine.js';
 import type { ResolvedLogNodeOptions } from './log-options.js';
@@ -149,6 +150,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
   readonly #limits: LogLimits;
   readonly #report: Report;
   readonly #watch: ProblemWatch;
+  readonly #checkMemberList: () => void;
   /** Callers of `snapshot`, who learn of a failure themselves. */
   #snapshotCalls = 0;
 
@@ -159,6 +161,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     this.#options = options;
     this.#report = reporter(options, `a task of the log ${group} failed`);
     this.#watch = new ProblemWatch(options, this.#report);
+    this.#checkMemberList = watchIgnoredMembers(options);
     this.#limits = { reads: options.maxPendingReads, proposedBytes: options.maxProposedBytes };
     this.messageLimits = new MessageLimits(options, (limit) => this.driver.command(limit));
     this.log = new AppliedLog<Command, Entry, Result>({
@@ -242,6 +245,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
 
   #peerChanged(): void {
     this.#offerFirstCommand();
+    this.#checkMemberList();
     this.#options.peerChanged?.();
   }
 

@@ -211,7 +211,7 @@ function connectedProblem(
   }
   const message = `${member} is connected, but its node does not answer`;
   const remedy =
-    'look at its status: it may not be open yet, have failed, or have another option group or another protocol';
+    'look at its status: it may not be open yet, have failed, not count this node as a member, or have another option group or another protocol';
   return { member, reason: 'not-answering', message, remedy };
 }
 

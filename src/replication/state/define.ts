@@ -1,5 +1,6 @@
 import { InvalidOptionError } from '../../base/core/errors.js';
 import { checkFunction, checkNumber, checkOptions } from '../../base/core/options.js';
+import type { Part } from './cluster/groups.js';
 import type { CollectionKind } from './collections/collection.js';
 import type { CommandContext, QueryContext } from './context.js';
 import type { Plain, PlainResults } from './plain.js';
@@ -69,6 +70,8 @@ export interface StateDefinition<
   readonly queries: Queries;
   /** See `StateMachine.restoredFromBackup`. @internal */
   restoredFromBackup?(this: void, state: CommandState<C>, index: number): void;
+  /** Set if a part of this package keeps its data in the state. @internal */
+  readonly part?: Part;
 }
 
 /** Any {@link StateDefinition}. */

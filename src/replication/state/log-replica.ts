@@ -12,6 +12,7 @@ import { valueOf, type CallResult } from './call-result.js';
 import { Caller, type CallSettings } from './caller.js';
 import type { CheckedSettings } from './client.js';
 import { clusterCalls, type ClusterCalls } from './cluster/calls.js';
+import { announceGroup } from './cluster/groups.js';
 import type { ServeBackup } from './cluster/service.js';
 import type { StateCall } from './command.js';
 import type { Gate } from './command-service.js';
@@ -148,7 +149,9 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
   /** Serves clients, and follows what happens to the node. */
   #begin(leaderNews: LeaderNews): void {
     const { node, requests, listeners } = this.#parts;
+    const { group, state, clock } = this.#settings;
     this.#serve(requests, true);
+    requests.onClose.add(announceGroup(this.transport, { group, part: state.part ?? 'state' }, clock));
     listeners.add(() => this.#upkeep.applied());
     node.on('members', () => this.#clusterChanged());
     node.on('leader', () => (this.#clusterChanged(), leaderNews.leaderChanged()));

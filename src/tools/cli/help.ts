@@ -1,5 +1,6 @@
 const CLUSTER = `  quorate cluster start --id ID --directory DIRECTORY --member ID=HOST:PORT ...
       Starts a member of a replicated store, and runs it until Ctrl-C or SIGTERM. Give the same members to each of them.
+      --group jobs|streams    keeps job queues or streams instead of a store
       --key-file FILE         encrypts its journal with the first key in the file, and reads it with all of them
       --accept-plain          also reads data that was written before the journal was encrypted
       --listen HOST:PORT      where to listen, when others reach it by another address
@@ -27,11 +28,11 @@ const CLUSTER = `  quorate cluster start --id ID --directory DIRECTORY --member 
       Removes a member. add and remove refuse a change that would leave no live majority, unless it is forced.
   quorate cluster transfer [ID]
       Hands leadership to a member; by default, to the one with the longest log.
+  quorate cluster promote ID [--force]
+      Makes a member the leader; a learner first becomes a voter. A backup takes over even if its primary is gone, and with
+      --force even if it lacks acknowledged writes, which are then lost. Raft and Zab need a majority.
   quorate cluster backup TARGET
       Copies the journal of the leader to a new directory on this machine, and verifies the copy.
-
-  --group NAME                for all but start: the members replicate your own state, whose group is raft by default
-  --group jobs|streams        for all cluster commands: the members keep job queues or streams instead of a store
 `;
 
 const KEYS = `  quorate kv get KEY | put KEY VALUE | delete KEY | list [PREFIX] | watch [PREFIX]
@@ -54,6 +55,7 @@ const LOCKS = `  quorate lock NAME -- COMMAND ...
 
 const STORE = `  --member ID=HOST:PORT       a member of the store; repeated. Or QUORATE_MEMBERS=a=HOST:PORT,b=HOST:PORT
   --cluster NAME              the name of their cluster; default quorate. Or QUORATE_CLUSTER
+  --group NAME                their group; needed only if they run several that fit
   --store URL                 another engine: etcd://USER:PASSWORD@HOST:PORT,HOST:PORT, zookeeper://, consul://, nats://,
                               postgres://HOST/DATABASE, redis://, redis+cluster://, redis+sentinel://HOSTS/NAME. Or
                               QUORATE_STORE, which keeps a password out of the list of processes. After a ?, joined by &:
@@ -90,7 +92,7 @@ const TRANSACTIONS = `  quorate transactions [--stuck] [--limit NUMBER]
   --member ID=HOST:PORT       a member of a replicated store of transactions, instead of a database; repeated
   --node ID=HOST:PORT         a node of atomic commitment (CommitNode); repeated
   --cluster NAME              the cluster of these members, or of the transports of these nodes
-  --group NAME                their group; default two-phase-commit
+  --group NAME                their group; members are asked for it, and nodes default to two-phase-commit
   --secret-file FILE          the secret that members, or nodes, and clients share
 `;
 
@@ -101,6 +103,7 @@ const engineHelp = (
   stores: string,
 ): string => `  --member ID=HOST:PORT       a member of the embedded engine; repeated. Or QUORATE_MEMBERS. To run one: cluster start --group ${group}
   --cluster NAME              the name of their cluster; default quorate. Or QUORATE_CLUSTER
+  --group NAME                their group; needed only if they run several that fit
   --secret-file FILE          the secret that members and clients share
   --database URL              postgres://USER:PASSWORD@HOST/DATABASE, mysql://USER:PASSWORD@HOST/DATABASE or sqlite:FILE. Or
                               QUORATE_DATABASE

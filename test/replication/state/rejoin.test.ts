@@ -3,7 +3,8 @@ import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { openFileJournal } from '../../../src/entries/storage/file.js';
-import { checkName, forgetFormerRun } from '../../../src/replication/state/node/rejoin.js';
+import { checkName, forgetFormerRun, readyAsVoter } from '../../../src/replication/state/node/rejoin.js';
+import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
 
 /** Member b returns with a journal of so many entries, beside a file of the user. */
 async function returning(problem: object, indexes = [1]) {
@@ -54,4 +55,21 @@ it('changes no members if the cluster has removed it already', async () => {
   await forgetFormerRun(member, journal);
   expect(cluster.changeMembers).not.toHaveBeenCalled();
   expect(await readdir(directory)).toEqual(['notes.txt']);
+});
+
+it.each([
+  ['waits for the vote of a learner', false, [], 70, 90, 0],
+  ['waits although the log lists the former run', true, ['b'], 70, 90, 0],
+  ['does not wait after a restart as a voter', false, ['b'], 70, 20, 0],
+  ['warns and resolves if the vote is late', true, [], 500, 100, 1],
+])('ready %s', async (_, isNew, members, voteAt, readyAt, warnings) => {
+  const clock = new VirtualClock();
+  const log = vi.fn();
+  const after = (ms: number) => new Promise<void>((resolve) => void clock.after(ms, resolve));
+  const replica = { ready: () => after(20), node: { status: () => ({ id: 'b', members }) } };
+  const ready = readyAsVoter(replica as never, { clock, log, isNew, regained: after(voteAt) });
+  const time = ready({ timeoutMs: 100 }).then(() => clock.now());
+  await clock.run(1000);
+  expect(await time).toBe(readyAt);
+  expect(log).toHaveBeenCalledTimes(warnings);
 });

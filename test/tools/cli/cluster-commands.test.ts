@@ -2,6 +2,7 @@ import { afterEach, expect, it, vi } from 'vitest';
 import { QuorateError } from '../../../src/entries/core.js';
 import { openTcpTransport } from '../../../src/entries/transport/tcp.js';
 import { LeaderRoute } from '../../../src/replication/sessions/leader-route.js';
+import { openStateRequests } from '../../../src/replication/state/service.js';
 import { quorate } from './in-process.js';
 
 afterEach(() => void vi.restoreAllMocks());
@@ -9,9 +10,10 @@ afterEach(() => void vi.restoreAllMocks());
 const members = ['a', 'b', 'c'].map((id, lag) => ({ id, address: null, voter: id !== 'c', lag, silentMs: 7 }));
 const STATUS = { leader: 'a', members, problems: [] };
 
-/** Runs a command against a mock leader, which gives these answers in turn. */
+/** Runs a command against a mock leader of version 0.2, which gives these answers in turn. */
 async function cluster(line: string, ...answers: unknown[]) {
   await using leader = await openTcpTransport({ id: 'a', cluster: 'quorate', listen: { host: '127.0.0.1', port: 0 } });
+  for (const group of ['store', 'jobs']) openStateRequests(leader, group, { handler: () => ({}) });
   const ask = vi.spyOn(LeaderRoute.prototype, 'ask').mockImplementation(async () => {
     const answer = answers.shift();
     if (answer instanceof Error) throw answer;

@@ -90,14 +90,14 @@ it('gives cluster backup a sound journal', async () => {
   expect(await quorate('journal', 'check', target)).toMatchObject({ code: 0 });
 });
 
-it('warns when its directory has another group than it runs', async () => {
+it('refuses the directory of another part', async () => {
   const directory = await temporaryDirectory();
   await using streams = await startMember(directory, '--group', 'streams');
   await streams.node.read();
   await streams.stop();
-  await using store = await startMember(directory);
+  const store = await quorate('cluster', 'start', '--id', 'a', '--directory', directory, ...streams.at);
   expect(streams.printed.error).toBe('');
-  expect(store.printed.error).toContain('a runs a store, but its directory has streams');
+  expect(store).toMatchObject({ code: 2, error: expect.stringMatching(/holds the group streams.*the group store/) });
 });
 
 it('ends with 1 when its node fails', async () => {

@@ -22,4 +22,25 @@ export const cliMutants: readonly Mutant[] = [
     find: '{ inDoubt }] of found) {',
     replace: '{ inDoubt }] of [...found].slice(0, 1)) {',
   },
+  {
+    name: 'a backup is forced beside a primary that answers',
+    suite: 'test/tools/cli/groups.test.ts',
+    file: 'tools/cli/store/promote.ts',
+    find: '(force && status.leader === id)',
+    replace: 'force',
+  },
+  {
+    name: 'a command guesses among several groups',
+    suite: 'test/tools/cli/groups.test.ts',
+    file: 'tools/cli/store/groups.ts',
+    find: 'fitting.length === 1',
+    replace: 'fitting.length >= 1',
+  },
+  {
+    name: 'a member starts on the directory of another part',
+    suite: 'test/house/own-data.test.ts',
+    file: 'replication/state/node/own-directory.ts',
+    find: 'label.part === own.part',
+    replace: 'true',
+  },
 ];

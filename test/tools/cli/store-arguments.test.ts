@@ -36,7 +36,7 @@ it.each<[string, object]>([
   ['kv get k --secret-file s --cluster c', { store: { secretFile: 's', cluster: 'c' } }],
   ['kv get k --store etcd://x', { store: { url: 'etcd://x' } }],
   ['cluster add d=d:4 --learner', { operation: { learner: true, force: false } }],
-  ['cluster transfer c --group jobs', { group: 'jobs', operation: { to: 'c' } }],
+  ['cluster transfer c --group jobs', { store: { group: 'jobs' }, operation: { to: 'c' } }],
   ['cluster remove b --force', { operation: { id: 'b', force: true } }],
 ])('quorate %s means %j', (line, meaning) => {
   expect(parseStoreCommand(line.split(' '), { QUORATE_MEMBERS: 'a=a:1,b=b:2,c=c:3' })).toMatchObject(meaning);

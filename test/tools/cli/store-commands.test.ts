@@ -196,7 +196,7 @@ describe('the commands that use a store', () => {
   it('say that a command is wrong before they ask for the store', async () => {
     let error = '';
     await runCommand(['cluster', 'stop'], { out: () => {}, error: (text) => void (error += text) });
-    expect(error).toContain('cluster needs one of start, status, add, remove, transfer, backup, found stop');
+    expect(error).toContain('cluster needs one of start, status, add, remove, transfer, promote, backup, found stop');
   });
 
   it('say that cluster status is not for other engines, before they connect', async () => {

@@ -138,7 +138,7 @@ it('prefers --database to the environment', () => {
 });
 
 it.each([
-  ['--group g', '--group works only with --node'],
+  ['--group g', '--group works only with --member or --node'],
   ['list t1', 'takes options only'],
   ['--member a=a:1 --database x', 'cannot be combined'],
   ['--limit 1.5', '--limit must be'],

@@ -26,7 +26,7 @@ import type { EncryptionOptions } from './keyring.js';
  * `journal-damaged` if data cannot be decrypted.
  */
 export class EncryptedJournal implements Journal {
-  readonly #journal: Journal & Partial<Pick<FileJournal, 'directory' | 'status'>>;
+  readonly #journal: Journal & Partial<Pick<FileJournal, 'directory' | 'status' | 'groupsWithData'>>;
   #ciphers: Ciphers;
 
   /** @throws InvalidOptionError */
@@ -38,6 +38,11 @@ export class EncryptedJournal implements Journal {
   /** The directory of the wrapped journal; `undefined` if that is not a file journal. */
   get directory(): string | undefined {
     return this.#journal.directory;
+  }
+
+  /** @internal */
+  groupsWithData(): string[] {
+    return this.#journal.groupsWithData?.() ?? [];
   }
 
   /** The size and disk latency of the wrapped journal; empty if that is not a file journal. O(segments). */

@@ -7,7 +7,7 @@ import { reasonOf } from '../../../base/core/reason.js';
  * - `journal-corrupt`: stored bytes are damaged
  * - `journal-missing-file`: a file of the journal, or its directory, is gone
  * - `journal-locked`: another open journal holds the directory
- * - `journal-mismatch`: the directory belongs to another cluster or node, or to a newer version of this library
+ * - `journal-mismatch`: the directory belongs to another cluster, node or part, or to a newer version of this library
  * - `journal-backup`: the directory is a backup, on which no member may be started
  * - `journal-directory`: the directory cannot be used (missing parent, not a directory, a path that is too long)
  * - `journal-permission`: access is denied by file permissions, file attributes or a read-only file system

@@ -57,6 +57,15 @@ export class FileJournal implements Journal {
     return this.#store.directory;
   }
 
+  /** The groups that hold data. A log with only its first entry has none: any start writes that entry. @internal */
+  groupsWithData(): string[] {
+    const used = [...this.#store.groups.values()].filter(
+      ({ checkpoint, entries, loose }) =>
+        checkpoint !== undefined || entries.last > 1 || (entries.last === 0 && loose.last >= loose.first),
+    );
+    return used.map(({ name }) => name);
+  }
+
   /** How large the journal is at the moment. O(segments). */
   status(): FileJournalStatus {
     const { segments } = this.#store;

@@ -11,6 +11,8 @@ export type ClusterRequest =
   | { readonly $cluster: 'change'; readonly change: MembershipRequest; readonly force: boolean }
   /** Without `to`, any leader but `from` will do: so the request may be repeated. */
   | { readonly $cluster: 'transfer'; readonly from: NodeId; readonly to: NodeId | null }
+  /** Goes to the member that is to lead, not to the leader. */
+  | { readonly $cluster: 'promote'; readonly force: boolean }
   | { readonly $cluster: 'backup'; readonly step: unknown };
 
 /** Answers a step of a backup. The step comes from outside: parse it. */
@@ -36,6 +38,7 @@ export async function answerOperator(
   request: ClusterRequest,
   signal: AbortSignal | undefined,
 ): Promise<unknown> {
+  if (request.$cluster === 'promote') return promote(node, request.force, signal);
   const { id, leader } = node.status();
   if (leader !== id) throw new NotLeaderError(leader);
   switch (request.$cluster) {
@@ -59,6 +62,16 @@ export async function answerOperator(
     default:
       throw new MalformedError('unknown request; the client may have a newer version: upgrade the members');
   }
+}
+
+/** Only a node of primary and backups can take over without an election. */
+function promote(
+  node: ReplicaNode & { promote?(options: object): unknown },
+  force: boolean,
+  signal: AbortSignal | undefined,
+): unknown {
+  if (node.promote !== undefined) return node.promote({ force, signal });
+  throw new QuorateError('not-supported', 'this protocol elects its leader; start a majority of the members');
 }
 
 /** Clients on other transports, such as browsers, only use the state. Code `permission-denied`. */

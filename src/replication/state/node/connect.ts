@@ -1,6 +1,6 @@
 import type { NodeId } from '../../../base/core/node-id.js';
 import { checkOptions, checkProtectedKeys, checkRecord, pickOptions } from '../../../base/core/options.js';
-import { openTcpTransport } from '../../../io/transport/tcp.js';
+import { openTcpTransport, type TcpTransport } from '../../../io/transport/tcp.js';
 import type { TcpTransportOptions } from '../../../io/transport/tcp/options.js';
 import { CLIENT_KEYS, openClientWith, type ClientSettings, type StateClient } from '../client.js';
 import type { AnyState } from '../define.js';
@@ -43,11 +43,9 @@ export interface ConnectedClient<State extends AnyState = AnyState> extends Stat
  */
 export async function connect<State extends AnyState>(options: ConnectOptions<State>): Promise<ConnectedClient<State>> {
   checkProtectedKeys('connect', checkOptions('options', options), `${CONNECT_KEYS} state`);
-  const { members, cluster = CLUSTER } = options;
+  const { members } = options;
   const ids = checkRecord('members', members, "a record of addresses by id, such as { a: '10.0.0.1:4100' }");
-  const id = `client-${crypto.randomUUID()}`;
-  const connection = pickOptions(options, TRANSPORT_KEYS);
-  const transport = await openTcpTransport({ ...connection, id, cluster, listen: null, addresses: members });
+  const transport = await openClientTransport(options);
   try {
     const settings = { ...pickOptions(options, CLIENT_KEYS), state: options.state };
     const client = openClientWith<State, BackupCall>(
@@ -63,4 +61,11 @@ export async function connect<State extends AnyState>(options: ConnectOptions<St
     await transport.close();
     throw error;
   }
+}
+
+/** Opens a transport that connects to the members and does not listen. */
+export function openClientTransport(options: Omit<ConnectOptions, 'state'>): Promise<TcpTransport> {
+  const { members, cluster = CLUSTER } = options;
+  const id = `client-${crypto.randomUUID()}`;
+  return openTcpTransport({ ...pickOptions(options, TRANSPORT_KEYS), id, cluster, listen: null, addresses: members });
 }

@@ -30,7 +30,8 @@ import { VOLUME_ID_LENGTH } from '../stateful-set/volume.js';
 import { BackupServer } from './backup-server.js';
 import { CLUSTER, connect, CONNECT_KEYS, TRANSPORT_KEYS, type ConnectionOptions } from './connect.js';
 import { apartFromOriginal, moveTo, toGiven } from './moved.js';
-import { checkName, forgetFormerRun, hasHistory, regainVote, type Returning } from './rejoin.js';
+import { claimDirectory } from './own-directory.js';
+import { checkName, forgetFormerRun, hasHistory, readyAsVoter, regainVote, type Returning } from './rejoin.js';
 import { checkBesideStatefulSet, findPod, type InStatefulSet } from './stateful-set.js';
 import { volumeFile } from './volume-file.js';
 
@@ -87,7 +88,7 @@ export interface MemberOptions<State extends AnyState = AnyState>
    * Lets a member that lost its journal return under its old id. If the directory is empty, the member asks the others
    * in `members` to remove it and add it again as a voter; they must form a majority without it. It votes once it has
    * caught up. If the directory has the log, the member only completes an unfinished rejoin, so you can leave the
-   * option set.
+   * option set. `ready()` waits for the vote; if its time ends while the member serves as a learner, it only warns.
    *
    * @defaultValue `false`
    */
@@ -129,6 +130,7 @@ export type MemberOn<State extends AnyState, Node extends ReplicaNode> = Replica
  * other unknown options only cause a warning
  * @throws QuorateError if `rejoin` is set: code `timeout` when no leader answers, `member-running` while a member with
  * this id is running
+ * @throws JournalError with code `journal-mismatch` if the directory belongs to another part or group
  * @throws whatever `openTcpTransport`, `openFileJournal` and `RaftNode.open` throw
  */
 export function openMember<State extends AnyState>(
@@ -173,6 +175,7 @@ async function openMemberBy<State extends AnyState, Node extends ReplicaNode>(
     if (returning !== null) await checkName(returning, directory);
     let file = await openFile();
     opened.push({ close: () => file.close() });
+    await claimDirectory(file, { part: options.state.part ?? 'state', group });
     const isNew = returning !== null && !(await hasHistory(file, group));
     if (isNew) file = await forgetFormerRun(returning, file).then(openFile);
     const backups = new BackupServer(file, clock, options.maxFrameBytes);
@@ -197,7 +200,11 @@ async function openMemberBy<State extends AnyState, Node extends ReplicaNode>(
     };
     const settings = { ...options, transport, journal, ...(onWarning && { onWarning }) };
     const replica = await openLogReplica(settings, open, { closeOthers: closeAll, serveBackup: backups.serve });
-    if (returning !== null) opened.push(regainVote(returning, isNew, reporter(options, `${id} cannot rejoin yet`)));
+    if (returning !== null) {
+      const vote = regainVote(returning, isNew, reporter(options, `${id} cannot rejoin yet`));
+      opened.push(vote);
+      replica.ready = readyAsVoter(replica, { ...reporting, clock, isNew, regained: vote.ended });
+    }
     if (options.moved === true)
       opened.push(
         moveTo(unstored, replica, { clock, report: reporter(options, `${id} cannot store its new address yet`) }),

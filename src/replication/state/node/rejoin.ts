@@ -1,17 +1,19 @@
 import { join } from 'node:path';
 import type { Clock } from '../../../base/core/clock.js';
-import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
+import { InvalidOptionError, QuorateError, TimeoutError } from '../../../base/core/errors.js';
 import type { Journal } from '../../../base/core/journal.js';
 import type { NodeId } from '../../../base/core/node-id.js';
-import type { Report } from '../../../base/core/report.js';
-import { pause } from '../../../base/waiting/index.js';
+import { warn, type LogOptions, type Report } from '../../../base/core/report.js';
+import { pause, withLimit } from '../../../base/waiting/index.js';
 import type { FileJournal } from '../../../io/storage/file/file-journal.js';
 import { inspectFileJournal } from '../../../io/storage/file/inspect.js';
 import { nodeFileLayer } from '../../../io/storage/file/node-file-layer.js';
 import { isOfJournal } from '../../../io/storage/file/recovery.js';
 import type { MemberProblemReason } from '../../log/problems.js';
+import { READY_TIMEOUT_MS } from '../../log/ready.js';
 import type { ClusterCalls } from '../cluster/calls.js';
-import { untilDone } from './until-done.js';
+import type { Replica, ReplicaNode } from '../replica.js';
+import { untilDone, type Attempts } from './until-done.js';
 
 /** A member that returns under its old name, and the client by which it asks the others. */
 export interface Returning {
@@ -86,9 +88,8 @@ async function isListedAsGone({ id, cluster, clock }: Returning): Promise<boolea
  * Has the cluster give a member its vote back, however long that takes, and then closes the client.
  *
  * @param isNew - whether it was just forgotten. Else it only goes on where an earlier start was interrupted
- * @returns what gives it up
  */
-export function regainVote(member: Returning, isNew: boolean, report: Report): { close(): Promise<void> } {
+export function regainVote(member: Returning, isNew: boolean, report: Report): Attempts {
   const { id, address, cluster, clock } = member;
   const attempt = async (signal: AbortSignal): Promise<void> => {
     const { members } = await cluster.clusterStatus({ signal });
@@ -98,5 +99,40 @@ export function regainVote(member: Returning, isNew: boolean, report: Report): {
   };
   const attempts = untilDone(clock, attempt, report);
   const closed = attempts.ended.then(() => cluster.close());
-  return { close: () => attempts.close().then(() => closed) };
+  return { ended: attempts.ended, close: () => attempts.close().then(() => closed) };
+}
+
+interface Rejoining extends LogOptions {
+  readonly clock: Clock;
+  /** Whether the member began empty in this run. The log that it fetches lists its former run as a voter. */
+  readonly isNew: boolean;
+  /** Resolves when the member votes again, or closes. */
+  readonly regained: Promise<void>;
+}
+
+/**
+ * Returns a `ready` that also waits until the member votes again, so that the next member can be stopped. A learner
+ * serves calls, so a vote that comes too late only causes a warning.
+ */
+export function readyAsVoter(
+  replica: Pick<Replica, 'ready'> & { readonly node: ReplicaNode },
+  rejoining: Rejoining,
+): Replica['ready'] {
+  const { clock, isNew, regained } = rejoining;
+  const ready = replica.ready.bind(replica);
+  return async (options = {}) => {
+    const begunAt = clock.now();
+    await ready(options);
+    const { id, members } = replica.node.status();
+    if (!isNew && members.includes(id)) return;
+    const { signal, timeoutMs = READY_TIMEOUT_MS } = options;
+    const limit = { clock, signal, timeoutMs: Math.max(0, begunAt + timeoutMs - clock.now()), what: 'the leader' };
+    try {
+      // The second `ready` waits until this member has applied the change.
+      await withLimit(limit, (end) => regained.then(() => ready({ signal: end, timeoutMs: Infinity })));
+    } catch (error) {
+      if (signal?.aborted === true || !(error instanceof TimeoutError)) throw error;
+      warn(rejoining, 'not-ready', `${id} serves calls, but does not vote yet; stop no other member until it does`);
+    }
+  };
 }

@@ -119,7 +119,8 @@ export async function openMemberBy<Node extends ReplicaNode>(
     if (service === null) throw new NotLeaderError(null); // it is being opened
     return service.answer(body, signal);
   };
-  const replica = await open({ state: { ...storeState, restoredFromBackup: skipToRevision }, group, onRequest });
+  const state = { ...storeState, part: 'store', restoredFromBackup: skipToRevision } as const;
+  const replica = await open({ state, group, onRequest });
   const opened = (service = new StoreService(replica, { clock, random, report, limit }));
   const access: StoreAccess = {
     clock,

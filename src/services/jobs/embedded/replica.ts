@@ -73,9 +73,8 @@ export async function openMemberJobs(
 ): Promise<MemberJobs> {
   const clock = checkClock(options.clock);
   let ledSince = clock.now();
-  const replica = await open(
-    jobsState({ ...pickOptions(options, 'maxBytes'), ledForMs: () => clock.now() - ledSince }),
-  );
+  const state = jobsState({ ...pickOptions(options, 'maxBytes'), ledForMs: () => clock.now() - ledSince });
+  const replica = await open({ ...state, part: 'jobs' });
   ledSince = clock.now();
   replica.node.on('leader', () => (ledSince = clock.now()));
   const { watch } = replica;

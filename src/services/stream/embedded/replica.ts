@@ -148,7 +148,8 @@ export async function openMemberStreams(
     const store = await openMemberBy(storeOptions, async (settings) => {
       const onRequest = (body: unknown, signal?: AbortSignal): unknown =>
         isOfStreams(body) ? records.service.answer(parseRequest(body), signal) : settings.onRequest(body, signal);
-      return (replica = await open({ ...settings, onRequest }, (parts) => records.openNode(parts)));
+      const state = { ...settings.state, part: 'streams' } as const;
+      return (replica = await open({ ...settings, state, onRequest }, (parts) => records.openNode(parts)));
     });
     const access: StreamsAccess = {
       store,

@@ -6,6 +6,7 @@ import type { Engines } from '../engines.js';
 import { wrong } from '../shell.js';
 
 export const JOB_ENGINES: Engines<Jobs> = {
+  part: 'jobs',
   kept: 'queues',
   tables: ['quorate_jobs', 'jobs'],
   sql: sqlJobs,

@@ -6,6 +6,7 @@ export const STORE_OPTIONS = {
   store: { type: 'string' },
   member: { type: 'string', multiple: true },
   cluster: { type: 'string' },
+  group: { type: 'string' },
   'secret-file': { type: 'string' },
   json: { type: 'boolean' },
   help: { type: 'boolean', short: 'h' },
@@ -19,6 +20,8 @@ export interface StoreChoice {
   readonly members: Readonly<Record<string, string>>;
   /** The name of their cluster, where it is not the usual one. */
   readonly cluster?: string | undefined;
+  /** Their group, if the call names one. */
+  readonly group?: string | undefined;
   readonly secretFile: string | null;
 }
 
@@ -33,12 +36,13 @@ export function storeChoice(values: StoreValues, environment: NodeJS.ProcessEnv)
   const texts = member.length > 0 ? member : QUORATE_MEMBERS.split(',').filter((text) => text !== '');
   if (store === undefined && texts.length > 0) {
     const members = Object.fromEntries(texts.map((text) => memberOf(text)));
-    return { url: null, members, cluster: clusterOf(values, environment), secretFile };
+    return { url: null, members, cluster: clusterOf(values, environment), group: values.group, secretFile };
   }
   const url = store ?? QUORATE_STORE;
   if (url === undefined) throw wrong('no store is given: use --member ID=HOST:PORT for each member, or --store URL');
   if (values.cluster !== undefined)
     throw wrong('--cluster works only with --member; for other engines, add ?prefix= to --store');
+  if (values.group !== undefined) throw wrong('--group works only with --member');
   return { url, members: {}, secretFile };
 }
 

@@ -30,13 +30,12 @@ const START_OPTIONS = {
 export const CLUSTER_OPTIONS = {
   ...STORE_OPTIONS,
   ...START_OPTIONS,
-  group: { type: 'string' },
   learner: { type: 'boolean' },
   force: { type: 'boolean' },
 } as const;
 
 /** What a member can keep in place of a store, by the names of their groups. */
-export const KEPT = [JOBS, STREAMS] as const;
+const KEPT = [JOBS, STREAMS] as const;
 
 /** What `cluster start` was asked for. */
 export interface StartCommand {
@@ -76,6 +75,7 @@ export type Operation =
       readonly force: boolean;
     }
   | { readonly type: 'remove'; readonly id: string; readonly force: boolean }
+  | { readonly type: 'promote'; readonly id: string; readonly force: boolean }
   | { readonly type: 'transfer'; readonly to: string | null }
   | { readonly type: 'backup'; readonly target: string };
 
@@ -84,21 +84,19 @@ export interface OperateCommand {
   readonly type: 'operate';
   readonly json: boolean;
   readonly store: StoreChoice;
-  /** That of a replicated state; `null` for a store. */
-  readonly group: string | null;
   readonly operation: Operation;
 }
 
 type Values = ReturnType<typeof parseOptions<typeof CLUSTER_OPTIONS>>['values'];
 
-const VERBS = ['start', 'status', 'add', 'remove', 'transfer', 'backup'] as const;
+const VERBS = ['start', 'status', 'add', 'remove', 'transfer', 'promote', 'backup'] as const;
 type Verb = (typeof VERBS)[number];
 
 /** Which commands take an option. Scripts of version 0.1 may give those of `start` to `status` too. */
 const TAKEN_BY: Readonly<Record<string, readonly Verb[] | undefined>> = {
   ...Object.fromEntries(Object.keys(START_OPTIONS).map((name) => [name, ['start', 'status']])),
   learner: ['add'],
-  force: ['add', 'remove'],
+  force: ['add', 'remove', 'promote'],
 };
 
 /** Understands what follows `cluster`. `null` for `--help`. @throws UsageError */
@@ -123,7 +121,7 @@ export function clusterCommand(
     const remedy = 'give the members with --member ID=HOST:PORT, or use the tools of the other engine';
     throw wrong(`cluster ${verb} is for members that quorate runs, not for --store or QUORATE_STORE: ${remedy}`);
   }
-  return { type: 'operate', json: values.json ?? false, store, group: values.group ?? null, operation };
+  return { type: 'operate', json: values.json ?? false, store, operation };
 }
 
 function operationOf(verb: Exclude<Verb, 'start'>, operands: readonly string[], values: Values): Operation {
@@ -140,6 +138,7 @@ function operationOf(verb: Exclude<Verb, 'start'>, operands: readonly string[], 
       return { type: verb, id, address, learner, force };
     }
     case 'remove':
+    case 'promote':
       return { type: verb, id: one('ID'), force };
     case 'transfer':
       return { type: verb, to: operands.length === 0 ? null : one('ID') };

@@ -12,6 +12,8 @@ import { asText } from '../terminal.js';
 import { reportText, table } from '../text.js';
 import type { OperateCommand, Operation } from './cluster-arguments.js';
 import { connectionOf } from './connect.js';
+import { findGroup } from './groups.js';
+import { promote, requireMember } from './promote.js';
 
 /** How long the search for the leader takes at most, in milliseconds: several elections. */
 const LEADER_WITHIN_MS = 10_000;
@@ -28,8 +30,10 @@ interface Operator {
 }
 
 /** Runs a command of `quorate cluster` on a cluster that runs. Returns the exit code: 1 when its status has a problem. */
-export async function operate({ store, group, operation, json }: OperateCommand, streams: Streams): Promise<number> {
-  const connection = { ...(await connectionOf(store)), ...(group !== null && { group }) };
+export async function operate({ store, operation, json }: OperateCommand, streams: Streams): Promise<number> {
+  const given = await connectionOf(store);
+  const { group, part } = await findGroup(given, null);
+  const connection = { ...given, group };
   await using cluster = await connectStore({ ...connection, callTimeoutMs: LEADER_WITHIN_MS });
   const operator: Operator = {
     cluster,
@@ -37,13 +41,17 @@ export async function operate({ store, group, operation, json }: OperateCommand,
     progress: (text) => streams.error(`quorate: ${asText(text)}\n`),
   };
   if (operation.type === 'status') {
-    const status = group === null ? await statusOfStore(cluster) : inWords(await cluster.clusterStatus());
+    const isStore = part === 'store' && store.group === undefined;
+    const status = isStore ? await statusOfStore(cluster) : inWords(await cluster.clusterStatus());
     operator.tell(status, statusText(status) + differences(store.members, status.members));
     return status.problems.length === 0 ? 0 : 1;
   }
   if (operation.type === 'transfer') {
     const leader = await cluster.transferLeadership(operation.to);
     operator.tell({ ok: true, leader }, `${asText(leader)} leads\n`);
+  } else if (operation.type === 'promote') {
+    await promote(cluster, connection, operation);
+    operator.tell({ ok: true, leader: operation.id }, `${asText(operation.id)} leads\n`);
   } else if (operation.type === 'add') await add(operator, operation);
   else if (operation.type === 'remove') await remove(operator, operation);
   else await backUp(operator, operation.target);
@@ -53,7 +61,7 @@ export async function operate({ store, group, operation, json }: OperateCommand,
 async function statusOfStore(store: ConnectedStore): Promise<StoreStatus> {
   await store.clusterStatus().catch((error: unknown) => {
     if (isQuorateError(error, 'timeout')) {
-      const message = `${error.message}. If the members keep jobs, add --group jobs; for streams, --group streams`;
+      const message = `${error.message}. Members of version 0.2 that keep no store need --group jobs, --group streams or --group raft`;
       throw new QuorateError('timeout', message, { cause: error, outcome: error.outcome });
     }
     if (!isQuorateError(error, 'malformed')) throw error; // it says why no leader answers; members of version 0.1 do not know it
@@ -111,16 +119,9 @@ async function add({ cluster, tell, progress }: Operator, operation: Operation &
 }
 
 async function remove({ cluster, tell }: Operator, { id, force }: Operation & { type: 'remove' }): Promise<void> {
-  requireMember(id, (await cluster.clusterStatus()).members);
+  requireMember(id, (await cluster.clusterStatus()).members); // a misspelt name must not look like a removal
   await cluster.changeMembers({ type: 'remove', member: id }, { force });
   tell({ ok: true, id, role: null }, `${asText(id)} is removed; stop it if it still runs\n`);
-}
-
-/** A misspelt name must not look like a removal. */
-function requireMember(id: string, members: readonly MemberStatus[]): void {
-  const ids = members.map((member) => member.id);
-  if (!ids.includes(id))
-    throw new QuorateError('not-found', `${id} is not a member; the members are ${ids.join(', ')}`);
 }
 
 async function backUp({ cluster, tell, progress }: Operator, target: string): Promise<void> {

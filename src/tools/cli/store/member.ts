@@ -2,10 +2,10 @@ import { readTextFile } from '../../../base/config/node/text-file.js';
 import { parseAddress } from '../../../base/core/address.js';
 import { systemClock } from '../../../base/core/system.js';
 import { deferred, unlessAborted } from '../../../base/waiting/index.js';
+import type { FileJournal } from '../../../io/storage/file/file-journal.js';
 import { seePage } from '../../../replication/log/log-errors.js';
 import type { MemberProblem } from '../../../replication/log/problems.js';
 import { every } from '../../../replication/state/every.js';
-import { hasHistory } from '../../../replication/state/node/rejoin.js';
 import type { StoreMember } from '../../../services/coordination/embedded/replica.js';
 import { openStore } from '../../../services/coordination/node/member.js';
 import { GROUP as JOBS, type MemberJobs } from '../../../services/jobs/embedded/replica.js';
@@ -20,7 +20,7 @@ import { Metrics } from '../../metrics/metrics.js';
 import { readJournalKeys } from '../journal-keys.js';
 import { untilSignal, type Streams } from '../shell.js';
 import { asText } from '../terminal.js';
-import { KEPT, type StartCommand } from './cluster-arguments.js';
+import type { StartCommand } from './cluster-arguments.js';
 import { connectionOf } from './connect.js';
 import { serveEtcd } from './etcd.js';
 
@@ -53,10 +53,11 @@ export async function runMember(call: StartCommand, { out, error }: Streams): Pr
   );
   const opened: { close(): unknown }[] = [kept];
   try {
-    const runs = call.keeps === 'store' ? 'a store' : call.keeps;
-    for (const group of KEPT)
-      if (group !== call.keeps && (await hasHistory(member.journal, group)))
-        error(`quorate: PROBLEM ${id} runs ${runs}, but its directory has ${group}; start it with --group ${group}\n`);
+    for (const group of (member.journal as FileJournal).groupsWithData())
+      if (group !== call.keeps)
+        error(
+          `quorate: PROBLEM ${id} runs the group ${call.keeps}, but its directory also has ${group}; check --group\n`,
+        );
     if (call.etcdPort !== null && !('member' in kept)) opened.push(await serveEtcd(kept, call.etcdPort, call, guards));
     const page = call.http && (await openPage(kept, { ...call.http, ...guards }, tell));
     if (page !== null) opened.push(page);

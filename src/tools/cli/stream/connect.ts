@@ -8,6 +8,7 @@ import { wrong } from '../shell.js';
 import { given, natsOptions, urlOf } from '../store/connect.js';
 
 export const STREAM_ENGINES: Engines<Streams> = {
+  part: 'streams',
   kept: 'streams',
   tables: ['quorate_stream', 'streams'],
   sql: sqlStreams,

@@ -26,6 +26,8 @@ export interface PlaceChoice {
   readonly members: Readonly<Record<string, string>>;
   /** The name of their cluster, where it is not the usual one. */
   readonly cluster?: string | undefined;
+  /** Their group, if the call names one. */
+  readonly group?: string | undefined;
   readonly secretFile: string | null;
 }
 
@@ -70,9 +72,9 @@ export function parseTransactionCommand(args: readonly string[], environment: No
   if (values.help === true) return { type: 'help', json };
   const [verb = 'list', ...ids] = positionals;
   if (values.node !== undefined) return nodeCommand(verb, ids, values, values.node);
-  if (values.group !== undefined) throw wrong('--group works only with --node');
-  if (values.cluster !== undefined && values.member === undefined)
-    throw wrong('--cluster works only with --member or --node');
+  for (const name of ['cluster', 'group'] as const)
+    if (values[name] !== undefined && values.member === undefined)
+      throw wrong(`--${name} works only with --member or --node`);
   if (verb !== 'list' && (stuck ?? limit) !== undefined)
     throw wrong('--stuck and --limit are only for listing transactions');
   if (verb !== 'abort' && reason !== undefined) throw wrong('--reason is only for transactions abort');
@@ -110,11 +112,11 @@ function nodeCommand(verb: string, ids: readonly string[], values: Values, nodes
 
 /** Options come before the environment. */
 function placeChoice(values: Values, environment: NodeJS.ProcessEnv): PlaceChoice {
-  const { database, table, member = [], 'secret-file': secretFile = null } = values;
+  const { database, table, group, member = [], 'secret-file': secretFile = null } = values;
   const members = Object.fromEntries(member.map((text) => memberOf(text)));
   if (member.length > 0) {
     if ((database ?? table) !== undefined) throw wrong('--member cannot be combined with --database or --table');
-    return { database: null, table: '', members, cluster: clusterOf(values, environment), secretFile };
+    return { database: null, table: '', members, cluster: clusterOf(values, environment), group, secretFile };
   }
   if (secretFile !== null) throw wrong('--secret-file works only with --member');
   const address = database ?? environment['QUORATE_DATABASE'];

@@ -11,7 +11,7 @@ import type {
 import { TransactionTable } from '../../../services/transaction/store/table.js';
 import { helpOf } from '../help.js';
 import type { Streams } from '../shell.js';
-import { connectionOf } from '../store/connect.js';
+import { connectionTo } from '../store/connect.js';
 import type { ChangeCommand, PlaceChoice, TransactionCommand } from './arguments.js';
 import { openDatabase } from './load.js';
 import { runNodeCommand } from './nodes.js';
@@ -94,7 +94,7 @@ async function find(operator: TransactionOperator, id: string): Promise<Transact
 async function openTransactions(choice: PlaceChoice): Promise<{ store: TransactionStore; close: () => unknown }> {
   const { database: address, table } = choice;
   if (address === null) {
-    const client = await connect({ ...(await connectionOf(choice)), state: transactionState });
+    const client = await connect({ ...(await connectionTo('state', choice)), state: transactionState });
     return { store: replicatedTransactions(client.state), close: () => client.close() };
   }
   const { database, close } = await openDatabase(address);

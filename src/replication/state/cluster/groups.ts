@@ -1,0 +1,56 @@
+import type { Clock } from '../../../base/core/clock.js';
+import type { Transport } from '../../../base/core/transport.js';
+import { ChannelRequests } from '../../../io/requests/request.js';
+
+/** The parts of this package that keep a replicated state. `state` is a user's own. */
+export type Part = 'state' | 'store' | 'jobs' | 'streams';
+
+/** A group, and the part that runs in it. Another version may name other parts. */
+export interface PartGroup {
+  readonly part: string;
+  readonly group: string;
+}
+
+/** Any request on this channel is answered with a list of {@link PartGroup}. Version 0.2 does not answer. */
+export const GROUPS_CHANNEL = '$groups';
+
+interface Listing {
+  readonly groups: Set<PartGroup>;
+  readonly requests: ChannelRequests | null;
+}
+
+const listings = /* @__PURE__ */ new WeakMap<Transport, Listing>();
+
+/** Adds a group to the list that a transport gives to the command line. Returns a function that removes it. */
+export function announceGroup(transport: Transport, group: PartGroup, clock: Clock): () => void {
+  const listing = listings.get(transport) ?? openListing(transport, clock);
+  listings.set(transport, listing);
+  listing.groups.add(group);
+  return () => {
+    listing.groups.delete(group);
+    if (listing.groups.size > 0) return;
+    listings.delete(transport);
+    void listing.requests?.close();
+  };
+}
+
+function openListing(transport: Transport, clock: Clock): Listing {
+  const groups = new Set<PartGroup>();
+  const options = { clock, handler: () => [...groups] };
+  try {
+    return { groups, requests: new ChannelRequests(transport.channel(GROUPS_CHANNEL), options) };
+  } catch {
+    return { groups, requests: null }; // another wrapper of the same transport has the channel
+  }
+}
+
+/** Whether a value from a peer or a file is a {@link PartGroup}. */
+export function isPartGroup(value: unknown): value is PartGroup {
+  const { part, group } = Object(value) as Record<string, unknown>;
+  return typeof part === 'string' && typeof group === 'string';
+}
+
+/** For messages: `the group store`, or `the group shop (jobs)`. */
+export function describeGroup({ part, group }: PartGroup): string {
+  return part === group ? `the group ${group}` : `the group ${group} (${part})`;
+}

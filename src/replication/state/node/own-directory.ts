@@ -1,0 +1,47 @@
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { readTextFile } from '../../../base/config/node/text-file.js';
+import { JournalError } from '../../../io/storage/file/errors.js';
+import type { FileJournal } from '../../../io/storage/file/file-journal.js';
+import { openFailure } from '../../../io/storage/file/system-failure.js';
+import { describeGroup, isPartGroup, type PartGroup } from '../cluster/groups.js';
+
+/** Names the part that began a directory. Old and restored directories lack it: then only their groups are compared. */
+const LABEL_NAME = 'part.json';
+
+/**
+ * Labels a new directory, and refuses one of another part or group. Further groups beside the member's own are
+ * allowed, since a program may share `member.journal`.
+ *
+ * @throws JournalError with code `journal-mismatch`
+ */
+export async function claimDirectory(journal: FileJournal, own: PartGroup): Promise<void> {
+  const { directory } = journal;
+  const groups = journal.groupsWithData();
+  if (groups.length === 0) return writeLabel(directory, own);
+  const label = await readLabel(directory);
+  if (label?.group === own.group ? label.part === own.part : groups.includes(own.group)) return;
+  const found = groups.map((group) => (group === label?.group ? describeGroup(label) : `the group ${group}`));
+  const message =
+    `${directory} holds ${found.join(' and ')}, but was opened for ${describeGroup(own)}. Nothing was changed. ` +
+    'Check the directory and the option group (--group); a new part needs an empty directory';
+  throw new JournalError('journal-mismatch', message, { path: directory });
+}
+
+/** Without fsync: a label that a power cut damages counts as missing. */
+async function writeLabel(directory: string, label: PartGroup): Promise<void> {
+  try {
+    await writeFile(join(directory, LABEL_NAME), `${JSON.stringify(label)}\n`, { mode: 0o600 });
+  } catch (error) {
+    throw openFailure(directory, error);
+  }
+}
+
+async function readLabel(directory: string): Promise<PartGroup | null> {
+  try {
+    const label: unknown = JSON.parse(await readTextFile(join(directory, LABEL_NAME)));
+    return isPartGroup(label) ? label : null;
+  } catch {
+    return null;
+  }
+}

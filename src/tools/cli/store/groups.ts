@@ -1,0 +1,58 @@
+import { QuorateError } from '../../../base/core/errors.js';
+import { systemClock } from '../../../base/core/system.js';
+import type { Transport } from '../../../base/core/transport.js';
+import { pause } from '../../../base/waiting/index.js';
+import { ChannelRequests } from '../../../io/requests/request.js';
+import { describeGroup, GROUPS_CHANNEL, isPartGroup } from '../../../replication/state/cluster/groups.js';
+import type { Part, PartGroup } from '../../../replication/state/cluster/groups.js';
+import { openClientTransport } from '../../../replication/state/node/connect.js';
+import { openStateRequests } from '../../../replication/state/service.js';
+import type { ConnectStoreOptions } from '../../../services/coordination/node/member.js';
+import { wrong } from '../shell.js';
+
+/** How long members have to name their groups, in milliseconds. */
+const ANSWER_WITHIN_MS = 3000;
+
+const POLL_MS = 5;
+
+/**
+ * Finds the group for a command: the one of `--group`; else the part's default group, if the members run it; else their
+ * only group of that part. If no member answers, the command goes on with the default, and reports why that fails.
+ *
+ * @param part - `null` for a command that works on every part; it prefers the store
+ * @throws QuorateError with code `not-found` if the members run no such group; UsageError if several fit
+ */
+export async function findGroup(connection: ConnectStoreOptions, part: Part | null): Promise<PartGroup> {
+  const usual = part ?? 'store';
+  const expected = { part: usual, group: connection.group ?? (usual === 'state' ? 'raft' : usual) };
+  await using transport = await openClientTransport({ ...connection, log: () => {} });
+  const others = await groupsInsteadOf(expected.group, transport, Object.keys(connection.members));
+  if (others.length === 0) return expected;
+  const fitting = connection.group === undefined ? others.filter((one) => part === null || one.part === part) : [];
+  if (fitting.length === 1) return fitting[0]!;
+  const found = `the members run ${others.map(describeGroup).join(' and ')}`;
+  if (fitting.length > 1) throw wrong(`${found}; choose one with --group NAME`);
+  throw new QuorateError('not-found', `${found}, but not the group ${expected.group}; check --member and --group`);
+}
+
+/** The groups that the members run. Empty if they run the expected group, or do not answer. */
+async function groupsInsteadOf(expected: string, transport: Transport, members: string[]): Promise<PartGroup[]> {
+  await using lists = new ChannelRequests(transport.channel(GROUPS_CHANNEL), {});
+  await using calls = openStateRequests(transport, expected, {});
+  const parts = new Map<string, string>();
+  const answered = new Set<string>();
+  const askForList = async (id: string): Promise<void> => {
+    const list = [await lists.request(id, null)].flat();
+    for (const { group, part } of list.filter(isPartGroup)) parts.set(group, part);
+    answered.add(id);
+  };
+  // Members of version 0.2 have no list, but they answer in their group.
+  const tryExpected = (id: string) => calls.request(id, 'members').then(() => parts.set(expected, ''));
+  lists.onPeerUp.add((id) => void Promise.allSettled([tryExpected(id), askForList(id)]));
+  const isSettled = (id: string): boolean =>
+    answered.has(id) || transport.status().peers.some((peer) => peer.id === id && peer.problem !== undefined);
+  const deadline = systemClock.now() + ANSWER_WITHIN_MS;
+  while (!parts.has(expected) && !members.every(isSettled) && systemClock.now() < deadline)
+    await pause(systemClock, POLL_MS);
+  return parts.has(expected) ? [] : Array.from(parts, ([group, part]) => ({ group, part }));
+}

@@ -1,0 +1,70 @@
+import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
+import { systemClock } from '../../../base/core/system.js';
+import { retryTemporary, withLimit } from '../../../base/waiting/index.js';
+import type { ClusterCalls } from '../../../replication/state/cluster/calls.js';
+import type { ClusterRequest } from '../../../replication/state/cluster/service.js';
+import type { MemberStatus } from '../../../replication/state/cluster/status.js';
+import { openClientTransport } from '../../../replication/state/node/connect.js';
+import { openStateRequests } from '../../../replication/state/service.js';
+import type { GroupConnection } from './connect.js';
+
+/** A primary that does not answer within this many milliseconds counts as gone. */
+const PRIMARY_WITHIN_MS = 3000;
+
+/** How long a backup may take to become the primary, in milliseconds. */
+const PROMOTED_WITHIN_MS = 15_000;
+
+/** The answers of a member whose protocol elects its leader, and of a follower or leader of version 0.2. */
+const CANNOT_TAKE_OVER = ['not-supported', 'not-leader', 'malformed'];
+
+/**
+ * Makes a member the leader. A leader that answers hands over, which loses nothing; a learner first becomes a voter.
+ * Without a leader, a backup takes over, while Raft and Zab must first elect one.
+ */
+export async function promote(
+  cluster: ClusterCalls,
+  connection: GroupConnection,
+  { id, force }: { readonly id: string; readonly force: boolean },
+): Promise<void> {
+  const limit = { clock: systemClock, timeoutMs: PRIMARY_WITHIN_MS, what: 'the leader' };
+  const status = await withLimit(limit, (signal) => cluster.clusterStatus({ signal })).catch(() => null);
+  // A primary with too few backups needs force to go on alone.
+  const needsTakeOver = status === null || (force && status.leader === id);
+  if (needsTakeOver && (await takeOver(connection, id, force))) return;
+  const { members } = status ?? (await cluster.clusterStatus());
+  const { voter, address } = requireMember(id, members);
+  if (!voter) await cluster.changeMembers({ type: 'add', member: { id, address }, role: 'voter' });
+  const leader = await cluster.transferLeadership(id);
+  if (leader !== id) throw new QuorateError('not-promoted', `${leader} became the leader, not ${id}; try again`);
+}
+
+/** Asks the member itself to take over. Resolves with `false` if its protocol or version cannot. */
+async function takeOver(connection: GroupConnection, id: string, force: boolean): Promise<boolean> {
+  if (!Object.hasOwn(connection.members, id))
+    throw new QuorateError('not-found', `${id} is not in your list of members; add --member ${id}=HOST:PORT`);
+  await using transport = await openClientTransport(connection);
+  await using requests = openStateRequests(transport, connection.group, {});
+  const request: ClusterRequest = { $cluster: 'promote', force };
+  const timeoutMs = PROMOTED_WITHIN_MS;
+  try {
+    await withLimit({ clock: systemClock, timeoutMs, what: `the promotion of ${id}` }, (signal) =>
+      retryTemporary(
+        { clock: systemClock, signal, backoffMs: 20, maxBackoffMs: 500 },
+        () => requests.request(id, request, { signal, timeoutMs }),
+        (error) => isQuorateError(error, 'unreachable') || isQuorateError(error, 'not-served'),
+      ),
+    );
+    return true;
+  } catch (error) {
+    if (isQuorateError(error) && CANNOT_TAKE_OVER.includes(error.code)) return false;
+    throw error;
+  }
+}
+
+/** Finds a member by its id. @throws QuorateError with code `not-found` */
+export function requireMember(id: string, members: readonly MemberStatus[]): MemberStatus {
+  const found = members.find((member) => member.id === id);
+  if (found !== undefined) return found;
+  const ids = members.map((member) => member.id);
+  throw new QuorateError('not-found', `${id} is not a member; the members are ${ids.join(', ')}`);
+}

@@ -1,0 +1,139 @@
+/** The house rule "Whose data is this?", for each opener that takes a directory or a journal. */
+import { rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { Readable } from 'node:stream';
+import { describe, expect, it, vi } from 'vitest';
+import { memoryStore } from '../../src/entries/coordination.js';
+import { openStoreReplica } from '../../src/entries/coordination/embedded.js';
+import { openStore } from '../../src/entries/coordination/node.js';
+import type { Journal } from '../../src/entries/core.js';
+import { openJobsReplica } from '../../src/entries/jobs/embedded.js';
+import { openJobs } from '../../src/entries/jobs/node.js';
+import { MultiPaxosNode, PaxosNode, RegisterNode } from '../../src/entries/paxos.js';
+import { PrimaryBackupNode } from '../../src/entries/primary-backup.js';
+import { RaftNode } from '../../src/entries/raft.js';
+import { defineState, openReplica } from '../../src/entries/state.js';
+import { openMember } from '../../src/entries/state/node.js';
+import { openFileJournal } from '../../src/entries/storage/file.js';
+import { MemoryJournal } from '../../src/entries/storage/memory.js';
+import { memorySegmentFiles, openStreamsReplica } from '../../src/entries/stream/embedded.js';
+import { openStreams } from '../../src/entries/stream/node.js';
+import { MemoryNetwork } from '../../src/entries/transport/memory.js';
+import { ZabNode } from '../../src/entries/zab.js';
+import { openMergeReplica } from '../../src/entries/merge/replica.js';
+import { temporaryDirectory } from '../io/storage/temporary-place.js';
+import { Notebook } from '../replication/log/log-cluster.js';
+
+const state = defineState({}, {}, {});
+const data = Uint8Array.of(1);
+const refusal = (text: string) => ({ code: 'journal-mismatch', message: expect.stringMatching(text) });
+
+function placeIn(directory: string, group = 'shop') {
+  return { id: 'a', members: { a: '127.0.0.1:1' }, listen: { host: '127.0.0.1', port: 0 }, directory, group };
+}
+type Place = ReturnType<typeof placeIn> & { readonly cluster?: string };
+
+const parts = Object.entries({
+  state: (place: Place) => openMember({ ...place, state }),
+  store: (place: Place) => openStore(place),
+  jobs: (place: Place) => openJobs(place),
+  streams: (place: Place) => openStreams(place),
+});
+
+it.each(parts)('a directory of %s is refused to other parts, groups and clusters', async (part, open) => {
+  const directory = await temporaryDirectory();
+  const place = placeIn(directory);
+  const first = await open(place);
+  await ('member' in first ? first.member : first).ready();
+  await first.close();
+  for (const [other, openOther] of parts.filter(([name]) => name !== part))
+    await expect(openOther(place)).rejects.toMatchObject(refusal(`holds .*${part}.*opened for .*${other}`));
+  await expect(open({ ...place, cluster: 'staging' })).rejects.toMatchObject(refusal('staging'));
+  await rm(join(directory, 'part.json')); // as after a restore, or from version 0.2
+  await expect(open(placeIn(directory, 'mail'))).rejects.toMatchObject(refusal('group shop.*group mail'));
+  await writeFile(join(directory, 'part.json'), '{"pa');
+  await (await open(place)).close();
+});
+
+it('a member that shares its journal starts again before it was added', async () => {
+  const options = { ...placeIn(await temporaryDirectory()), state, join: true, log() {} };
+  const member = await openMember(options);
+  await member.journal.append([{ group: 'notes', index: 0, data }]);
+  await member.close();
+  await using again = await openMember(options);
+  expect(again.journal.groupsWithData()).toContain('notes');
+});
+
+it('a group holds data unless it has only the entry of its founding', async () => {
+  await using journal = await openFileJournal({ directory: await temporaryDirectory(), cluster: 'shop', node: 'a' });
+  const indexes = Object.entries({ founded: [0, 1], used: [1, 2], votes: [0] });
+  await journal.append(indexes.flatMap(([group, all]) => all.map((index) => ({ group, index, data }))));
+  await journal.checkpoint('compacted', Readable.from([data]), { keepFrom: 1, carry: [] });
+  expect(journal.groupsWithData()).toEqual(['used', 'votes', 'compacted']);
+});
+
+function nodeOn(journal: Journal, group = 'shop', ids = ['a'], network = new MemoryNetwork()) {
+  const members = Object.fromEntries(ids.map((id) => [id, null]));
+  return { transport: network.transport('a'), journal, group, members, log: vi.fn() };
+}
+type Given = ReturnType<typeof nodeOn>;
+type Openers = Record<string, (given: Given) => Promise<{ close(): Promise<void> }>>;
+
+const logs: Openers = {
+  Raft: (given) => RaftNode.open({ ...given, stateMachine: new Notebook() }),
+  Zab: (given) => ZabNode.open({ ...given, stateMachine: new Notebook() }),
+  'Multi-Paxos': (given) => MultiPaxosNode.open({ ...given, stateMachine: new Notebook() }),
+  'primary-backup': (given) =>
+    PrimaryBackupNode.open({ ...given, stateMachine: new Notebook(), store: memoryStore(), key: 'primary' }),
+};
+
+const nodes: Openers = {
+  ...logs,
+  Paxos: (given) => PaxosNode.open(given),
+  registers: (given) => RegisterNode.open({ ...given, changes: {} }),
+  merge: (given) => openMergeReplica({ ...given, shape: {} }),
+  state: (given) => openReplica({ ...given, state }),
+  store: (given) => openStoreReplica(given),
+  jobs: (given) => openJobsReplica(given),
+  streams: (given) => openStreamsReplica({ ...given, files: memorySegmentFiles() }),
+};
+
+async function warningsOf(open: Openers[string], given: Given): Promise<unknown[]> {
+  await (await open(given)).close();
+  return given.log.mock.calls.filter(([level]) => level === 'warn').map(([, message]) => message);
+}
+
+it.each(Object.entries(nodes))(
+  '%s warns if it is the first on a journal that has only other groups',
+  async (_, open) => {
+    const holding = (...groups: string[]) => Object.assign(new MemoryJournal(), { groupsWithData: () => groups });
+    expect(await warningsOf(open, nodeOn(holding('mail')))).toEqual([expect.stringMatching(/shop begins empty.*mail/)]);
+    const shared = holding('mail', 'shop');
+    expect(await warningsOf(open, nodeOn(shared))).toEqual([]);
+    expect(await warningsOf(open, nodeOn(shared, 'added'))).toEqual([]);
+  },
+);
+
+describe.each(Object.entries(logs))('%s with a longer list of members than at its founding', (_, open) => {
+  it('warns at once if it has the only copy', async () => {
+    const journal = new MemoryJournal();
+    await warningsOf(open, nodeOn(journal));
+    expect(await warningsOf(open, nodeOn(journal, 'shop', ['a', 'b', 'c']))).toEqual([
+      expect.stringMatching(/lists b, c, but .* only on a:/),
+    ]);
+  });
+
+  it('otherwise warns once, when a listed server runs', async () => {
+    const journal = new MemoryJournal();
+    const network = new MemoryNetwork();
+    await warningsOf(open, nodeOn(journal, 'shop', ['a', 'b']));
+    network.transport('b');
+    const given = nodeOn(journal, 'shop', ['a', 'b', 'c', 'd'], network);
+    const node = await open(given);
+    expect(given.log).not.toHaveBeenCalled();
+    for (const id of ['c', 'd']) network.transport(id);
+    await expect.poll(() => given.log, { interval: 1 }).toHaveBeenCalled();
+    await node.close();
+    expect(given.log).toHaveBeenCalledExactlyOnceWith('warn', expect.stringContaining('lists c, d'), expect.anything());
+  });
+});

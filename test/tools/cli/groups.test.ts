@@ -1,0 +1,84 @@
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { openStoreReplica } from '../../../src/entries/coordination/embedded.js';
+import { QuorateError, systemClock } from '../../../src/entries/core.js';
+import { openJobsReplica } from '../../../src/entries/jobs/embedded.js';
+import { openReplica } from '../../../src/entries/state.js';
+import { MemoryJournal } from '../../../src/entries/storage/memory.js';
+import { memorySegmentFiles, openStreamsReplica } from '../../../src/entries/stream/embedded.js';
+import { openTcpTransport } from '../../../src/entries/transport/tcp.js';
+import { announceGroup } from '../../../src/replication/state/cluster/groups.js';
+import { answerOperator } from '../../../src/replication/state/cluster/service.js';
+import { openStateRequests } from '../../../src/replication/state/service.js';
+import { transactionState } from '../../../src/services/transaction/store/state.js';
+import { findGroup } from '../../../src/tools/cli/store/groups.js';
+import { promote } from '../../../src/tools/cli/store/promote.js';
+import { quorate } from './in-process.js';
+
+async function listen(id = 'a') {
+  const transport = await openTcpTransport({ id, cluster: 'quorate', listen: { host: '127.0.0.1', port: 0 } });
+  onTestFinished(() => transport.close());
+  return { transport, members: { [id]: transport.address! } };
+}
+
+it('each command finds the group of its part', async () => {
+  const place = { ...(await listen()), journal: new MemoryJournal() };
+  const run = (line: string) => quorate(...line.split(' '), '--member', `a=${place.transport.address!}`);
+  await using _store = await openStoreReplica({ ...place, group: 'settings' });
+  await using sagas = await openReplica({ ...place, group: 'sagas', state: transactionState });
+  expect(await run('cluster status')).toMatchObject({ code: 2, error: expect.stringMatching(/settings.*sagas/) });
+  expect(await run('cluster promote a --group sagas')).toMatchObject({ code: 0, out: 'a leads\n' });
+  expect(await run('transactions')).toMatchObject({ code: 0 });
+  await sagas.close();
+  expect((await run('cluster status')).out).toContain('0 keys');
+  expect(await run('jobs')).toMatchObject({ code: 1, error: expect.stringMatching(/settings.*not the group jobs/) });
+  expect(await run('kv list --group other')).toMatchObject({ code: 1, error: expect.stringContaining('settings') });
+  await using _jobs = await openJobsReplica({ ...place, group: 'mails' });
+  await using _streams = await openStreamsReplica({ ...place, group: 'sales', files: memorySegmentFiles() });
+  for (const line of ['kv list', 'jobs', 'stream']) expect(await run(line)).toMatchObject({ code: 0 });
+});
+
+it('prefers the default group, even if only one member runs it', async () => {
+  const all = await Promise.all(['a', 'b', 'c'].map(listen));
+  const members = Object.fromEntries(all.flatMap((one) => Object.entries(one.members)));
+  announceGroup(all[2]!.transport, { part: 'state', group: 'closed' }, systemClock)();
+  for (const { transport } of all) announceGroup(transport, { part: 'state', group: 'shop' }, systemClock);
+  expect(await findGroup({ members }, null)).toEqual({ part: 'state', group: 'shop' });
+  announceGroup(all[2]!.transport, { part: 'state', group: 'raft' }, systemClock);
+  expect(await findGroup({ members }, 'state')).toMatchObject({ group: 'raft' });
+});
+
+describe('cluster promote', () => {
+  /** Promotes `a`, and returns the steps. A leader that is `null` is elected after the first request. */
+  async function stepsOf({ leader = 'b' as string | null, voter = true, force = false, isBackup = true, next = 'a' }) {
+    const { transport, members } = await listen();
+    const steps: string[] = [];
+    const node = isBackup ? { promote: (given: { force: boolean }) => steps.push(given.force ? 'force' : 'take') } : {};
+    openStateRequests(transport, 'shop', {
+      handler: (body) => answerOperator({ node } as never, body as never, undefined),
+    });
+    const cluster = {
+      clusterStatus: vi.fn(async () => ({ leader, members: [{ id: 'b' }, { id: 'a', voter }] })),
+      changeMembers: async ({ role }: { role: string }) => steps.push(role),
+      transferLeadership: async (to: string) => (steps.push(`transfer to ${to}`), next),
+    };
+    if (leader === null) cluster.clusterStatus.mockRejectedValueOnce(new QuorateError('timeout', 'no leader'));
+    await promote(cluster as never, { members, group: 'shop' }, { id: 'a', force });
+    return steps;
+  }
+
+  it.each([
+    [{ force: true }, ['transfer to a']],
+    [{ voter: false }, ['voter', 'transfer to a']],
+    [{ leader: null }, ['take']],
+    [{ leader: null, force: true }, ['force']],
+    [{ leader: 'a' }, ['transfer to a']],
+    [{ leader: 'a', force: true }, ['force']],
+    [{ leader: null, isBackup: false }, ['transfer to a']],
+  ])('with %j makes the steps %j', async (scene, steps) => {
+    expect(await stepsOf(scene)).toEqual(steps);
+  });
+
+  it('fails if another member wins', async () => {
+    await expect(stepsOf({ next: 'c' })).rejects.toMatchObject({ code: 'not-promoted' });
+  });
+});
