@@ -8,6 +8,27 @@ const paxosNode = 'test/replication/paxos/multi-paxos/node.test.ts';
 /** Mistakes of those that run machines. Both kinds of log must notice what goes wrong between them and their users. */
 export const hostMutants: readonly Mutant[] = [
   {
+    name: 'a node that closes forgets its last commits',
+    suite: 'test/house/destroying.test.ts',
+    file: 'replication/log/log-host.ts',
+    find: 'void storeLastCommit(this.#options);',
+    replace: '',
+  },
+  {
+    name: 'a snapshot replaces committed entries that it lacks',
+    suite: 'test/house/destroying.test.ts',
+    file: 'replication/consensus/history.ts',
+    find: 'index <= snapshot.index &&',
+    replace: 'index > snapshot.index &&',
+  },
+  {
+    name: 'logs that used a term twice are taken for equal',
+    suite: 'test/replication/log/lost-commits.test.ts',
+    file: 'replication/consensus/leader-log/node/samples.ts',
+    find: 'trySend(channel, to, sample);',
+    replace: '',
+  },
+  {
     name: 'a message leaves before what it promises is durable',
     suite: driver,
     file: 'io/driver/driver.ts',

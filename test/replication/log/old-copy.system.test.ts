@@ -1,33 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import type { JournalRecord } from '../../../src/entries/core.js';
-import type { LogNodeOptions } from '../../../src/entries/host.js';
-import { MultiPaxosNode } from '../../../src/entries/paxos.js';
-import { RaftNode } from '../../../src/entries/raft.js';
-import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import { ZabNode } from '../../../src/entries/zab.js';
-import { many, startLogCluster, write, type LogCluster } from './log-cluster.js';
-
-type Options = LogNodeOptions<string> & {
-  readonly electionTimeoutMs?: number;
-  readonly trailingEntries?: number;
-  readonly logMemoryBytes?: number;
-};
-type Node = RaftNode<string> | ZabNode<string> | MultiPaxosNode<string>;
-type Cluster = LogCluster<Node, Options>;
-
-const protocols: [string, (options: Options) => Promise<Node>][] = [
-  ['Raft', (options) => RaftNode.open(options)],
-  ['Zab', (options) => ZabNode.open(options)],
-  ['Multi-Paxos', (options) => MultiPaxosNode.open(options)],
-];
-
-/** Stops a member, and gives it a journal that has only these appends. */
-async function revert(cluster: Cluster, id: string, copy: readonly (readonly JournalRecord[])[]): Promise<void> {
-  await cluster.stop(id);
-  cluster.wipe(id);
-  const journal = new MemoryJournal({ store: cluster.store(id) });
-  for (const records of copy) await journal.append(records);
-}
+import { many, startLogCluster, write } from './log-cluster.js';
+import { protocols, revert, type Cluster, type Node, type Options } from './lost-commits.js';
 
 async function rejoin(cluster: Cluster, leader: Node, id: string): Promise<void> {
   await cluster.stop(id);

@@ -33,6 +33,7 @@ it('whether the journal is over is found out when a snapshot of the leader could
   let checks = 0;
   const options: Partial<ResolvedNodeOptions<unknown>> = { journal, group: 'raft' };
   const transfers = new SnapshotTransfers(options as ResolvedNodeOptions<unknown>, {
+    state: {} as never,
     command: () => {},
     fail: expect.unreachable,
     install: () => expect.unreachable(),

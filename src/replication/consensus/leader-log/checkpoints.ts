@@ -70,12 +70,13 @@ export class IncomingSnapshot {
     journal: Journal,
     group: string,
     { index, carry }: LeaderLogOutput & { type: 'receiveSnapshot' },
-    protocol?: ProtocolName,
+    protocol: ProtocolName,
+    check: (header: SnapshotHeader) => void,
   ) {
     this.index = index;
     // The local log does not contain the snapshot's last entry, so the whole log is discarded (figure 13, rule 7).
     const options = { keepFrom: Infinity, carry: encodeRecords(group, carry, protocol) };
-    this.stored = checkpoint(journal, group, this.#pieces(), options);
+    this.stored = checkpoint(journal, group, this.#checked(check), options);
     this.stored.catch(() => {}); // the node handles a rejection once it has added the first chunk
   }
 
@@ -90,6 +91,13 @@ export class IncomingSnapshot {
   abandon(): void {
     this.#abandoned = true;
     this.#wakeReader?.();
+  }
+
+  /** If `check` throws, the journal stays unchanged. */
+  async *#checked(check: (header: SnapshotHeader) => void): AsyncGenerator<Uint8Array> {
+    const { header, rest } = await snapshotHeader.open(this.#pieces());
+    check(header);
+    yield* withHeader(header, rest);
   }
 
   async *#pieces(): AsyncGenerator<Uint8Array> {

@@ -59,6 +59,7 @@ export async function jump(state: LeaderLogState, options: JumpOptions): Promise
   const chunks = copiedChunks(snapshotToStore(stateMachine));
   await journal.checkpoint(group, withHeader(header, chunks), { keepFrom: Infinity, carry });
   replaySnapshot(state, header);
+  state.history = [];
 }
 
 /**

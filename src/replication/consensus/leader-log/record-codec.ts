@@ -6,6 +6,7 @@ import type { JournalRecord } from '../../../base/core/journal.js';
 import { isNodeId } from '../../../base/core/node-id.js';
 import { isIdentity } from '../../../base/core/parsing.js';
 import { count, parseFields } from '../fields.js';
+import { historyField } from '../history.js';
 import { decodeEntryData, encodeEntryData, kindOfEntry, typeOfEntry } from '../log-codec.js';
 import { HeaderCodec } from '../../log/snapshot-header.js';
 import { isEntry, type Entry, type LeaderLogRecord } from './entry.js';
@@ -137,6 +138,10 @@ function malformed(index: number, why: string): MalformedError {
 
 /** The codec of the header at the start of a checkpoint. */
 export const snapshotHeader: HeaderCodec<SnapshotHeader> = /* @__PURE__ */ new HeaderCodec('Raft', (value) => {
-  const header = parseFields<SnapshotHeader>(value, { index: count, term: count, configuration: parseConfiguration });
-  return header?.index === 0 ? undefined : header;
+  const header = parseFields<Omit<SnapshotHeader, 'history'>>(value, {
+    index: count,
+    term: count,
+    configuration: parseConfiguration,
+  });
+  return header !== undefined && header.index > 0 ? { ...header, ...historyField(value) } : undefined;
 });

@@ -31,7 +31,10 @@ export async function recover<State extends LeaderLogState>(
     group,
     stateMachine,
     headers: snapshotHeader,
-    replaySnapshot: (header) => replaySnapshot(state, header),
+    replaySnapshot(header) {
+      replaySnapshot(state, header);
+      state.history = header.history;
+    },
     replay(bytes) {
       const record = decodeRecord(bytes);
       if (protocolOf(bytes) !== protocol) throw otherProtocolError(group, protocolOf(bytes), protocol);

@@ -1,6 +1,7 @@
 import { QuorateError } from '../../../base/core/errors.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { seedRandom, streamOf } from '../../../base/core/random.js';
+import type { History } from '../history.js';
 import type { LogMachineState } from '../state.js';
 import { configurationOf } from './configuration.js';
 import { isEntry, type Configuration, type Entry, type Member, type LeaderLogRecord } from './entry.js';
@@ -287,6 +288,8 @@ export interface SnapshotHeader {
   readonly index: number;
   readonly term: number;
   readonly configuration: Configuration;
+  /** The latest terms that the snapshot covers. @internal */
+  readonly history?: History;
 }
 
 /**

@@ -81,13 +81,16 @@ export class CheckpointTransfers {
   /**
    * Fetches another member's checkpoint and stores it as this node's. Resolves with the header once the checkpoint is
    * durable. The journal's checkpoint starts at once, before any piece arrives: promises made during the transfer are
-   * newer than the records in `carry`, so the checkpoint must not replace them.
+   * newer than the records in `carry`, so the checkpoint must not replace them. If `check` throws, nothing changes.
    */
-  async fetch(output: MultiPaxosOutput & { type: 'fetchCheckpoint' }): Promise<SnapshotHeader> {
+  async fetch(
+    output: MultiPaxosOutput & { type: 'fetchCheckpoint' },
+    check: (header: SnapshotHeader) => void,
+  ): Promise<SnapshotHeader> {
     const { journal, group } = this.#options;
     const { keepFrom, carry } = output;
     let header!: SnapshotHeader;
-    const chunks = this.#theirs(output, (own) => (header = own));
+    const chunks = this.#theirs(output, (own) => check((header = own)));
     await checkpoint(journal, group, chunks, { keepFrom, carry: encodeRecords(group, carry) });
     return header;
   }
@@ -98,9 +101,9 @@ export class CheckpointTransfers {
     tell: (header: SnapshotHeader) => void,
   ): AsyncGenerator<Uint8Array> {
     const { header: theirs, rest } = await snapshotHeader.open(chunksOf((offset) => this.#piece(from, offset)));
-    const { index, membership } = theirs;
+    const { index } = theirs;
     if (index < least) throw new MalformedError(`the checkpoint of ${from} ends at ${index}, before ${least}`);
-    const header = { index, firstIndex: index + 1, voteCount: keepFrom - 1, membership };
+    const header = { ...theirs, firstIndex: index + 1, voteCount: keepFrom - 1 };
     tell(header);
     yield snapshotHeader.encode(header);
     yield* rest;

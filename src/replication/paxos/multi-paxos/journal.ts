@@ -26,7 +26,10 @@ export async function recover(
     group,
     stateMachine,
     headers: snapshotHeader,
-    replaySnapshot: (header) => replaySnapshot(state, header),
+    replaySnapshot(header) {
+      replaySnapshot(state, header);
+      state.history = header.history;
+    },
     replay: (record) => replay(state, decodeRecord(record)),
   });
   return state;

@@ -1,9 +1,12 @@
+import { equalBytes } from '../../../base/core/bytes.js';
 import type { NodeId } from '../../../base/core/node-id.js';
+import { coversOther, extendHistory, termIn } from '../../consensus/history.js';
 import type { Evidence } from '../../log/witness.js';
-import { compareBallots } from '../ballot.js';
-import type { LogEntry } from './entry.js';
+import { compareBallots, type Ballot } from '../ballot.js';
+import type { SnapshotHeader } from './commands.js';
+import type { LogEntry, MultiPaxosRecord } from './entry.js';
 import type { Accept, Accepted, MultiPaxosMessage } from './messages.js';
-import type { MultiPaxosState } from './state.js';
+import { storedIndex, type MultiPaxosState } from './state.js';
 import { entryAt, storedBallotAt, votesFrom } from './vote-log.js';
 
 function isAnswer({ role, ballot }: MultiPaxosState, message: MultiPaxosMessage): message is Accepted {
@@ -32,17 +35,50 @@ export function evidenceOf(state: MultiPaxosState): Evidence<MultiPaxosMessage> 
  * The first index at which the message conflicts with an entry chosen here; 0 for none. Only one entry is chosen per
  * index. That entry carries the ballot of its first proposal, so no vote for it can have a lower ballot.
  */
-function contradicts({ log, chosenIndex, role, peers }: MultiPaxosState, message: Accept): number {
+function contradicts(state: MultiPaxosState, message: Accept): number {
+  const { log, chosenIndex, lastApplied, history = [], role, peers } = state;
   // A sole founder that hears from another leader has lost its journal. The machine reports that case itself.
   if (role === 'leader' && peers.length === 0) return 0;
   const chosen = Math.min(chosenIndex, message.chosenIndex);
-  for (const { index, ballot } of message.entries) {
+  for (const { type, index, ballot, data } of message.entries) {
     if (index > chosen) break;
     const own = entryAt(log, index);
     if (own !== null && compareBallots(own.ballot, ballot) !== 0) return index;
+    if (coversOther({ index: lastApplied, history }, index, termOf(ballot))) return index;
+    // A proposer on an old copy can use a ballot twice.
+    if (own?.type === 'command' && (type !== 'command' || !equalBytes(own.data, data))) return index;
     if (compareBallots(storedBallotAt(log, index) ?? ballot, ballot) < 0) return index;
   }
   return 0;
+}
+
+/** Returns a record of the chosen index, which the caller must write; `null` if the journal already has that index. */
+export function takeCommitNote(state: MultiPaxosState): MultiPaxosRecord | null {
+  const chosenIndex = Math.min(state.chosenIndex, storedIndex(state));
+  if (chosenIndex <= (state.savedIndex ?? 0)) return null;
+  state.savedIndex = chosenIndex;
+  return { type: 'ballots', promised: state.promised, begun: state.begun, chosenIndex };
+}
+
+function termOf(ballot: Ballot): string {
+  return `${ballot.round} ${ballot.proposer}`;
+}
+
+/** Adds applied entries to the history. */
+export function noteApplied(state: MultiPaxosState, entries: readonly LogEntry[]): void {
+  entries.forEach((entry, i) => {
+    if (i > 0 && compareBallots(entry.ballot, entries[i - 1]!.ballot) === 0) return;
+    state.history = extendHistory(state.history ?? [], { index: entry.index, term: termOf(entry.ballot) });
+  });
+}
+
+/** An index that is chosen here, and at which another member's checkpoint covers another entry; 0 for none. */
+export function replacedBy(state: MultiPaxosState, header: SnapshotHeader): number {
+  const last = entryAt(state.log, state.chosenIndex);
+  const index = last?.index ?? state.lastApplied;
+  return coversOther(header, index, last === null ? termIn(state.history ?? [], index) : termOf(last.ballot))
+    ? index
+    : 0;
 }
 
 /** Options of {@link Samples}. */

@@ -7,6 +7,7 @@ import { tell } from '../../../io/driver/node-events.js';
 import { checkCallOptions, type CallOptions } from '../../../io/requests/call-options.js';
 import { payloadBytes } from '../../consensus/entry-size.js';
 import { commitRoleOf } from '../../log/commit-notices.js';
+import { divergedError } from '../../log/log-errors.js';
 import { LogHost } from '../../log/log-host.js';
 import type { Membership } from '../../log/membership.js';
 import { NewVoters } from '../../log/new-voters.js';
@@ -21,13 +22,13 @@ import { roundNumber } from '../../log/round-trips.js';
 import type { AnyStateMachine } from '../../log/state-machine.js';
 import type { Ballot } from '../ballot.js';
 import { CheckpointTransfers } from './checkpoints.js';
-import type { MultiPaxosCommand, MultiPaxosOutput, MultiPaxosRole } from './commands.js';
+import type { MultiPaxosCommand, MultiPaxosOutput, MultiPaxosRole, SnapshotHeader } from './commands.js';
 import type { LogEntry, MultiPaxosRecord } from './entry.js';
 import { found, recover } from './journal.js';
 import { MultiPaxosMachine } from './machine.js';
 import { canReach } from './membership.js';
 import type { MultiPaxosMessage } from './messages.js';
-import { evidenceOf, Samples } from './node-evidence.js';
+import { evidenceOf, noteApplied, replacedBy, Samples, takeCommitNote } from './node-evidence.js';
 import { resolveNodeOptions, type MultiPaxosNodeOptions, type ResolvedNodeOptions } from './node-options.js';
 import { machineStatus, standing, type MultiPaxosNodeStatus } from './node-status.js';
 import { parseMultiPaxosMessage } from './parse.js';
@@ -127,6 +128,8 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
         answered: (message) => (message.type === 'accepted' ? roundNumber(message.ballot.round, message.round) : 0),
       },
       commitRoleOf: (message) => (message.type === 'accept' ? commitRoleOf(message) : null),
+      takeCommitNote: () => takeCommitNote(state),
+      applied: (entries) => noteApplied(state, entries),
       evidence: evidenceOf(state),
       received: (from, message) => samples.received(from, message),
       peerChanged: () => samples.sendAgain(),
@@ -274,15 +277,24 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
     const { index, membership, firstIndex: first } = output.header;
     const firstIndex = this.#host.snapshots.firstToKeep(index, first);
     const keepFrom = firstNumberFrom(this.#state.log, firstIndex);
-    const header = snapshotHeader.encode({ index, firstIndex, voteCount: keepFrom - 1, membership });
+    const history = this.#state.history?.filter((start) => start.index <= index) ?? [];
+    const header = snapshotHeader.encode({ index, firstIndex, voteCount: keepFrom - 1, membership, history });
     this.#host.storeSnapshot({ index, header, keepFrom }, firstIndex, output.carry);
   }
 
   #fetchCheckpoint(output: MultiPaxosOutput & { type: 'fetchCheckpoint' }): void {
     const { driver } = this.#host;
-    this.#transfers.fetch(output).then(
-      ({ index, membership }) => {
-        this.#host.install(index, () => driver.command({ type: 'installed', index, membership }));
+    const check = (header: SnapshotHeader): void => {
+      const index = replacedBy(this.#state, header);
+      if (index > 0) driver.fail(divergedError(this.#options.paxos.id, output.from, index));
+      driver.requireOpen();
+    };
+    this.#transfers.fetch(output, check).then(
+      ({ index, membership, history }) => {
+        this.#host.install(index, () => {
+          this.#state.history = history;
+          driver.command({ type: 'installed', index, membership });
+        });
       },
       (error: unknown) => {
         driver.command({ type: 'installFailed' });

@@ -5,6 +5,7 @@ import { MalformedError } from '../../../base/core/errors.js';
 import type { JournalRecord } from '../../../base/core/journal.js';
 import { isCount } from '../../../base/core/parsing.js';
 import { count, identity, nodeId, parseFields, parseKind, truth, type Kinds } from '../../consensus/fields.js';
+import { historyField } from '../../consensus/history.js';
 import { parseMembership } from '../../log/membership.js';
 import { HeaderCodec } from '../../log/snapshot-header.js';
 import { parseBallotOrNone } from '../ballot.js';
@@ -86,6 +87,8 @@ function readVote(number: number, data: Uint8Array): VoteRecord | undefined {
 /** The codec of the header at the start of a checkpoint. */
 export const snapshotHeader: HeaderCodec<SnapshotHeader> = /* @__PURE__ */ new HeaderCodec('Multi-Paxos', (value) => {
   const fields = { index: place, firstIndex: place, voteCount: count, membership: parseMembership };
-  const header = parseFields<SnapshotHeader>(value, fields);
-  return header !== undefined && header.firstIndex <= header.index + 1 ? header : undefined;
+  const header = parseFields<Omit<SnapshotHeader, 'history'>>(value, fields);
+  return header !== undefined && header.firstIndex <= header.index + 1
+    ? { ...header, ...historyField(value) }
+    : undefined;
 });

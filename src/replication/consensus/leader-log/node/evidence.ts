@@ -1,7 +1,9 @@
+import { equalBytes } from '../../../../base/core/bytes.js';
 import type { Confirmed, Evidence } from '../../../log/witness.js';
 import { knownCommit } from '../commit-note.js';
 import { memberIdsIn } from '../configuration.js';
-import { termAt } from '../log.js';
+import type { Entry } from '../entry.js';
+import { entryAt, memoryFrom, termAt, type LogState } from '../log.js';
 import type { LeaderLogMessage } from '../messages.js';
 import { configurationIndex, currentConfiguration, type LeaderLogState } from '../state.js';
 
@@ -42,6 +44,8 @@ function contradicts(state: LeaderLogState, message: LeaderLogMessage): number {
   if (state.role === 'leader' && memberIdsIn(currentConfiguration(state)).length === 1) return 0;
   if (message.type === 'installSnapshot') return differsAt(state, message.lastIncludedIndex, message.lastIncludedTerm);
   const { prevLogIndex, prevLogTerm, entries } = message;
+  const twin = prevLogIndex < state.log.lastIndex && entries.find((entry) => hasOtherCommand(state.log, entry));
+  if (twin) return twin.index;
   const count = Math.min(entries.length, knownCommit(state) - prevLogIndex);
   if (count <= 0) return differsAt(state, prevLogIndex, prevLogTerm);
   return differsAt(state, prevLogIndex + count, entries[count - 1]!.term);
@@ -56,4 +60,11 @@ function differsAt(state: LeaderLogState, index: number, term: number): number {
   const { log } = state;
   const own = termAt(log, index);
   return (own === undefined ? term > log.snapshotTerm : term !== own) ? index : 0;
+}
+
+/** Whether the log in memory has something else under the index and term of a command: the term was used twice. */
+function hasOtherCommand(log: LogState, { type, index, term, data }: Entry): boolean {
+  if (type !== 'command' || index < memoryFrom(log) || termAt(log, index) !== term) return false;
+  const own = entryAt(log, index);
+  return own.type !== 'command' || !equalBytes(own.data, data);
 }

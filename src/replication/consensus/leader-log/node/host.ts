@@ -11,6 +11,7 @@ import { canReach } from '../membership.js';
 import type { LeaderLogMessage } from '../messages.js';
 import { evidenceOf } from './evidence.js';
 import type { ResolvedNodeOptions } from './options.js';
+import { sendSample } from './samples.js';
 import { decodeEntry, encodeRecords } from '../record-codec.js';
 import { isSendingSnapshot } from '../snapshot-sending.js';
 import { currentConfiguration, type LeaderLogState } from '../state.js';
@@ -58,6 +59,7 @@ export function hostOptionsOf<Result>(
     commitRoleOf: (message) => (message.type === 'appendEntries' ? commitRoleOf(message) : null),
     takeCommitNote: () => takeCommitNote(state),
     evidence: evidenceOf(state),
+    received: (from, message) => sendSample(options, state, from, message),
     currentMembers: () => membersIn(currentConfiguration(state)),
     membership: () => currentConfiguration(state),
     canReach: (target, alive) => canReach(currentConfiguration(state), target, alive),

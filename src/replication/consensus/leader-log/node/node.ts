@@ -34,7 +34,6 @@ import { HeldCallers } from './held-callers.js';
 import type { ResolvedNodeOptions } from './options.js';
 import { SnapshotTransfers } from './snapshots.js';
 import { machineStatus, standing, type LeaderLogStatus } from './status.js';
-import { snapshotHeader } from '../record-codec.js';
 import { configurationAt, currentConfiguration, type ConfigurationAt, type LeaderLogState } from '../state.js';
 
 /** The events of a node, with the arguments of their listeners. */
@@ -109,6 +108,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
       drained: () => tell(() => this.#events.emit('drained')),
     });
     this.#transfers = new SnapshotTransfers(options, {
+      state,
       command,
       fail: (error) => this.#host.driver.fail(error),
       install: (index, configuration) => this.#host.install(index, () => this.#installed(index, configuration)),
@@ -434,7 +434,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
   #storeSnapshot(output: LeaderLogOutput & { type: 'checkpoint' }): void {
     const { index, term, configuration, firstIndex: first, carry } = output;
     const firstIndex = this.#host.snapshots.firstToKeep(index, first);
-    const header = snapshotHeader.encode({ index, term, configuration });
+    const header = this.#transfers.encodeHeader({ index, term, configuration });
     this.#host.storeSnapshot({ index, header, keepFrom: firstIndex }, firstIndex, carry);
   }
 

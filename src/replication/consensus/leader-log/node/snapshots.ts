@@ -1,10 +1,17 @@
+import { divergedError } from '../../../log/log-errors.js';
+import { coversOther, extendHistory, type History } from '../../history.js';
 import { CheckpointReader, IncomingSnapshot } from '../checkpoints.js';
 import type { LeaderLogCommand, LeaderLogOutput } from '../commands.js';
+import { knownCommit } from '../commit-note.js';
 import type { Configuration } from '../entry.js';
+import { termAt } from '../log.js';
+import { snapshotHeader } from '../record-codec.js';
+import type { LeaderLogState, SnapshotHeader } from '../state.js';
 import type { ResolvedNodeOptions } from './options.js';
 
-/** The node's methods that {@link SnapshotTransfers} calls. */
+/** What {@link SnapshotTransfers} uses of the node. */
 export interface SnapshotHost {
+  readonly state: LeaderLogState;
   command(command: LeaderLogCommand): void;
   fail(error: unknown): void;
   /** Restores the state machine from the leader's snapshot, which is now durable. */
@@ -19,11 +26,23 @@ export class SnapshotTransfers {
   readonly #host: SnapshotHost;
   readonly #reader: CheckpointReader;
   #incoming: IncomingSnapshot | null = null;
+  #incomingHistory: History | undefined;
 
   constructor(options: ResolvedNodeOptions<unknown>, host: SnapshotHost) {
     this.#options = options;
     this.#host = host;
     this.#reader = new CheckpointReader(options.journal, options.group);
+  }
+
+  /** Encodes the header of this node's own snapshot, with the terms that the log is about to drop. */
+  encodeHeader(header: SnapshotHeader): Uint8Array {
+    const { state } = this.#host;
+    const history = state.log.terms
+      .filter(({ index }) => index <= header.index)
+      .map(({ index, term }) => ({ index, term: String(term) }))
+      .reduce(extendHistory, state.history ?? []);
+    state.history = history;
+    return snapshotHeader.encode({ ...header, history });
   }
 
   /** Reads a chunk of the stored snapshot for a follower. */
@@ -43,7 +62,7 @@ export class SnapshotTransfers {
     const { index, offset, data, done, configuration } = output;
     if (offset === 0) {
       this.abandon();
-      this.#incoming = new IncomingSnapshot(journal, group, output, protocol);
+      this.#incoming = new IncomingSnapshot(journal, group, output, protocol, (header) => this.#check(header));
     }
     const incoming = this.#incoming!;
     incoming.add(data, done, () => {
@@ -52,11 +71,23 @@ export class SnapshotTransfers {
     if (offset === 0) this.#awaitStored(incoming, configuration);
   }
 
+  /** Stops the node if the snapshot would replace a committed entry with another. */
+  #check(header: SnapshotHeader): void {
+    const { state } = this.#host;
+    const index = knownCommit(state);
+    this.#incomingHistory = header.history;
+    if (state.install === null || !coversOther(header, index, termAt(state.log, index)?.toString())) return;
+    const error = divergedError(this.#options.tuning.id, state.install.from, index);
+    this.#host.fail(error);
+    throw error;
+  }
+
   #awaitStored(incoming: IncomingSnapshot, configuration: Configuration): void {
     const { index } = incoming;
     incoming.stored.then(
       () => {
         this.#incoming = null;
+        this.#host.state.history = this.#incomingHistory;
         this.#host.install(index, configuration);
       },
       (error: unknown) => {

@@ -1,0 +1,100 @@
+import { describe, expect, it } from 'vitest';
+import { nextRandom, seedRandom } from '../../../src/base/core/random.js';
+import { coversOther, extendHistory, historyField } from '../../../src/replication/consensus/history.js';
+import {
+  knownCommit,
+  recallCommit,
+  takeCommitNote,
+} from '../../../src/replication/consensus/leader-log/commit-note.js';
+import { replay } from '../../../src/replication/consensus/leader-log/state.js';
+import { initialState } from '../../../src/replication/raft/state.js';
+import { seedsFor } from '../../budget.js';
+import { many, startLogCluster } from './log-cluster.js';
+import { afterMistake, commit, protocols, type Mistake, type Node, type Options } from './lost-commits.js';
+
+describe.each(protocols)('%s', (_, open) => {
+  it.each<[string, Mistake]>([
+    ['it was killed', { isKilled: true }],
+    ['all have only snapshots', { goodTakesSnapshot: true, meanwhile: [9, 'snapshot', 'restart', 2, 'snapshot'] }],
+    ['it has only a snapshot', { goodTakesSnapshot: true }],
+    ['a term was used twice', { forgetsVote: true, meanwhile: [9, 'restart'] }],
+    ['a term was used twice for as many commands', { forgetsVote: true, meanwhile: [6, 'restart with little memory'] }],
+  ])('the last member with committed commands stops and keeps them, though %s', async (_, mistake) => {
+    const { failures, isOnDisk } = await afterMistake(open, mistake);
+    expect([failures[0], isOnDisk]).toEqual(['journal-diverged', true]);
+  });
+
+  it.each(seedsFor(1, 100))('an old copy or a cut file loses nothing unreported (seed %i)', async (seed) => {
+    const random = seedRandom(seed, 0);
+    const draw = <Value>(...values: Value[]): Value => values[Math.floor(nextRandom(random) * values.length)]!;
+    const step = () => draw<number | 'snapshot' | 'restart'>(1, 5, 12, 'snapshot', 'restart');
+    const mistake = {
+      keeps: draw(0, nextRandom(random), 1),
+      goodIsLeader: draw(false, true),
+      isKilled: draw(false, true),
+      goodTakesSnapshot: draw(false, true),
+      meanwhile: [step(), step(), step(), step(), 1],
+    };
+    const { failures, isKept, isOnDisk } = await afterMistake(open, mistake, seed);
+    expect(isOnDisk).toBe(true);
+    if (!isKept) expect(failures, JSON.stringify(mistake)).toEqual(['journal-diverged', 'journal-diverged']);
+    if (mistake.keeps === 1) expect(failures).toEqual([undefined, undefined]);
+  });
+
+  it('a member passes on the terms of a snapshot that it has installed', async () => {
+    const cluster = await startLogCluster<Node, Options>(open, { trailingEntries: 0 });
+    const leader = await cluster.leader();
+    const late = cluster.others(leader.id)[0]!;
+    await cluster.stop(late);
+    await cluster.run(110);
+    await commit(cluster, many(3));
+    await cluster.settled(leader.node.snapshot());
+    const member = await cluster.start(late);
+    await cluster.until('the snapshot', () => member.notebook.restored > 0);
+    await commit(cluster, many(3));
+    await cluster.settled(member.node.read().then(() => member.node.snapshot()));
+    const histories = [leader, member].map(async ({ journal }) => {
+      const piece = await journal.readCheckpoint(journal.appended[0]![0]!.group, 0, 1000);
+      return /history[^[]*/.exec(Buffer.from(piece!.data).toString('latin1'))![0];
+    });
+    expect(await histories[1]).toBe(await histories[0]);
+  });
+});
+
+it('the commit index costs no append of its own until the node closes', async () => {
+  const cluster = await startLogCluster<Node, Options>(protocols[0]![1], {});
+  await commit(cluster, ['first']);
+  const { appended } = cluster.get('a').journal;
+  appended.length = 0;
+  for (const text of many(3)) await commit(cluster, [text]);
+  await cluster.run(200);
+  await cluster.stop('a');
+  expect(appended.map((records) => records.length)).toEqual([2, 2, 2, 1]);
+});
+
+function stateWith(...terms: number[]) {
+  const state = initialState({ id: 'a' });
+  terms.forEach((term, i) => replay(state, { type: 'noop', index: i + 1, term, data: null }));
+  return state;
+}
+
+it('notes a durable index once, and recalls it only while the log has that entry', () => {
+  const state = Object.assign(stateWith(1, 2, 2, 2), { commitIndex: 4, storedIndex: 3 });
+  const note = takeCommitNote(state)!;
+  expect(takeCommitNote(state)).toBeNull();
+  const recalled = [stateWith(1, 2, 2), stateWith(1, 2, 3), stateWith(1, 2)].map((restarted) => {
+    replay(restarted, note);
+    recallCommit(restarted);
+    return knownCommit(restarted);
+  });
+  expect(recalled).toEqual([3, 0, 0]);
+});
+
+it('a history keeps the starts of the last 256 terms, and judges only entries in them', () => {
+  const entries = Array.from({ length: 600 }, (_, index) => ({ index, term: String(index >> 1) }));
+  const history = [...entries, ...entries.slice(0, 9)].reduce(extendHistory, []);
+  const judged = [87, 88, 89, 90, 599, 600].map((index) => coversOther({ index: 599, history }, index, '45'));
+  expect(judged).toEqual([false, true, true, false, true, false]);
+  expect(coversOther({ index: 599, history }, 90, undefined)).toBe(false);
+  expect(historyField({ history: [{ index: 1, term: 1 }] })).toEqual({});
+});
