@@ -125,7 +125,7 @@ describe('recovery from a journal', () => {
     const carry = [{ type: 'hardState', term: 7, votedFor: 'c' } as const];
     const data = Buffer.concat([snapshotHeader.encode(snapshot), Buffer.from('["one"]')]);
     const piece = { type: 'receiveSnapshot', ...snapshot, offset: 0, data, done: true, carry } as const;
-    const incoming = new IncomingSnapshot(journal, 'raft', piece);
+    const incoming = new IncomingSnapshot(journal, 'raft', piece, 'Raft', () => {});
     incoming.add(data, true, () => {});
     await incoming.stored;
     const state = await recovered(journal);

@@ -265,7 +265,8 @@ describe('a snapshot', () => {
     await write(cluster, leader, 'after');
     await cluster.stop(leader.id);
     const again = await cluster.start(leader.id);
-    expect(again.notebook.lines).toEqual(many(5));
+    expect(again.notebook.restored).toBe(1);
+    expect(again.notebook.batches).toEqual([['after']]);
     await cluster.until('it has all', () => again.notebook.lines.length === 6);
   });
 });
