@@ -7,6 +7,7 @@ export { openAgent, type Agent } from '../tools/supervisor/agent/agent.js';
 export type { AgentEvent } from '../tools/supervisor/agent/events.js';
 export type { AgentOptions, ProgramOptions } from '../tools/supervisor/agent/options.js';
 export { AgentClient, type FoundStatus } from '../tools/supervisor/agent/agent-client.js';
+export type { VersionSource } from '../tools/supervisor/agent/source.js';
 export type { AgentStatus, ProgramStatus } from '../tools/supervisor/agent/status.js';
 export type { EndedRun } from '../tools/supervisor/agent/supervised-program.js';
 export { Fleet, type FleetOptions } from '../tools/supervisor/fleet/fleet.js';

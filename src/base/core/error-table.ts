@@ -332,7 +332,7 @@ export const ERRORS = /* @__PURE__ */ tableOf(() => ({
   'no-agent': OTHER, // No agent uses the directory. Start one.
   'no-fleet': WRONG_CALL, // The command needs `fleet` in the configuration file. Add it.
   'no-rollout': REFUSED, // No upgrade is under way. To go back, deploy the old version.
-  'no-such-version': REFUSED, // The folder of this version does not exist. Install the version first.
+  'no-such-version': REFUSED, // The version has no folder, or its download failed. Install it, or correct its source.
   'no-versions': REFUSED, // No version is set up. Set one in the configuration or the plan.
   'not-json': { ...WRONG_CALL, inspection: 415 }, // The arguments are not JSON. Set `Content-Type: application/json`.
   opening: { ...NOT_YET, inspection: 503 }, // The part is being opened. Ask again in a moment.

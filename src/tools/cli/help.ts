@@ -154,6 +154,8 @@ const SUPERVISOR = `  quorate supervise [CONFIG]
   quorate deploy VERSION
       Upgrades the programs one after the other, and shows the progress. Rolls back if the version is bad (exit code 1).
       Ctrl-C stops only the output, not the upgrade.
+      --url URL               the agents first download the version from there, as a tar archive
+      --sha256 DIGEST         the SHA-256 of that archive; needed with --url
   quorate deploy status | abort
       Shows the programs and the last upgrade, or undoes the upgrade that is under way.
   quorate deploy plan FILE

@@ -18,6 +18,7 @@ export default {
         make: open,
         fails: async (options, scene) => scene.keep(await open({ programs, ...options }, scene)),
         waits: {
+          fetch: 'needs an HTTP server: downloads.test.ts aborts and closes it',
           ready: {
             async prepare(scene) {
               const agent = scene.keep(await open({ programs, onError: () => {} }, scene));

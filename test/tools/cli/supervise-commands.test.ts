@@ -26,17 +26,24 @@ it.each([
   ['supervise c', { type: 'supervise', config: 'c' }],
   ['supervise --config c', { config: 'c' }],
   ['deploy 7 --json', { type: 'deploy', version: '7', config: 'supervisor.json', json: true }],
+  ['deploy 7 --url u --sha256 s', { version: '7', source: { url: 'u', sha256: 's' } }],
   ['deploy plan p --config c', { type: 'plan', file: 'p', config: 'c' }],
 ])('quorate %s means %j', (line, meaning) => {
   expect(parseSuperviseCommand(line.split(' '))).toMatchObject(meaning);
 });
 
-it.each(['deploy', 'deploy 1 2', 'deploy plan', 'deploy plan a b', 'supervise a --config b'])(
-  'quorate %s is a wrong call',
-  (line) => {
-    expect(() => parseSuperviseCommand(line.split(' '))).toThrow('see quorate --help');
-  },
-);
+it.each([
+  'deploy',
+  'deploy 1 2',
+  'deploy 1 --url u',
+  'deploy 1 --sha256 s',
+  'deploy abort --url u --sha256 s',
+  'deploy plan',
+  'deploy plan a b',
+  'supervise a --config b',
+])('quorate %s is a wrong call', (line) => {
+  expect(() => parseSuperviseCommand(line.split(' '))).toThrow('see quorate --help');
+});
 
 it.each([undefined, 'releases'])('paths begin at the configuration file, with versions in %s', async (versions) => {
   const { folder, path } = configWith({ versions, programs: { a: {}, b: { cwd: 'own' } } });
@@ -62,7 +69,7 @@ it.each([
   const deploy = vi.spyOn(AgentClient.prototype, 'deploy').mockResolvedValue();
   const abort = vi.spyOn(AgentClient.prototype, 'abort').mockResolvedValue();
   expect(await quorate('deploy', word, '--config', path)).toMatchObject({ code, error: '' });
-  expect(deploy.mock.calls).toEqual(word === '7' ? [['7']] : []);
+  expect(deploy.mock.calls).toEqual(word === '7' ? [['7', undefined]] : []);
   expect(abort).toHaveBeenCalledTimes(word === 'abort' ? 1 : 0);
 });
 
@@ -122,7 +129,7 @@ describe('quorate deploy for a fleet', () => {
       ['7'],
       [forward, forward, { ...forward, controller: null }, stuck, upgrade('reverted')],
     );
-    expect([code, begin.mock.calls]).toEqual([1, [['7']]]);
+    expect([code, begin.mock.calls]).toEqual([1, [['7', undefined]]]);
     expect(out.trim().split('\n')).toEqual([
       'upgrade to 7',
       'upgrade to 7; paused, because no agent is running',

@@ -1,7 +1,7 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { memoryStore } from '../../../src/entries/coordination.js';
 import { QuorateError } from '../../../src/entries/core.js';
-import { Fleet, type Agent, type FleetOptions } from '../../../src/entries/supervisor.js';
+import { Fleet, type Agent, type FleetOptions, type VersionSource } from '../../../src/entries/supervisor.js';
 import { VirtualTime } from '../../virtual-time.js';
 
 /** A fleet on a virtual clock. Its agents start no process: each program is ready at once. */
@@ -22,9 +22,15 @@ class Scene extends VirtualTime {
     const programs = () =>
       Object.entries(this.running[host] ?? {}).map(([name, version]) => ({ name, version, state: 'ready', ends: 0 }));
     const setPrograms = vi.fn((_: object, versions: Record<string, string>) => (this.running[host] = versions));
-    const member = this.fleet.join({ setPrograms, status: () => ({ programs: programs() }) } as unknown as Agent, host);
+    const folders = new Set<string>();
+    const fetch = vi.fn<Agent['fetch']>(async (version) => void folders.add(version));
+    const downloads = { lacks: (version: string) => !folders.has(version) };
+    const member = this.fleet.join(
+      { setPrograms, fetch, downloads, status: () => ({ programs: programs() }) } as unknown as Agent,
+      host,
+    );
     onTestFinished(() => this.settled(member.close()));
-    return { member, setPrograms };
+    return { member, setPrograms, fetch };
   }
 
   async plan(...hosts: string[]): Promise<void> {
@@ -32,8 +38,8 @@ class Scene extends VirtualTime {
     await this.clock.run(1000);
   }
 
-  async deploy(version: string): Promise<void> {
-    await this.settled(this.fleet.deploy(version));
+  async deploy(version: string, source?: VersionSource): Promise<void> {
+    await this.settled(this.fleet.deploy(version, source));
     await this.clock.run(5000);
   }
 }
@@ -173,4 +179,50 @@ it('a member reports which jobs have finished, and which programs lead', async (
   onTestFinished(() => scene.settled(member.close()));
   await scene.clock.run(500);
   expect(member.status()?.hosts[0]?.programs).toEqual([{ ...facts, finished: true }, facts]);
+});
+
+describe('a deploy with a URL', () => {
+  const source = { url: 'http://127.0.0.1/shop.tgz', sha256: 'a'.repeat(64) };
+
+  it('makes each host of the plan download once, and a late host before it starts the version', async () => {
+    const scene = new Scene();
+    const hosts = ['a', 'b', 'unplanned'].map((host) => scene.join(host));
+    await scene.plan('a', 'b');
+    for (const version of ['2', '3', '4']) await scene.deploy(version, source);
+    expect(hosts.map(({ fetch }) => fetch.mock.calls.length)).toEqual([3, 3, 0]);
+    const stored = await scene.settled(scene.store.get('fleets/shop/versions'));
+    expect(JSON.parse(stored!.text)).toMatchObject({ sources: [{ version: '3' }, { version: '4' }] });
+    await scene.plan('a', 'b', 'c');
+    const { fetch, setPrograms } = scene.join('c');
+    fetch.mockRejectedValueOnce(new Error('cut'));
+    await scene.clock.run(5000);
+    expect([scene.running['c'], fetch.mock.calls.map(([version]) => version)]).toEqual([{ web: '4' }, ['4', '4']]);
+    expect(setPrograms).toHaveBeenCalledAfter(fetch);
+  });
+
+  it('waits for a slow host, begins no upgrade if that fails, and ends the other downloads', async () => {
+    const scene = new Scene();
+    scene.join('a');
+    scene
+      .join('b')
+      .fetch.mockImplementation(
+        () => new Promise((_, reject) => scene.clock.after(3000, () => reject(new Error('cut')))),
+      );
+    const endless = scene.join('c').fetch.mockReturnValue(new Promise(() => {}));
+    await scene.plan('a', 'b', 'c');
+    expect(await scene.rejection(scene.fleet.deploy('2', source))).toMatchObject({ message: 'b: cut' });
+    await scene.clock.run(500);
+    expect((await scene.settled(scene.fleet.status())).rollout).toBeNull();
+    expect(endless.mock.lastCall![2]!.signal!.aborted).toBe(true);
+  });
+
+  it('is refused without a plan, without agents, and with an agent that is too old', async () => {
+    const scene = new Scene();
+    const refusal = () => scene.rejection(scene.fleet.deploy('2', source));
+    expect(await refusal()).toMatchObject({ code: 'no-versions' });
+    await scene.plan('a');
+    expect(await refusal()).toMatchObject({ code: 'no-agent' });
+    await scene.settled(scene.store.put('fleets/shop/hosts/a', '{"programs":[],"controls":null}'));
+    expect(await refusal()).toMatchObject({ code: 'no-such-version' });
+  });
 });

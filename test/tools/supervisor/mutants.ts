@@ -3,6 +3,20 @@ import type { Mutant } from '../../mutants.js';
 /** Bugs of agents, upgrades and fleets that are easy to make. */
 export const supervisorMutants: readonly Mutant[] = [
   {
+    name: 'unpacks an archive with a wrong digest',
+    suite: 'test/tools/supervisor/downloads.test.ts',
+    file: 'tools/supervisor/agent/archive.ts',
+    find: 'found !== sha256',
+    replace: 'false',
+  },
+  {
+    name: 'upgrades once one host has the version',
+    suite: 'test/tools/supervisor/fleet.test.ts',
+    file: 'tools/supervisor/fleet/fetches.ts',
+    find: 'hosts.every(',
+    replace: 'hosts.some(',
+  },
+  {
     name: 'what the gate said earlier counts for the next program',
     suite: 'test/tools/supervisor/upgrades.test.ts',
     file: 'tools/supervisor/rollout/rollout.ts',

@@ -1,8 +1,11 @@
+import type { VersionSource } from '../../supervisor/agent/source.js';
 import { parseOptions, shown, wrong } from '../shell.js';
 
 /** The options of `quorate supervise` and `quorate deploy`. */
 export const SUPERVISE_OPTIONS = {
   config: { type: 'string' },
+  url: { type: 'string' },
+  sha256: { type: 'string' },
   json: { type: 'boolean' },
   help: { type: 'boolean', short: 'h' },
 } as const;
@@ -13,7 +16,7 @@ export type SuperviseCommand = { readonly json: boolean } & (
   | { readonly type: 'supervise'; readonly config: string }
   | { readonly type: 'status' | 'abort'; readonly config: string }
   | { readonly type: 'plan'; readonly config: string; readonly file: string }
-  | { readonly type: 'deploy'; readonly config: string; readonly version: string }
+  | { readonly type: 'deploy'; readonly config: string; readonly version: string; readonly source?: VersionSource }
 );
 
 const DEFAULT_CONFIG = 'supervisor.json';
@@ -26,6 +29,18 @@ export function isSuperviseCommand([noun = '']: readonly string[]): boolean {
 /** Understands the command lines that begin with `supervise` and `deploy`. @throws UsageError */
 export function parseSuperviseCommand(args: readonly string[]): SuperviseCommand {
   const { values, positionals } = parseOptions(args, SUPERVISE_OPTIONS);
+  const command = commandOf(values, positionals);
+  const { url, sha256 } = values;
+  if (command.type === 'help' || (url === undefined && sha256 === undefined)) return command;
+  if (command.type !== 'deploy') throw wrong('--url and --sha256 are only for deploy VERSION');
+  if (url === undefined || sha256 === undefined) throw wrong('give both --url and --sha256');
+  return { ...command, source: { url, sha256 } };
+}
+
+function commandOf(
+  values: { readonly config?: string; readonly json?: boolean; readonly help?: boolean },
+  positionals: readonly string[],
+): SuperviseCommand {
   const json = values.json ?? false;
   if (values.help === true) return { type: 'help', json };
   const [noun, given, ...others] = positionals;

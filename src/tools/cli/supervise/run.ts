@@ -8,6 +8,7 @@ import { pause, pauseInBackground } from '../../../base/waiting/index.js';
 import { AgentClient, type FoundStatus } from '../../supervisor/agent/agent-client.js';
 import { openAgent, type Agent } from '../../supervisor/agent/agent.js';
 import { changeText } from '../../supervisor/agent/events.js';
+import type { VersionSource } from '../../supervisor/agent/source.js';
 import type { ProgramStatus } from '../../supervisor/agent/status.js';
 import type { FleetPlan } from '../../supervisor/fleet/view.js';
 import { isUnderWay, type RolloutStatus } from '../../supervisor/rollout/upgrades.js';
@@ -27,7 +28,7 @@ type DeployCommand = Exclude<SuperviseCommand, { readonly type: 'help' | 'superv
 
 /** What upgrades programs: an agent or a fleet. */
 interface Deployer {
-  deploy(version: string): Promise<void>;
+  deploy(version: string, source?: VersionSource): Promise<void>;
   abort(): Promise<void>;
   /** What is known of it, and whether anything goes on. */
   look(): Promise<{
@@ -62,7 +63,7 @@ export async function runSuperviseCommand(command: SuperviseCommand, { out, erro
       const status = await fleet.status();
       return { ...status, status, text: fleetText(status), running: status.controller !== null };
     };
-    return await deploy(command, { deploy: (version) => fleet.deploy(version), abort: () => fleet.abort(), look }, say);
+    return await deploy(command, { deploy: fleet.deploy.bind(fleet), abort: () => fleet.abort(), look }, say);
   } finally {
     await store.close();
   }
@@ -71,7 +72,7 @@ export async function runSuperviseCommand(command: SuperviseCommand, { out, erro
 function agentDeployer({ options }: Configuration): Deployer {
   const client = new AgentClient(options.directory);
   return {
-    deploy: (version) => client.deploy(version),
+    deploy: client.deploy.bind(client),
     abort: () => client.abort(),
     look: async () => {
       const status = client.status();
@@ -96,7 +97,7 @@ async function deploy(command: DeployCommand, deployer: Deployer, say: Say): Pro
       return follow(deployer, isUnderWay(rollout) ? 'rollout' : 'change', 'reverted', say);
     }
     case 'deploy':
-      await deployer.deploy(command.version);
+      await deployer.deploy(command.version, command.source);
       return follow(deployer, 'rollout', 'done', say);
   }
 }

@@ -1,4 +1,4 @@
-import { randomBytes } from 'node:crypto';
+import { randomBytes, randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { InvalidOptionError, QuorateError, TimeoutError } from '../../../base/core/errors.js';
@@ -8,12 +8,15 @@ import { checkSignal, pause } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { isAlive } from '../run/processes.js';
 import { checkDirectory } from './options.js';
+import type { AgentAnswer, AgentRequest } from './requests.js';
+import { checkDeploy, type VersionSource } from './source.js';
 import { Mailbox, readJson } from './state-files.js';
 import { STATUS_FILE, type AgentStatus, type PublishedStatus } from './status.js';
 
 /** How long an agent may take to answer, in milliseconds. */
 const DEADLINE_MS = 10_000;
 const LOOK_MS = 20;
+const FETCH_LOOK_MS = 150;
 
 /** The result of {@link AgentClient.status}: the agent's status, and whether the agent is running. */
 export interface FoundStatus extends AgentStatus {
@@ -53,13 +56,19 @@ export class AgentClient {
   }
 
   /**
-   * Asks the agent to upgrade all programs to a version: see {@link Agent.deploy}.
+   * Asks the agent to upgrade all programs to a version: see {@link Agent.deploy}. With `url` and `sha256`, first waits
+   * until the agent has downloaded the version: see {@link Agent.fetch}, also for its errors.
    *
    * @throws QuorateError with a code of `Agent.deploy`, or `no-agent` if no agent is running; TimeoutError if the agent
    * does not answer within 10 seconds
    */
-  deploy(version: string, options?: CallOptions): Promise<void> {
-    return this.#ask({ type: 'deploy', version }, options);
+  async deploy(version: string, options?: CallOptions & Partial<VersionSource>): Promise<void> {
+    const { call, source } = checkDeploy(options);
+    if (source !== null) {
+      const request = { type: 'fetch', id: randomUUID(), version, source } as const;
+      while ((await this.#ask(request, call)).pending) await pause(systemClock, FETCH_LOOK_MS, call.signal);
+    }
+    await this.#ask({ type: 'deploy', version }, call);
   }
 
   /**
@@ -68,11 +77,11 @@ export class AgentClient {
    * @throws QuorateError with a code of `Agent.abort`, or `no-agent` if no agent is running; TimeoutError if the agent
    * does not answer within 10 seconds
    */
-  abort(options?: CallOptions): Promise<void> {
-    return this.#ask({ type: 'abort' }, options);
+  async abort(options?: CallOptions): Promise<void> {
+    await this.#ask({ type: 'abort' }, options);
   }
 
-  async #ask(request: object, options: CallOptions | undefined): Promise<void> {
+  async #ask(request: AgentRequest, options: CallOptions | undefined): Promise<AgentAnswer & { readonly ok: true }> {
     const signal = checkSignal(checkOptionKeys('AgentClient', options, 'signal')?.signal);
     if (!this.status().running)
       throw new QuorateError('no-agent', `no agent uses ${this.#directory} now; start one, then try again`);
@@ -81,8 +90,8 @@ export class AgentClient {
     const answered = mailbox.ask(id, request);
     try {
       for (const until = systemClock.now() + DEADLINE_MS; ; await pause(systemClock, LOOK_MS, signal)) {
-        const answer = answered() as { readonly ok: boolean; readonly code: string; readonly message: string } | null;
-        if (answer?.ok === true) return;
+        const answer = answered() as AgentAnswer | null;
+        if (answer?.ok === true) return answer;
         if (answer !== null) throw new QuorateError(answer.code, answer.message);
         if (systemClock.now() >= until)
           throw new TimeoutError('the agent', DEADLINE_MS, { outcome: mailbox.withdraw(id) ? 'failed' : 'unknown' });

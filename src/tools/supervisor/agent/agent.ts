@@ -16,6 +16,7 @@ import type { ChangeMember } from '../rollout/changes.js';
 import { processIdOf } from '../run/processes.js';
 import { Assignments } from './assignments.js';
 import { agentCommands } from './commands.js';
+import { Downloads } from './downloads.js';
 import { changeText, exitText, rolloutText, type AgentEvent } from './events.js';
 import {
   AGENT_PROBLEM,
@@ -27,6 +28,8 @@ import {
   type Program,
   type ProgramOptions,
 } from './options.js';
+import { AgentRequests } from './requests.js';
+import type { VersionSource } from './source.js';
 import { Mailbox, PRIVATE, readJson, writeJson } from './state-files.js';
 import { hasFinished, STATUS_FILE, type AgentStatus, type ProgramStatus, type PublishedStatus } from './status.js';
 import { SupervisedProgram } from './supervised-program.js';
@@ -90,6 +93,8 @@ export class Agent implements AsyncDisposable {
   readonly kind = 'agent';
   /** The commands that operators can run on the page of `quorate/inspect`. */
   readonly commands: Readonly<Record<string, PartCommand>>;
+  /** @internal */
+  readonly downloads: Downloads;
   readonly #directory: string;
   readonly #settings: AgentSettings;
   readonly #warn = reporter({}, AGENT_PROBLEM);
@@ -101,6 +106,7 @@ export class Agent implements AsyncDisposable {
   readonly #isResumed: boolean;
   readonly #assignments: Assignments;
   readonly #mailbox: Mailbox;
+  readonly #requests = new AgentRequests(this, () => this.#publish());
   readonly #programs = new Map<string, SupervisedProgram>();
   readonly #listeners = new Set<(event: AgentEvent) => void>();
   #cancel: Cancel = () => {};
@@ -124,6 +130,7 @@ export class Agent implements AsyncDisposable {
     const report = (error: unknown): void => this.#fail('problem', error);
     this.#assignments = new Assignments(directory, settings, this.#isResumed, this.#clock, report);
     this.#mailbox = new Mailbox(directory);
+    this.downloads = new Downloads(directory, settings.versions);
     this.#release = holdProcess(this.#clock);
     this.commands = agentCommands(this, settings.versions);
   }
@@ -176,7 +183,7 @@ export class Agent implements AsyncDisposable {
     this.#cancel();
     if (this.#isLeaving) return;
     const [problem] = [
-      ...errorsOf(() => this.#mailbox.answer((request) => this.#handle(request))),
+      ...errorsOf(() => this.#mailbox.answer((request) => this.#requests.answer(request))),
       ...errorsOf(() => this.#lookAtPrograms()),
       ...errorsOf(() => this.#upgrade()),
       ...errorsOf(() => this.#change()),
@@ -274,24 +281,6 @@ export class Agent implements AsyncDisposable {
     this.#tell('program-exited', `${name} ${isGentle ? 'has stopped' : exitText(exit)}`);
     this.#supervision.exited(name, exit, this.#clock.now());
     if (!this.#supervision.names.includes(name)) this.#programs.delete(name);
-  }
-
-  /** Answers what another process asks for. */
-  #handle(request: unknown): object {
-    const { type, version } = Object(request) as { readonly type?: unknown; readonly version?: unknown };
-    try {
-      if (type === 'deploy') this.deploy(version as string);
-      else if (type === 'abort') this.abort();
-      else
-        throw new QuorateError(
-          'unknown-request',
-          `this agent does not know the request ${String(type)}; replace it by a newer one`,
-        );
-      this.#publish(); // so that who asked finds it there
-      return { ok: true };
-    } catch (error) {
-      return { ok: false, code: isQuorateError(error) ? error.code : 'error', message: reasonOf(error) };
-    }
   }
 
   #publish(): void {
@@ -392,6 +381,17 @@ export class Agent implements AsyncDisposable {
   }
 
   /**
+   * Downloads a version and unpacks it with `tar`, for {@link Agent.deploy}. Does nothing if this archive is installed
+   * already. A failure changes nothing.
+   *
+   * @throws QuorateError with code `no-versions` if the option `versions` is not set, or `no-such-version` if the download
+   * fails, the digest is wrong, a path leads out of the folder, or the folder has other contents; InvalidOptionError
+   */
+  async fetch(version: string, source: VersionSource, options?: CallOptions): Promise<void> {
+    await this.downloads.fetch(version, source, checkSignal(checkOptionKeys('fetch', options, 'signal')?.signal));
+  }
+
+  /**
    * Starts upgrading all programs to a version, one after the other. The upgrade runs in the background, and rolls back
    * if the version is bad: see `rollout` in {@link Agent.status}.
    *
@@ -467,6 +467,7 @@ export class Agent implements AsyncDisposable {
     this.#cancel();
     this.#assignments.close();
     errorsOf(() => this.#publishEnd()); // a full disk must not keep the folder locked
+    await this.downloads.close();
     await this.#unlock();
     this.#release();
   }

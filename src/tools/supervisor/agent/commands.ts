@@ -15,11 +15,15 @@ export function agentCommands(agent: Agent, versions: string | null): Readonly<R
     run: () => agent.abort(),
   };
   if (versions === null) return { restart, abort };
+  const installed = (): string[] =>
+    readdirSync(versions)
+      .filter((name) => !name.startsWith('.'))
+      .sort();
   return {
     restart,
     deploy: {
       description: 'Upgrades all programs one after the other, and rolls back if the version is bad.',
-      args: { version: { type: 'text', description: 'the new version', choices: () => readdirSync(versions).sort() } },
+      args: { version: { type: 'text', description: 'the new version', choices: installed } },
       run: ({ version }) => agent.deploy(String(version)),
     },
     abort,

@@ -48,17 +48,14 @@ export class Versions {
 
   /** Begins to upgrade programs from the versions that they have. @throws QuorateError with code `in-fleet`, `no-versions`, `no-such-version` or `rollout-running` */
   deploy(version: string, members: Readonly<Record<string, string>>): void {
-    const { versions } = this.#settings;
     if (this.#isGiven)
       throw new QuorateError('in-fleet', 'the agent is part of a fleet; deploy through the fleet instead');
-    if (versions === null) {
-      const message =
-        'the programs have no versions; set the option versions to a folder with a subfolder for each version';
-      throw new QuorateError('no-versions', message);
-    }
-    const folder = join(versions, checkVersion(version));
+    const folder = join(requireVersions(this.#settings.versions), checkVersion(version));
     if (!existsSync(folder))
-      throw new QuorateError('no-such-version', `there is no folder ${folder}; put the version there first`);
+      throw new QuorateError(
+        'no-such-version',
+        `there is no folder ${folder}; put the version there first, or give its URL and SHA-256`,
+      );
     this.#begin(withRollout(this.#record, version, members, this.status?.stuck === true));
   }
 
@@ -99,4 +96,12 @@ export class Versions {
   close(): void {
     this.#upgrades.close();
   }
+}
+
+/** Returns the folder of versions. @throws QuorateError with code `no-versions` if there is none */
+export function requireVersions(versions: string | null): string {
+  if (versions !== null) return versions;
+  const message =
+    'the programs have no versions; set the option versions to a folder with a subfolder for each version';
+  throw new QuorateError('no-versions', message);
 }

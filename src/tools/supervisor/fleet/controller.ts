@@ -60,7 +60,7 @@ export class Controller {
 
   #upgrade(view: FleetView): FleetRecord {
     const { rules, store, report } = this.#parts;
-    const { change: _, ...versions } = view.record;
+    const { change: _, sources: _sources, ...versions } = view.record;
     if (this.#upgrades?.goesBy(versions) !== true) {
       this.#upgrades?.close(); // an operator has changed the record, or another controller
       this.#upgrades = new Upgrades(versions, rules, store.clock, report);

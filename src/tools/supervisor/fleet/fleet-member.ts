@@ -11,6 +11,7 @@ import { hasFinished } from '../agent/status.js';
 import { changeOf } from '../rollout/changes.js';
 import type { UpgradeRules } from '../rollout/upgrades.js';
 import { Controller } from './controller.js';
+import { HostFetches } from './fetches.js';
 import type { Fleet } from './fleet.js';
 import {
   memberName,
@@ -19,6 +20,7 @@ import {
   statusOf,
   versionIn,
   viewOf,
+  type Download,
   type FleetStatus,
   type FleetView,
   type HostRecord,
@@ -56,6 +58,9 @@ export class FleetMember implements AsyncDisposable {
   readonly #entries = new Map<string, Entry>();
   readonly #closed = new AbortController();
   readonly #work: Promise<unknown>;
+  readonly #fetches: HostFetches;
+  /** The download that must end before the agent gets its programs. */
+  #missing: Download | undefined;
   #view: FleetView | null = null;
   /** What the agent was given last. */
   #applied = '';
@@ -80,7 +85,8 @@ export class FleetMember implements AsyncDisposable {
         run: (_, signal) => fleet.abort({ signal }),
       },
     };
-    this.#work = Promise.all([this.#follow(), this.#tell(), this.#lead(), this.#standIn()]);
+    this.#fetches = new HostFetches(joined.agent, joined.host);
+    this.#work = Promise.all([this.#follow(), this.#tell(), this.#lead(), this.#standIn(), this.#catchUp()]);
   }
 
   /** Returns the status of the fleet, as this host knows it. */
@@ -116,17 +122,33 @@ export class FleetMember implements AsyncDisposable {
         else if (event.type === 'put') this.#entries.set(event.entry.key, event.entry);
         else this.#entries.delete(event.key);
         this.#view = viewOf(prefix, this.#entries.values());
-        // The store may still have what an older agent of this host has told.
-        this.#apply({ ...this.#view, hosts: new Map() });
+        this.#fetches.follow(this.#view);
+        this.#apply();
         this.#problem = null;
       }
     });
   }
 
+  /** Downloads a version that was deployed while this host was away. */
+  #catchUp(): Promise<void> {
+    const { agent } = this.#joined;
+    const { signal } = this.#closed;
+    return this.#repeat(async () => {
+      const missing = this.#missing;
+      if (missing === undefined) return;
+      if (agent.downloads.lacks(missing.version)) await agent.fetch(missing.version, missing, { signal });
+      this.#apply();
+    });
+  }
+
   /** Lets the agent run what it should. Without a plan it keeps what it has. */
-  #apply(view: FleetView): void {
+  #apply(): void {
     const { agent, host, prefix } = this.#joined;
     if (!this.#entries.has(`${prefix}plan`)) return;
+    // The store may still have what an older agent of this host has told.
+    const view: FleetView = { ...this.#view!, hosts: new Map() };
+    this.#missing = this.#fetches.missing(view);
+    if (this.#missing !== undefined) return;
     const own = Object.entries(view.plan.programs).filter(([, { hosts }]) => hosts.includes(host));
     const versions = own.flatMap(([name]): [string, string][] => {
       const version = versionIn(view, host, name);
@@ -168,6 +190,7 @@ export class FleetMember implements AsyncDisposable {
       })),
       controls: this.#controls,
       changes: this.#changes,
+      fetched: this.#fetches.results,
     };
   }
 
@@ -214,6 +237,7 @@ export class FleetMember implements AsyncDisposable {
    */
   async close(): Promise<void> {
     this.#closed.abort(new ClosedError('the membership in the fleet'));
+    this.#fetches.close();
     await waitAtMost({ clock: this.#joined.store.clock, timeoutMs: CLOSE_MS }, this.#work);
   }
 

@@ -1,25 +1,31 @@
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
-import { checkSignal, retryTemporary } from '../../../base/waiting/index.js';
+import { checkSignal, pause, retryTemporary } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import type { CoordinationStore } from '../../../services/coordination/store.js';
 import type { Agent } from '../agent/agent.js';
 import { checkPrograms, checkVersion, programsOf, withoutValue } from '../agent/options.js';
+import { checkDeploy, type VersionSource } from '../agent/source.js';
 import { confirmed } from '../rollout/changes.js';
 import { checkRollout, type RolloutOptions } from '../rollout/rollout.js';
 import { isUnderWay, withAbort, withRollout, type Gate, type UpgradeRules } from '../rollout/upgrades.js';
+import { isFetched, withSource } from './fetches.js';
 import { FleetMember } from './fleet-member.js';
 import {
   membersOf,
   statusOf,
   viewOf,
   withPlan,
+  type Download,
   type FleetPlan,
   type FleetRecord,
   type FleetStatus,
   type FleetView,
 } from './view.js';
+
+/** How often a deploy checks whether the agents have its version, in milliseconds. */
+const LOOK_MS = 250;
 
 /** Options of a {@link Fleet}. Use the same options for all agents of a fleet. */
 export interface FleetOptions extends ReportOptions {
@@ -106,31 +112,33 @@ export class Fleet {
 
   /**
    * Upgrades all programs to a version, one after the other, on all hosts. Resolves once the request is stored. The
-   * controller then performs the upgrade.
+   * controller then performs the upgrade. With `url` and `sha256`, first waits until all running agents have downloaded
+   * the version: see {@link Agent.fetch}.
    *
    * @throws QuorateError with code `rollout-running` if another upgrade is in progress, or `no-versions` if there is no
-   * version to roll back to; also any error of the store
+   * version to roll back to; `no-such-version` if a download fails, or `no-agent` if no agent runs to make it; also
+   * any error of the store
    */
-  async deploy(version: string, options?: CallOptions): Promise<void> {
+  async deploy(version: string, options?: CallOptions & Partial<VersionSource>): Promise<void> {
     checkVersion(version);
-    await this.#change((view) => {
-      const members = membersOf(view);
-      const without = members.find((member) => member.version === '');
-      if (members.length === 0 || without !== undefined)
-        throw new QuorateError(
-          'no-versions',
-          `${without?.name ?? 'the fleet'} has no version to roll back to; set one in the plan`,
-        );
-      const { change } = view.record;
-      const record = withRollout(
-        view.record,
-        version,
-        Object.fromEntries(members.map((member) => [member.name, member.version])),
-        statusOf(view).rollout?.stuck === true,
-      );
-      if (change === undefined || record === view.record) return record;
-      return { ...record, change: { ...confirmed(change, members), plan: change.plan } };
-    }, options);
+    const { call, source } = checkDeploy(options);
+    if (source === null) return this.#change((view) => withDeploy(view, version), call);
+    withDeploy(await this.#view(call), version); // refuses before the download what it would refuse after it
+    const download = { version, ...source };
+    await this.#fetch(download, call);
+    await this.#change((view) => withSource(withDeploy(view, version), download), call);
+  }
+
+  /** Waits until the agents have a version. The request ends with this call, or with its process. */
+  async #fetch(download: Download, call: CallOptions): Promise<void> {
+    const store = this.#store;
+    await using session = await store.openSession({ ...call, ttlMs: this.#ttlMs, onError: this.#report });
+    const key = `${this.#prefix}fetches/${session.id}`;
+    const id = String(await store.put(key, JSON.stringify(download), { ...call, session }));
+    while (!isFetched(await this.#view(call), id)) {
+      session.requireValid();
+      await pause(store.clock, LOOK_MS, call.signal);
+    }
   }
 
   /**
@@ -186,6 +194,26 @@ export class Fleet {
       report: this.#report,
     });
   }
+}
+
+/** The record with an upgrade that begins. @throws QuorateError with code `rollout-running` or `no-versions` */
+function withDeploy(view: FleetView, version: string): FleetRecord {
+  const members = membersOf(view);
+  const without = members.find((member) => member.version === '');
+  if (members.length === 0 || without !== undefined)
+    throw new QuorateError(
+      'no-versions',
+      `${without?.name ?? 'the fleet'} has no version to roll back to; set one in the plan`,
+    );
+  const { change } = view.record;
+  const record = withRollout(
+    view.record,
+    version,
+    Object.fromEntries(members.map((member) => [member.name, member.version])),
+    statusOf(view).rollout?.stuck === true,
+  );
+  if (change === undefined || record === view.record) return record;
+  return { ...record, change: { ...confirmed(change, members), plan: change.plan } };
 }
 
 function checkCall(options: CallOptions | undefined): CallOptions {

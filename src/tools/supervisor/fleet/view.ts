@@ -1,6 +1,7 @@
 import { QuorateError } from '../../../base/core/errors.js';
 import type { Entry } from '../../../services/coordination/entry.js';
 import type { ProgramOptions } from '../agent/options.js';
+import type { VersionSource } from '../agent/source.js';
 import type { ProgramState } from '../restarts/supervision.js';
 import {
   changeOf,
@@ -52,12 +53,24 @@ export interface HostRecord {
    * applies each plan at once.
    */
   readonly changes?: { readonly waitsFor: string | null; readonly stuck: boolean } | null;
+  /**
+   * The downloads that deploys wait for and that have ended here, by id: the reason of the failure, or `null`. Missing if
+   * the agent's version is too old to download.
+   */
+  readonly fetched?: Readonly<Record<string, string | null>>;
 }
 
 /** What the controller decides, as one value: so a step of an upgrade and a step of a change never pass each other. */
 export interface FleetRecord extends VersionRecord {
   /** With the revision of the plan that it has taken over. Older agents keep it, and do not read it. */
   readonly change?: ChangeRecord & { readonly plan: string };
+  /** Where to download the versions in use, for hosts that were away during their deploy. */
+  readonly sources?: readonly Download[];
+}
+
+/** A version, and where to get it. */
+export interface Download extends VersionSource {
+  readonly version: string;
 }
 
 const EMPTY: VersionRecord = { versions: {}, rollout: null };
@@ -71,6 +84,8 @@ export interface FleetView {
   /** The revision of the record; `0n` when there is none. */
   readonly revision: bigint;
   readonly hosts: ReadonlyMap<string, HostRecord>;
+  /** The downloads that deploys wait for, by id. */
+  readonly fetches?: ReadonlyMap<string, Download>;
 }
 
 /** A program on a host: what is upgraded, and restarted, alone. */
@@ -177,16 +192,18 @@ export function viewOf(prefix: string, entries: Iterable<Entry>): FleetView {
   let revision = 0n;
   let planRevision: bigint | undefined;
   const hosts = new Map<string, HostRecord>();
+  const fetches = new Map<string, Download>();
   for (const entry of entries) {
     const key = entry.key.slice(prefix.length);
     if (key === 'plan') [plan, planRevision] = [parsed(entry) as FleetPlan, entry.revision];
     else if (key === 'versions') [record, revision] = [parsed(entry) as FleetRecord, entry.revision];
+    else if (key.startsWith('fetches/')) fetches.set(String(entry.revision), parsed(entry) as Download);
     else if (key.startsWith('hosts/')) {
       const host = parseHost(entry.text);
       if (host !== null) hosts.set(key.slice('hosts/'.length), host);
     }
   }
-  return { plan, record, revision, hosts, ...(planRevision !== undefined && { planRevision }) };
+  return { plan, record, revision, hosts, fetches, ...(planRevision !== undefined && { planRevision }) };
 }
 
 /** @throws QuorateError with code `state-damaged`, without the error of the parser: that quotes the options of programs */

@@ -1,0 +1,99 @@
+import { createHash, randomUUID } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { mkdir, rename, rm, writeFile } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { ClosedError, QuorateError } from '../../../base/core/errors.js';
+import { reasonOf } from '../../../base/core/reason.js';
+import { systemClock } from '../../../base/core/system.js';
+import { linkAbort, unlessAborted, withLimit } from '../../../base/waiting/index.js';
+import { nodeFileLayer } from '../../../io/storage/file/node-file-layer.js';
+import { download, flush, unpack } from './archive.js';
+import { checkVersion } from './options.js';
+import { checkSource, type VersionSource } from './source.js';
+import { readJson } from './state-files.js';
+import { requireVersions } from './versions.js';
+
+/** The file in a version's folder with the digest of its archive. */
+const DIGEST_FILE = '.quorate-sha256.json';
+const FETCH_WITHIN_MS = 30 * 60_000;
+/** How much of a failure's reason is kept, in characters: tar may complain of every file. */
+const MAX_REASON = 500;
+
+/** Fetches versions for an agent, one at a time. A version's folder appears whole or not at all, and is never replaced. */
+export class Downloads {
+  readonly #versions: string | null;
+  /** The name of the working folder. It is the same after a crash, and differs between agents that share versions. */
+  readonly #scratch: string;
+  readonly #closed = new AbortController();
+  #last: Promise<void> = Promise.resolve();
+
+  constructor(directory: string, versions: string | null) {
+    this.#versions = versions;
+    this.#scratch = `.fetch-${createHash('sha256').update(directory).digest('hex').slice(0, 16)}`;
+  }
+
+  /** Whether the agent needs a folder for this version, and has none. */
+  lacks(version: string): boolean {
+    return this.#versions !== null && !existsSync(join(this.#versions, version));
+  }
+
+  /** See `Agent.fetch`. */
+  async fetch(version: string, given: VersionSource, signal?: AbortSignal): Promise<void> {
+    const source = checkSource(given);
+    const versions = requireVersions(this.#versions);
+    const folder = join(versions, checkVersion(version));
+    const end = new AbortController();
+    const unlink = linkAbort(end, [signal, this.#closed.signal]);
+    const fetched = this.#last.then(async () => {
+      end.signal.throwIfAborted();
+      if (!existsSync(folder)) await install(source, folder, join(versions, this.#scratch), end.signal);
+      checkDigest(folder, source);
+    });
+    this.#last = fetched.then(unlink, unlink);
+    await unlessAborted(fetched, end.signal);
+  }
+
+  /** Ends all downloads, and removes their files. */
+  close(): Promise<void> {
+    this.#closed.abort(new ClosedError('the agent'));
+    return this.#last;
+  }
+}
+
+async function install(source: VersionSource, folder: string, scratch: string, signal: AbortSignal): Promise<void> {
+  const archive = join(scratch, 'archive');
+  const files = join(scratch, randomUUID()); // so that no link can leave the folder and return by its name
+  try {
+    await remove(scratch);
+    await mkdir(files, { recursive: true });
+    const limit = { clock: systemClock, timeoutMs: FETCH_WITHIN_MS, signal, what: 'the download' };
+    await withLimit(limit, (end) => download(source, archive, end));
+    await unpack(archive, files, signal);
+    await remove(join(files, DIGEST_FILE));
+    await writeFile(join(files, DIGEST_FILE), JSON.stringify(source.sha256));
+    await flush(files, signal);
+    await rename(files, folder);
+    await nodeFileLayer.syncDirectory(dirname(folder), 'metadata-file');
+  } catch (cause) {
+    if (existsSync(folder)) return; // another agent was faster
+    const { origin, pathname } = new URL(source.url);
+    const reason = reasonOf((cause as Error).cause ?? cause)
+      .trim()
+      .slice(0, MAX_REASON);
+    const remedy = 'nothing has changed; check the URL, the digest and the archive, and deploy again';
+    throw new QuorateError('no-such-version', `cannot fetch ${origin}${pathname}: ${reason}; ${remedy}`, { cause });
+  } finally {
+    await remove(scratch);
+  }
+}
+
+function checkDigest(folder: string, { sha256 }: VersionSource): void {
+  const found = readJson(join(folder, DIGEST_FILE)) as string | null;
+  if (found === sha256) return;
+  const message = `${folder} exists already, and its SHA-256 is ${found ?? 'unknown'}, not ${sha256}`;
+  throw new QuorateError('no-such-version', `${message}; give the new version another name`);
+}
+
+function remove(path: string): Promise<void> {
+  return rm(path, { recursive: true, force: true, maxRetries: 3 });
+}

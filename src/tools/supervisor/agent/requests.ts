@@ -1,0 +1,67 @@
+import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
+import { reasonOf } from '../../../base/core/reason.js';
+import type { Agent } from './agent.js';
+import type { VersionSource } from './source.js';
+
+/** What another process asks of an agent. It repeats a `fetch` with the same `id` while the answer is `pending`. */
+export type AgentRequest =
+  | { readonly type: 'abort' }
+  | { readonly type: 'deploy'; readonly version: string }
+  | { readonly type: 'fetch'; readonly id: string; readonly version: string; readonly source: VersionSource };
+
+/** What the agent answers. */
+export type AgentAnswer =
+  | { readonly ok: true; readonly pending?: true }
+  | { readonly ok: false; readonly code: string; readonly message: string };
+
+/** How many fetches are remembered. */
+const MAX_FETCHES = 64;
+
+/** Answers the requests in an agent's mailbox. */
+export class AgentRequests {
+  readonly #agent: Agent;
+  readonly #publish: () => void;
+  readonly #fetches = new Map<string, { answer: AgentAnswer }>();
+
+  /** @param publish - writes the status, so that the asking process finds the effect there */
+  constructor(agent: Agent, publish: () => void) {
+    this.#agent = agent;
+    this.#publish = publish;
+  }
+
+  answer(value: unknown): AgentAnswer {
+    const request = Object(value) as AgentRequest;
+    const type: string = request.type;
+    try {
+      if (request.type === 'fetch') return this.#fetch(request);
+      if (request.type === 'deploy') this.#agent.deploy(request.version);
+      else if (type === 'abort') this.#agent.abort();
+      else
+        throw new QuorateError(
+          'unknown-request',
+          `this agent does not know the request ${type}; replace it by a newer one`,
+        );
+      this.#publish();
+      return { ok: true };
+    } catch (error) {
+      return refusal(error);
+    }
+  }
+
+  #fetch({ id, version, source }: AgentRequest & { readonly type: 'fetch' }): AgentAnswer {
+    const known = this.#fetches.get(id);
+    if (known !== undefined) return known.answer;
+    if (this.#fetches.size === MAX_FETCHES) this.#fetches.delete(this.#fetches.keys().next().value!);
+    const begun: { answer: AgentAnswer } = { answer: { ok: true, pending: true } };
+    this.#fetches.set(id, begun);
+    this.#agent.fetch(version, source).then(
+      () => (begun.answer = { ok: true }),
+      (error: unknown) => (begun.answer = refusal(error)),
+    );
+    return begun.answer;
+  }
+}
+
+function refusal(error: unknown): AgentAnswer {
+  return { ok: false, code: isQuorateError(error) ? error.code : 'error', message: reasonOf(error) };
+}

@@ -1,0 +1,34 @@
+import { InvalidOptionError } from '../../../base/core/errors.js';
+import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { checkSignal } from '../../../base/waiting/index.js';
+import type { CallOptions } from '../../../io/requests/call-options.js';
+import { invalidSecret, withoutValue } from './options.js';
+
+/** Where agents download a version. */
+export interface VersionSource {
+  /** The HTTP or HTTPS address of a tar archive, which may be compressed. Its top level becomes the version's folder. */
+  readonly url: string;
+  /** The SHA-256 of the archive: 64 hexadecimal digits, as `sha256sum` prints them. */
+  readonly sha256: string;
+}
+
+/** A URL may hold a token, so errors do not show it. @throws InvalidOptionError */
+export function checkSource(source: Partial<VersionSource>): VersionSource {
+  const { url, sha256 } = withoutValue(source, () => checkOptions('source', source, 'an object with url and sha256'));
+  const parsed = url !== undefined && URL.canParse(url) ? new URL(url) : null;
+  if (parsed === null || !/^https?:$/.test(parsed.protocol) || parsed.username + parsed.password !== '')
+    throw invalidSecret('url', url, 'an http or https address without a user name and password');
+  if (typeof sha256 !== 'string' || !/^[\da-f]{64}$/i.test(sha256))
+    throw new InvalidOptionError('sha256', sha256, 'the 64 hexadecimal digits that sha256sum prints for the archive');
+  return { url: parsed.href, sha256: sha256.toLowerCase() };
+}
+
+/** Splits the options of a deploy. @throws InvalidOptionError */
+export function checkDeploy(options: (CallOptions & Partial<VersionSource>) | undefined): {
+  readonly call: CallOptions;
+  readonly source: VersionSource | null;
+} {
+  const given = checkOptionKeys('deploy', options, 'signal url sha256') ?? {};
+  const source = given.url === undefined && given.sha256 === undefined ? null : checkSource(given);
+  return { call: { signal: checkSignal(given.signal) }, source };
+}

@@ -1,0 +1,82 @@
+import { QuorateError } from '../../../base/core/errors.js';
+import { reasonOf } from '../../../base/core/reason.js';
+import type { Agent } from '../agent/agent.js';
+import { versionIn, type Download, type FleetRecord, type FleetView } from './view.js';
+
+/** The names of the programs that the plan gives a host. */
+function programsAt({ plan }: FleetView, host: string): string[] {
+  return Object.keys(plan.programs).filter((name) => plan.programs[name]!.hosts.includes(host));
+}
+
+/**
+ * Whether all running agents of the plan have finished a download.
+ *
+ * @throws QuorateError with code `no-such-version` if one has failed or is too old, or `no-agent` if none runs
+ */
+export function isFetched(view: FleetView, id: string): boolean {
+  const hosts = [...view.hosts].filter(([host]) => programsAt(view, host).length > 0);
+  if (hosts.length === 0) throw new QuorateError('no-agent', 'no host of the plan has a running agent; start one');
+  for (const [host, { fetched }] of hosts) {
+    const failure = fetched === undefined ? 'its agent is too old to download a version; upgrade it' : fetched[id];
+    if (typeof failure === 'string') throw new QuorateError('no-such-version', `${host}: ${failure}`);
+  }
+  return hosts.every(([, { fetched }]) => fetched?.[id] === null);
+}
+
+/** A record with the source of the version that it rolls out. Keeps the sources that a rollback needs. */
+export function withSource(record: FleetRecord, download: Download): FleetRecord {
+  const former = Object.values(record.rollout!.from).filter((version) => version !== download.version);
+  const kept = (record.sources ?? []).filter(({ version }) => former.includes(version));
+  return { ...record, sources: [...kept, download] };
+}
+
+/** The downloads of one host of a fleet. */
+export class HostFetches {
+  readonly #agent: Agent;
+  readonly #host: string;
+  readonly #asked = new Map<string, { readonly end: AbortController; failure?: string | null }>();
+
+  constructor(agent: Agent, host: string) {
+    this.#agent = agent;
+    this.#host = host;
+  }
+
+  /** Starts the downloads that deploys wait for, and ends those of deploys that have ended. */
+  follow(view: FleetView): void {
+    for (const id of this.#asked.keys()) if (view.fetches?.has(id) !== true) this.#drop(id);
+    for (const [id, download] of view.fetches ?? [])
+      if (!this.#asked.has(id) && programsAt(view, this.#host).length > 0) void this.#fetch(id, download);
+  }
+
+  async #fetch(id: string, download: Download): Promise<void> {
+    const end = new AbortController();
+    this.#asked.set(id, { end });
+    const failure = await this.#agent
+      .fetch(download.version, download, { signal: end.signal })
+      .then(() => null, reasonOf);
+    if (!end.signal.aborted) this.#asked.set(id, { end, failure });
+  }
+
+  #drop(id: string): void {
+    this.#asked.get(id)!.end.abort();
+    this.#asked.delete(id);
+  }
+
+  /** See `HostRecord.fetched`. */
+  get results(): Record<string, string | null> {
+    return Object.fromEntries(
+      [...this.#asked].flatMap(([id, { failure }]) => (failure === undefined ? [] : [[id, failure]])),
+    );
+  }
+
+  /** A version that this host should run, does not have, and can download. */
+  missing(view: FleetView): Download | undefined {
+    const isNeeded = (version: string): boolean =>
+      programsAt(view, this.#host).some((name) => versionIn(view, this.#host, name) === version);
+    return view.record.sources?.find(({ version }) => isNeeded(version) && this.#agent.downloads.lacks(version));
+  }
+
+  close(): void {
+    for (const id of this.#asked.keys()) this.#drop(id);
+  }
+}
