@@ -20,7 +20,7 @@ const SECTIONS = {
   'Test your system': 'testing explorer linearizability conformance',
   Operate: 'production operations inspect metrics stateful-set supervisor config errors',
   Recover: `disasters/index disasters/lost-disk disasters/lost-majority disasters/restore disasters/full-disk
-    disasters/old-copy disasters/new-addresses disasters/wrong-clock`,
+    disasters/old-copy disasters/new-addresses disasters/other-cluster disasters/wrong-clock`,
 };
 
 /**

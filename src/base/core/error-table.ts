@@ -303,7 +303,7 @@ export const ERRORS = /* @__PURE__ */ tableOf(() => ({
 
   // ## Database replicas
   'no-primary': NOT_TAKEN, // No server accepts writes, or several do. The message says which.
-  'wrong-cluster': REFUSED, // The session token belongs to another cluster. Begin a new session.
+  'wrong-cluster': REFUSED, // A session token or a member belongs to another cluster. Begin a new session, or check the member.
 
   // ## Jobs
   'job-failed': unknown(REFUSED), // The job is dead, or its result was not kept. `cause` has the error.

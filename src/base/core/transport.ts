@@ -158,7 +158,7 @@ export type PeerProblemReason =
   | 'hung-up'
   /** Dialing fails in another way. */
   | 'unreachable'
-  /** The peer has a different `cluster` option. */
+  /** The peer has a different `cluster` option, or its log has another cluster id. */
   | 'other-cluster'
   /** The peer has a different `secret` option, or only one of the two nodes has one. */
   | 'other-secret'

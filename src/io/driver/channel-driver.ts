@@ -23,6 +23,13 @@ export interface ChannelDriverOptions<Message, Command, Output, Write, State> ex
    * Returns `true` to keep a message from the channel. The node then sends it itself, or not at all. Default: never.
    */
   readonly holds?: (to: NodeId, message: Message) => boolean;
+  /** Adds to each message that is sent, and decides which received messages the machine gets. @internal */
+  readonly gate?: {
+    stamp(to: NodeId, message: Message): unknown;
+    admits(from: NodeId, message: Message, received: unknown): boolean;
+    /** Called when a peer connects or disconnects. */
+    forget(id: NodeId): void;
+  };
   /** Called when a message is handed to the channel. Default: none. */
   readonly sent?: (to: NodeId, message: Message) => void;
   /** Called when a received message goes to the machine. Default: none. */
@@ -69,13 +76,13 @@ export class ChannelDriver<Message, Command, Output, Write, State> {
   /** @throws QuorateError with code `channel-in-use` when the channel already has a listener */
   constructor(options: ChannelDriverOptions<Message, Command, Output, Write, State>) {
     this.#options = options;
-    const { channel, dropped, holds, sent, peerChanged } = options;
+    const { channel, dropped, holds, sent, peerChanged, gate } = options;
     this.#driver = new Driver({
       ...options,
       send: (to, message) => {
         if (holds?.(to, message) === true) return;
         sent?.(to, message);
-        const reason = trySend(channel, to, message);
+        const reason = trySend(channel, to, gate?.stamp(to, message) ?? message);
         if (reason !== null) dropped?.(to, message, reason);
       },
       failed: (error) => this.fail(error),
@@ -83,6 +90,7 @@ export class ChannelDriver<Message, Command, Output, Write, State> {
     this.#stopListening = channel.listen({
       message: (from, value) => this.#receive(from, value),
       peer: (id, up) => {
+        gate?.forget(id);
         peerChanged?.();
         this.#driver.input({ type: 'peer', id, up });
       },
@@ -157,6 +165,7 @@ export class ChannelDriver<Message, Command, Output, Write, State> {
   #receive(from: NodeId, value: unknown): void {
     const message = this.#options.parse(value);
     if (message === undefined) return void this.#malformed++;
+    if (this.#options.gate?.admits(from, message, value) === false) return;
     this.#options.received?.(from, message);
     this.#driver.input({ type: 'message', from, message });
   }

@@ -1,4 +1,5 @@
 import type { Outcome } from '../../base/core/errors.js';
+import type { NodeId } from '../../base/core/node-id.js';
 import { isCount } from '../../base/core/parsing.js';
 import { parseWaitMs } from '../../base/core/reason.js';
 
@@ -34,6 +35,28 @@ export interface ErrorEnvelope {
   readonly details?: unknown;
   /** After how many milliseconds the request may pass. Members of former versions ignore it. */
   readonly retryAfterMs?: number | undefined;
+}
+
+/** The cluster that a requester calls. Requests and answers carry its id in the field `$clusterId`. */
+export interface CalledCluster {
+  /** The id of the cluster to which a peer must belong, if that is known. */
+  expected(to: NodeId): number | undefined;
+  /** Called with the id in each answer that has one. */
+  told?(from: NodeId, id: number): void;
+}
+
+/** The cluster for which a node serves requests. */
+export interface ServedCluster {
+  /** The id to put into answers. */
+  told(): number | undefined;
+  /** Why a request for the cluster `expected` is refused; `null` if it is served. */
+  refusal(expected: number): string | null;
+}
+
+/** Adds a cluster id, if there is one, to an envelope that is about to be sent. Former versions ignore it. */
+export function addClusterId(envelope: object, id: number | undefined): object {
+  if (id !== undefined) (envelope as { $clusterId?: number }).$clusterId = id;
+  return envelope;
 }
 
 /** Later versions of `traceparent` may be longer than the 55 characters of the first. */

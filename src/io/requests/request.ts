@@ -9,12 +9,19 @@ import {
 } from '../../base/core/errors.js';
 import { checkNodeId, type NodeId } from '../../base/core/node-id.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { isCount } from '../../base/core/parsing.js';
 import { reporter, type LogOptions } from '../../base/core/report.js';
 import { checkClock, systemRandom } from '../../base/core/system.js';
 import { trySend, type Channel, type DropReason } from '../../base/core/transport.js';
 import { checkSignal, Deadlines, holdProcess, onAbort } from '../../base/waiting/index.js';
 import { checkCallOptions } from './call-options.js';
-import { parseEnvelope, type Envelope } from './request-envelope.js';
+import {
+  addClusterId,
+  parseEnvelope,
+  type CalledCluster,
+  type Envelope,
+  type ServedCluster,
+} from './request-envelope.js';
 import { Server, type RequestContext, type RequestHandler } from './serve.js';
 import { trace, traced, type TracedRequest } from './traced.js';
 
@@ -184,6 +191,9 @@ export class ChannelRequests implements Requests {
   readonly onPeerUp = new Set<(id: NodeId) => void>();
   /** Told when this closes. */
   readonly onClose = new Set<() => void>();
+  /** Set by the clients and members of a replicated log, so that no request crosses to another cluster. */
+  calledCluster: CalledCluster | null = null;
+  servedCluster: ServedCluster | null = null;
   readonly #channel: Channel;
   readonly #clock: Clock;
   readonly #timeoutMs: number;
@@ -220,7 +230,8 @@ export class ChannelRequests implements Requests {
       maxServing,
       onError: reporter(options, 'a request handler failed', about),
       maxServingPerPeer: checkNumber('maxServingPerPeer', maxServingPerPeer, { min: 1 }),
-      send: (to, envelope) => (this.#closed ? 'closed' : trySend(channel, to, envelope)),
+      send: (to, envelope) =>
+        this.#closed ? 'closed' : trySend(channel, to, addClusterId(envelope, this.servedCluster?.told())),
     });
     this.#deadlines = new Deadlines({
       clock,
@@ -258,7 +269,7 @@ export class ChannelRequests implements Requests {
     if (this.#closed) throw new ClosedError('the channel for requests');
     if (this.#pending.size >= this.#maxPending) throw new OverloadedError('pending requests', this.#maxPending);
     const id = ++this.#lastId;
-    const plain = { type: 'request', run: this.#run, id, body };
+    const plain = addClusterId({ type: 'request', run: this.#run, id, body }, this.calledCluster?.expected(to));
     const reason = trySend(this.#channel, to, traceparent === undefined ? plain : { ...plain, traceparent });
     if (reason !== null) throw notSent(this.#channel, to, reason);
     const deadline = this.#clock.now() + timeoutMs;
@@ -322,7 +333,10 @@ export class ChannelRequests implements Requests {
 
   #receive(from: NodeId, message: unknown): void {
     const envelope = parseEnvelope(message);
-    switch (envelope?.type) {
+    if (envelope === null) return void this.#malformed++;
+    const { $clusterId: clusterId } = message as { readonly $clusterId?: unknown };
+    if (isCount(clusterId) && !this.#admits(from, envelope, clusterId)) return;
+    switch (envelope.type) {
       case 'request':
         return this.#server.request(from, envelope);
       case 'cancel':
@@ -331,9 +345,18 @@ export class ChannelRequests implements Requests {
         return this.#take(from, envelope)?.waiter.resolve(envelope.body);
       case 'error':
         return this.#take(from, envelope)?.waiter.reject(new RequestError(envelope.code, envelope.message, envelope));
-      default:
-        this.#malformed++;
     }
+  }
+
+  /** Refuses a request for another cluster, and ignores a result from another cluster. */
+  #admits(from: NodeId, { type, run, id }: Envelope, clusterId: number): boolean {
+    if (type === 'request') {
+      const refusal = this.servedCluster?.refusal(clusterId) ?? null;
+      if (refusal !== null) this.#server.refuse(from, run, id, 'not-served', refusal);
+      return refusal === null;
+    }
+    if (run === this.#run) this.calledCluster?.told?.(from, clusterId);
+    return type === 'error' || clusterId === (this.calledCluster?.expected(from) ?? clusterId);
   }
 
   #add(pending: Pending): void {

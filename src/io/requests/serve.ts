@@ -82,12 +82,12 @@ export class Server {
     if (this.#requests.get(requester, run, id) !== undefined) {
       this.duplicates++;
     } else if (handler === null) {
-      this.#refuse(from, run, id, 'not-served', 'this node serves no requests on this channel');
+      this.refuse(from, run, id, 'not-served', 'this node serves no requests on this channel');
     } else if (this.serving >= maxServing || requester.serving >= maxServingPerPeer) {
       this.overloaded++;
       const limit =
         this.serving >= maxServing ? `${maxServing} requests` : `${maxServingPerPeer} requests for one peer`;
-      this.#refuse(from, run, id, 'overloaded', `the node reached its limit of ${limit}; try again later`);
+      this.refuse(from, run, id, 'overloaded', `the node reached its limit of ${limit}; try again later`);
     } else {
       this.#begin(handler, body, new Served(requester, run, id));
     }
@@ -191,7 +191,8 @@ export class Server {
     this.#send(from, { ...rest, message: rest.message.slice(0, MAX_MESSAGE_LENGTH) });
   }
 
-  #refuse(from: NodeId, run: number, id: number, code: string, message: string): void {
+  /** Answers that a request had no effect. */
+  refuse(from: NodeId, run: number, id: number, code: string, message: string): void {
     this.#send(from, { type: 'error', run, id, code, message, outcome: 'failed' });
   }
 

@@ -3,8 +3,11 @@ import { messagePackCodec } from '../../base/codec/messagepack.js';
 import { copyBytes } from '../../base/core/bytes.js';
 import type { Codec } from '../../base/core/codec.js';
 import { MalformedError } from '../../base/core/errors.js';
+import type { Stamped } from '../log/cluster-gate.js';
 
 const FIRST_OF_MESSAGE_PACK = 0x80;
+/** This byte and the sender's stamp (a float64) precede a binary message. Versions up to 0.2.0 cannot read that. */
+const STAMPED = 0x7f;
 
 const general = /* @__PURE__ */ messagePackCodec();
 const NO_BYTES = /* @__PURE__ */ new Uint8Array(0);
@@ -38,16 +41,32 @@ export class LogCodec<Message> implements Codec {
 
   encodeShared(message: unknown): Uint8Array {
     this.#writer.begin();
-    if (typeof message === 'object' && message !== null && this.#write(this.#writer, message as Message)) {
+    if (typeof message === 'object' && message !== null && this.#writeBinary(message)) {
       return this.#writer.written();
     }
     return general.encodeShared?.(message) ?? general.encode(message);
   }
 
+  /** Returns false if the message must go as MessagePack, in which every version accepts a stamp. */
+  #writeBinary(message: Stamped): boolean {
+    const { $clusterId, $compact } = message;
+    if ($clusterId !== undefined) {
+      if ($compact !== true) return false;
+      this.#writer.byte(STAMPED);
+      this.#writer.number($clusterId);
+    }
+    return this.#write(this.#writer, message as Message);
+  }
+
   decode(bytes: Uint8Array): unknown {
     if ((bytes[0] ?? 0) >= FIRST_OF_MESSAGE_PACK) return general.decode(bytes);
     const reader = new ByteReader(bytes);
-    return this.#read(reader, reader.byte());
+    const kind = reader.byte();
+    if (kind !== STAMPED) return this.#read(reader, kind);
+    const $clusterId = reader.number();
+    const message = this.#read(reader, reader.byte()) as { $clusterId?: number };
+    message.$clusterId = $clusterId;
+    return message;
   }
 }
 

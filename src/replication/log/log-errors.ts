@@ -160,7 +160,9 @@ export function rejoinRemedy(id: NodeId, page: 'lost-disk' | 'old-copy'): string
 }
 
 /** Names the page of the guide that has the steps for a disaster. */
-export function seePage(page: 'lost-disk' | 'lost-majority' | 'full-disk' | 'old-copy' | 'new-addresses'): string {
+export function seePage(
+  page: 'lost-disk' | 'lost-majority' | 'full-disk' | 'old-copy' | 'new-addresses' | 'other-cluster',
+): string {
   return `(see docs/guide/disasters/${page}.md)`;
 }
 

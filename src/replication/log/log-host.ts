@@ -13,6 +13,8 @@ import { idsOf, type Member } from '../../io/driver/members.js';
 import { isRoutine, tell } from '../../io/driver/node-events.js';
 import { checkCallOptions } from '../../io/requests/call-options.js';
 import { AppliedLog, type AnyEntry, type AppliedLogOptions } from './applied-log.js';
+import { ClusterGate, type Senders } from './cluster-gate.js';
+import { clusterIds } from './cluster-requests.js';
 import { CommitNotices, type CommitRole } from './commit-notices.js';
 import { watchIgnoredMembers } from './ignored-members.js';
 import { divergedError, journalLostError, lostChangeError, refusedError, tooLargeEntryError } from './log-errors.js';
@@ -22,8 +24,9 @@ import { storeLastCommit, storeWrites, type LogWrites } from './log-writes.js';
 import { MemberChanges, type ProtocolMembers } from './member-changes.js';
 import { MessageLimits } from './message-limits.js';
 import { tellNodeFailure } from './node-failure.js';
+import { isOnlyVoter, openReturned } from './only-voter.js';
 import { ProblemWatch } from './problem-watch.js';
-import { failureProblem, type Acquaintance, type MemberProblem, type ProtocolStanding } from './problems.js';
+import { failureProblem, type Acquaintance, type MemberProblem } from './problems.js';
 import { NotReadyError, READY_TIMEOUT_MS, type ReadyOptions } from './ready.js';
 import type {
   ChangeMembersOptions,
@@ -38,21 +41,6 @@ import { warnIfShared } from './shared-machine.js';
 import { SnapshotTaking, type SnapshotTakingOptions, type StoredSnapshot } from './snapshot-taking.js';
 import type { Steward } from './steward.js';
 import { Witness, type Evidence } from './witness.js';
-
-/** Enough microtasks for a new node to reach the program through all async functions that open it. Half of what `VirtualClock.run` waits. */
-const OPENING_MICROTASKS = 16;
-
-function isOnlyVoter(id: NodeId, { voters }: ProtocolStanding): boolean {
-  return voters.length === 1 && voters[0] === id;
-}
-
-/**
- * The only voter leads in its first turn, and listeners that the program adds right after `open` must be told. `Clock.soon` is too early
- * for that where it is a microtask, as in browsers and on a `VirtualClock`, and a timer would not fire on a clock that stands still.
- */
-async function openReturned(): Promise<void> {
-  for (let turn = 0; turn < OPENING_MICROTASKS; turn++) await Promise.resolve();
-}
 
 /** The fields of the status that come from the host, not from the machine. */
 export type HostStatus = Pick<
@@ -108,6 +96,7 @@ export interface LogHostOptions<Message, Command, Output, Write, State, Entry, R
   readonly commitRoleOf: (message: Message) => CommitRole;
   /** Tells what messages prove of journals that have lost entries. */
   readonly evidence: Evidence<Message>;
+  readonly senders: Senders<Message>;
   /** Called with each message before the machine gets it. */
   readonly received?: (from: NodeId, message: Message) => void;
   /** Called when a peer connects or disconnects. */
@@ -151,6 +140,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
   readonly #report: Report;
   readonly #watch: ProblemWatch;
   readonly #checkMemberList: () => void;
+  readonly #gate: ClusterGate<Message>;
   /** Callers of `snapshot`, who learn of a failure themselves. */
   #snapshotCalls = 0;
 
@@ -162,6 +152,8 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     this.#report = reporter(options, `a task of the log ${group} failed`);
     this.#watch = new ProblemWatch(options, this.#report);
     this.#checkMemberList = watchIgnoredMembers(options);
+    this.#gate = new ClusterGate(options, this.#report, (note) => this.driver.command({ type: 'noteCluster', note }));
+    clusterIds.set(events, this.#gate.id);
     this.#limits = { reads: options.maxPendingReads, proposedBytes: options.maxProposedBytes };
     this.messageLimits = new MessageLimits(options, (limit) => this.driver.command(limit));
     this.log = new AppliedLog<Command, Entry, Result>({
@@ -174,6 +166,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
       submit: (command) => this.driver.command(options.prepare?.(command) ?? command),
       applied: (entries, bytes) => {
         options.applied?.(entries);
+        this.#gate.id.review();
         this.snapshots.applied(bytes);
       },
       failed: (error) => this.driver.fail(error),
@@ -181,31 +174,23 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     const first = stateMachine.firstCommand?.();
     if (first !== undefined) this.log.checkCommand(checkBytes('what firstCommand returned', first));
     this.#firstCommand = first === undefined ? null : copyBytes(first);
-    this.snapshots = new SnapshotTaking({
-      ...options,
-      appliedIndex: () => this.log.snapshotIndex,
-      snapshotIndex: () => state.log.snapshotIndex,
-      isOver: () => this.driver.over !== null,
-      run: (job) => this.log.run(job),
-      hasBacklog: () => this.log.hasBacklog,
-      submit: (index) => this.driver.command({ type: 'snapshot', index }),
-      failed: (error) => tell(() => events.emit('snapshotFailed', error) || this.unheard(error)),
-      fail: (error) => this.driver.fail(error),
-    });
+    this.snapshots = this.#openSnapshots();
     const { clock, commitRoleOf: roleOf } = options;
     this.#roundTrips = new RoundTrips(clock, options.roundsOf);
     const hurry = (signal: AbortSignal): void => void this.log.reads.read({ signal }).catch(() => undefined);
     this.#rollCalls = new RollCalls({ ...options, hurry });
     this.#changes = this.#openChanges();
     this.witness = this.#openWitness();
-    this.#notices = new CommitNotices({ clock, roleOf, send: (to, notice) => void trySend(channel, to, notice) });
+    const send = (to: NodeId, notice: Message): void => void trySend(channel, to, this.#gate.stamp(to, notice));
+    this.#notices = new CommitNotices({ clock, roleOf, send });
     this.driver = new ChannelDriver({
       ...options,
       startsAfter: isOnlyVoter(transport.id, options.standing(0)) ? openReturned() : undefined,
+      gate: this.#gate,
       holds: (to, message) => this.#notices.holds(to, message),
       sent: (to, message) => this.#sent(to, message),
       received: (from, message) => this.#received(from, message),
-      store: (writes, stored) => storeWrites(options, writes, stored),
+      store: (writes, stored) => this.#gate.id.watch(storeWrites(options, writes, stored)),
       peerChanged: () => this.#peerChanged(),
       ended: (reason) => this.#ended(reason),
       failed: (error) => tell(() => events.emit('failed', error) || this.unheard(error)),
@@ -220,6 +205,21 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
       this.driver.close(); // the caller gets no node that it could close
       throw error;
     }
+  }
+
+  #openSnapshots(): SnapshotTaking {
+    const { machine, events } = this.#options;
+    return new SnapshotTaking({
+      ...this.#options,
+      appliedIndex: () => this.log.snapshotIndex,
+      snapshotIndex: () => machine.state().log.snapshotIndex,
+      isOver: () => this.driver.over !== null,
+      run: (job) => this.log.run(job),
+      hasBacklog: () => this.log.hasBacklog,
+      submit: (index) => this.driver.command({ type: 'snapshot', index }),
+      failed: (error) => tell(() => events.emit('snapshotFailed', error) || this.unheard(error)),
+      fail: (error) => this.driver.fail(error),
+    });
   }
 
   #openChanges(): MemberChanges {
@@ -441,7 +441,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     if (this.driver.failed !== null) return [failureProblem(id, this.driver.failed)];
     if (this.driver.over !== null) return [];
     const found = this.#watch.find(this.driver.diskSilentMs);
-    return [...(this.steward?.explain(found) ?? found), ...this.witness.problems];
+    return [...this.#gate.problems, ...(this.steward?.explain(found) ?? found), ...this.witness.problems];
   }
 
   /** Combines the status of machine, queues and host. A node that has stopped shows as a follower. */

@@ -9,6 +9,7 @@ import type { Transport } from '../../base/core/transport.js';
 import { unlessAborted, withAnySignal } from '../../base/waiting/index.js';
 import { checkCallOptions, type CallOptions } from '../../io/requests/call-options.js';
 import { ChannelRequests, RequestError, type RequestOptions, type Requests } from '../../io/requests/request.js';
+import { firstCluster, serveOwnCluster } from '../log/cluster-requests.js';
 import { NotLeaderError } from '../log/log-errors.js';
 import type { ReplicatedLog } from '../log/replicated-log.js';
 import type { SessionAnswer } from './answer.js';
@@ -72,6 +73,7 @@ export function serveClients(requests: Requests, log: ReplicatedLog): void {
   const news = new LeaderNews(log, clockOf(requests), MOST_QUESTIONS);
   const { on } = log as { readonly on?: (event: 'leader', listener: () => void) => unknown };
   on?.call(log, 'leader', () => news.leaderChanged());
+  serveOwnCluster(requests, log);
   requests.serve((body, context) => {
     if (isBytes(body)) return log.propose(body);
     if (isLeaderQuestion(body)) return news.answer(body, context.signal);
@@ -118,7 +120,7 @@ export function inBatches<Result>(route: LeaderRoute<Result>, _options: InBatche
  * Sends commands to the leader, and follows changes of leader and members. Open a session on it in a process that is
  * not a member. Each call makes one attempt, plus one more if a member names another leader; retries are left to the
  * session. While an answer is late, the route asks the other members which member leads. So if the leader hangs, the
- * route switches as soon as a new leader is elected.
+ * route switches as soon as a new leader is elected. It stays with the first cluster that answers.
  */
 export class LeaderRoute<Result = unknown> implements Proposer<Result> {
   readonly #options: LeaderRouteOptions;
@@ -153,6 +155,7 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
     const { transport, requests } = options;
     this.#addresses = new RouteAddresses(transport, clockOf(requests));
     if (!(requests instanceof ChannelRequests)) return;
+    requests.calledCluster = firstCluster((id) => this.#members.has(id));
     requests.onPeerUp.add((id) => this.#members.has(id) && this.#tellNews());
     if (options.leader === undefined) this.#search = this.#openSearch(requests);
   }

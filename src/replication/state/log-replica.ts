@@ -5,6 +5,7 @@ import type { Transport } from '../../base/core/transport.js';
 import { WakeablePause, whileHeld, withLimit } from '../../base/waiting/index.js';
 import { isPromise } from '../../base/core/returned.js';
 import type { ChannelRequests, Requests } from '../../io/requests/request.js';
+import { keepInCluster } from '../log/cluster-requests.js';
 import { NotReadyError, READY_TIMEOUT_MS, type ReadyOptions } from '../log/ready.js';
 import { LeaderNews } from '../sessions/leader-news.js';
 import { LeaderRoute, type AskOptions } from '../sessions/leader-route.js';
@@ -179,6 +180,7 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
   }
 
   #serve(requests: Requests, isInside: boolean): void {
+    keepInCluster(requests, this.node);
     requests.serve((body, context) => this.#service.answer(body, isInside, context));
     this.#served.push(requests);
   }

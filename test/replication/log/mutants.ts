@@ -487,4 +487,25 @@ export const hostMutants: readonly Mutant[] = [
     find: "reason !== 'other-cluster' || state.leader === null",
     replace: 'true',
   },
+  {
+    name: 'a cluster id is final once any follower has it',
+    suite: 'test/replication/log/cluster-id.test.ts',
+    file: 'replication/log/cluster-id.ts',
+    find: 'answers.every(',
+    replace: 'answers.some(',
+  },
+  {
+    name: 'a member without a leader binds clients to its cluster',
+    suite: 'test/replication/log/cluster-id.test.ts',
+    file: 'replication/log/cluster-id.ts',
+    find: 'leader === null ? undefined : this.final',
+    replace: 'leader === null ? this.final : this.final',
+  },
+  {
+    name: 'a client moves to the cluster that answered last',
+    suite: 'test/replication/log/cluster-id.test.ts',
+    file: 'replication/log/cluster-requests.ts',
+    find: 'expected ??= found',
+    replace: 'expected = found',
+  },
 ];

@@ -1,15 +1,16 @@
 import type { NodeId } from '../../../base/core/node-id.js';
 import { majoritySize } from '../../../base/quorum/majority.js';
+import { CLUSTER_NOTE } from '../../log/cluster-id.js';
 import { JOINED } from '../../log/new-voters.js';
 import { knownJournal, noteAnswer } from '../admission.js';
 import { joiningNote, noteJoining, positionIn, type Position } from '../joining.js';
-import { voterIdsIn } from './configuration.js';
+import { memberIdsIn, voterIdsIn } from './configuration.js';
 import { hardState, output, saveHardState, send, write, type Server } from './context.js';
 import type { Identity, Introduced, LeaderLogRecord } from './entry.js';
 import type { Introduction, IntroductionReply } from './messages.js';
 import { peerOf, reachedByQuorum } from './progress.js';
 import { becomeFollower, memberIds, resetElectionTimer, voterIds } from './roles.js';
-import { configurationAt, configurationIndex } from './state.js';
+import { configurationAt, configurationIndex, currentConfiguration, type LeaderLogState } from './state.js';
 
 /**
  * How many other members must store a member's identity before that member takes part. Any two groups of this size
@@ -105,8 +106,16 @@ export function handleIntroductionReply(server: Server, from: NodeId, reply: Int
  * this server only if it added members earlier and lost that journal. The new entries look like the lost entries by
  * index and term, so the logs would diverge unnoticed.
  */
-export function hasAlwaysLedAlone(server: Server): boolean {
-  return server.state.role === 'leader' && configurationIndex(server.state) === 1 && memberIds(server).length === 1;
+export function hasAlwaysLedAlone({ state }: { readonly state: LeaderLogState }): boolean {
+  return (
+    state.role === 'leader' && configurationIndex(state) === 1 && memberIdsIn(currentConfiguration(state)).length === 1
+  );
+}
+
+/** Stores what the host knows of the cluster's id. */
+export function noteCluster(server: Server, note: string): void {
+  server.state.acquaintances[CLUSTER_NOTE] = note;
+  write(server, { type: 'introduced', member: CLUSTER_NOTE, identity: note });
 }
 
 /** Stops this server from taking part, because the member `by` knows it by a different journal. */

@@ -4,6 +4,7 @@ import { isNodeId, type NodeId } from '../../../base/core/node-id.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { openRequests, RequestError, type Requests } from '../../../io/requests/request.js';
 import type { RequestContext } from '../../../io/requests/serve.js';
+import { keepInCluster } from '../../log/cluster-requests.js';
 import { NotLeaderError } from '../../log/log-errors.js';
 import type { HeldCallers } from './node/held-callers.js';
 import type { ResolvedNodeOptions } from './node/options.js';
@@ -54,6 +55,11 @@ export class Forwarding {
         throw new MalformedError('a proposal must be bytes');
       },
     });
+  }
+
+  /** Keeps proposals within the cluster of this node. */
+  bindTo(node: object): void {
+    keepInCluster(this.#requests, node);
   }
 
   /** Forwards a command to the leader, and resolves with the result from the leader's state machine. */

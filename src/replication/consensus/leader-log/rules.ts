@@ -8,6 +8,7 @@ import {
   hasAlwaysLedAlone,
   introduce,
   introduceTo,
+  noteCluster,
 } from './admission.js';
 import { appliableIndex, applied, applying, compacted, snapshotTaken, storeSnapshot } from './applying.js';
 import { releaseSettled, tellDrained } from './backlog.js';
@@ -155,6 +156,8 @@ export function runCommand(server: Server, command: LeaderLogCommand): void {
     case 'firstCommand':
       server.state.firstCommand = command.data;
       return;
+    case 'noteCluster':
+      return noteCluster(server, command.note);
     case 'leadIfAlone':
       return leadIfAlone(server);
     case 'snapshotFailed':

@@ -1,5 +1,6 @@
 import type { NodeId } from '../../../base/core/node-id.js';
 import { knownJournal, noteAnswer } from '../../consensus/admission.js';
+import { CLUSTER_NOTE } from '../../log/cluster-id.js';
 import { output, send, write, type Node } from './context.js';
 import type { MultiPaxosRecord } from './entry.js';
 import type { Introduction, IntroductionReply } from './messages.js';
@@ -43,10 +44,17 @@ export function handleIntroductionReply(node: Node, from: NodeId, reply: Introdu
  * contacts this node, the node must have lost a journal in which it added members. The entries that it has chosen since
  * then conflict with the log of those members.
  */
-export function hasAlwaysLedAlone(node: Node): boolean {
+export function hasAlwaysLedAlone(node: Pick<Node, 'state'>): boolean {
   const { state } = node;
-  if (state.role !== 'leader' || currentMembership(state).index > 0 || otherMembers(node).length > 0) return false;
+  const { index, data } = currentMembership(state);
+  if (state.role !== 'leader' || index > 0 || data.voters.length + data.learners.length > 1) return false;
   return !isChangingMembers(node);
+}
+
+/** Stores what the host knows of the cluster's id. */
+export function noteCluster(node: Node, note: string): void {
+  node.state.acquaintances[CLUSTER_NOTE] = note;
+  write(node, { type: 'acquaintance', member: CLUSTER_NOTE, identity: note });
 }
 
 /** Stops this node from taking part, because the member `by` knows it with a different journal. */

@@ -1,8 +1,10 @@
 import { equalBytes } from '../../../base/core/bytes.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { coversOther, extendHistory, termIn } from '../../consensus/history.js';
+import type { Senders } from '../../log/cluster-gate.js';
 import type { Evidence } from '../../log/witness.js';
 import { compareBallots, type Ballot } from '../ballot.js';
+import { hasAlwaysLedAlone } from './admission.js';
 import type { SnapshotHeader } from './commands.js';
 import type { LogEntry, MultiPaxosRecord } from './entry.js';
 import type { Accept, Accepted, MultiPaxosMessage } from './messages.js';
@@ -11,6 +13,16 @@ import { entryAt, storedBallotAt, votesFrom } from './vote-log.js';
 
 function isAnswer({ role, ballot }: MultiPaxosState, message: MultiPaxosMessage): message is Accepted {
   return message.type === 'accepted' && role === 'leader' && compareBallots(message.ballot, ballot) === 0;
+}
+
+/** What a Multi-Paxos message shows of its sender. */
+export function sendersOf(state: MultiPaxosState): Senders<MultiPaxosMessage> {
+  return {
+    isLeader: (message) =>
+      message.type === 'accept' && state.admitted && compareBallots(message.ballot, state.promised) >= 0,
+    isFollower: (message) => isAnswer(state, message),
+    provesLoss: ({ type }) => type === 'accept' && hasAlwaysLedAlone({ state }),
+  };
 }
 
 /** The rules that detect, from Multi-Paxos messages, that a journal has lost votes. */

@@ -28,7 +28,7 @@ import { found, recover } from './journal.js';
 import { MultiPaxosMachine } from './machine.js';
 import { canReach } from './membership.js';
 import type { MultiPaxosMessage } from './messages.js';
-import { evidenceOf, noteApplied, replacedBy, Samples, takeCommitNote } from './node-evidence.js';
+import { evidenceOf, noteApplied, replacedBy, Samples, sendersOf, takeCommitNote } from './node-evidence.js';
 import { resolveNodeOptions, type MultiPaxosNodeOptions, type ResolvedNodeOptions } from './node-options.js';
 import { machineStatus, standing, type MultiPaxosNodeStatus } from './node-status.js';
 import { parseMultiPaxosMessage } from './parse.js';
@@ -131,6 +131,7 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
       takeCommitNote: () => takeCommitNote(state),
       applied: (entries) => noteApplied(state, entries),
       evidence: evidenceOf(state),
+      senders: sendersOf(state),
       received: (from, message) => samples.received(from, message),
       peerChanged: () => samples.sendAgain(),
       currentMembers: () => membersOf(currentMembership(state).data),

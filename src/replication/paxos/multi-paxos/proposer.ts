@@ -49,7 +49,7 @@ export function propose(node: Node, id: number, payloads: readonly Uint8Array[])
  * Whether new proposals must wait: the last entry is a membership change that is not chosen yet, or the current members
  * have not promised yet. Until both have happened, the leader does not know whose votes would count.
  */
-export function isChangingMembers({ state }: Node): boolean {
+export function isChangingMembers({ state }: Pick<Node, 'state'>): boolean {
   const { role, log, electedIn, acceptedIndex, chosenIndex } = state;
   if (role !== 'leader' || currentMembership(state).index !== electedIn) return true;
   return acceptedIndex > chosenIndex && entryAt(log, acceptedIndex)!.type === 'membership';

@@ -2,7 +2,14 @@ import type { NodeId } from '../../../base/core/node-id.js';
 import { honourOldLease } from '../../consensus/lease.js';
 import { compareBallots } from '../ballot.js';
 import { CANDIDATE, handleAccept, handlePrepare, logReadForCandidate, sendAccepted } from './acceptor.js';
-import { deny, handleIntroduction, handleIntroductionReply, hasAlwaysLedAlone, introduce } from './admission.js';
+import {
+  deny,
+  handleIntroduction,
+  handleIntroductionReply,
+  hasAlwaysLedAlone,
+  introduce,
+  noteCluster,
+} from './admission.js';
 import type { MultiPaxosCommand } from './commands.js';
 import { saveBallots, type Node } from './context.js';
 import { askForPromises, campaign, handlePromised, handleRefused, leadIfAlone } from './election.js';
@@ -94,6 +101,8 @@ export function runCommand(node: Node, command: MultiPaxosCommand): void {
     case 'firstCommand':
       node.state.firstCommand = command.data;
       return;
+    case 'noteCluster':
+      return noteCluster(node, command.note);
     case 'leadIfAlone':
       return leadIfAlone(node);
     case 'applied':

@@ -4,6 +4,7 @@ import { reporter } from '../../../base/core/report.js';
 import { checkClock, systemRandom } from '../../../base/core/system.js';
 import { advisedPayloadBytes } from '../../../io/driver/group.js';
 import { ChannelRequests } from '../../../io/requests/request.js';
+import { keepInCluster } from '../../../replication/log/cluster-requests.js';
 import { NotLeaderError } from '../../../replication/log/log-errors.js';
 import { onNodeFailure } from '../../../replication/log/node-failure.js';
 import { RAFT_TUNING_KEYS } from '../../../replication/raft/node-options.js';
@@ -215,6 +216,7 @@ class Records {
     this.#opened.push(machine, requests);
     const node: Node = await RaftNode.open({ ...LOG_DEFAULTS, ...parts, stateMachine: machine });
     this.#opened.unshift(node);
+    keepInCluster(requests, node);
     machine.start();
     requests.serve((body) => machine.piece(body));
     const stamp = () => ({ time: (store as CollectionMachine).time.read(), ...this.#limits });

@@ -1,4 +1,5 @@
 import type { NodeId } from '../../../base/core/node-id.js';
+import type { Stamped } from '../../../replication/log/cluster-gate.js';
 import { findDifference, show } from '../compare.js';
 import type { RecordedEvent } from './recording.js';
 import type { ReplayRules } from './rules.js';
@@ -18,6 +19,13 @@ interface Expected {
   readonly name: string;
   readonly messages: Wanted[];
   next: number;
+}
+
+/** A message without the id of its cluster, which is random and so differs in a replay. */
+export function withoutClusterId(message: unknown): unknown {
+  if (!Object.hasOwn(Object(message) as object, '$clusterId')) return message;
+  const { $clusterId: _id, $compact: _compact, ...rest } = message as Stamped;
+  return rest;
 }
 
 /** What the node must send, in order for each peer, channel and stream, and what it has sent of that. */
@@ -123,7 +131,8 @@ export class Expectations {
     this.#expected.set(this.#key(event), known);
   }
 
-  #normalise(channel: string, peer: NodeId, message: unknown): unknown {
+  #normalise(channel: string, peer: NodeId, sent: unknown): unknown {
+    const message = withoutClusterId(sent);
     return this.#rules.normalise === undefined ? message : this.#rules.normalise(message, channel, peer);
   }
 

@@ -5,7 +5,7 @@ import { checkNumber, checkOptionKeys } from '../../../base/core/options.js';
 import { checkClock } from '../../../base/core/system.js';
 import type { Transport } from '../../../base/core/transport.js';
 import { checkSignal, pause, watchLimit } from '../../../base/waiting/index.js';
-import { Expectations } from './expectations.js';
+import { Expectations, withoutClusterId } from './expectations.js';
 import type { RecordedEvent, Recording } from './recording.js';
 import type { ReplayRules } from './rules.js';
 
@@ -158,7 +158,7 @@ class Replay {
 
   #send(peer: Transport, { channel, message }: RecordedEvent & { readonly type: 'receive' }): void {
     if (this.#options.plays?.(message, channel, peer.id) === false) return;
-    if (peer.channel(channel).send(this.#recording.node, message)) this.#played++;
+    if (peer.channel(channel).send(this.#recording.node, withoutClusterId(message))) this.#played++;
   }
 
   async #openAll(): Promise<void> {

@@ -254,7 +254,7 @@ describe('a snapshot', () => {
     leader.channel('multi-paxos').send(own, { type: 'accept', ballot, entries: [], chosenIndex: 0, round: 2 });
     await cluster.run(5);
     expect(again.notebook.lines).toEqual(['one']);
-    expect(answers).toContainEqual({ type: 'refused', ballot, promised: higher });
+    expect(answers).toContainEqual(expect.objectContaining({ type: 'refused', ballot, promised: higher }));
   });
 
   it('is where a member begins that starts again', async () => {

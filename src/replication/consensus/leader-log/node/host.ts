@@ -2,6 +2,7 @@ import type { LogHost, LogHostOptions } from '../../../log/log-host.js';
 import { commitRoleOf } from '../../../log/commit-notices.js';
 import { roundNumber } from '../../../log/round-trips.js';
 import { payloadBytes } from '../../entry-size.js';
+import { hasAlwaysLedAlone } from '../admission.js';
 import type { LeaderLogCommand, LeaderLogOutput } from '../commands.js';
 import { takeCommitNote } from '../commit-note.js';
 import { membersIn } from '../configuration.js';
@@ -60,6 +61,13 @@ export function hostOptionsOf<Result>(
     takeCommitNote: () => takeCommitNote(state),
     evidence: evidenceOf(state),
     received: (from, message) => sendSample(options, state, from, message),
+    senders: {
+      isLeader: (message) => message.type === 'appendEntries' && state.admitted && message.term >= state.currentTerm,
+      isFollower: (message) =>
+        message.type === 'appendEntriesReply' && message.success && message.term === state.currentTerm,
+      provesLoss: ({ type }) =>
+        (type === 'appendEntries' || type === 'installSnapshot') && hasAlwaysLedAlone({ state }),
+    },
     currentMembers: () => membersIn(currentConfiguration(state)),
     membership: () => currentConfiguration(state),
     canReach: (target, alive) => canReach(currentConfiguration(state), target, alive),

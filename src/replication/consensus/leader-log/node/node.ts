@@ -121,6 +121,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
     this.#forwarding = options.forwardProposals ? new Forwarding(options, this.#held, forwarded) : null;
     try {
       this.#host = this.#openHost(protocol);
+      this.#forwarding?.bindTo(this);
     } catch (error) {
       this.#forwarding?.close();
       throw error;
@@ -468,11 +469,8 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
    * id.
    */
   #isAboutFormerMember(index: number): boolean {
-    const state = this.#state;
-    return precedesJoining(state, this.#options.tuning.id, {
-      term: termAt(state.log, index) ?? state.currentTerm,
-      index,
-    });
+    const term = termAt(this.#state.log, index) ?? this.#state.currentTerm;
+    return precedesJoining(this.#state, this.#options.tuning.id, { term, index });
   }
 
   /** Emits `removed` once, although the log and other members may each report the removal several times. */

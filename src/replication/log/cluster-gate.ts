@@ -1,0 +1,140 @@
+import type { Clock } from '../../base/core/clock.js';
+import { QuorateError } from '../../base/core/errors.js';
+import type { NodeId } from '../../base/core/node-id.js';
+import type { Report } from '../../base/core/report.js';
+import { idsOf, type Member } from '../../io/driver/members.js';
+import { ClusterId, showClusterId, type ClusterIdOptions, type Stamp } from './cluster-id.js';
+import { seePage } from './log-errors.js';
+import type { MemberProblem } from './problems.js';
+
+/** The fields that a {@link ClusterGate} adds to a message. Versions up to 0.2.0 ignore them. */
+export interface Stamped {
+  readonly $clusterId?: Stamp;
+  /** Whether the receiver is known to read the stamp in the binary format of `LogCodec`. */
+  readonly $compact?: boolean;
+}
+
+/** What a {@link ClusterGate} must know of a protocol. */
+export interface Senders<Message> {
+  /** Whether the message is from a leader that this member will follow. */
+  readonly isLeader: (message: Message) => boolean;
+  /** Whether the message answers this member as the current leader. */
+  readonly isFollower: (message: Message) => boolean;
+  /** Whether the message makes the machine stop, as a lone founder that has lost its journal. */
+  readonly provesLoss: (message: Message) => boolean;
+}
+
+interface GatedNode<Message> {
+  readonly transport: { readonly id: NodeId };
+  readonly clock: Clock;
+  readonly identity: string;
+  readonly electionTimeoutMs: number;
+  readonly machine: { state(): ClusterIdOptions['state'] };
+  readonly evidence: Pick<ClusterIdOptions, 'reign'>;
+  readonly senders: Senders<Message>;
+  readonly currentMembers: () => readonly Member[];
+}
+
+/** Entries are larger in MessagePack than size limits assume. The excess of this many fits into any message. */
+const MAX_ENTRIES_TO_UNKNOWN = 16;
+
+/** A foreign node is a problem until it has been silent for this many election timeouts. */
+const FOREIGN_TIMEOUTS = 10;
+
+/** How many senders are remembered: more than a cluster has members. */
+const MAX_SENDERS = 256;
+
+interface Heard {
+  readonly at: number;
+  /** Absent if the sender runs a version without cluster ids. */
+  readonly stamp: Stamp | undefined;
+}
+
+/** Stamps each message of a member with the id of its cluster, and keeps out the messages of other clusters. */
+export class ClusterGate<Message> {
+  readonly id: ClusterId;
+  readonly #node: GatedNode<Message>;
+  readonly #report: Report;
+  readonly #heard = new Map<NodeId, Heard>();
+
+  constructor(node: GatedNode<Message>, report: Report, save: ClusterIdOptions['save']) {
+    const { identity, machine, evidence, currentMembers, transport } = node;
+    const others = (): NodeId[] => idsOf(currentMembers()).filter((id) => id !== transport.id);
+    this.id = new ClusterId({ state: machine.state(), identity, reign: evidence.reign, others, save });
+    this.#node = node;
+    this.#report = report;
+  }
+
+  /** The message with the stamp, in a form that the receiver's version can read. */
+  stamp(to: NodeId, message: Message): Message {
+    const $clusterId = this.id.stamp;
+    const heard = this.#heardWithin(to, 1);
+    if (heard?.stamp !== undefined) return { $clusterId, $compact: true, ...message };
+    const { type, entries = [] } = message as { readonly type: string; readonly entries?: readonly unknown[] };
+    const isAppend = (type === 'appendEntries' || type === 'accept') && entries.length > 0;
+    if (!isAppend) return { $clusterId, ...message };
+    if (heard !== undefined) return message; // an older version gets its entries in the binary format
+    return { $clusterId, ...message, entries: entries.slice(0, MAX_ENTRIES_TO_UNKNOWN) };
+  }
+
+  /** Whether the machine may get a message. `received` is that message as it arrived, with its stamp. */
+  admits(from: NodeId, message: Message, received: unknown): boolean {
+    const { senders } = this.#node;
+    const { $clusterId } = received as Stamped;
+    const stamp = Number.isSafeInteger($clusterId) ? $clusterId : undefined;
+    if (this.#isForeign(stamp)) {
+      if (senders.provesLoss(message)) return true;
+      this.#refuse(from, stamp!);
+      return false;
+    }
+    // An introduction may lack the stamp in any version, so only replication shows that a version is older.
+    if (stamp !== undefined || senders.isFollower(message) || senders.isLeader(message)) this.#note(from, stamp);
+    if (!stamp || this.id.final !== undefined) return true;
+    if (senders.isFollower(message)) this.id.answered(from, stamp);
+    else if (senders.isLeader(message) && !senders.provesLoss(message)) this.id.adopt(stamp);
+    return true;
+  }
+
+  /** Forgets a peer that has connected or disconnected: it may run another version or journal now. */
+  forget(id: NodeId): void {
+    this.#heard.delete(id);
+  }
+
+  /** One for each node of another cluster that was heard lately. */
+  get problems(): MemberProblem[] {
+    return [...this.#heard.keys()].flatMap((id) => {
+      const stamp = this.#heardWithin(id, FOREIGN_TIMEOUTS)?.stamp;
+      return this.#isForeign(stamp) ? [this.#problem(id, stamp!)] : [];
+    });
+  }
+
+  #isForeign(stamp: Stamp = 0): boolean {
+    return stamp > 0 && stamp !== (this.id.final ?? stamp);
+  }
+
+  #refuse(from: NodeId, stamp: Stamp): void {
+    const isReported = this.#heard.get(from)?.stamp === stamp;
+    this.#note(from, stamp);
+    if (isReported) return;
+    const { message, remedy } = this.#problem(from, stamp);
+    this.#report(new QuorateError('wrong-cluster', `${message}; ${remedy}`));
+  }
+
+  #problem(member: NodeId, stamp: Stamp): MemberProblem {
+    const own = `${this.#node.transport.id} to the cluster ${showClusterId(this.id.stamp)}`;
+    const message = `${member} belongs to the cluster ${showClusterId(stamp)}, and ${own}, so they ignore each other`;
+    const remedy = `check the directories and addresses of both ${seePage('other-cluster')}`;
+    return { member, reason: 'other-cluster', message, remedy };
+  }
+
+  #note(from: NodeId, stamp: Stamp | undefined): void {
+    if (this.#heard.size === MAX_SENDERS && !this.#heard.has(from)) this.#heard.clear();
+    this.#heard.set(from, { at: this.#node.clock.now(), stamp });
+  }
+
+  #heardWithin(id: NodeId, electionTimeouts: number): Heard | undefined {
+    const { clock, electionTimeoutMs } = this.#node;
+    const heard = this.#heard.get(id);
+    return heard && clock.now() - heard.at < electionTimeouts * electionTimeoutMs ? heard : undefined;
+  }
+}

@@ -1,0 +1,109 @@
+import type { NodeId } from '../../base/core/node-id.js';
+
+/*
+ * A cluster has a random id, because two clusters can have the same name and the same members. A leader proposes the id
+ * that it has stored, or else a new one. Followers store the proposal of their leader. The id is final once ALL members
+ * have stored it: every later leader then proposes the same one. See docs/decisions/0029-cluster-ids.md.
+ */
+
+/** What a member knows of its cluster's id: the id once it is final, minus the id while it is proposed, or 0. */
+export type Stamp = number;
+
+/** The key of the stamp among the journal identities, which every version stores and carries through checkpoints. */
+export const CLUSTER_NOTE = '$cluster-id';
+
+const HEX_DIGITS = 12;
+
+/** A cluster id as errors show it. */
+export function showClusterId(id: number): string {
+  return id.toString(16).padStart(HEX_DIGITS, '0');
+}
+
+/** Options of a {@link ClusterId}. */
+export interface ClusterIdOptions {
+  readonly state: { readonly leader: NodeId | null; readonly acquaintances: Readonly<Record<NodeId, string>> };
+  /** Random hexadecimal digits, from which a new id is taken. */
+  readonly identity: string;
+  /** The term or ballot in which this member leads; 0 if it does not. */
+  readonly reign: () => number;
+  /** The other members, with the learners. */
+  readonly others: () => readonly NodeId[];
+  /** Has the machine put the note into its state, and write it. */
+  readonly save: (note: string) => void;
+}
+
+/** One member's part in the agreement on the id of its cluster. */
+export class ClusterId {
+  readonly #options: ClusterIdOptions;
+  readonly #ownProposal: Stamp;
+  #durable: Stamp;
+  /** The newest stamp, whose write may be pending. */
+  #latest: Stamp;
+  /** Leaders: the last stamp of each follower. */
+  readonly #answers = new Map<NodeId, { readonly reign: number; readonly stamp: Stamp }>();
+
+  constructor(options: ClusterIdOptions) {
+    this.#options = options;
+    this.#ownProposal = -Number.parseInt(options.identity.slice(0, HEX_DIGITS), 16);
+    this.#durable = this.#latest = this.#noted();
+  }
+
+  /** The id, once it is final and durable here. */
+  get final(): number | undefined {
+    return this.#durable > 0 ? this.#durable : undefined;
+  }
+
+  /** The id to tell clients. A member without a leader tells none: it may be the one that is in the wrong cluster. */
+  get told(): number | undefined {
+    return this.#options.state.leader === null ? undefined : this.final;
+  }
+
+  /** The stamp on this member's messages. */
+  get stamp(): Stamp {
+    return this.#durable === 0 && this.#options.reign() > 0 ? this.#ownProposal : this.#durable;
+  }
+
+  /** Whether this member belongs to the cluster with this id, though it may not know yet that the id is final. */
+  matches(id: number): boolean {
+    return Math.abs(this.#latest) === id;
+  }
+
+  /** Stores a stamp, such as the leader's. A final id is never replaced. */
+  adopt(stamp: Stamp): void {
+    if (this.#latest > 0 || stamp === this.#latest) return;
+    this.#latest = stamp;
+    this.#options.save(String(stamp));
+  }
+
+  /** Leaders: records the stamp on a follower's answer. */
+  answered(from: NodeId, stamp: Stamp): void {
+    if (!this.#options.others().includes(from)) return;
+    if (stamp > 0) return this.adopt(stamp);
+    this.#answers.set(from, { reign: this.#options.reign(), stamp });
+    this.review();
+  }
+
+  /** Leaders: makes the proposal final if all other members have stored it. */
+  review(): void {
+    const reign = this.#options.reign();
+    if (this.#latest > 0 || reign === 0) return;
+    const { stamp } = this;
+    const answers = this.#options.others().map((id) => this.#answers.get(id));
+    if (answers.every((answer) => answer?.reign === reign && answer.stamp === stamp)) this.adopt(-stamp);
+  }
+
+  /** Watches an append of the machine's writes, to learn when a stamp is durable. Returns the same promise. */
+  watch(append: Promise<void>): Promise<void> {
+    if (this.#durable > 0) return append;
+    const stamp = this.#noted();
+    append.then(
+      () => (this.#durable = this.final ?? stamp),
+      () => {}, // the node fails
+    );
+    return append;
+  }
+
+  #noted(): Stamp {
+    return Number(this.#options.state.acquaintances[CLUSTER_NOTE] ?? 0);
+  }
+}

@@ -1,0 +1,237 @@
+import { describe, expect, it, vi } from 'vitest';
+import { seededRandom } from '../../../src/entries/core.js';
+import type { LogNodeOptions } from '../../../src/entries/host.js';
+import { MultiPaxosNode } from '../../../src/entries/paxos.js';
+import { RaftNode } from '../../../src/entries/raft.js';
+import { defineState, map } from '../../../src/entries/state.js';
+import { MemoryJournal } from '../../../src/entries/storage/memory.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { ZabNode } from '../../../src/entries/zab.js';
+import { openRequests } from '../../../src/io/requests/request.js';
+import { leaderLogCodec } from '../../../src/replication/consensus/leader-log/message-codec.js';
+import { ClusterGate } from '../../../src/replication/log/cluster-gate.js';
+import { CLUSTER_NOTE } from '../../../src/replication/log/cluster-id.js';
+import { clusterIds, firstCluster } from '../../../src/replication/log/cluster-requests.js';
+import { LeaderRoute, serveClients } from '../../../src/replication/sessions/leader-route.js';
+import { seedsFor } from '../../budget.js';
+import { StateCluster } from '../state/cluster.js';
+import { line, startLogCluster, write } from './log-cluster.js';
+
+type Options = LogNodeOptions<string> & { readonly heartbeatIntervalMs?: number };
+type Node = RaftNode<string> | ZabNode<string> | MultiPaxosNode<string>;
+
+const IDS = ['a', 'b', 'c'];
+
+describe.each<[string, (options: Options) => Promise<Node>]>([
+  ['Raft', (options) => RaftNode.open(options)],
+  ['Zab', (options) => ZabNode.open(options)],
+  ['Multi-Paxos', (options) => MultiPaxosNode.open(options)],
+])('a cluster of %s', (_, open) => {
+  async function start(text: string, ids = IDS) {
+    const onError = vi.fn();
+    const cluster = await startLogCluster<Node, Options>(open, { ids, onError, heartbeatIntervalMs: 25 });
+    await write(cluster, await cluster.leader(), text);
+    await cluster.run(60);
+    return Object.assign(cluster, { onError, idOf: (id: string) => clusterIds.get(cluster.get(id).node)!.final });
+  }
+
+  it('gives its id to a new member, which keeps it through a snapshot and a restart', async () => {
+    const cluster = await start('x', ['a']);
+    await cluster.start('b', { members: {} });
+    await cluster.settled(cluster.get('a').node.changeMembers({ type: 'add', member: { id: 'b', address: null } }));
+    await cluster.settled(cluster.get('b').node.snapshot());
+    await cluster.stop('b');
+    await cluster.start('b', { members: {} });
+    expect(cluster.idOf('a')).toBeGreaterThan(0);
+    expect(cluster.idOf('b')).toBe(cluster.idOf('a'));
+  });
+
+  it.each(seedsFor(1, 30))('mixes no data when members get empty or foreign disks, seed %i', async (seed) => {
+    const random = seededRandom(seed);
+    const cluster = await start('ours');
+    const other = await start('theirs');
+    for (const id of IDS) await other.stop(id);
+    const written = ['ours'];
+    for (const fault of ['foreign', 'empty']) {
+      const id = IDS[Math.floor(random() * IDS.length)]!;
+      await cluster.stop(id);
+      const journal = new MemoryJournal(fault === 'foreign' ? { store: other.store(id) } : {});
+      const { notebook } = await cluster.start(id, { journal, members: { [id]: null } });
+      await cluster.run(random() * 200);
+      await write(cluster, await cluster.leader([id]), fault);
+      written.push(fault);
+      await cluster.run(60);
+      expect(notebook.lines.filter((text) => text !== 'theirs')).toEqual([]);
+      const reason = fault === 'foreign' ? 'other-cluster' : 'journal-lost';
+      expect(cluster.get(id).node.status().problems[0]).toMatchObject({ reason });
+      await cluster.stop(id);
+      await cluster.start(id);
+      await cluster.until('catch-up', () => cluster.get(id).notebook.lines.length >= written.length);
+    }
+    for (const id of IDS) expect(cluster.get(id).notebook.lines).toEqual(written);
+    expect(cluster.onError).toHaveBeenCalledWith(expect.objectContaining({ code: 'wrong-cluster' }));
+  });
+
+  it('refuses a route that has used another cluster', async () => {
+    const cluster = await start('x', ['a']);
+    const { clock } = cluster;
+    const serve = ({ transport, node } = cluster.get('a')) =>
+      serveClients(openRequests(transport.channel('calls'), { clock }), node);
+    const transport = cluster.network.transport('client');
+    const requests = openRequests(transport.channel('calls'), { clock });
+    const route = new LeaderRoute({ transport, requests, members: ['a'] });
+    serve();
+    await cluster.settled(route.propose(line('y')));
+    await cluster.stop('a');
+    cluster.wipe('a');
+    serve(await cluster.start('a'));
+    await cluster.run(5);
+    expect(await cluster.failure(route.propose(line('z')))).toMatchObject({ code: 'not-served', outcome: 'failed' });
+    expect(cluster.get('a').notebook.lines).toEqual([]);
+  });
+});
+
+describe('a client', () => {
+  it('neither reads nor writes a state that was founded again, and says why', async () => {
+    const state = defineState(
+      { seats: map<string, string>() },
+      { book: ({ seats }, user: string) => void seats.set('1A', user) },
+      { owner: ({ seats }) => seats.get('1A') },
+    );
+    const cluster = new StateCluster<typeof state>();
+    const found = () => cluster.open('a', state, { members: { a: null }, journal: new MemoryJournal() });
+    const onError = vi.fn();
+    await found();
+    const client = cluster.client(state, { members: ['a'], onError, callTimeoutMs: 300 });
+    await cluster.settled(client.state.book('ann'));
+    await cluster.crash('a');
+    const empty = await found();
+    expect(String(await cluster.rejection(client.state.owner()))).toMatch(/cluster \w{12}, but .* cluster \w{12}/);
+    await cluster.rejection(client.state.book('bob'));
+    expect(empty.local.owner()).toBeUndefined();
+    expect(onError.mock.calls).toMatchObject([[{ code: 'wrong-cluster' }]]);
+  });
+
+  it('expects the first id that a member told, and only of members', () => {
+    const called = firstCluster((id) => id !== 'stranger');
+    ['stranger', 'a', 'b'].forEach((id, i) => called.told!(id, i + 1));
+    expect(['stranger', 'a', 'b'].map((id) => called.expected(id))).toEqual([undefined, 2, 2]);
+  });
+});
+
+describe('the gate of a member', () => {
+  function open(stored: number, reign = 0) {
+    const clock = new VirtualClock();
+    const state = { reign, leader: null as string | null, acquaintances: { [CLUSTER_NOTE]: String(stored) } };
+    const report = vi.fn();
+    const gate = new ClusterGate<{ type: string; entries?: unknown[] }>(
+      {
+        transport: { id: 'a' },
+        clock,
+        identity: '000000000007ff',
+        electionTimeoutMs: 100,
+        machine: { state: () => state },
+        evidence: { reign: () => state.reign },
+        senders: {
+          isLeader: ({ type }) => type === 'append',
+          isFollower: ({ type }) => type === 'reply',
+          provesLoss: () => false,
+        },
+        currentMembers: () => IDS.map((id) => ({ id, address: null })),
+      },
+      report,
+      (note) => (state.acquaintances[CLUSTER_NOTE] = note),
+    );
+    const hear = (from: string, type: string, $clusterId?: number) => gate.admits(from, { type }, { $clusterId });
+    return { gate, clock, state, report, hear, noted: () => Number(state.acquaintances[CLUSTER_NOTE]) };
+  }
+
+  it('makes a proposal final only when all have confirmed it in this term', () => {
+    const { hear, noted, state } = open(-5, 1);
+    hear('b', 'reply', -5);
+    hear('c', 'reply', -6);
+    state.reign = 2;
+    hear('c', 'reply', -5);
+    expect(noted()).toBe(-5);
+    hear('b', 'reply', -5);
+    expect(noted()).toBe(5);
+  });
+
+  it('as a leader, takes a final id from a follower, but not from a stranger', () => {
+    const { gate, hear, noted } = open(0, 1);
+    expect(gate.id.stamp).toBe(-7);
+    hear('z', 'reply', 4);
+    hear('b', 'reply', 5);
+    expect(noted()).toBe(5);
+  });
+
+  it('confirms the proposal of a leader only once it is durable', async () => {
+    const { gate, hear } = open(0);
+    hear('b', 'append', -5);
+    hear('c', 'vote', 6);
+    const append = gate.id.watch(Promise.resolve());
+    expect(gate.id.stamp).toBe(0);
+    await append;
+    expect(gate.id).toMatchObject({ stamp: -5, final: undefined });
+    expect([5, 6].map((id) => gate.id.matches(id))).toEqual([true, false]);
+  });
+
+  it('does not replace a final id that is being written', () => {
+    const { hear, noted } = open(0);
+    hear('b', 'append', 5);
+    hear('c', 'append', -6);
+    expect(noted()).toBe(5);
+  });
+
+  it('tells clients the id only while it has a leader', () => {
+    const { gate, state } = open(5);
+    expect(gate.id.told).toBeUndefined();
+    state.leader = 'b';
+    expect(gate.id.told).toBe(5);
+  });
+
+  it('refuses only another final id, reports it once, and shows it for ten election timeouts', async () => {
+    const { gate, hear, report, clock } = open(5);
+    expect([undefined, 0, -6, 5, 6, 6].filter((stamp) => !hear('b', 'append', stamp))).toEqual([6, 6]);
+    expect(report).toHaveBeenCalledOnce();
+    await clock.run(999);
+    expect(gate.problems).toMatchObject([{ member: 'b', reason: 'other-cluster' }]);
+    await clock.run(1);
+    expect(gate.problems).toEqual([]);
+  });
+
+  it('remembers at most 256 senders', () => {
+    const { gate, hear } = open(5);
+    for (let i = 0; i < 256; i++) hear(`n${i}`, 'vote', 6);
+    expect(gate.problems).toHaveLength(256);
+    hear('last', 'vote', 6);
+    expect(gate.problems).toHaveLength(1);
+  });
+
+  it('sends the new binary form only to a peer that has just sent a stamp', async () => {
+    const { gate, hear, clock } = open(5);
+    const codec = leaderLogCodec();
+    const entries = Array.from({ length: 20 }, (_, i) => ({ type: 'noop', index: i + 1, term: 1, data: null }));
+    const append = {
+      type: 'appendEntries',
+      term: 1,
+      prevLogIndex: 0,
+      prevLogTerm: 0,
+      leaderCommit: 0,
+      round: 0,
+      entries,
+    };
+    const sent = (to: string) => codec.encode(gate.stamp(to, append));
+    hear('b', 'reply', 0);
+    hear('c', 'reply');
+    expect(sent('b')[0]).toBe(0x7f);
+    expect(codec.decode(sent('b'))).toEqual({ ...append, $clusterId: 5 });
+    expect(sent('c')).toEqual(codec.encode(append));
+    expect(gate.stamp('c', { ...append, entries: [] })).toMatchObject({ $clusterId: 5 });
+    gate.forget('c');
+    hear('c', 'introduction');
+    expect(codec.decode(sent('c'))).toEqual({ ...append, $clusterId: 5, entries: entries.slice(0, 16) });
+    await clock.run(100);
+    expect(sent('b')[0]).toBeGreaterThan(0x7f);
+  });
+});
