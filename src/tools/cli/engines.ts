@@ -3,12 +3,11 @@ import { withLimit } from '../../base/waiting/index.js';
 import { hasTable } from '../../io/sql/create.js';
 import type { Database } from '../../io/sql/database.js';
 import type { Query } from '../../io/sql/query.js';
-import type { Part } from '../../replication/state/cluster/groups.js';
 import type { ConnectStoreOptions } from '../../services/coordination/node/member.js';
 import type { EngineTlsOptions } from '../../services/coordination/tls.js';
 import { wrong, type parseOptions } from './shell.js';
 import { STORE_OPTIONS, storeChoice, type StoreChoice } from './store/choice.js';
-import { connectionTo, given } from './store/connect.js';
+import { connectionOf, given } from './store/connect.js';
 import { driverUrl, readStoreUrl } from './store/url.js';
 import { openDatabase } from './transactions/load.js';
 
@@ -50,7 +49,6 @@ type Limited<Options> = Options & typeof LIMIT;
 
 /** How to open jobs, or streams, on each engine. */
 export interface Engines<Opened> {
-  readonly part: Part;
   /** What they keep, such as `queues`. */
   readonly kept: string;
   /** The usual prefix in a database, and what follows it in the name of one table. */
@@ -92,8 +90,8 @@ async function requireTable(database: Database, table: string, kept: string): Pr
   throw new QuorateError('missing-table', `the database has no table ${table}; ${remedy}`);
 }
 
-async function connect<Opened>(choice: StoreChoice, { part, members, redis, other }: Engines<Opened>): Promise<Opened> {
-  if (choice.url === null) return members({ ...(await connectionTo(part, choice)), ...LIMIT, callTimeoutMs: CALL_MS });
+async function connect<Opened>(choice: StoreChoice, { members, redis, other }: Engines<Opened>): Promise<Opened> {
+  if (choice.url === null) return members({ ...(await connectionOf(choice)), ...LIMIT, callTimeoutMs: CALL_MS });
   if (!/^rediss?(\+sentinel|\+cluster)?:/.test(choice.url)) return other(choice.url, LIMIT);
   const url = await readStoreUrl(choice.url, ['prefix']);
   return redis({ url: driverUrl(url), ...given({ tls: url.tls, prefix: url.parameters['prefix'] }), ...LIMIT });

@@ -14,7 +14,6 @@ it('a command uses a database only if it has the tables of its prefix, and close
     [Symbol.asyncDispose]: async () => void events.push(`closed ${prefix}`),
   });
   const engines = {
-    part: 'jobs' as const,
     kept: 'queues',
     tables: ['usual', 'jobs'] as const,
     sql,

@@ -49,7 +49,7 @@ describe('quorate cluster --group jobs', { timeout: 120_000 }, () => {
       disks: { status: [{}] },
     });
     expect(await (await fetch(`${url}metrics`)).text()).toMatch(/^quorate_raft_has_leader 1$[^]*^quorate_jobs_up /m);
-    await operator.type('quorate cluster backup --group jobs /backups/jobs');
+    await operator.type('quorate cluster backup /backups/jobs');
     const { child, ended } = operator.members.get('a')!;
     child.kill('SIGTERM');
     expect(await ended).toBe(0);
@@ -58,9 +58,7 @@ describe('quorate cluster --group jobs', { timeout: 120_000 }, () => {
     );
     await operator.type('quorate cluster start --id a --group jobs --directory /var/lib/new/a --cluster new');
     await operator.type('quorate jobs show mail first --cluster new');
-    if (!isThorough) return; // the status waits ten seconds for a leader of the wrong group
-    expect((await operator.run('quorate cluster status --cluster new')).text).toContain('add --group jobs');
-    await operator.type('quorate cluster start --id a --directory /var/lib/quorate/a --listen 10.0.0.2:4100');
-    await expect.poll(() => operator.members.get('a')!.text, PATIENCE).toMatch(/PROBLEM .* --group jobs/);
+    const asStore = await operator.run('quorate cluster start --id a --directory /var/lib/quorate/a');
+    expect(asStore).toEqual({ code: 2, text: expect.stringContaining('holds the group jobs') });
   });
 });

@@ -1,7 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { warn } from '../../../base/core/report.js';
 import { readText } from '../../../base/core/text.js';
-import type { Part } from '../../../replication/state/cluster/groups.js';
 import { connectConsul } from '../../../services/coordination/consul/connect.js';
 import { connectEtcd } from '../../../services/coordination/etcd/connect.js';
 import { connectNats, type NatsOptions } from '../../../services/coordination/nats/connect.js';
@@ -12,7 +11,7 @@ import type { CoordinationStore } from '../../../services/coordination/store.js'
 import { connectZooKeeper } from '../../../services/coordination/zookeeper/connect.js';
 import { numberOf, wrong } from '../shell.js';
 import type { StoreChoice } from './choice.js';
-import { findGroup } from './groups.js';
+import { withGroupOf } from './groups.js';
 import { driverUrl, readStoreUrl, shownScheme, type StoreUrl } from './url.js';
 
 interface Engine {
@@ -70,7 +69,7 @@ const engines: Readonly<Record<string, Engine>> = {
 
 /** Connects to the store that a call names. @throws UsageError */
 export async function connectTo(choice: StoreChoice): Promise<CoordinationStore> {
-  if (choice.url === null) return connectStore(await connectionTo('store', choice));
+  if (choice.url === null) return connectStore(await withGroupOf('store', await connectionOf(choice)));
   const scheme = /^([a-z+]+):/.exec(choice.url)?.[1] ?? '';
   if (!Object.hasOwn(engines, scheme)) {
     const known = Object.keys(engines).map((name) => `${name}://`);
@@ -102,16 +101,6 @@ export function natsOptions(url: StoreUrl): Pick<NatsOptions, 'servers' | 'repli
 export async function connectionOf(choice: Omit<StoreChoice, 'url'>): Promise<ConnectStoreOptions> {
   const { members, cluster, group } = choice;
   return { members, ...given({ cluster, group }), ...(await secretOf(choice)) };
-}
-
-/** The options for connecting to one group of members. */
-export type GroupConnection = ConnectStoreOptions & { readonly group: string };
-
-/** As {@link connectionOf}, with the group in which the members run a part. @throws as `findGroup` */
-export async function connectionTo(part: Part, choice: Omit<StoreChoice, 'url'>): Promise<GroupConnection> {
-  const connection = await connectionOf(choice);
-  const { group } = await findGroup(connection, part);
-  return { ...connection, group };
 }
 
 function endpointsOf({ hosts, path }: Pick<StoreUrl, 'hosts' | 'path'>, tls: StoreUrl['tls']): string[] {

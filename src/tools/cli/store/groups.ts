@@ -35,6 +35,12 @@ export async function findGroup(connection: ConnectStoreOptions, part: Part | nu
   throw new QuorateError('not-found', `${found}, but not the group ${expected.group}; check --member and --group`);
 }
 
+/** Adds the group in which the members run a part to the options of its client. @throws as {@link findGroup} */
+export async function withGroupOf<Options extends ConnectStoreOptions>(part: Part, options: Options): Promise<Options> {
+  const { group } = await findGroup(options, part);
+  return { ...options, group };
+}
+
 /** The groups that the members run. Empty if they run the expected group, or do not answer. */
 async function groupsInsteadOf(expected: string, transport: Transport, members: string[]): Promise<PartGroup[]> {
   await using lists = new ChannelRequests(transport.channel(GROUPS_CHANNEL), {});

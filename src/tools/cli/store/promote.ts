@@ -6,7 +6,9 @@ import type { ClusterRequest } from '../../../replication/state/cluster/service.
 import type { MemberStatus } from '../../../replication/state/cluster/status.js';
 import { openClientTransport } from '../../../replication/state/node/connect.js';
 import { openStateRequests } from '../../../replication/state/service.js';
-import type { GroupConnection } from './connect.js';
+import type { ConnectStoreOptions } from '../../../services/coordination/node/member.js';
+
+type GroupConnection = ConnectStoreOptions & { readonly group: string };
 
 /** A primary that does not answer within this many milliseconds counts as gone. */
 const PRIMARY_WITHIN_MS = 3000;

@@ -6,13 +6,13 @@ import type { Streams } from '../../../services/stream/streams.js';
 import type { Engines } from '../engines.js';
 import { wrong } from '../shell.js';
 import { given, natsOptions, urlOf } from '../store/connect.js';
+import { withGroupOf } from '../store/groups.js';
 
 export const STREAM_ENGINES: Engines<Streams> = {
-  part: 'streams',
   kept: 'streams',
   tables: ['quorate_stream', 'streams'],
   sql: sqlStreams,
-  members: connectStreams,
+  members: async (options) => connectStreams(await withGroupOf('streams', options)),
   redis: connectRedisStreams,
   async other(address, limit) {
     if (!address.startsWith('nats:'))

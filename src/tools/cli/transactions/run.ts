@@ -11,7 +11,8 @@ import type {
 import { TransactionTable } from '../../../services/transaction/store/table.js';
 import { helpOf } from '../help.js';
 import type { Streams } from '../shell.js';
-import { connectionTo } from '../store/connect.js';
+import { connectionOf } from '../store/connect.js';
+import { withGroupOf } from '../store/groups.js';
 import type { ChangeCommand, PlaceChoice, TransactionCommand } from './arguments.js';
 import { openDatabase } from './load.js';
 import { runNodeCommand } from './nodes.js';
@@ -94,7 +95,8 @@ async function find(operator: TransactionOperator, id: string): Promise<Transact
 async function openTransactions(choice: PlaceChoice): Promise<{ store: TransactionStore; close: () => unknown }> {
   const { database: address, table } = choice;
   if (address === null) {
-    const client = await connect({ ...(await connectionTo('state', choice)), state: transactionState });
+    const connection = await withGroupOf('state', await connectionOf(choice));
+    const client = await connect({ ...connection, state: transactionState });
     return { store: replicatedTransactions(client.state), close: () => client.close() };
   }
   const { database, close } = await openDatabase(address);
