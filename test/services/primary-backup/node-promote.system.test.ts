@@ -110,13 +110,13 @@ describe('promote', () => {
 });
 
 describe('promote with force', () => {
-  it('has the former primary drop what was lost when it is started again', async () => {
+  it('ends a former primary that is started again with what was lost', async () => {
     const { scene, cluster } = await onlyStaleLeft();
     await cluster.settled(scene.node('b').promote({ force: true }));
     await scene.write('b', 'three');
     await cluster.start('a');
-    await scene.untilLeads('b', ['a', 'b']);
-    await scene.untilHas('a', ['one', 'three']);
+    await cluster.until('the end of a', () => scene.node('a').status().failed !== null);
+    expect(scene.node('a').status().failed?.cause).toMatchObject({ code: 'journal-diverged' });
   });
 
   it('ends a former primary that has applied what was lost', async () => {
