@@ -71,3 +71,17 @@ export const dateAfter = (ms: number): Date => new Date(Date.now() + Math.ceil(m
 
 /** The `Date` of a time, in milliseconds since the Unix epoch. It reads no clock. */
 export const dateAt = (ms: number): Date => new Date(ms);
+
+/** What is used of `AsyncLocalStorage`. */
+interface AsyncStorage<Value> {
+  run<Result>(value: Value, work: () => Result): Result;
+  getStore(): Value | undefined;
+  disable(): void;
+}
+
+/** A new `AsyncLocalStorage`; `undefined` if the platform has none. */
+export function createAsyncStorage<Value>(): AsyncStorage<Value> | undefined {
+  const { process } = globalThis as { readonly process?: Partial<NodeJS.Process> };
+  const hooks = process?.getBuiltinModule?.('node:async_hooks');
+  return hooks && new hooks.AsyncLocalStorage<Value>();
+}

@@ -77,6 +77,7 @@ export interface ReplicaRouterOptions<Name extends string = string> extends Repo
   readonly waitMs?: number;
   /**
    * How many reads may run on the primary at once because no replica could serve them. Further such reads wait.
+   * Reads inside the work of such a read take turns in its place.
    *
    * @defaultValue 5: half the size of a typical connection pool
    */

@@ -6,6 +6,7 @@ import type { Query } from '../../io/sql/query.js';
 import { statementsOf, type Statements } from '../../io/sql/statements.js';
 import type { Session } from '../../replication/session-token/token.js';
 import { Cluster } from './cluster.js';
+import { Nesting } from './nesting.js';
 import { marksBy } from './observation.js';
 import { checkMs, settingsOf } from './options.js';
 import type { ReadRouteOptions, ReplicaRouterOptions, RouteOptions, Settings } from './options.js';
@@ -105,6 +106,7 @@ class Router<Name extends string> implements ReplicaRouter<Name> {
   readonly #settings: Settings;
   readonly #cluster: Cluster;
   readonly #entries: SessionEntries;
+  readonly #nesting = new Nesting();
   readonly #reads = { replica: 0, primary: 0, fallback: 0 };
 
   constructor(settings: Settings, cluster: Cluster) {
@@ -208,14 +210,14 @@ class Router<Name extends string> implements ReplicaRouter<Name> {
     const seen = session === undefined ? NOTHING_SEEN : this.#entries.seenBy(session);
     const maxAgeMs = kind === 'write' ? undefined : (options.maxAgeMs ?? (session && Infinity));
     const route = await this.#cluster.route(
-      { startedAt: this.#settings.clock.now(), seen, maxAgeMs },
+      { startedAt: this.#settings.clock.now(), seen, maxAgeMs, outer: this.#nesting.outer },
       timeoutMs,
       signal,
     );
     if (kind === 'read') this.#reads[route.kind]++;
     let result: Result;
     try {
-      result = await work(route);
+      result = await (route.fallback ? this.#nesting.run(route.fallback, () => work(route)) : work(route));
     } catch (error) {
       const isRepeated = attempt < MAX_ATTEMPTS && isWorthRepeating(route, error) && mayRepeat();
       if (session !== undefined && !isRepeated) this.#noteRead(session, route, seen); // an error can tell of data too, or follow a commit

@@ -12,6 +12,15 @@ export interface Need {
   readonly seen: Seen;
   /** How old the data of a replica may be when the call starts; `undefined` if it needs the primary. */
   readonly maxAgeMs: number | undefined;
+  /** The fallback read whose work makes this call. */
+  readonly outer?: Fallback | undefined;
+}
+
+/** A read that went to the primary because no replica could serve it. */
+export interface Fallback {
+  isRunning: boolean;
+  /** How many fallback reads its work is running now. */
+  nested: number;
 }
 
 /** The server of one call. Call `done` once, when the call is over. */
@@ -20,6 +29,7 @@ export interface Route extends Lease {
   readonly kind: 'primary' | 'replica' | 'fallback';
   /** The newest sample of the primary that the server had reached when it was chosen. */
   readonly sample: Sample;
+  readonly fallback?: Fallback;
 }
 
 interface RoutingOptions {
@@ -64,10 +74,7 @@ export class Routing {
     }
     if (need.maxAgeMs === undefined || servers.size === 1) return routeTo(primary, 'primary', () => {});
     if (isPatient && followers.some(({ lagMs }) => lagMs <= this.#options.nearMs)) return undefined;
-    if (this.#fallbacksOn(primary) >= this.#options.maxFallbacks) return undefined;
-    const count = (change: number): void => void this.#fallbacks.set(primary.name, this.#fallbacksOn(primary) + change);
-    count(1);
-    return routeTo(primary, 'fallback', () => count(-1));
+    return this.#fallBack(primary, need.outer);
   }
 
   /** The error of a call that has found no server in time. */
@@ -88,6 +95,23 @@ export class Routing {
     const failing = [...this.#topology.servers.values()].filter(({ failure }) => failure !== undefined);
     const reasons = failing.map(({ name, failure }) => ` (${name}: ${fullReasonOf(failure)})`).join('');
     return new QuorateError('no-primary', `the primary is not known: ${why}${reasons}`, { cause: failing[0]?.failure });
+  }
+
+  /** A read that waits for nested reads lends them its place, one at a time. Otherwise all places could wait for each other. */
+  #fallBack(primary: KnownServer, outer: Fallback | undefined): Route | undefined {
+    const mayBorrow = outer?.isRunning === true && outer.nested === 0;
+    if (!mayBorrow && this.#fallbacksOn(primary) >= this.#options.maxFallbacks) return undefined;
+    const fallback = { isRunning: true, nested: 0 };
+    const count = (change: number): void => {
+      this.#fallbacks.set(primary.name, this.#fallbacksOn(primary) + change);
+      if (outer !== undefined) outer.nested += change;
+    };
+    const done = (): void => {
+      fallback.isRunning = false;
+      count(-1);
+    };
+    count(1);
+    return { ...routeTo(primary, 'fallback', done), fallback };
   }
 
   #fallbacksOn({ name }: KnownServer): number {

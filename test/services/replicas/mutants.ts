@@ -33,10 +33,17 @@ export const replicasMutants: readonly Mutant[] = [
     replace: 'false',
   },
   {
+    name: 'nested reads fall back without a limit',
+    suite: suiteOf('reads'),
+    file: 'services/replicas/routing.ts',
+    find: ' && outer.nested === 0',
+    replace: '',
+  },
+  {
     name: 'reads fall back to the primary without a limit',
     suite: suiteOf('reads'),
     file: 'services/replicas/routing.ts',
-    find: 'if (this.#fallbacksOn(primary) >= this.#options.maxFallbacks) return undefined;',
+    find: 'if (!mayBorrow && this.#fallbacksOn(primary) >= this.#options.maxFallbacks) return undefined;',
     replace: '',
   },
   {

@@ -172,6 +172,38 @@ describe('the limits', () => {
     expect(router.status()).toMatchObject({ reads: { fallback: 3 }, waiting: 0 });
   });
 
+  it('let reads that hold all places run nested reads, three deep', async () => {
+    const { router, session } = await withoutReplicas({ maxFallbacks: 3, timeoutMs: 0 });
+    const nest = (depth: number): Promise<string> =>
+      router.readOn(async (server) => (depth === 0 ? server : nest(await Promise.resolve(depth - 1))), {
+        session: router.session(session.token),
+      });
+    expect(await Promise.all([nest(1), nest(2), nest(3)])).toEqual(['a', 'a', 'a']);
+  });
+
+  it('let nested reads take turns, and give no place to other reads of the session', async () => {
+    const { router, session, gate, block } = await withoutReplicas({ maxFallbacks: 1 });
+    const begun = deferred();
+    const work = () => Promise.all([block(), block(), block(), Promise.resolve().then(() => begun.resolve())]);
+    const reads = [router.readOn(work, { session }), router.readOn(() => {}, { session })];
+    await begun.promise;
+    expect(router.status()).toMatchObject({ reads: { fallback: 2 }, waiting: 3 });
+    gate.resolve();
+    await Promise.all(reads);
+    expect(router.status()).toMatchObject({ reads: { fallback: 5 }, waiting: 0 });
+  });
+
+  it('lend no place of a read that has ended', async () => {
+    const { router, session, block } = await withoutReplicas({ maxFallbacks: 2, timeoutMs: 0 });
+    const ended = deferred();
+    void block();
+    const readLater = () => ({ late: ended.promise.then(() => router.readOn(() => {}, { session })) });
+    const { late } = await router.readOn(readLater, { session });
+    void block();
+    ended.resolve();
+    await expect(late).rejects.toMatchObject({ code: 'replica-behind' });
+  });
+
   it('fail a read that finds no room in time', async () => {
     const { time, block } = await withoutReplicas({ maxFallbacks: 1, timeoutMs: 50 });
     void block();

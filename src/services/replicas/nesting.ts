@@ -1,0 +1,22 @@
+import { createAsyncStorage } from '../../base/core/system.js';
+import type { Fallback } from './routing.js';
+
+/** Finds the fallback read whose work makes a call. It finds none on a platform without `AsyncLocalStorage`. */
+export class Nesting {
+  readonly #storage = createAsyncStorage<Fallback>();
+  #running = 0;
+
+  get outer(): Fallback | undefined {
+    return this.#storage?.getStore();
+  }
+
+  async run<Result>(fallback: Fallback, work: () => Result | PromiseLike<Result>): Promise<Result> {
+    if (this.#storage === undefined) return work();
+    this.#running++;
+    try {
+      return await this.#storage.run(fallback, async () => work()); // the query of an ORM may start only in its `then`
+    } finally {
+      if (--this.#running === 0) this.#storage.disable(); // while enabled, it slows all promises of the process
+    }
+  }
+}
