@@ -1,10 +1,11 @@
 import type { Cancel } from '../../base/core/clock.js';
 import { ClosedError, isQuorateError, QuorateError, type Outcome } from '../../base/core/errors.js';
 import { unlessAborted, waitAtMost } from '../../base/waiting/index.js';
-import { createMissing, hasTable } from './create.js';
+import { hasTable } from './create.js';
 import type { Database, SqlDialect, TransactionBounds } from './database.js';
 import { poolOf } from './drivers.js';
 import { faultOf, fullReasonOf, isForbidden, isPermanent, isRefusedLogin } from './errors.js';
+import { checkFormatIn, prepareTables } from './format.js';
 import { listenerOf, type Listen } from './listen.js';
 import { rowsOf, type DriverQuery, type Query } from './query.js';
 
@@ -81,6 +82,8 @@ interface Tables<Session> {
   readonly lastTable: string;
   /** Whether commits wait for the disk also where PostgreSQL has `synchronous_commit` off. */
   readonly isDurable?: boolean;
+  /** Wraps the creation of missing tables in the engine's own checks. */
+  readonly aroundCreation?: ((create: () => Promise<void>) => Promise<void>) | undefined;
   readonly sessionOf: (query: DriverQuery) => Session;
 }
 
@@ -167,6 +170,8 @@ export class Access<Session> {
     const { dialect, clock } = this.database;
     this.#checkOpen();
     const plain: Query = async (text, values = []) => rowsOf(await query(text, [...values]));
+    // In MySQL, reading a row would begin the snapshot of the user's transaction.
+    if (!this.#hasTables && dialect !== 'mysql') await checkFormatIn(dialect, plain, this.schema);
     this.#hasTables ||= await hasTable(dialect, plain, this.#tables.lastTable);
     // SQLite has one writer, and that is the user. In a pool, the user may have the last connection.
     if (!this.#hasTables && dialect !== 'sqlite')
@@ -193,9 +198,9 @@ export class Access<Session> {
 
   async #prepare(): Promise<void> {
     const { database } = this;
-    const { what, isDurable = false } = this.#tables;
+    const { what, isDurable = false, aroundCreation = (create) => create() } = this.#tables;
     await database.connection((query) => checkServer(database.dialect, query, what));
-    await createMissing(database, this.schema).catch((cause: unknown) => {
+    await aroundCreation(() => prepareTables(database, this.schema)).catch((cause: unknown) => {
       if (!isForbidden(cause)) throw cause;
       const message = `the tables of the ${what} cannot be created: ${fullReasonOf(cause)}`;
       throw new QuorateError(

@@ -69,11 +69,12 @@ const MAX_RETRIES = 10;
  *
  * @param schema - statements that begin with `CREATE TABLE IF NOT EXISTS`, `CREATE INDEX IF NOT EXISTS` or
  *   `ALTER TABLE t ADD COLUMN`; the last kind is left out for a table that this call creates
+ * @returns the tables that it created
  */
-export async function createMissing(database: Database, schema: readonly string[]): Promise<void> {
+export async function createMissing(database: Database, schema: readonly string[]): Promise<readonly string[]> {
   const { dialect, clock } = database;
   const parts = schema.map(partOf);
-  const attempt = async (query: Query): Promise<void> => {
+  const attempt = async (query: Query): Promise<readonly string[]> => {
     const missing: Part[] = [];
     const isNew = (table: string): boolean => missing.some((part) => part.kind === 'table' && part.table === table);
     for (const part of parts) {
@@ -88,15 +89,21 @@ export async function createMissing(database: Database, schema: readonly string[
         reporter({ clock }, `an index is missing, so queries are slow until you run "${part.text}"`)(error);
       });
     }
+    return tablesOf(schema).filter(isNew);
   };
   const isRace = (error: unknown, failures: number): boolean =>
     failures <= MAX_RETRIES && ['duplicate', 'conflict'].includes(faultOf(error));
-  await retryTemporary({ ...RETRIES, clock, random: systemRandom }, () => database.connection(attempt), isRace);
+  return retryTemporary({ ...RETRIES, clock, random: systemRandom }, () => database.connection(attempt), isRace);
 }
 
 /** Whether a table is there. It does not end a transaction of PostgreSQL, nor begin the snapshot of one in MySQL. */
 export function hasTable(dialect: SqlDialect, query: Query, table: string): Promise<boolean> {
   return isThere(dialect, query, { kind: dialect === 'postgres' ? 'table' : 'column', table, name: '1', text: '' });
+}
+
+/** The tables that the statements of a schema create. */
+export function tablesOf(schema: readonly string[]): readonly string[] {
+  return schema.map(partOf).flatMap(({ kind, table }) => (kind === 'table' ? [table] : []));
 }
 
 function partOf(text: string): Part {

@@ -1,8 +1,8 @@
 import { InvalidOptionError } from '../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { writeAlone } from './autocommit.js';
-import { createMissing } from './create.js';
 import type { Database, SqlDialect } from './database.js';
+import { checkFormat, prepareTables } from './format.js';
 import { changedRows } from './query.js';
 import { statement } from './statement.js';
 
@@ -87,6 +87,7 @@ export class SqlTable {
   readonly name: string;
   /** The statements that create it, for your own migrations. */
   readonly schema: readonly string[];
+  #isChecked = false;
 
   /**
    * @param columns - gives the definitions of the columns and keys
@@ -112,9 +113,20 @@ export class SqlTable {
       this.schema = [...this.schema, `CREATE INDEX IF NOT EXISTS ${index} ON ${name} (${indexed})`];
   }
 
-  /** Creates it unless it is there. */
-  create(): Promise<void> {
-    return createMissing(this.database, this.schema);
+  /** Creates it unless it is there. @param schema - its statements, and those of the tables and indexes that belong to it */
+  async create(schema = this.schema): Promise<void> {
+    await prepareTables(this.database, schema);
+    this.#isChecked = true;
+  }
+
+  /**
+   * Checks its format once, for users who never call `create`. It takes a connection, so do not call it in a transaction.
+   *
+   * @throws QuorateError with code `unknown-format`
+   */
+  async checkFormat(): Promise<void> {
+    if (!this.#isChecked) await checkFormat(this.database, this.schema);
+    this.#isChecked = true;
   }
 
   /**
@@ -126,6 +138,7 @@ export class SqlTable {
   async clean(olderThanMs: number, limit: number, condition = 'TRUE'): Promise<number> {
     checkNumber('olderThanMs', olderThanMs, { min: 0 });
     checkNumber('limit', limit, { min: 1 });
+    await this.checkFormat();
     const { dialect } = this.database;
     const old = `${IS_OLD[dialect]} AND ${condition}`;
     if (dialect === 'mysql') {

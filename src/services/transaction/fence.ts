@@ -117,6 +117,7 @@ export class BranchFence {
     operation: FencedOperation,
     work: (query: Query) => Result | Promise<Result>,
   ): Promise<FenceAnswer<Result>> {
+    await this.#table.checkFormat();
     let mayHaveCommitted = false;
     const attempt = (): Promise<FenceAnswer<Result>> =>
       this.database.transaction((query) =>
@@ -220,6 +221,7 @@ export class BranchFence {
    * @throws the same errors as {@link Database.transaction}
    */
   async settle(operation: FencedOperation): Promise<boolean> {
+    await this.#table.checkFormat();
     return this.database.transaction((query) =>
       this.#wasDone(query, operation, `settle ${operation.operation}`.slice(0, 128)),
     );
@@ -227,6 +229,7 @@ export class BranchFence {
 
   /** Lists the operations of a transaction that have committed. Does not wait for open operations. @internal */
   async doneIn(transaction: string): Promise<FencedOperation[]> {
+    await this.#table.checkFormat();
     const text = `SELECT branch, operation FROM ${this.table} WHERE transaction_id = $1 AND inserted_by = operation`;
     const rows = await this.database.connection((query) => statement(this.database.dialect, text)(query, transaction));
     return rows.map((row) => ({ transaction, branch: String(row['branch']), operation: String(row['operation']) }));

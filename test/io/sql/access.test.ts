@@ -125,7 +125,7 @@ it('creates tables outside the transaction of the user, and works inside it', as
   const { access, sent } = setUp();
   const user = mockDatabase('postgres');
   await access.within(user.query, undefined, work);
-  expect([sent(/^CREATE|UPDATE/), user.sent(/^CREATE|UPDATE/)]).toEqual([tables.schema, ['UPDATE']]);
+  expect([sent(/^CREATE.* a |UPDATE/), user.sent(/^CREATE|UPDATE/)]).toEqual([tables.schema, ['UPDATE']]);
 });
 
 it('refuses a transaction of the user once it is closed', async () => {
@@ -137,7 +137,7 @@ it('refuses a transaction of the user once it is closed', async () => {
 it('accepts PostgreSQL with the encoding SQL_ASCII', async () => {
   const { access, sent } = setUp({ server_encoding: () => [{ value: 'SQL_ASCII' }] });
   await access.createTables();
-  expect(sent(/^CREATE/)).toEqual(tables.schema);
+  expect(sent(/^CREATE.* a /)).toEqual(tables.schema);
 });
 
 it('a transaction that loses its connection at COMMIT has an unknown outcome', async () => {
@@ -151,4 +151,24 @@ it('a single statement that loses its connection before it is sent has failed', 
     'BEGIN ISOLATION': () => fail('EPIPE'),
   });
   await expect(access.alone(undefined, work)).rejects.toMatchObject({ code: 'unavailable', outcome: 'failed' });
+});
+
+it.each([
+  ['postgres', { pg_class: () => [{}], 'SELECT name, format': () => fail('25P02') }],
+  ['mysql', { quorate_formats: () => fail(1142) }],
+] as const)('works in %s without a right on the table of formats', async (dialect, answers) => {
+  const { access, sent } = setUp(answers, dialect);
+  await access.read(undefined, work);
+  expect(sent(/^UPDATE/)).toHaveLength(1);
+});
+
+it('does no work if the connection ends while it reads the format', async () => {
+  const { access } = setUp({ quorate_formats: () => fail('EPIPE') }, 'mysql');
+  await expect(access.read(undefined, work)).rejects.toMatchObject({ code: 'unavailable', outcome: 'failed' });
+});
+
+it('reads no format in a MySQL transaction of the user, which would begin its snapshot', async () => {
+  const { access, query, sent } = setUp({}, 'mysql');
+  await access.within(query, undefined, work);
+  expect(sent(/quorate_formats/)).toEqual([]);
 });

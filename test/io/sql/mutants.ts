@@ -5,6 +5,13 @@ const [statements, orm] = ['test/io/sql/statements.test.ts', 'test/io/sql/orm-co
 /** Bugs of transactions that go on after their end. */
 export const sqlMutants: readonly Mutant[] = [
   {
+    name: 'tables of a later format are prepared for use',
+    suite: 'test/io/sql/on-sqlite.test.ts',
+    file: 'io/sql/format.ts',
+    find: 'await checkFormat(database, schema);',
+    replace: '',
+  },
+  {
     name: 'statements are on their way when the server ends the transaction',
     suite: statements,
     file: 'io/sql/statements.ts',

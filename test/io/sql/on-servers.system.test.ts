@@ -1,8 +1,10 @@
 import { onEachServer } from '../../services/transaction/databases.js';
 import { creationCases } from './create-cases.js';
 import { errorCases } from './error-cases.js';
+import { formatCases } from './format-cases.js';
 import { statementCases } from './statement-cases.js';
 
 onEachServer('creating tables', creationCases);
 onEachServer('wrong statements', errorCases);
 onEachServer('the statements of a transaction', statementCases);
+onEachServer('the format of tables', formatCases);

@@ -1,8 +1,10 @@
 import { onSqlite } from '../../services/transaction/databases.js';
 import { creationCases } from './create-cases.js';
 import { errorCases } from './error-cases.js';
+import { formatCases } from './format-cases.js';
 import { statementCases } from './statement-cases.js';
 
 onSqlite('creating tables', creationCases);
+onSqlite('the format of tables', formatCases);
 onSqlite('wrong statements', errorCases);
 onSqlite('the statements of a transaction', statementCases);

@@ -1,6 +1,8 @@
 import { createPool } from 'mysql2/promise';
 import pg from 'pg';
 import { expect, it, onTestFinished } from 'vitest';
+import { sqlJobs } from '../../../src/entries/jobs/sql.js';
+import { tablesOf } from '../../../src/io/sql/create.js';
 import {
   BranchFence,
   HeldBranches,
@@ -19,11 +21,11 @@ import { onEachServer } from '../../services/transaction/databases.js';
 onEachServer('the privileges that the guide lists', (here) => {
   const isPostgres = here.dialect === 'postgres';
 
-  async function logIn(user: string, grant: string) {
+  async function logIn(user: string, ...grants: string[]) {
     await here.database.connection(async (query) => {
       const name = isPostgres ? user : `${user}@'127.0.0.1'`;
       await query(`CREATE USER ${name}`);
-      await query(`GRANT ${grant} TO ${name}`);
+      for (const grant of grants) await query(`GRANT ${grant} TO ${name}`);
     });
     const url = here.address.replace(/\w+@/, `${user}@`);
     const pool = isPostgres ? new pg.Pool({ connectionString: url }) : createPool(url);
@@ -54,5 +56,15 @@ onEachServer('the privileges that the guide lists', (here) => {
     await relay.idle();
     await Promise.all([fence.clean(0), inbox.clean(0)]);
     expect(handled).toBe(2);
+  });
+
+  it('need not cover the table of formats, also in a transaction of the user', async () => {
+    await using owner = sqlJobs({ database: here.database });
+    await owner.createTables();
+    const grants = tablesOf(owner.schema).map((table) => `SELECT, INSERT, UPDATE, DELETE ON ${table}`);
+    const { database } = await logIn('narrow', ...grants);
+    await using jobs = sqlJobs({ database });
+    await database.transaction((query) => jobs.queue('mail').add(1, { query }));
+    expect(await jobs.queue('mail').counts()).toMatchObject({ waiting: 1 });
   });
 });

@@ -1,7 +1,7 @@
 import { QuorateError } from '../../../base/core/errors.js';
 import { END_IF_SILENT } from '../../../io/sql/access.js';
 import { writeAlone } from '../../../io/sql/autocommit.js';
-import { createMissing } from '../../../io/sql/create.js';
+import { prepareTables } from '../../../io/sql/format.js';
 import type { Database, SqlDialect } from '../../../io/sql/database.js';
 import type { Query, Row } from '../../../io/sql/query.js';
 import { creationOf } from '../../../io/sql/schema.js';
@@ -58,7 +58,7 @@ export class PositionTable {
     const { seek } = assignment;
     const handled = assignment.isCopy ? null : assignment.offset;
     const table = this.#table;
-    if (!this.#isThere) await createMissing(database, positionSchemaOf(database.dialect, table));
+    if (!this.#isThere) await prepareTables(database, positionSchemaOf(database.dialect, table));
     this.#isThere = false; // until the statements show it
     const take = async (query: Query): Promise<Row | undefined> => {
       await this.#run(query, `UPDATE ${table} SET owner = $2 WHERE name = $1`, claim);

@@ -2,7 +2,6 @@ import { wallForDueTimes } from '../../../base/clock/due-time.js';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { warnOfJsonLoss } from '../../../base/core/json-loss.js';
 import { writeAlone } from '../../../io/sql/autocommit.js';
-import { createMissing } from '../../../io/sql/create.js';
 import type { Database } from '../../../io/sql/database.js';
 import { faultOf, fullReasonOf } from '../../../io/sql/errors.js';
 import type { DriverQuery, Row } from '../../../io/sql/query.js';
@@ -134,7 +133,7 @@ export class MessageTable {
   /** Creates it unless it is there. */
   create(): Promise<void> {
     const later = this.#traces ? [`ALTER TABLE ${this.name} ADD COLUMN ${TRACE_COLUMN}`] : [];
-    return createMissing(this.database, [...this.schema, ...later]);
+    return this.#table.create([...this.schema, ...later]);
   }
 
   /** What decides which messages wait for each other, and which relay has them. */
@@ -160,7 +159,8 @@ export class MessageTable {
   }
 
   /** As {@link insert}, in no transaction of others. */
-  add(message: NewMessage): Promise<boolean> {
+  async add(message: NewMessage): Promise<boolean> {
+    await this.#table.checkFormat();
     return writeAlone(this.database, (query) => this.insert(query, message));
   }
 
@@ -223,6 +223,7 @@ export class MessageTable {
 
   /** How many messages there are, how many of them have failed, and for how long the oldest has been there. */
   async count(): Promise<MessageCount> {
+    await this.#table.checkFormat();
     const failing = 'SUM(CASE WHEN attempts > 0 THEN 1 ELSE 0 END)';
     const text = `SELECT COUNT(*) AS waiting, ${failing} AS failing, MIN(added) AS oldest FROM ${this.name}`;
     const [row] = await this.database.connection((query) => this.run(query, text));
@@ -301,6 +302,7 @@ export class MessageTable {
   }
 
   async #select(text: string, ...values: readonly unknown[]): Promise<readonly StoredMessage[]> {
+    await this.#table.checkFormat();
     return (await this.database.connection((query) => this.run(query, text, ...values))).map(toMessage);
   }
 

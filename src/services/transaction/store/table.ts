@@ -114,6 +114,7 @@ export class TransactionTable implements TransactionStore {
     checkName('id', transaction.id);
     checkName('name', transaction.name);
     const kind = transaction.input.length <= MAX_BULK_LENGTH ? this.#creations : this.#creation;
+    await this.#table.checkFormat();
     return this.#writes.add(kind, transaction);
   }
 
@@ -147,6 +148,7 @@ export class TransactionTable implements TransactionStore {
   async get(id: string): Promise<TransactionHistory | null> {
     const wanted = idToFind(id);
     if (wanted === null) return null;
+    await this.#table.checkFormat();
     return this.database.connection(async (query) => {
       const select = `SELECT ${this.#columns} FROM ${this.#table.name} WHERE id = $1`;
       const [row] = await this.#run(query, select, [wanted]);
@@ -159,6 +161,7 @@ export class TransactionTable implements TransactionStore {
     if (names.length === 0 || limit < 1) return [];
     const { dialect } = this.database;
     const now = NOW[dialect];
+    await this.#table.checkFormat();
     return this.database.transaction(async (query) => {
       const found = await this.#run(
         query,
@@ -279,6 +282,7 @@ export class TransactionTable implements TransactionStore {
   }
 
   async count(): Promise<readonly TransactionCount[]> {
+    await this.#table.checkFormat();
     const select = `SELECT name, COUNT(*) AS number, COUNT(problem) AS stuck, MIN(began) AS began, MIN(due) AS due, ${NOW[this.database.dialect]} AS now_ms
       FROM ${this.#table.name} WHERE due > 0 GROUP BY name`;
     const rows = await this.database.connection((query) => this.#run(query, select, []));
@@ -295,6 +299,7 @@ export class TransactionTable implements TransactionStore {
     const { stuck = false, limit = 100 } = checkOptionKeys('list', options, LIST_OPTIONS);
     const which = `due > 0 ${stuck ? 'AND problem IS NOT NULL' : ''}`;
     const select = `SELECT ${this.#columns} FROM ${this.#table.name} WHERE ${which} ORDER BY began, id LIMIT ${checkNumber('limit', limit, { min: 0 })}`;
+    await this.#table.checkFormat();
     return (await this.database.connection((query) => this.#run(query, select, []))).map(recordOf);
   }
 
@@ -302,6 +307,7 @@ export class TransactionTable implements TransactionStore {
     checkNumber('olderThanMs', olderThanMs, { min: 0 });
     checkNumber('limit', limit, { min: 1 });
     const { dialect } = this.database;
+    await this.#table.checkFormat();
     return this.database.transaction(async (query) => {
       const select = `SELECT id FROM ${this.#table.name} WHERE due < 0 AND due >= $1 - ${NOW[dialect]}
         ORDER BY due DESC LIMIT ${limit} ${dialect === 'sqlite' ? '' : 'FOR UPDATE SKIP LOCKED'}`;

@@ -71,6 +71,7 @@ export class SqlStore implements LimitStore {
       ids.push(id);
       if (byId.get(id)?.push(charge) === undefined) byId.set(id, [charge]);
     }
+    await this.#table.checkFormat();
     const rows = await this.#write(byId, capacity).catch(async (error: unknown) => {
       if (!isQuorateError(error, 'missing-table')) throw error;
       await this.#table.create();

@@ -1,0 +1,74 @@
+import { isQuorateError, QuorateError } from '../../base/core/errors.js';
+import { writeAlone } from './autocommit.js';
+import { createMissing, hasTable, tablesOf } from './create.js';
+import type { Database, SqlDialect } from './database.js';
+import { isForbidden } from './errors.js';
+import type { Query, Row } from './query.js';
+import { statement } from './statement.js';
+import { textOf } from './template.js';
+
+/** The format of the tables that this version reads and writes. A table without a row in `quorate_formats` has format 1. */
+const FORMAT = 1;
+
+/** Each database schema has its own table of formats. */
+const formatsBeside = (table: string): string => table.replace(/\w+$/, 'quorate_formats');
+
+/** The key of a table's row, as an SQL literal. Table names contain nothing that needs escaping. */
+const keyOf = (table: string): string => `'${table.slice(table.indexOf('.') + 1).toLowerCase()}'`;
+
+/**
+ * Checks the format of the tables, creates what is missing, and records the format of the new tables.
+ *
+ * @param schema - as for {@link createMissing}; all its tables are in one database schema
+ * @throws QuorateError with code `unknown-format`, before anything is changed
+ */
+export async function prepareTables(database: Database, schema: readonly string[]): Promise<void> {
+  await checkFormat(database, schema);
+  const created = await createMissing(database, schema);
+  // A user who may create tables may lack the right to insert. No row means the same format.
+  if (created.length > 0) await recordFormat(database, created).catch(() => {});
+}
+
+/** Refuses tables of a later version. @throws QuorateError with code `unknown-format` */
+export function checkFormat(database: Database, schema: readonly string[]): Promise<void> {
+  return database.retryConflicts(() => database.connection((query) => checkFormatIn(database.dialect, query, schema)));
+}
+
+/** As {@link checkFormat}, on a given connection. It does not abort a transaction of PostgreSQL. */
+export async function checkFormatIn(dialect: SqlDialect, query: Query, schema: readonly string[]): Promise<void> {
+  const tables = tablesOf(schema);
+  const formats = formatsBeside(tables[0]!);
+  const select = `SELECT name, format FROM ${formats} WHERE name IN (${tables.map(keyOf).join(', ')}) AND format > ${FORMAT}`;
+  const [newer] = await readIfAllowed(dialect, query, formats, select);
+  if (newer === undefined) return;
+  const found = `the table ${textOf(newer['name'])} has format ${Number(newer['format'])}, but this version reads format ${FORMAT}`;
+  const remedy = `install a newer version of quorate; if you have dropped the table, delete its row in ${formats}`;
+  throw new QuorateError('unknown-format', `${found}; ${remedy}`);
+}
+
+/** Gives no rows if the table is missing, or the user may not read it. */
+async function readIfAllowed(
+  dialect: SqlDialect,
+  query: Query,
+  table: string,
+  select: string,
+): Promise<readonly Row[]> {
+  const run = (text: string): Promise<readonly Row[]> => statement(dialect, text)(query);
+  const mayRead = `SELECT 1 WHERE has_table_privilege('${table}', 'SELECT')`;
+  try {
+    if (!(await hasTable(dialect, query, table))) return [];
+    return dialect === 'postgres' && (await run(mayRead)).length === 0 ? [] : await run(select);
+  } catch (error) {
+    if (isForbidden(error) || isQuorateError(error, 'no-permission')) return [];
+    throw error;
+  }
+}
+
+async function recordFormat(database: Database, tables: readonly string[]): Promise<void> {
+  const formats = formatsBeside(tables[0]!);
+  const columns = 'name varchar(128) NOT NULL PRIMARY KEY, format integer NOT NULL';
+  await createMissing(database, [`CREATE TABLE IF NOT EXISTS ${formats} (${columns})`]);
+  const into = `INTO ${formats} (name, format) VALUES ${tables.map((table) => `(${keyOf(table)}, ${FORMAT})`).join(', ')}`;
+  const insert = database.dialect === 'mysql' ? `INSERT IGNORE ${into}` : `INSERT ${into} ON CONFLICT DO NOTHING`;
+  await writeAlone(database, (query) => query(insert));
+}

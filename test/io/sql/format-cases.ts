@@ -1,0 +1,102 @@
+import { expect, it, onTestFinished } from 'vitest';
+import { sqlStore } from '../../../src/entries/coordination/sql.js';
+import { sqlJobs } from '../../../src/entries/jobs/sql.js';
+import { sqlStreams } from '../../../src/entries/stream/sql.js';
+import { BranchFence, TransactionTable } from '../../../src/entries/transaction.js';
+import { PositionTable } from '../../../src/services/stream/groups/position-table.js';
+import { MessageTable } from '../../../src/services/transaction/messages/message-table.js';
+import { limitTable, SqlStore } from '../../../src/traffic/resilience/fleet/sql-store.js';
+import type { DatabasesHere } from '../../services/transaction/databases.js';
+import { intercept } from '../../services/transaction/intercept.js';
+
+const OPERATION = { transaction: 't', branch: 'b', operation: 'run' };
+
+function closedLater<Part extends { close(): Promise<void> }>(part: Part): Part {
+  onTestFinished(() => part.close());
+  return part;
+}
+
+export function formatCases(here: DatabasesHere): void {
+  const run = (text: string) => here.database.connection((query) => query(text));
+
+  /** Calls of a new object of each part. The first call creates its tables. */
+  const parts: Record<string, (name: string) => (() => Promise<unknown>)[]> = {
+    store: (prefix) => [() => closedLater(sqlStore({ database: here.database, prefix })).get('a')],
+    streams: (prefix) => [() => closedLater(sqlStreams({ database: here.database, prefix })).createTables()],
+    jobs(prefix) {
+      const queue = closedLater(sqlJobs({ database: here.database, prefix })).queue('mail');
+      const addWithin = () => here.database.transaction((query) => queue.add(1, { query }));
+      return [() => queue.add(1), ...(here.dialect === 'mysql' ? [] : [addWithin])];
+    },
+    positions(name) {
+      const assignment = { offset: 0, isCopy: false, seek: null, requireValid() {} };
+      return [() => new PositionTable(here.database, name).claim({ name, owner: 'a' }, assignment, async () => 0)];
+    },
+    fence(table) {
+      const fence = new BranchFence(here.database, { table });
+      return [
+        () => fence.createTable(),
+        () => fence.run(OPERATION, () => {}),
+        () => fence.settle(OPERATION),
+        () => fence.doneIn('t'),
+        () => fence.clean(0),
+      ];
+    },
+    sagas(table) {
+      const store = new TransactionTable(here.database, { table });
+      return [
+        () => store.createTables(),
+        () => store.create({ owner: 'a', dueInMs: 1000, id: 't', name: 'order', input: '1' }),
+        () => store.get('t'),
+        () => store.count(),
+        () => store.list(),
+        () => store.clean(0),
+        () => store.claim({ owner: 'a', leaseMs: 1000, names: ['order'], limit: 1 }),
+      ];
+    },
+    messages(name) {
+      const table = new MessageTable(here.database, name, 'due');
+      return [
+        () => table.create(),
+        () => table.add({ id: 'a', key: 'a', text: '1' }),
+        () => table.failing({}),
+        () => table.count(),
+      ];
+    },
+    limits(name) {
+      const store = new SqlStore(limitTable(here.database, name), '', {});
+      return [() => store.charge([{ key: 'a', cost: 1, times: 1 }], 10)];
+    },
+  };
+
+  it.each(Object.entries(parts))('%s: refuses a later format, and takes no row for format 1', async (part, open) => {
+    const ofPart = `WHERE name LIKE 'of_${part}%'`;
+    await open(`Of_${part}`)[0]!();
+    expect(await run(`SELECT DISTINCT format FROM quorate_formats ${ofPart}`)).toEqual([{ format: 1 }]);
+    await run(`UPDATE quorate_formats SET format = 2 ${ofPart}`);
+    const calls = open(`Of_${part}`);
+    const refusal = { code: 'unknown-format', message: expect.stringMatching(/of_\w+ has format 2, .* 1; install/) };
+    for (const call of calls) await expect(call()).rejects.toMatchObject(refusal);
+    await run(`DELETE FROM quorate_formats ${ofPart}`);
+    for (const call of calls) await call();
+  });
+
+  it('is read once, and only for the own table', async () => {
+    for (const table of ['ours', 'theirs']) await new BranchFence(here.database, { table }).createTable();
+    await run("UPDATE quorate_formats SET format = 2 WHERE name = 'theirs'");
+    const sent: string[] = [];
+    const fence = new BranchFence(
+      intercept(here.database, (text, send) => (sent.push(text), send())),
+      { table: 'ours' },
+    );
+    for (const id of ['a', 'b', 'c']) await fence.doneIn(id);
+    expect(sent.filter((text) => text.startsWith('SELECT name, format'))).toHaveLength(1);
+  });
+
+  it('is kept in the schema of the table', async () => {
+    await run(here.dialect === 'sqlite' ? "ATTACH ':memory:' AS apart" : 'CREATE SCHEMA apart');
+    await limitTable(here.database, 'apart.limits').create();
+    await run("UPDATE apart.quorate_formats SET format = 3 WHERE name = 'limits'");
+    await expect(limitTable(here.database, 'apart.limits').create()).rejects.toThrow('format 3');
+  });
+}
