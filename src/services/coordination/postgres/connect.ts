@@ -24,7 +24,8 @@ export interface PostgresOptions extends ServerStoreOptions {
   readonly query?: PostgresQuery;
   /**
    * The name of the schema for the store's tables: letters, digits and `_`. Missing tables are created. Stores in
-   * different schemas share no data.
+   * different schemas share no data. Without this option, a new store beside that of `sqlStore` is refused with
+   * `wrong-server`.
    *
    * @defaultValue `'quorate'`
    */
@@ -66,6 +67,7 @@ export async function connectPostgres(options: PostgresOptions): Promise<Coordin
   const engine: PostgresEngine = new PostgresEngine({
     ...settings,
     schema,
+    isNamed: options.schema !== undefined,
     pollMs,
     pool: await poolOf(options, { ...settings, maxConnections, channel: schema, hint }),
     warn: (message) => warn(options, 'unsafe-setting', message),

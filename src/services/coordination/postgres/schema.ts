@@ -1,3 +1,5 @@
+import { MICROS } from '../../../io/sql/time.js';
+
 /** The form of the tables. Functions of a later form get other names: programs of both may run side by side. */
 export const FORMAT = 1;
 
@@ -49,10 +51,11 @@ function identities(schema: string): string {
   END IF;`;
 }
 
+/** Revisions begin at the clock, so that tokens are higher than those of a store that this one replaces. */
 function tables(schema: string): string {
   return `
   CREATE TABLE "${schema}".store (format int NOT NULL, revision bigint NOT NULL);
-  INSERT INTO "${schema}".store VALUES (${FORMAT}, 0);
+  INSERT INTO "${schema}".store VALUES (${FORMAT}, ${MICROS.postgres});
   CREATE TABLE "${schema}".sessions (id text PRIMARY KEY, ends_at timestamptz NOT NULL);
   CREATE INDEX ON "${schema}".sessions (ends_at);
   CREATE TABLE "${schema}".entries (

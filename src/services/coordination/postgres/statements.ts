@@ -38,6 +38,8 @@ export interface Pool {
 export interface PostgresSettings extends ServerSettings {
   readonly pool: Pool;
   readonly schema: string;
+  /** Whether the user gave the schema. */
+  readonly isNamed?: boolean;
   readonly pollMs: number;
   /** Gets settings of the server that put its data at risk. */
   readonly warn: (message: string) => void;

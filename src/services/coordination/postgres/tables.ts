@@ -1,4 +1,5 @@
 import { QuorateError } from '../../../base/core/errors.js';
+import { createUnlessOtherStore } from '../other-store.js';
 import { isUnprepared } from './errors.js';
 import { creation, FORMAT, upgrade } from './schema.js';
 import {
@@ -89,16 +90,23 @@ export class Tables {
   }
 
   async #prepare(send: Send): Promise<void> {
-    const { schema } = this.#settings;
+    const { schema, isNamed = false, warn } = this.#settings;
+    const table = `"${schema}".store`;
     const seen = this.#highest;
-    const [found] = await send(`SELECT to_regclass('"${schema}".store') IS NOT NULL AS is_there`);
-    if (found!['is_there'] !== true) await send(creation(schema, this.#statements.lockTimeoutMs));
+    const [found] = await send(`SELECT to_regclass('${table}') IS NOT NULL AS is_there`);
+    const isMissing = found!['is_there'] !== true;
+    await createUnlessOtherStore({ opener: 'connectPostgres', table, isNamed, query: send, warn }, async () => {
+      if (isMissing) await send(creation(schema, this.#statements.lockTimeoutMs));
+    });
     let store = await this.#readStore(send);
     if (store['may_upgrade'] === true) store = await send(upgrade(schema)).then(() => this.#readStore(send));
-    if (seen > 0n && BigInt(store['revision'] as string) < seen) await this.#leap(send, seen);
+    const cluster = /^quorate store (\S+)$/.exec(String(store['comment']))?.[1];
+    // New tables begin at the clock, so their revision does not show the loss.
+    const isReplaced = isMissing || (cluster !== undefined && this.cluster !== undefined && cluster !== this.cluster);
+    if (seen > 0n && (isReplaced || BigInt(store['revision'] as string) < seen)) await this.#leap(send, seen);
     await this.#warnOfRisks(send);
     await this.#statements.findStuck(send);
-    this.cluster = /^quorate store (\S+)$/.exec(String(store['comment']))?.[1];
+    this.cluster = cluster;
     this.#incarnation = store['incarnation'] as string;
   }
 

@@ -19,6 +19,8 @@ interface Settings {
   readonly pollMs?: number;
   /** @defaultValue 5000 */
   readonly callTimeoutMs?: number;
+  /** Wraps the creation of missing tables. */
+  readonly aroundCreation?: (create: () => Promise<void>) => Promise<void>;
 }
 
 type Work<Result> = (tables: StoreTables) => Promise<Result>;
@@ -32,7 +34,10 @@ export class SqlStoreEngine implements StoreEngine {
   readonly #calls: EngineCalls;
   readonly #lookout: Lookout;
 
-  constructor(connections: Connections, { prefix, clock, pollMs = 250, callTimeoutMs = 5000 }: Settings) {
+  constructor(
+    connections: Connections,
+    { prefix, clock, pollMs = 250, callTimeoutMs = 5000, aroundCreation }: Settings,
+  ) {
     const { dialect } = connections.database;
     this.name = dialect;
     this.clock = clock;
@@ -41,6 +46,7 @@ export class SqlStoreEngine implements StoreEngine {
       schema: storeSchemaOf(dialect, prefix),
       lastTable: `${prefix}_entries`,
       isDurable: true,
+      aroundCreation,
       sessionOf: (query) => new StoreTables(dialect, prefix, query),
     });
     this.#calls = new EngineCalls({ engine: dialect, clock, timeoutMs: callTimeoutMs });

@@ -1,10 +1,12 @@
 import type { Clock } from '../../../base/core/clock.js';
 import { checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
+import { warn } from '../../../base/core/report.js';
 import { checkClock } from '../../../base/core/system.js';
 import type { Database } from '../../../io/sql/database.js';
 import { checkDatabase, checkTable } from '../../../io/sql/table.js';
 import type { StoreOptions } from '../background.js';
 import { createStore, STORE_KEYS } from '../create-store.js';
+import { createUnlessOtherStore, type Opening } from '../other-store.js';
 import type { CoordinationStore } from '../store.js';
 import { SqlStoreEngine } from './engine.js';
 
@@ -17,6 +19,7 @@ export interface SqlStoreOptions extends StoreOptions {
   readonly database: Database;
   /**
    * The prefix of the table names: up to 47 letters, digits and `_`, optionally preceded by a schema and a dot.
+   * Without this option, calls reject with `wrong-server` rather than create a store beside that of `connectPostgres`.
    *
    * @defaultValue `'quorate_store'`
    */
@@ -47,11 +50,19 @@ export function sqlStore(options: SqlStoreOptions): SqlStore {
   const keys = `database prefix pollMs callTimeoutMs clock ${STORE_KEYS}`;
   checkOptionKeys('sqlStore', checkOptions('options', options, 'an object with database'), keys);
   const { database, prefix = 'quorate_store', pollMs, callTimeoutMs } = options;
+  const opening: Opening = {
+    opener: 'sqlStore',
+    table: `${checkTable('prefix', prefix)}_head`,
+    isNamed: options.prefix !== undefined,
+    query: (text) => database.connection((query) => query(text)),
+    warn: (message) => warn(options, 'unsafe-setting', message),
+  };
   const engine = new SqlStoreEngine(
     { database: checkDatabase(database), listen: undefined },
     {
-      prefix: checkTable('prefix', prefix),
+      prefix,
       clock: checkClock(options.clock),
+      ...(database.dialect === 'postgres' && { aroundCreation: (create) => createUnlessOtherStore(opening, create) }),
       ...(pollMs !== undefined && { pollMs: checkNumber('pollMs', pollMs, { min: 1 }) }),
       ...(callTimeoutMs !== undefined && { callTimeoutMs: checkNumber('callTimeoutMs', callTimeoutMs, { min: 1 }) }),
     },

@@ -193,7 +193,7 @@ describe.runIf(isInstalled('postgres'))(
         const reader = await holding(`SELECT FROM ${schema}.store`);
         await using store = await open({ schema });
         await reader.query('COMMIT');
-        expect(await store.put('a', '')).toBe(1n);
+        expect(await store.put('a', '')).toBeGreaterThan(0n);
       });
 
       it('tells a role that may not upgrade them what the publication needs', async () => {

@@ -10,10 +10,11 @@ const failure = (code: string): Error => Object.assign(new Error('no replica ide
 async function open(fieldsFor: (text: string) => object = () => ({})) {
   const query = vi.fn(async (text: string) => [{ ...ROW, ...fieldsFor(text) }]);
   const warn = vi.fn();
-  const settings = { clock: new VirtualClock(), callTimeoutMs: 1000, tls: null, report: () => {}, pollMs: 1 };
+  const report = vi.fn();
+  const settings = { clock: new VirtualClock(), callTimeoutMs: 1000, tls: null, report, pollMs: 1 };
   const tables = new Tables({ ...settings, pool: ownPool(query), schema: 'shop', warn });
   await tables.prepare();
-  return { query, warn, write: () => tables.select('write', 'SELECT 1', []) };
+  return { tables, query, warn, report, write: () => tables.select('write', 'SELECT 1', []) };
 }
 
 it.each([
@@ -61,4 +62,27 @@ it('a write asks for a durable commit, and waits for locks less long than its ca
     /IN \('off', 'local'\)\s+THEN set_config\('synchronous_commit', 'on', true\)/,
   );
   expect(query.mock.lastCall![0]).toContain("set_config('lock_timeout', '800', true)");
+});
+
+it.each([
+  ['quorate store a', {}, 0],
+  ['quorate store a', { comment: 'quorate store b' }, 1],
+  ['quorate store a', { comment: null }, 0],
+  [null, { comment: 'quorate store b' }, 0],
+  [null, { is_there: false }, 1],
+])(
+  'tables with the comment %s that return with %j and a higher revision report %i losses',
+  async (comment, later, losses) => {
+    let fields: object = { comment };
+    const { tables, report } = await open(() => fields);
+    tables.noteRevision(5);
+    fields = { comment, revision: '9', ...later };
+    await tables.prepare();
+    expect(report).toHaveBeenCalledTimes(losses);
+  },
+);
+
+it('new tables begin at the clock of the server', async () => {
+  const { query } = await open(() => ({ is_there: false }));
+  expect(query.mock.calls.map(([text]) => text).join()).toMatch(/store VALUES \(1, .*statement_timestamp/);
 });

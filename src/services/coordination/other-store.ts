@@ -1,0 +1,75 @@
+import { QuorateError } from '../../base/core/errors.js';
+import type { Row } from '../../io/sql/query.js';
+
+/** A store that is being opened in PostgreSQL. */
+export interface Opening {
+  readonly opener: 'connectPostgres' | 'sqlStore';
+  /** A table that exists once the store does, as written in SQL. */
+  readonly table: string;
+  /** Whether the user gave its `schema` or `prefix`, and so asked for a separate store. */
+  readonly isNamed: boolean;
+  readonly query: (text: string) => Promise<readonly Row[]>;
+  readonly warn: (message: string) => void;
+}
+
+const hasSibling = (name: string): string =>
+  `EXISTS (SELECT FROM pg_class s WHERE s.relnamespace = c.relnamespace AND s.relname = (${name})::name)`;
+
+const PREFIX = "left(c.relname, -length('_head'))";
+
+/** How the catalog shows the stores of each kind. Every role may read it. `usual`: the store has the default name. */
+const KINDS = {
+  connectPostgres: {
+    other: 'sqlStore',
+    option: 'schema',
+    place: "'the schema ' || nspname",
+    usual: "nspname = 'quorate'",
+    where: `c.relname = 'store' AND ${hasSibling("'entries'")} AND ${hasSibling("'sessions'")}`,
+  },
+  sqlStore: {
+    other: 'connectPostgres',
+    option: 'prefix',
+    place: `'the tables ' || nspname || '.' || ${PREFIX} || '_*'`,
+    usual: "c.relname = 'quorate_store_head' AND pg_table_is_visible(c.oid)",
+    // Streams keep a private store beside their records.
+    where: `c.relname ~ '_head$' AND ${hasSibling(`${PREFIX} || '_entries'`)} AND NOT ${hasSibling(`${PREFIX} || '_records'`)}`,
+  },
+} as const;
+
+/**
+ * Runs `create`, and looks for a store of the other kind in the database: `connectPostgres` and `sqlStore` share no data.
+ * A new store is refused if both have their default names. With other names two stores may be intended, so it warns.
+ *
+ * @param create - creates the tables that are missing
+ * @throws QuorateError with code `wrong-server`
+ */
+export async function createUnlessOtherStore(opening: Opening, create: () => Promise<void>): Promise<void> {
+  const { opener, isNamed, warn } = opening;
+  const { other, option } = KINDS[opener];
+  const describe = (place: string): string =>
+    `the database has a store of ${other} in ${place}, and ${opener} shares no data with it, so a lock can have two owners and ids can repeat; ` +
+    `use ${other} in all processes, or drop its tables once none uses it, or pass the option ${option} if you want two stores`;
+  const before = await findOther(opening);
+  if (before?.isOwnMissing && before.isUsual && !isNamed)
+    throw new QuorateError('wrong-server', describe(before.place));
+  await create();
+  // Another process may have created the other store meanwhile.
+  const found = before ?? (await findOther(opening));
+  if (found !== undefined && (found.isOwnMissing || !isNamed)) warn(describe(found.place));
+}
+
+interface OtherStore {
+  readonly place: string;
+  readonly isUsual: boolean;
+  /** Whether the store that is being opened does not exist yet. */
+  readonly isOwnMissing: boolean;
+}
+
+async function findOther({ opener, table, query }: Opening): Promise<OtherStore | undefined> {
+  const { place, usual, where } = KINDS[KINDS[opener].other];
+  const [row] = await query(`SELECT ${place} AS place, ${usual} AS usual, to_regclass('${table}') IS NULL AS missing
+    FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace JOIN pg_attribute ON attrelid = c.oid
+    WHERE attname = 'revision' AND ${where} ORDER BY usual DESC, place LIMIT 1`);
+  if (typeof row?.['place'] !== 'string') return undefined;
+  return { place: row['place'], isUsual: row['usual'] === true, isOwnMissing: row['missing'] === true };
+}

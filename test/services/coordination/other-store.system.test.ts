@@ -1,0 +1,57 @@
+import pg from 'pg';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { connectPostgres } from '../../../src/entries/coordination/postgres.js';
+import { sqlStore } from '../../../src/entries/coordination/sql.js';
+import { postgresDatabase } from '../../../src/entries/sql.js';
+import { sqlStreams } from '../../../src/entries/stream/sql.js';
+import { isInstalled } from '../../engines/installed.js';
+import { postgresUrl, startPostgres, type PostgresServer } from '../../engines/postgres.js';
+
+describe.runIf(isInstalled('postgres'))('two kinds of store in one database', () => {
+  let server: PostgresServer;
+  beforeAll(async () => void (server = await startPostgres()));
+  afterAll(() => server.stop());
+
+  async function emptyDatabase() {
+    const pool = new pg.Pool({ connectionString: postgresUrl(server.port) });
+    onTestFinished(() => pool.end());
+    await pool.query('DROP SCHEMA IF EXISTS quorate, public CASCADE; CREATE SCHEMA public');
+    const log = vi.fn();
+    const warnings = () => log.mock.calls.flatMap(([, text]) => /a store of (.*?),/.exec(text as string)?.[1] ?? []);
+    return { pool, warnings, options: { database: postgresDatabase(pool), log, callTimeoutMs: 60_000 } };
+  }
+
+  it('connectPostgres is refused until the tables of sqlStore are dropped, and then gives higher tokens', async () => {
+    const { pool, options } = await emptyDatabase();
+    await using old = sqlStore(options);
+    const last = await old.put('a', '');
+    await expect(connectPostgres(options)).rejects.toThrow('sqlStore in the tables public.quorate_store_*');
+    await pool.query('DROP TABLE quorate_store_head, quorate_store_sessions, quorate_store_entries');
+    await using store = await connectPostgres(options);
+    expect(await store.put('a', '')).toBeGreaterThan(last);
+  });
+
+  it('sqlStore is refused, and both warn once a migration has created its tables', async () => {
+    const { pool, options, warnings } = await emptyDatabase();
+    await (await connectPostgres(options)).close();
+    await using store = sqlStore(options);
+    await expect(store.put('a', '')).rejects.toMatchObject({ code: 'wrong-server', outcome: 'failed' });
+    await pool.query(store.schema.join(';'));
+    await store.put('a', '');
+    await (await connectPostgres(options)).close();
+    expect(warnings()).toEqual([
+      'connectPostgres in the schema quorate',
+      'sqlStore in the tables public.quorate_store_*',
+    ]);
+  });
+
+  it('a store with another prefix causes a warning, and that of streams none', async () => {
+    const { options, warnings } = await emptyDatabase();
+    await using streams = sqlStreams({ database: options.database });
+    await streams.createTables();
+    await using store = sqlStore({ ...options, prefix: 'shop' });
+    await store.createTables();
+    await (await connectPostgres(options)).close();
+    expect(warnings()).toEqual(['sqlStore in the tables public.shop_*']);
+  });
+});
