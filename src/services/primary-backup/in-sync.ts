@@ -8,6 +8,7 @@ import { peerOf, reachedByQuorum } from '../../replication/consensus/leader-log/
 import { becomeFollower, isVoter, voterIds } from '../../replication/consensus/leader-log/roles.js';
 import { currentConfiguration } from '../../replication/consensus/leader-log/state.js';
 import { isByCount, leastCopies } from './options.js';
+import { ownerAfter } from './owner.js';
 import { isSame, MAX_ENDS, type EpochRecord } from './record.js';
 import type { Lag, Member, Office } from './state.js';
 import { writeRecord } from './store-requests.js';
@@ -95,7 +96,7 @@ function wantedRecord(member: Member, office: Office): EpochRecord {
   const isEnough = hasSuccessor && copies >= Math.min(leastCopies(options), record.copies, backups.length + 1);
   const wanted = { ...record, ...(isEnough && { inSync, copies }) };
   if (!isSame(wanted, record)) wanted.changes = (record.changes ?? 0) + 1;
-  return { ...wanted, ...history(member, record) };
+  return { ...wanted, ...history(member, record), cluster: ownerAfter(record, member.state) };
 }
 
 /** The voters, without those whom the next step of a change removes. */

@@ -33,9 +33,7 @@ function explain(obstacle: Obstacle, { settings, state, failure }: Situation): E
     case 'store':
       return {
         message: `${id} cannot use the key ${key} of the store ${store.engine}: ${failure?.message ?? 'no answer yet'}`,
-        remedy: isQuorateError(failure, 'malformed')
-          ? 'choose another key, or upgrade this member if a newer version wrote the record'
-          : 'repair the store: without it no backup takes over, and the in-sync set cannot change',
+        remedy: storeRemedy(failure),
       };
     case 'noRecord':
       if (isRecordOutdated(state)) return outdatedRecord(key, id, state);
@@ -76,6 +74,14 @@ function explain(obstacle: Obstacle, { settings, state, failure }: Situation): E
     case 'overtaken':
       return { message: 'another member has taken over meanwhile', remedy: 'see status().leader' };
   }
+}
+
+function storeRemedy(failure: Error | null): string {
+  if (isQuorateError(failure, 'wrong-cluster'))
+    return 'give each cluster its own key, or delete the key if the other cluster is gone for good';
+  if (isQuorateError(failure, 'malformed'))
+    return 'choose another key, or upgrade this member if a newer version wrote the record';
+  return 'repair the store: without it no backup takes over, and the in-sync set cannot change';
 }
 
 function outdatedRecord(key: string, id: NodeId, { store }: PrimaryBackupState): Explanation {

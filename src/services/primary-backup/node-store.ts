@@ -1,10 +1,12 @@
 import { meaningOf } from '../../base/core/error-meaning.js';
-import { isQuorateError, MalformedError } from '../../base/core/errors.js';
+import { isQuorateError, MalformedError, QuorateError } from '../../base/core/errors.js';
 import { reporter, type Report } from '../../base/core/report.js';
 import { withLimit } from '../../base/waiting/index.js';
 import type { FailoverCommand, FailoverOutput } from './messages.js';
 import { requireSafe, type Settings } from './node-options.js';
+import { clusterOf } from './owner.js';
 import { formatRecord, parseRecord, type EpochRecord } from './record.js';
+import type { PrimaryBackupState } from './state.js';
 
 type Request = FailoverOutput & { readonly type: 'readRecord' | 'writeRecord' };
 
@@ -13,10 +15,12 @@ export class RecordAccess {
   /** Why the last request failed; `null` if the store answered it. */
   failure: Error | null = null;
   readonly #settings: Settings<unknown>;
+  readonly #state: PrimaryBackupState;
   readonly #report: Report;
   readonly #closed = new AbortController();
 
-  constructor(settings: Settings<unknown>) {
+  constructor(settings: Settings<unknown>, state: PrimaryBackupState) {
+    this.#state = state;
     this.#settings = settings;
     this.#report = reporter(settings, `the primary-backup record ${settings.key} cannot be used`);
   }
@@ -57,8 +61,16 @@ export class RecordAccess {
     const entry = await store.get(key, { signal });
     if (entry === null) return { record: null, revision: 0n };
     const record = parseRecord(entry.text);
-    if (record !== undefined) return { record, revision: entry.revision };
+    if (record !== undefined) return { record: this.#requireOwn(record), revision: entry.revision };
     throw new MalformedError(`the value of ${key} is not a primary-backup record that this version can read`);
+  }
+
+  #requireOwn(record: EpochRecord): EpochRecord {
+    const own = clusterOf(this.#state);
+    if (own === undefined || record.cluster === undefined || record.cluster === own) return record;
+    const { key, tuning } = this.#settings;
+    const found = `the record ${key} belongs to the cluster ${record.cluster}, and ${tuning.id} to the cluster ${own}`;
+    throw new QuorateError('wrong-cluster', `${found}; check the key and the directory of ${tuning.id}`);
   }
 
   /** Gives up what is under way. */

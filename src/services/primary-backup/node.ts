@@ -108,7 +108,7 @@ export class PrimaryBackupNode<Result = unknown> extends LeaderLogNode<Result, P
   /** @internal */
   static async start<Result>(settings: Settings<Result>, owner?: Owner): Promise<PrimaryBackupNode<Result>> {
     const state = await recover(initialState(settings.tuning), settings);
-    return new PrimaryBackupNode(settings, state, new RecordAccess(settings), owner);
+    return new PrimaryBackupNode(settings, state, new RecordAccess(settings, state), owner);
   }
 
   private constructor(settings: Settings<Result>, state: PrimaryBackupState, record: RecordAccess, owner?: Owner) {

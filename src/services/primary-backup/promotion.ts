@@ -21,9 +21,11 @@ import {
   resetElectionTimer,
   voterIds,
 } from '../../replication/consensus/leader-log/roles.js';
+import { protectsUnapplied } from './forced.js';
 import { newOffice, noteGone, pauseSince } from './in-sync.js';
 import type { FailoverMessage, FailoverOutput, Obstacle } from './messages.js';
 import { isByCount, leastCopies } from './options.js';
+import { ownerAfter } from './owner.js';
 import type { EpochRecord } from './record.js';
 import type { Member, PrimaryBackupState, Promotion } from './state.js';
 import { readRecord, writeRecord } from './store-requests.js';
@@ -229,7 +231,8 @@ function claim(member: Member, promotion: Promotion): void {
     ...before,
     epoch,
     primary: options.id,
-    ...(promotion.cause === 'force' && alone(member, before)),
+    cluster: ownerAfter(before, state),
+    ...(promotion.cause === 'force' && { ...alone(member, before), forced: epoch }),
   });
 }
 
@@ -268,6 +271,9 @@ export function handleFence(member: Member, from: NodeId, message: Of<'fence'>):
   }
   const granted = message.term === state.currentTerm && mayVote(member) && isUpToDate(member, message);
   send<FailoverMessage>(member, from, { type: 'fenceReply', term: state.currentTerm, granted });
+  // The sender may have been promoted with `force`.
+  if (!granted && protectsUnapplied(state) && state.promotion === null && state.store.request === null)
+    readRecord(member);
 }
 
 /** Counts a member that is fenced. */

@@ -1,6 +1,6 @@
 import type { NodeId } from '../../base/core/node-id.js';
 import { MAX_MEMBERS } from '../../io/driver/members.js';
-import { count, nodeId, parseFields, parseList, type Fields } from '../../replication/consensus/fields.js';
+import { count, identity, nodeId, parseFields, parseList, type Fields } from '../../replication/consensus/fields.js';
 import type { Position } from '../../replication/consensus/joining.js';
 
 /** For so many epochs the record says where they ended. */
@@ -32,21 +32,19 @@ export interface EpochRecord {
   readonly ends: readonly Position[];
   /** Counts the changes of `inSync`, to order the records of one epoch. Absent means 0. */
   readonly changes?: number;
+  /** The last epoch that began with `force`, if any. */
+  readonly forced?: number;
+  /** The id of the cluster that owns the key. Absent until all members have stored that id. */
+  readonly cluster?: string | undefined;
 }
 
 /** The text that the store gets. Equal records have the same. */
-export function formatRecord({ epoch, primary, inSync, copies, start, ends, changes }: EpochRecord): string {
+export function formatRecord(record: EpochRecord): string {
+  const { cluster, epoch, primary, inSync, copies, changes, forced } = record;
   const plain = ({ term, index }: Position): Position => ({ term, index });
-  return JSON.stringify({
-    format: FORMAT,
-    epoch,
-    primary,
-    inSync,
-    copies,
-    start: plain(start),
-    ends: ends.map(plain),
-    changes,
-  });
+  const start = plain(record.start);
+  const ends = record.ends.map(plain);
+  return JSON.stringify({ format: FORMAT, cluster, epoch, primary, inSync, copies, start, ends, changes, forced });
 }
 
 /** Whether `one` was written before `other`. Revisions do not tell: a store that is restored may renumber them. */
@@ -63,7 +61,7 @@ export function isSame(one: EpochRecord | null, other: EpochRecord | null): bool
 export const position = (value: unknown): Position | undefined =>
   parseFields<Position>(value, { term: count, index: count });
 
-const FIELDS: Fields<Omit<EpochRecord, 'changes'>> = {
+const FIELDS: Fields<Omit<EpochRecord, 'changes' | 'forced' | 'cluster'>> = {
   epoch: count,
   primary: nodeId,
   inSync: (value) => parseList(value, nodeId, MAX_MEMBERS + 1),
@@ -85,5 +83,12 @@ export function parseRecord(text: string): EpochRecord | undefined {
   const { primary, inSync, copies } = record;
   const isSet = new Set(inSync).size === inSync.length && inSync.includes(primary);
   const isValid = isSet && copies >= 1 && copies <= inSync.length;
-  return isValid ? { ...record, ...parseFields<{ changes: number }>(value, { changes: count }) } : undefined;
+  if (!isValid) return undefined;
+  // Version 0.2.0 ignores these fields, and drops them when it writes.
+  return {
+    ...record,
+    ...parseFields<{ changes: number }>(value, { changes: count }),
+    ...parseFields<{ forced: number }>(value, { forced: count }),
+    ...parseFields<{ cluster: string }>(value, { cluster: identity }),
+  };
 }

@@ -5,6 +5,7 @@ import { tellRemoved } from '../../replication/consensus/leader-log/membership.j
 import type { Protocol } from '../../replication/consensus/leader-log/protocol.js';
 import { drawElectionTimeout, voterIds } from '../../replication/consensus/leader-log/roles.js';
 import { appliableIndex, mayCompact, recallAcknowledged, trackAcknowledged } from './asynchronous.js';
+import { obeyForce } from './forced.js';
 import { mayChangeTo, noteGone, publish, quorum, recordChanged, review } from './in-sync.js';
 import type { FailoverCommand, FailoverMessage, FailoverOutput } from './messages.js';
 import { isByCount } from './options.js';
@@ -97,6 +98,7 @@ function storeAnswered(member: Member, answer: FailoverCommand & { type: 'record
   const office = officeOf(member);
   noteAnswer(member, answer);
   if (answer.type === 'record') {
+    obeyForce(member.state);
     if (office !== null && answer.revision !== revision) recordChanged(member, office, answer.record);
     if (promotion?.step === 'read') recordRead(member, promotion);
     else if (promotion?.step === 'claim') recordClaimed(member, promotion, answer.record);

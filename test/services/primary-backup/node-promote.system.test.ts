@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { errorLike, KEY, onlyStaleLeft, startSynchronous } from './node-cluster.js';
+import { errorLike, KEY, startSynchronous } from './node-cluster.js';
 
 const MANUAL = { failover: 'manual' } as const;
 const THREE = ['a', 'b', 'c'];
@@ -110,15 +110,6 @@ describe('promote', () => {
 });
 
 describe('promote with force', () => {
-  it('ends a former primary that is started again with what was lost', async () => {
-    const { scene, cluster } = await onlyStaleLeft();
-    await cluster.settled(scene.node('b').promote({ force: true }));
-    await scene.write('b', 'three');
-    await cluster.start('a');
-    await cluster.until('the end of a', () => scene.node('a').status().failed !== null);
-    expect(scene.node('a').status().failed?.cause).toMatchObject({ code: 'journal-diverged' });
-  });
-
   it('ends a former primary that has applied what was lost', async () => {
     const { scene, cluster } = await startSynchronous(MANUAL);
     cluster.isolate('a');

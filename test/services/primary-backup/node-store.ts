@@ -6,6 +6,8 @@ import { PrimaryBackupNode, type PrimaryBackupNodeOptions } from '../../../src/e
 export class StoreLink {
   /** `refused`: requests fail. `silent`: they get no answer. `answersLost`: writes take place, and get no answer. */
   fault: 'refused' | 'silent' | 'answersLost' | null = null;
+  /** Each request waits for this first. */
+  delay: Promise<void> | null = null;
   /** What the member is given. */
   readonly store: CoordinationStore;
 
@@ -20,6 +22,7 @@ export class StoreLink {
   }
 
   async #send<Answer>(isWrite: boolean, request: () => Promise<Answer>): Promise<Answer> {
+    if (this.delay !== null) await this.delay;
     const { fault } = this;
     if (fault === 'refused') throw new QuorateError('unavailable', 'the store is down');
     if (fault === 'silent') return new Promise(() => {});

@@ -1,5 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { errorLike, KEY, startSynchronous } from './node-cluster.js';
+import { deferred } from '../../../src/base/waiting/index.js';
+import { CLUSTER_NOTE } from '../../../src/replication/log/cluster-id.js';
+import { errorLike, KEY, onlyStaleLeft, startSynchronous } from './node-cluster.js';
 import { Cluster, HEARTBEAT, TIMEOUT } from './script.js';
 
 const AUTOMATIC = { failover: 'automatic' } as const;
@@ -132,4 +134,66 @@ it('a backup does not mix the entries of two primaries that got the same epoch',
   await cluster.start('a');
   await cluster.run(100);
   expect([scene.errors, scene.lines('a')]).toMatchObject([[{ code: 'journal-diverged' }], []]);
+});
+
+describe('after force, a restarted member', () => {
+  it('drops the commits that were given up, though the store answers later than the primary', async () => {
+    const { scene, cluster } = await onlyStaleLeft();
+    await cluster.settled(scene.node('b').promote({ force: true }));
+    await scene.write('b', 'three');
+    const slowStore = deferred();
+    scene.link('a').delay = slowStore.promise;
+    await cluster.start('a');
+    await cluster.run(50);
+    slowStore.resolve();
+    await scene.untilHas('a', ['one', 'three']);
+  });
+
+  it('drops them also if it had read the record before', async () => {
+    const { scene, cluster } = await onlyStaleLeft();
+    await cluster.start('a');
+    await cluster.settled(scene.node('b').promote({ force: true }));
+    await scene.write('b', 'three');
+    await scene.untilHas('a', ['one', 'three']);
+  });
+
+  it('keeps them if it cannot read the record', async () => {
+    const { scene, cluster } = await onlyStaleLeft();
+    await cluster.settled(scene.node('b').promote({ force: true }));
+    scene.link('a').fault = 'silent';
+    await cluster.start('a');
+    await cluster.run(400);
+    expect(scene.errors).toMatchObject([{ code: 'timeout' }, { code: 'journal-diverged' }]);
+  });
+});
+
+it('the record of another cluster with the same members is reported, and never replaced', async () => {
+  const other = await (await startSynchronous()).scene.record();
+  const { scene, cluster } = await startSynchronous();
+  const own = await scene.record();
+  await cluster.settled(scene.node('a').transferLeadership('b'));
+  await scene.store.put(KEY, JSON.stringify(other));
+  await cluster.run(200);
+  await scene.write('b', 'one');
+  await cluster.stop('b');
+  const bothIds = `cluster ${other.cluster}, and . to the cluster ${own.cluster}`;
+  expect(await cluster.failure(scene.node('a').promote({ force: true }))).toMatchObject(
+    errorLike('not-promoted', `${bothIds}.*its own key`),
+  );
+  expect(scene.errors).toMatchObject([errorLike('wrong-cluster', bothIds), errorLike('wrong-cluster', bothIds)]);
+  expect(await scene.record()).toEqual(other);
+});
+
+it.each([
+  ['final', '10', undefined, '00000000000a'],
+  ['proposed', '-10', undefined, undefined],
+  ['proposed, and in the record', '-10', '00000000000a', '00000000000a'],
+  ['missing, as after a restore', '0', '00000000000a', undefined],
+])('a claim names the cluster only by an id that cannot change: the id is %s', (_, note, before, after) => {
+  const cluster = Cluster.led('ab');
+  cluster.stop('a');
+  cluster.register.put({ ...cluster.record, cluster: before });
+  cluster.state('b').acquaintances[CLUSTER_NOTE] = note;
+  cluster.promote('b');
+  expect(cluster.writes[0]!.record.cluster).toBe(after);
 });

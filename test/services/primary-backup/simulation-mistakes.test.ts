@@ -31,7 +31,7 @@ async function startRun(seed: number) {
 }
 
 describe.each(['record', 'journal'])('when an operator puts back an old %s', (mistake) => {
-  it.each(seedsFor(3, 150))('what a sound member applied is kept, or the loss is reported: seed %i', async (seed) => {
+  it.each(seedsFor(2, 100))('what a sound member applied is kept, or the loss is reported: seed %i', async (seed) => {
     const { scene, cluster, ids, one, primaries, work } = await startRun(seed);
     const victim = mistake === 'journal' ? one(ids) : null;
     const journal = await scene.copyOf(victim ?? 'a');

@@ -1,0 +1,18 @@
+import { CLUSTER_NOTE, showClusterId } from '../../replication/log/cluster-id.js';
+import type { EpochRecord } from './record.js';
+import type { PrimaryBackupState } from './state.js';
+
+function stampOf({ acquaintances }: PrimaryBackupState): number {
+  return Number(acquaintances[CLUSTER_NOTE] ?? 0);
+}
+
+/** The id of this member's cluster, final or proposed. A cluster that is new or was just restored has none. */
+export function clusterOf(state: PrimaryBackupState): string | undefined {
+  return stampOf(state) === 0 ? undefined : showClusterId(Math.abs(stampOf(state)));
+}
+
+/** The cluster id for the record that follows `before`. Only a final id is written, since a proposal can change. */
+export function ownerAfter(before: EpochRecord, state: PrimaryBackupState): string | undefined {
+  const own = clusterOf(state);
+  return stampOf(state) > 0 || before.cluster === own ? own : undefined;
+}
