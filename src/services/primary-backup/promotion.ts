@@ -188,6 +188,7 @@ export function handlePollReply(member: Member, from: NodeId, message: Of<'pollR
 function countAnswers(member: Member, promotion: Promotion, hasWaited: boolean): void {
   const { state, options } = member;
   const { answers } = promotion;
+  if (!mayVote(member)) return endPromotion(member, 'notVoter');
   const record = state.store.record ?? foundingRecord(member);
   const result = fenceResult(record, { ...answers, [options.id]: true });
   const isBehind = record.inSync.some((id) => answers[id] === false);

@@ -1,5 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import { QuorateError } from '../../../src/entries/core.js';
+import { initialState } from '../../../src/entries/primary-backup.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { RecordAccess } from '../../../src/services/primary-backup/node-store.js';
 import { memoryStore } from '../../../src/entries/coordination.js';
@@ -10,7 +11,10 @@ function openAccess() {
   const store = memoryStore();
   const clock = new VirtualClock();
   const onError = vi.fn();
-  const access = new RecordAccess({ store, clock, onError, key: 'primary', storeTimeoutMs: 100 } as never);
+  const access = new RecordAccess(
+    { store, clock, onError, key: 'primary', storeTimeoutMs: 100 } as never,
+    initialState({ id: 'a' }),
+  );
   const write = (ifRevision: string) => access.run({ type: 'writeRecord', id: 1, record, ifRevision });
   return { store, clock, onError, access, write };
 }
