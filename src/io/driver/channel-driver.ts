@@ -34,6 +34,8 @@ export interface ChannelDriverOptions<Message, Command, Output, Write, State> ex
   readonly sent?: (to: NodeId, message: Message) => void;
   /** Called when a received message goes to the machine. Default: none. */
   readonly received?: (from: NodeId, message: Message) => void;
+  /** Whether to drop a valid message, as if the network had lost it. */
+  readonly ignores?: ((from: NodeId, message: Message) => boolean) | undefined;
   /**
    * Called when a peer connects or disconnects. Commands given here reach the machine before it learns of the change.
    */
@@ -166,6 +168,7 @@ export class ChannelDriver<Message, Command, Output, Write, State> {
     const message = this.#options.parse(value);
     if (message === undefined) return void this.#malformed++;
     if (this.#options.gate?.admits(from, message, value) === false) return;
+    if (this.#options.ignores?.(from, message) === true) return;
     this.#options.received?.(from, message);
     this.#driver.input({ type: 'message', from, message });
   }

@@ -79,7 +79,7 @@ export interface LogHostOptions<Message, Command, Output, Write, State, Entry, R
     LogWrites<Write>,
     Pick<
       ChannelDriverOptions<Message, NoInfer<Command> | LogMachineCommand<Entry>, Output, Write, State>,
-      'channel' | 'machine' | 'parse' | 'dropped' | 'deliver'
+      'channel' | 'machine' | 'parse' | 'ignores' | 'dropped' | 'deliver'
     >,
     Pick<
       AppliedLogOptions<Command, Entry, Result>,

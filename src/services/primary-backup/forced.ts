@@ -1,6 +1,8 @@
+import type { NodeId } from '../../base/core/node-id.js';
 import { knownCommit } from '../../replication/consensus/leader-log/commit-note.js';
 import { lastTerm } from '../../replication/consensus/leader-log/log.js';
-import type { PrimaryBackupMessage } from './messages.js';
+import type { LeaderLogMessage } from '../../replication/consensus/leader-log/messages.js';
+import { evidenceOf } from '../../replication/consensus/leader-log/node/evidence.js';
 import type { PrimaryBackupState } from './state.js';
 
 /*
@@ -8,19 +10,19 @@ import type { PrimaryBackupState } from './state.js';
  * what the new primary lacks. The member learns of that order from the record.
  */
 
-/** Whether the member protects entries that it has not applied since its restart, and so could still drop. */
-export function protectsUnapplied(state: PrimaryBackupState): boolean {
-  return knownCommit(state) > state.commitIndex;
-}
-
 /** Ends that protection if the record shows a forced promotion after the last entry. */
 export function obeyForce(state: PrimaryBackupState): void {
   if ((state.store.record?.forced ?? 0) > lastTerm(state.log)) delete state.notedCommit;
 }
 
-/** Whether to ignore a message of a new primary until the store has answered. The primary sends it again. */
-export function awaitsRecord(state: PrimaryBackupState, message: PrimaryBackupMessage): boolean {
-  const { store, log } = state;
-  if (!protectsUnapplied(state) || store.request === null || store.hasFailed) return false;
-  return (message.type === 'appendEntries' || message.type === 'installSnapshot') && message.term > lastTerm(log);
+/**
+ * Whether to ignore a message that could stop this member, until the member has read the record of the sender's epoch.
+ * The primary sends the message again.
+ */
+export function awaitsRecord(state: PrimaryBackupState, message: LeaderLogMessage, from: NodeId): boolean {
+  const { record, hasFailed } = state.store;
+  if (knownCommit(state) === state.commitIndex || hasFailed) return false;
+  if (message.type !== 'appendEntries' && message.type !== 'installSnapshot') return false;
+  if (message.term <= (record?.epoch ?? 0)) return false;
+  return message.type === 'installSnapshot' || evidenceOf(state).contradicts(message, from) > 0;
 }

@@ -1,6 +1,4 @@
-import type { Input } from '../../base/core/machine.js';
 import { LeaderLogMachine } from '../../replication/consensus/leader-log/machine.js';
-import { awaitsRecord } from './forced.js';
 import type { PrimaryBackupCommand, PrimaryBackupMessage, PrimaryBackupOutput } from './messages.js';
 import { resolveOptions, type PrimaryBackupOptions } from './options.js';
 import { PRIMARY_BACKUP } from './rules.js';
@@ -21,11 +19,6 @@ export class PrimaryBackupMachine extends LeaderLogMachine<
   /** Use {@link create}. */
   constructor(options: PrimaryBackupOptions, state: PrimaryBackupState) {
     super(PRIMARY_BACKUP, resolveOptions(options), state);
-  }
-
-  /** Processes one input. */
-  override step(input: Input<PrimaryBackupMessage, PrimaryBackupCommand>, now: number): void {
-    if (input.type !== 'message' || !awaitsRecord(this.state(), input.message)) super.step(input, now);
   }
 }
 

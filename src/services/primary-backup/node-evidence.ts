@@ -3,7 +3,6 @@ import { lastTerm } from '../../replication/consensus/leader-log/log.js';
 import type { LeaderLogMessage } from '../../replication/consensus/leader-log/messages.js';
 import { evidenceOf } from '../../replication/consensus/leader-log/node/evidence.js';
 import type { Evidence } from '../../replication/log/witness.js';
-import { awaitsRecord } from './forced.js';
 import type { PrimaryBackupState } from './state.js';
 
 /**
@@ -14,10 +13,8 @@ export function evidenceOfEpochs(state: PrimaryBackupState): Evidence<LeaderLogM
   const usual = evidenceOf(state);
   return {
     ...usual,
-    contradicts(message, from) {
-      if (awaitsRecord(state, message)) return 0;
-      return isSecondPrimary(state, message, from) ? state.log.lastIndex : usual.contradicts(message, from);
-    },
+    contradicts: (message, from) =>
+      isSecondPrimary(state, message, from) ? state.log.lastIndex : usual.contradicts(message, from),
   };
 }
 

@@ -15,6 +15,7 @@ import { recover } from '../../replication/consensus/leader-log/recovery.js';
 import { READY_TIMEOUT_MS, type ReadyOptions } from '../../replication/log/ready.js';
 import type { ChangeMembersOptions, MembershipRequest } from '../../replication/log/replicated-log.js';
 import type { AnyStateMachine } from '../../replication/log/state-machine.js';
+import { awaitsRecord } from './forced.js';
 import { quorumBy } from './in-sync.js';
 import { PrimaryBackupMachine } from './machine.js';
 import { parseMessage, type FailoverCommand, type FailoverOutput, type LostRange } from './messages.js';
@@ -116,6 +117,7 @@ export class PrimaryBackupNode<Result = unknown> extends LeaderLogNode<Result, P
       machine: new PrimaryBackupMachine(settings.tuning, state),
       parse: parseMessage,
       evidence: evidenceOfEpochs(state),
+      ignores: (from, message) => awaitsRecord(state, message, from),
       ended: () => record.close(),
       standing: () => ({
         isQuorum: (ids) => state.store.record !== null && isQuorum(quorumBy(state.store.record), ids),

@@ -21,7 +21,6 @@ import {
   resetElectionTimer,
   voterIds,
 } from '../../replication/consensus/leader-log/roles.js';
-import { protectsUnapplied } from './forced.js';
 import { newOffice, noteGone, pauseSince } from './in-sync.js';
 import type { FailoverMessage, FailoverOutput, Obstacle } from './messages.js';
 import { isByCount, leastCopies } from './options.js';
@@ -272,9 +271,6 @@ export function handleFence(member: Member, from: NodeId, message: Of<'fence'>):
   }
   const granted = message.term === state.currentTerm && mayVote(member) && isUpToDate(member, message);
   send<FailoverMessage>(member, from, { type: 'fenceReply', term: state.currentTerm, granted });
-  // The sender may have been promoted with `force`.
-  if (!granted && protectsUnapplied(state) && state.promotion === null && state.store.request === null)
-    readRecord(member);
 }
 
 /** Counts a member that is fenced. */

@@ -59,6 +59,7 @@ export interface NodeProtocol {
   readonly canReach?: ProtocolMembers['canReach'];
   /** For a protocol that has further signs of diverged logs. */
   readonly evidence?: HostOptions<unknown>['evidence'];
+  readonly ignores?: HostOptions<unknown>['ignores'];
   /** Called when the node has closed or failed, possibly before its constructor has returned. */
   readonly ended?: () => void;
 }
@@ -129,7 +130,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
     void runFailback(this, this.#host, options);
   }
 
-  #openHost({ machine, parse, canReach, evidence, ended }: NodeProtocol): Host<Result> {
+  #openHost({ machine, parse, canReach, evidence, ignores, ended }: NodeProtocol): Host<Result> {
     const drops = new DroppedMessages(
       () => this.#host.messageLimits,
       (command) => this.#host.driver.command(command),
@@ -139,6 +140,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
       ...({ machine, parse } as Pick<HostOptions<Result>, 'machine' | 'parse'>),
       ...(canReach && { canReach }),
       ...(evidence && { evidence }),
+      ignores,
       standing: this.#standing,
       events: this.#events,
       prepare: (command) => this.#leaderships.prepare(command),
