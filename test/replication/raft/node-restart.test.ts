@@ -47,7 +47,8 @@ describe('a restart', () => {
     });
     const { notebook } = await cluster.start(old.id);
     await cluster.until('all of it', () => notebook.lines.length === 100);
-    expect([...sent]).toEqual([next.node.status().lastIndex]); // the entry that began the term
+    const { lastIndex } = next.node.status();
+    expect([...sent]).toEqual([lastIndex, lastIndex - 1]); // the no-op of the new term, and one command to compare
   });
 
   it('reads the log once in a heartbeat while the journal has nothing of it, since a checkpoint cuts it', async () => {
