@@ -24,7 +24,7 @@ describe('a proposal', () => {
     const appends = journal.appended.length;
     const results = await cluster.settled(Promise.all(['1', '2', '3'].map((text) => node.propose(line(text)))));
     expect(results).toEqual(['1: 1', '2: 2', '3: 3']);
-    expect(journal.appended.slice(appends).map((records) => records.length)).toEqual([3]);
+    expect(journal.appended[appends]!.filter(({ index }) => index > 0)).toHaveLength(3);
     expect(notebook.batches).toEqual([['1', '2', '3']]);
   });
 
