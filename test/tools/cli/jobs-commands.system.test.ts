@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import { connectRedisJobs } from '../../../src/entries/jobs/redis.js';
 import { sqlJobs } from '../../../src/entries/jobs/sql.js';
-import { budget, isThorough } from '../../budget.js';
+import { budget } from '../../budget.js';
 import { isInstalled } from '../../engines/installed.js';
 import { startRedis } from '../../engines/redis.js';
 import { bundledForTests } from '../../process/bundle.js';
 import { dialectsHere, startDatabase } from '../../services/transaction/databases.js';
 import { quiet, testJobsCommands, type Place } from './jobs-command-cases.js';
-import { Operator, PATIENCE } from './operator.js';
+import { Operator } from './operator.js';
 
 async function redis(): Promise<Place> {
   const server = await startRedis();
