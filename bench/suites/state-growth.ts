@@ -14,6 +14,8 @@ import { Steps } from '../large-state/steps.js';
  */
 
 const EXPIRING_KEYS = 1_000_000;
+/** How long commands are timed while the expired keys are deleted. */
+const DELETING_MS = 20_000;
 const FILL_KEYS = 100;
 const CALLERS = 16;
 
@@ -81,9 +83,13 @@ async function measureExpiry(): Promise<{ readonly ms: number; readonly longestS
   const steps = new Steps();
   leapMs = 3_600_000;
   while (member.local.size() === EXPIRING_KEYS) await setTimeout(5);
-  const start = performance.now();
-  while (member.local.size() > 0) await setTimeout(100);
-  const result = { ms: performance.now() - start, longestStepMs: await steps.longest() };
+  let ms = 0;
+  for (const end = performance.now() + DELETING_MS; performance.now() < end; await setTimeout(5)) {
+    const start = performance.now();
+    await member.state.book('ann');
+    ms = Math.max(ms, performance.now() - start);
+  }
+  const result = { ms, longestStepMs: await steps.longest() };
   await member.close();
   await journal.close();
   await scratch.end();
@@ -98,7 +104,11 @@ const suite: Suite = () => {
       unit: 'ns/op',
       measure: (seconds) => measureWrites(count, seconds),
     })),
-    { name: 'a million keys expire', unit: 'ms', measure: async () => (expiry = await measureExpiry()).ms },
+    {
+      name: 'a million keys expire, slowest command',
+      unit: 'ms',
+      measure: async () => (expiry = await measureExpiry()).ms,
+    },
     { name: 'a million keys expire, longest step', unit: 'ms', measure: () => expiry.longestStepMs },
   ];
 };

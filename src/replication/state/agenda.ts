@@ -1,18 +1,13 @@
 import { QuorateError } from '../../base/core/errors.js';
 import type { Collection } from './collections/collection.js';
+import { Expired } from './collections/expired.js';
 import { timeOfExpiry, type Expiries, type Expiry } from './collections/expiry.js';
-import type { StateKey } from './collections/keys.js';
+import { isBefore, type StateKey } from './collections/keys.js';
 import type { MapCollection } from './collections/map-collection.js';
-import type { KeyOrderedMap } from './collections/ordered-map.js';
 import { SCHEDULE } from './collections/schedule.js';
+import type { Slot, Timetable } from './collections/timetable.js';
 import type { StateCall } from './command.js';
 import type { CommandContext } from './context.js';
-
-/** When an entry expires, which command said so, and how many that command had named before. */
-type Slot = readonly [time: number, command: number, count: number];
-
-/** An entry of a map. */
-type Place = readonly [name: string, kind: string, key: StateKey];
 
 /** A call whose time has come. */
 export interface DueCall extends StateCall {
@@ -25,6 +20,7 @@ export interface DueCall extends StateCall {
 export interface AgendaOptions {
   /** A collection of a kind of the library, which is made if it is not there. */
   readonly collection: (name: string, kind: string) => Collection;
+  readonly timetable: Timetable;
   readonly context: CommandContext;
   readonly hasCommand: (name: string) => boolean;
 }
@@ -39,13 +35,15 @@ export class Agenda {
   /** Set during a migration, which changes the shape of entries, and not how long they live. */
   keepsExpiries = false;
   readonly #options: AgendaOptions;
-  readonly #places: KeyOrderedMap<Slot, Place>;
+  readonly #places: Timetable;
+  /** Entries with an earlier slot are hidden from the running function. A new array for each run; `null` if none is hidden. */
+  #horizon: Slot | null = null;
   #command = 0;
   #count = 0;
 
   constructor(options: AgendaOptions) {
     this.#options = options;
-    this.#places = options.collection('$agenda', 'orderedMap') as KeyOrderedMap<Slot, Place>;
+    this.#places = options.timetable;
   }
 
   /** What is next; `undefined` when nothing waits. */
@@ -53,12 +51,34 @@ export class Agenda {
     return this.#places.firstKey;
   }
 
-  /** Removes the entry that is {@link next}. Returns it if it is a scheduled call. */
-  takeNext(): DueCall | null {
-    const [name, kind, key] = this.#places.get(this.next!)!;
+  /** The next scheduled call. */
+  get nextCall(): Slot | undefined {
+    return this.#places.firstCall;
+  }
+
+  /** How many entries and calls wait. */
+  get size(): number {
+    return this.#places.size;
+  }
+
+  /**
+   * Hides the entries that have expired by a time from the next function, so that it need not wait for their deletion.
+   * Entries that expire after the next scheduled call stay until that call has run.
+   */
+  hideExpired(time: number): void {
+    const { next, nextCall: call } = this;
+    this.#horizon = null;
+    if (next === undefined || next[0] > time) return;
+    const horizon: Slot = call !== undefined && call[0] <= time ? [...call] : [time + 1, 0, 0];
+    if (isBefore(next, horizon)) this.#horizon = horizon;
+  }
+
+  /** Removes the entry in a slot. Returns it if it is a scheduled call. */
+  takeNext(slot = this.next!): DueCall | null {
+    const [name, kind, key] = this.#places.current(slot)!;
     const map = this.#map<StateCall>(name, kind);
     const call = kind === SCHEDULE ? map.get(key)! : null;
-    map.delete(key);
+    map.discard(key);
     return call && { ...call, id: key as string, postpone: (ttlMs) => map.set(key, call, { ttlMs }) };
   }
 
@@ -68,7 +88,7 @@ export class Agenda {
     let made: MapCollection<StateKey, Slot> | undefined;
     const slots = (): MapCollection<StateKey, Slot> => (made ??= this.#map(`$expiry ${kind} ${name}`, 'map'));
     const forget = (key: StateKey): void => {
-      const slot = slots().size === 0 ? undefined : slots().get(key);
+      const slot = slots().isEmpty ? undefined : slots().get(key);
       if (slot === undefined) return;
       slots().redo(key, undefined);
       this.#places.redo(slot, undefined);
@@ -86,7 +106,15 @@ export class Agenda {
       return true;
     };
     const commands = { has: hasCommand, time: () => context.time, newId: () => `${context.id}-${this.#nextCount()}` };
-    return { get: (key) => slots().get(key)?.[0], set, delete: forget, commands };
+    const slotOf = (key: StateKey): Slot | undefined => slots().get(key);
+    let hidden: Expired | undefined;
+    const expired = (): Expired | undefined => {
+      const horizon = this.#horizon;
+      if (horizon === null || slots().isEmpty) return undefined;
+      if (hidden?.horizon !== horizon) hidden = new Expired({ name, kind, timetable: this.#places, slotOf }, horizon);
+      return hidden;
+    };
+    return { get: (key) => slotOf(key)?.[0], set, delete: forget, expired, commands };
   }
 
   #map<V>(name: string, kind: string): MapCollection<StateKey, V> {

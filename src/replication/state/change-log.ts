@@ -3,6 +3,7 @@ import type { Collection } from './collections/collection.js';
 import type { Range, StateKey } from './collections/keys.js';
 import { Loans, type Lender } from './loans.js';
 import { copyOf, hasBytes } from './seal.js';
+import type { WriteGuard } from './write-guard.js';
 
 /**
  * Changes of collections in their order, five values for each: the collection, the place and what was there for its `undo`, the key and
@@ -39,6 +40,7 @@ export class ChangeLog {
   #isOpen = false;
   /** Of the command under way, once it has read bytes. */
   #loans: Loans | null = null;
+  #guard: WriteGuard | undefined;
 
   /** Whether a command is under way. */
   get isOpen(): boolean {
@@ -52,13 +54,15 @@ export class ChangeLog {
   }
 
   /** Runs a command. */
-  during<Result>(command: () => Result): Result {
+  during<Result>(command: () => Result, guard?: WriteGuard): Result {
     this.begin();
+    this.#guard = guard;
     try {
       return command();
     } finally {
       this.#isOpen = false;
       this.#loans = null;
+      this.#guard = undefined;
     }
   }
 
@@ -116,7 +120,12 @@ export class ChangeLog {
 
   /** A stored value, for a function of the user. */
   lend<V>(value: V, lender?: Lender, place?: unknown): V {
-    if (this.sharesBytes || !hasBytes(value)) return value;
+    if (this.sharesBytes) return value;
+    const lent = hasBytes(value) ? this.#withOwnBytes(value, lender, place) : value;
+    return this.#guard === undefined ? lent : this.#guard.guarded(lent);
+  }
+
+  #withOwnBytes<V extends object>(value: V, lender: Lender | undefined, place: unknown): V {
     if (!this.#isOpen || lender === undefined) return copyOf(value);
     return (this.#loans ??= new Loans()).lend(value, lender, place);
   }

@@ -15,6 +15,8 @@ export interface ClockCheckOptions {
   readonly others: () => readonly NodeId[];
   /** Asks one of them for its time of day. */
   readonly timeOf: (member: NodeId) => Promise<unknown>;
+  /** Resolves when the log shows that this member reaches a quorum. */
+  readonly reachQuorum: () => Promise<unknown>;
 }
 
 /** When members first compare their clocks, and how often from then on, in milliseconds. */
@@ -25,8 +27,9 @@ const EVERY_MS = 30_000;
 const LOOK_EVERY_MS = 1000;
 const DISAGREEING_EVERY_MS = 5000;
 
-/** How long commands wait for the clocks of silent members. */
-const PATIENCE_MS = 1000;
+/** How long commands wait for the clocks of silent members before these are asked again, and how often they are asked. */
+const PATIENCE_MS = 250;
+const ROUNDS = 8;
 
 /** Compares the clocks of the members: tells the time of the state what most of them say, and finds those that differ from this one. */
 export class ClockCheck {
@@ -35,6 +38,9 @@ export class ClockCheck {
   #differences: readonly MemberProblem[] = [];
   #comparedAt: number;
   #disagreed = false;
+  /** Until it is set, the time rests on this member's clock alone. */
+  #hasAgreed = false;
+  #confirming: Promise<void> | null = null;
 
   constructor(options: ClockCheckOptions) {
     const { clock, time } = (this.#options = options);
@@ -57,30 +63,49 @@ export class ClockCheck {
     return [...this.#differences, { member: id, reason: 'clock-differs', message, remedy }];
   }
 
-  /** Before this member moves the time of the log far forward, it asks the others. */
-  async confirm(): Promise<void> {
-    const { clock, time } = this.#options;
-    if (time.aheadMs >= -JUMP_MS) return;
-    const confirmed = deferred();
-    void this.#compare(confirmed.resolve).then(confirmed.resolve);
-    await waitAtMost({ clock, timeoutMs: PATIENCE_MS, letsProcessEnd: true }, confirmed.promise);
+  /** Before this member first moves the time of the log far forward, it asks the others. Returns `null` if it need not wait. */
+  confirm(): Promise<void> | null {
+    if (this.#hasAgreed || this.#options.time.aheadMs >= -JUMP_MS) return this.#confirming;
+    return (this.#confirming ??= this.#askUntilAgreed().finally(() => (this.#confirming = null)));
   }
 
-  /** @param agreed - is called when the answers so far are enough */
-  async #compare(agreed = (): void => {}): Promise<void> {
-    const { id, clock, time } = this.#options;
+  async #askUntilAgreed(): Promise<void> {
+    const { clock, reachQuorum } = this.#options;
+    const ahead = new Map<NodeId, number>();
+    for (let round = 0; round < ROUNDS; round++) {
+      const confirmed = deferred();
+      void this.#compare(ahead, confirmed.resolve).then(confirmed.resolve);
+      await waitAtMost({ clock, timeoutMs: PATIENCE_MS, letsProcessEnd: true }, confirmed.promise);
+      if (this.#hasAgreed) return;
+      await reachQuorum();
+    }
+    // The log has worked all along without the silent members, as that of a primary does without its backup.
+    this.#agree(ahead);
+  }
+
+  #agree(ahead: ReadonlyMap<NodeId, number>): void {
+    const { time, others } = this.#options;
+    time.agree([...ahead.values()], Math.max(others().length, ahead.size) + 1);
+    this.#hasAgreed = true;
+  }
+
+  /**
+   * @param ahead - collects the answers
+   * @param agreed - is called when the answers so far are enough
+   */
+  async #compare(ahead = new Map<NodeId, number>(), agreed = (): void => {}): Promise<void> {
+    const { id, clock } = this.#options;
     const others = this.#options.others();
     this.#comparedAt = clock.now();
-    const ahead = new Map<NodeId, number>();
     const isMajority = (count: number): boolean => 2 * (count + 1) > others.length + 1;
     const measure = async (member: NodeId): Promise<void> => {
       const aheadMs = await this.#aheadMs(member);
       if (aheadMs !== null) ahead.set(member, aheadMs);
       if (aheadMs === null || !isMajority(ahead.size)) return;
-      time.agree([...ahead.values()]);
+      this.#agree(ahead);
       if (isMajority([...ahead.values()].filter((ms) => Math.abs(ms) <= JUMP_MS).length)) agreed();
     };
-    if (others.length === 0) time.agree([]);
+    if (others.length === 0) this.#agree(ahead);
     await Promise.all(others.map(measure));
     this.#differences = others.flatMap((member) => difference(id, member, ahead.get(member) ?? 0));
   }

@@ -24,6 +24,8 @@ export interface CommandServiceOptions {
   readonly versions: Versions;
   readonly kind: LogKind;
   readonly peers: Peers;
+  /** See `ClockCheck.confirm`. */
+  readonly confirmTime: () => Promise<void> | null;
 }
 
 /** Of commands that may share an entry. The proposal of that entry belongs to the trace of the first one alone. */
@@ -64,7 +66,11 @@ export class CommandService {
     const { kind } = this.#options;
     // Commands wait only in a new log. An old one may have to wait for a member, and housekeeping sees to that.
     if (!kind.isChangeoverDue || kind.announced.length > 0) return this.#propose(command, options);
-    return this.changeOver().then(
+    return this.#proposeAfter(this.changeOver(), command, options);
+  }
+
+  #proposeAfter(step: Promise<void>, command: Uint8Array, options: CallOptions | undefined): Promise<Answer> {
+    return step.then(
       () => this.#propose(command, options),
       (error: unknown) => Promise.reject(notRun(error)),
     );
@@ -92,7 +98,9 @@ export class CommandService {
   }
 
   #proposeCalls(command: Uint8Array, options: CallOptions | undefined): Promise<Answer> {
-    const { log, machine, versions } = this.#options;
+    const { log, machine, versions, peers, confirmTime } = this.#options;
+    const confirming = peers.leader === peers.id ? confirmTime() : null;
+    if (confirming !== null) return this.#proposeAfter(confirming, command, options);
     const refusal = versions.refusalOfCall();
     if (refusal !== null && commandsIn(command).some((one) => machine.callsFunction(one)))
       return Promise.reject(refusal);

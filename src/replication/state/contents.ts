@@ -41,7 +41,9 @@ export class Contents {
 
   /** Hides what a primary has run ahead, unless one of its commands is running: that may ask its own member. */
   showCommitted(): void {
-    if (!this.store.changes.isOpen) this.speculation.hide();
+    if (this.store.changes.isOpen) return;
+    this.speculation.hide();
+    this.store.agenda.hideExpired(this.time);
   }
 
   /** What is committed as of this call. */

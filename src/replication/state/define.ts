@@ -52,7 +52,8 @@ export interface VersionOptions<C extends Collections = Collections> {
   migrate?(this: void, state: CommandState<C>, from: number, collection: CollectionOf): NotAsync | void;
   /**
    * Converts the data back to the older version `to`, once a majority of voters have been rolled back to it. A member
-   * that still runs this version does the conversion, so roll back one member at a time.
+   * that still runs this version does the conversion, so roll back one member at a time. A member that starts when
+   * most voters are already older does so only with the option `revertTo`.
    *
    * @defaultValue none: members of older versions cannot use the data
    */

@@ -34,6 +34,7 @@ export interface ReplicaOptions<State extends AnyState = AnyState>
    * Called when a function throws a `TypeError` or `ReferenceError` (code `function-failed`). While the log holds calls
    * (see `replicate`), also called for commands that may behave differently on other members (code
    * `not-deterministic`). To find such commands, the first 100 calls of each command are run twice and compared.
+   * With this option, an assignment to a field of a stored value also throws in code without strict mode.
    *
    * @defaultValue none: nothing is checked
    */

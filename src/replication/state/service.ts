@@ -15,9 +15,11 @@ import type { CommandService } from './command-service.js';
 import type { CollectionMachine } from './machine.js';
 import type { Peers } from './peers.js';
 import type { Dispatcher, MemberRequest } from './updates/dispatcher.js';
+import { parseSlowRun } from './updates/lost-runs.js';
 import { isClash, type Versions } from './versions.js';
 import type { WatchHub } from './watches/hub.js';
-import { READ, WATCH_TIMEOUT_MS, type WatchRequest } from './watches/protocol.js';
+import { READ, WATCH_TIMEOUT_MS, type ReadAnswer, type WatchRequest } from './watches/protocol.js';
+import { HeldRounds } from './watches/rounds.js';
 
 /** A query; `local` asks for what the member has by now. Answered with a `CallResult`. */
 export interface QueryRequest {
@@ -67,6 +69,7 @@ export function roomOf(transport: Transport, group: string): number {
 /** What a member does for clients, for other members, and for itself. */
 export class StateService {
   readonly #options: ServiceOptions;
+  readonly #rounds = new HeldRounds();
   #forwarded = 0;
 
   constructor(options: ServiceOptions) {
@@ -86,7 +89,7 @@ export class StateService {
     if (body === EFFECTS) return machine.effects.all;
     if (body === 'effects') return []; // those of version 0.1 have other checksums
     const question = parseQuestion(body);
-    if (question !== null) return this.ask(question, context.signal, isInside && peers.all.includes(context.from));
+    if (question !== null) return this.#answerQuestion(question, isInside, context);
     if (!isInside && isClusterRequest(body)) throw notAnOperatorError();
     if (isLeaderQuestion(body)) return this.#options.leaderNews.answer(body, context.signal);
     const request = isInside ? parseMemberRequest(body) : null;
@@ -94,6 +97,18 @@ export class StateService {
     if (!peers.all.includes(context.from)) peers.refresh();
     if (peers.all.includes(context.from)) return dispatcher.answer(request);
     throw new QuorateError('not-served', `${peers.id} does not know ${context.from} as a member`);
+  }
+
+  #answerQuestion(
+    question: Question,
+    isInside: boolean,
+    { from, signal }: Pick<RequestContext, 'from' | 'signal'>,
+  ): Promise<unknown> {
+    const { peers, versions } = this.#options;
+    const answer = this.ask(question, signal, isInside && peers.all.includes(from));
+    if (question === READ)
+      return answer.then((): ReadAnswer => ({ rounds: this.#rounds.of(from), wanted: versions.facts.wanted }));
+    return 'round' in question ? this.#rounds.during(from, question.round, answer) : answer;
   }
 
   /** Answers a request that is none of a state. */
@@ -140,14 +155,19 @@ type Question = QueryRequest | WatchRequest | typeof READ;
 
 function parseQuestion(body: unknown): Question | null {
   if (body === READ) return READ;
-  const { query, local, $watch, digest } = Object(body) as Record<string, unknown>;
+  const { query, local, $watch, digest, round } = Object(body) as Record<string, unknown>;
   if (isBytes(query)) return { query, local: local === true };
-  return isBytes($watch) ? { $watch, digest: typeof digest === 'string' ? digest.slice(0, 64) : null } : null;
+  if (!isBytes($watch)) return null;
+  return {
+    $watch,
+    digest: typeof digest === 'string' ? digest.slice(0, 64) : null,
+    ...(typeof round === 'number' && { round }),
+  };
 }
 
 function parseMemberRequest(body: unknown): MemberRequest | null {
-  const { $run, $propose, $slow } = Object(body) as Record<string, unknown>;
+  const { $run, $propose, $slow, run } = Object(body) as Record<string, unknown>;
   if (Array.isArray($run) && $run.every(isBytes)) return { $run };
   if (isBytes($propose)) return { $propose };
-  return typeof $slow === 'number' && $slow >= 0 && $slow < 2 ** 29 ? { $slow } : null;
+  return typeof $slow === 'number' && $slow >= 0 && $slow < 2 ** 29 ? { $slow, run: parseSlowRun(run) } : null;
 }

@@ -47,12 +47,19 @@ export class StateClock {
     return this.#ofLog() - this.#agreed();
   }
 
-  /** Takes the median of the clocks of the members. @param aheadMs - how far each of the others is ahead of {@link own} */
-  agree(aheadMs: readonly number[]): void {
+  /**
+   * Takes the latest time that the clocks of most members have reached. If all have answered, that is the median.
+   *
+   * @param aheadMs - how far each member that answered is ahead of {@link own}
+   * @param members - how many members there are, with this one
+   */
+  agree(aheadMs: readonly number[], members = aheadMs.length + 1): void {
     const own = this.own();
     const times = [own, ...aheadMs.map((ms) => own + ms)].sort((a, b) => a - b);
-    const [lower, upper] = [times[(times.length - 1) >> 1]!, times[times.length >> 1]!];
-    // Of two the earlier one, since time can go forward later; unless the log shows that it is wrong.
+    const majority = (members >> 1) + 1;
+    const lower = times[Math.max(times.length - majority, 0)]!;
+    const upper = times[times.length >> 1]!;
+    // Prefer the earlier time, since time can go forward later; unless the log shows that it is wrong.
     this.#offset = (lower < this.#ofLog() - JUMP_MS ? upper : lower) - this.#clock.now();
   }
 

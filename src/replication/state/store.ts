@@ -9,11 +9,13 @@ import { map } from './collections/map.js';
 import { orderedMap } from './collections/ordered-map.js';
 import { queue } from './collections/queue.js';
 import { schedule } from './collections/schedule.js';
+import { Timetable } from './collections/timetable.js';
 import type { StateCall } from './command.js';
 import { StateContext, type QueryContext } from './context.js';
 import { isName, type AnyState, type CollectionOf, type Collections } from './define.js';
 import { seal } from './seal.js';
 import type { NamedCollection } from './snapshot.js';
+import { WriteGuard } from './write-guard.js';
 
 /** Told of a mistake in a function. */
 export type Warn = (warning: QuorateError) => void;
@@ -43,11 +45,18 @@ export class Store {
   readonly #warn: Warn | null;
   /** Functions whose mistake was told. */
   readonly #mistakes = new Set<string>();
+  /** By command; empty unless mistakes are reported. */
+  readonly #guards: ReadonlyMap<string, WriteGuard>;
 
   constructor(definition: AnyState, warn: Warn | null) {
     this.#definition = definition;
     this.#warn = warn;
+    const guarded = warn === null ? [] : [...Object.keys(definition.commands as object), 'migrate', 'revert'];
+    this.#guards = new Map(guarded.map((name) => [name, new WriteGuard()]));
+    const timetable = new Timetable(this.changes);
+    this.#add('$agenda', { kind: 'orderedMap', create: () => timetable });
     this.agenda = new Agenda({
+      timetable,
       collection: (name, kind) => this.collection(name, kind),
       context: this.context,
       hasCommand: (name) => this.hasCommand(name),
@@ -82,7 +91,7 @@ export class Store {
   }
 
   #add(name: string, { kind, create }: CollectionKind): NamedCollection {
-    const expiries = name === '$agenda' ? undefined : this.agenda.expiriesOf(name, kind);
+    const expiries = name.startsWith('$') ? undefined : this.agenda.expiriesOf(name, kind);
     const named = { name, kind, collection: create(this.changes, expiries) };
     this.#all.set(`${kind} ${name}`, named);
     this.#names.set(named.collection, named);
@@ -164,7 +173,7 @@ export class Store {
 
   #change(functions: Functions, call: StateCall, index: number, time: number): CallResult {
     this.context.begin(index, time);
-    const result = this.changes.during(() => this.#resultOf(functions, call, this.#state));
+    const result = this.changes.during(() => this.#resultOf(functions, call, this.#state), this.#guards.get(call.name));
     if (isRefused(result)) this.changes.takeBack();
     return result;
   }

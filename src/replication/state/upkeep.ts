@@ -1,22 +1,26 @@
+import type { Cancel } from '../../base/core/clock.js';
 import { QuorateError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';
-import { reporter, warn, type Report } from '../../base/core/report.js';
+import { logIn, reporter, warn, type Report } from '../../base/core/report.js';
 import { isRoutine } from '../../io/driver/node-events.js';
 import type { MemberProblem } from '../log/problems.js';
 import { Comparison } from './calls/comparison.js';
 import type { CheckedSettings } from './client.js';
 import { ClockCheck } from './clock-check.js';
 import { CommandService } from './command-service.js';
+import { every } from './every.js';
 import { Housekeeping } from './housekeeping.js';
 import type { ReplicaParts } from './log-replica.js';
 import { Peers } from './peers.js';
 import type { ReplicaNode } from './replica.js';
+import { Rollback } from './rollback.js';
 import { EFFECTS, TIME_OF_DAY } from './service.js';
 import type { Warn } from './store.js';
 import { finishChangeover, type Changeover } from './updates/changeover.js';
 import { Dispatcher } from './updates/dispatcher.js';
 import { LogKind } from './updates/log-kind.js';
 import { Versions } from './versions.js';
+import { READ, type ReadAnswer } from './watches/protocol.js';
 
 /** What {@link Upkeep} needs besides the parts of its replica. */
 export interface UpkeepOptions {
@@ -26,6 +30,9 @@ export interface UpkeepOptions {
   /** This member has nothing left to tell the log. */
   readonly done: () => Promise<void>;
 }
+
+/** How often a member asks whether a rollback is under way, and how long it waits for each answer, in milliseconds. */
+const POLL_MS = 1000;
 
 /** What a member does for the cluster: takes commands into the log, announces its program, compares clocks, and says what is wrong. */
 export class Upkeep {
@@ -41,6 +48,8 @@ export class Upkeep {
   readonly #report: Report;
   readonly #housekeeping: Housekeeping;
   readonly #clocks: ClockCheck;
+  readonly #rollback: Rollback | undefined;
+  readonly #stopPolling: Cancel | undefined;
   readonly #comparison: Comparison | undefined;
   /** What the last look at the programs went by. */
   #seen: readonly unknown[] = [];
@@ -54,20 +63,50 @@ export class Upkeep {
     const report = (this.#report = reporter({ clock, ...settings.reporting }, 'a background task of a replica failed'));
     const peers = (this.peers = new Peers(log, transport, requests));
     const kind = (this.#kind = new LogKind(machine, peers, wantsCalls));
-    const versions = (this.versions = new Versions({ id, definition, machine, kind, revertTo, peers }));
+    const rollback = (this.#rollback = definition.revert && revertTo === undefined ? this.#newRollback() : undefined);
+    this.#stopPolling = rollback && every(clock, POLL_MS, () => rollback.look());
+    const versions = (this.versions = new Versions({ id, definition, machine, kind, revertTo, peers, rollback }));
     const others = (): NodeId[] => peers.others;
     const asking = (body: string) => (member: NodeId) => peers.ask(member, body);
-    this.#clocks = new ClockCheck({ id, clock, time: machine.time, others, timeOf: asking(TIME_OF_DAY) });
+    this.#clocks = new ClockCheck({
+      id,
+      clock,
+      time: machine.time,
+      others,
+      timeOf: asking(TIME_OF_DAY),
+      reachQuorum: () => log.read(),
+    });
     this.#comparison =
       warn && new Comparison({ effects: machine.effects, clock, warn, others, effectsOf: asking(EFFECTS) });
-    const shared = { log, machine, versions, kind, peers, clock, report };
+    const shared = { log, machine, versions, kind, peers, clock, report, confirmTime: () => this.#clocks.confirm() };
     this.dispatcher = new Dispatcher({
       ...shared,
-      confirmTime: () => this.#clocks.confirm(),
+      migrated: (from, to) =>
+        logIn(settings.reporting)?.('info', `the state was ${to > from ? 'migrated' : 'reverted'}`, { from, to }),
       migrationFailed: (message) => this.#migrationFailed(message),
     });
     this.commands = new CommandService({ ...shared, dispatcher: this.dispatcher });
     this.#housekeeping = new Housekeeping({ ...shared, commands: this.commands, propose, done });
+  }
+
+  #newRollback(): Rollback {
+    return new Rollback({
+      clock: this.#settings.clock,
+      catchUp: () => this.#parts.node.read(),
+      isWanted: () => this.versions.isRollbackWanted,
+      poll: async () => {
+        const { others } = this.peers;
+        const answers = await Promise.all(others.map((member) => this.#runsAnnounced(member).catch(() => false)));
+        return others.filter((_, at) => answers[at]);
+      },
+      changed: () => this.clusterChanged(),
+    });
+  }
+
+  /** Asks a member whether it still wants the version that it announced. One of quorate 0.2 only shows that it runs. */
+  async #runsAnnounced(member: NodeId): Promise<boolean> {
+    const answer = (await this.peers.ask(member, READ, { timeoutMs: POLL_MS })) as ReadAnswer;
+    return answer === null || answer.wanted === this.#parts.machine.programs.factsOf(member)?.wanted;
   }
 
   /** What members find when they compare their clocks, versions and states. */
@@ -94,6 +133,7 @@ export class Upkeep {
     if (this.peers.leader === leader) this.dispatcher.look();
     else this.dispatcher.leaderChanged();
     void this.#housekeeping.run();
+    if (this.peers.leader !== null) void this.#rollback?.look();
   }
 
   /** To be called each time that something was applied. */
@@ -156,6 +196,7 @@ export class Upkeep {
   /** The member tells the log nothing more, and still serves others. */
   stop(): void {
     this.#housekeeping.close();
+    this.#stopPolling?.();
   }
 
   close(): void {

@@ -6,6 +6,7 @@ import type { AnyState } from './define.js';
 import type { CollectionMachine } from './machine.js';
 import type { Peers } from './peers.js';
 import { BATCHES, UPDATES, type ProgramFacts } from './programs.js';
+import type { Rollback } from './rollback.js';
 import { otherData, type LogKind } from './updates/log-kind.js';
 
 /** What {@link Versions} needs. */
@@ -17,6 +18,8 @@ export interface VersionsOptions {
   /** See `ReplicaOptions.revertTo`. */
   readonly revertTo: number | undefined;
   readonly peers: Pick<Peers, 'voters' | 'all'>;
+  /** Only for a program that has `revert`, and no `revertTo`. */
+  readonly rollback?: Pick<Rollback, 'isRefused' | 'confirmed'> | undefined;
 }
 
 /** Sessions carry the reason of a failed migration to all members; a long one is cut. */
@@ -50,9 +53,10 @@ export class Versions {
 
   /** What else it announces. */
   get facts(): ProgramFacts {
-    const { definition, machine, revertTo: wanted = this.own } = this.#options;
+    const { definition, machine, rollback, revertTo: wanted = this.own } = this.#options;
     const origin = machine.contents.chain?.origin ?? null;
-    return { version: this.own, wanted, reverts: definition.revert !== undefined, failure: this.#failure, origin };
+    const reverts = definition.revert !== undefined && rollback?.isRefused !== true;
+    return { version: this.own, wanted, reverts, failure: this.#failure, origin };
   }
 
   /** Whether the log has what this member announces. */
@@ -77,7 +81,14 @@ export class Versions {
     const agreed = failure !== null || data === 0 ? data : this.#agreed(data);
     if (agreed === data || this.#options.kind.isOutvoted(member)) return null;
     if (agreed > data) return version === agreed ? agreed : null;
+    const { id, rollback } = this.#options;
+    if (member === id && this.#agreed(data, rollback?.confirmed) !== agreed) return null;
     return version === data && reverts ? agreed : null;
+  }
+
+  /** Whether most voters have announced an older version than that of the data. */
+  get isRollbackWanted(): boolean {
+    return this.#agreed(this.data) < this.data;
   }
 
   /** The members that can run the functions, as far as they have said. */
@@ -166,7 +177,7 @@ export class Versions {
       return { message: found, remedy: `the data was reverted: now run version ${data}` };
     if (this.own > data)
       return { message: found, remedy: 'the data is migrated when most members have the new version' };
-    const remedy = `run version ${data}; to roll back, add a revert function to that version, and run it once with revertTo: ${this.own}`;
+    const remedy = `run version ${data}; to roll back, run that version once with a revert function and revertTo: ${this.own}`;
     return { message: found, remedy };
   }
 
@@ -177,10 +188,10 @@ export class Versions {
   }
 
   /** The highest version above that of the data which most voters have reached, else the lowest below it to which most have gone back. */
-  #agreed(data: number): number {
+  #agreed(data: number, counted = this.#options.peers.voters): number {
     const versions = this.#options.peers.voters.map((member) => {
       const { wanted, failure } = this.#factsOf(member, data);
-      return failure === null ? wanted : data;
+      return failure === null && counted.includes(member) ? wanted : data;
     });
     versions.sort((a, b) => a - b);
     const [lower = data, upper = data] = [versions[(versions.length - 1) >> 1], versions[versions.length >> 1]];

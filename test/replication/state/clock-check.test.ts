@@ -14,8 +14,16 @@ function checking(ahead: Record<string, number | null>) {
       askedAt.add(now);
       if (typeof ms === 'number') clock.after(100, () => resolve(now + ms));
     });
-  const check = new ClockCheck({ id: 'a', clock, time: time as never, others: () => Object.keys(ahead), timeOf });
-  return { clock, time, askedAt, check };
+  const reachQuorum = vi.fn(async () => {});
+  const check = new ClockCheck({
+    id: 'a',
+    clock,
+    time: time as never,
+    others: () => Object.keys(ahead),
+    timeOf,
+    reachQuorum,
+  });
+  return { clock, time, askedAt, check, reachQuorum };
 }
 
 it('reports clocks that differ by more than a second and the round trip, until they are set', async () => {
@@ -45,7 +53,7 @@ it.each<[Record<string, number | null>, number[][]]>([
 ])('agrees on a time only with a majority: %j', async (ahead, agreed) => {
   const { clock, time } = checking(ahead);
   await clock.run(2200);
-  expect(time.agree.mock.calls.flat()).toEqual(agreed);
+  expect(time.agree.mock.calls.map(([aheadMs]) => aheadMs as number[])).toEqual(agreed);
 });
 
 it('compares at once after a jump, then every 5 s, until it is closed', async () => {
@@ -61,17 +69,31 @@ it('compares at once after a jump, then every 5 s, until it is closed', async ()
 it.each([
   [-1000, 0, 0],
   [-1001, 0, 100],
-  [-1001, -5000, 1000],
-])('a log %i ms ahead, with a peer %i ms ahead, is confirmed after %i ms', async (aheadMs, b, expected) => {
+  [-1001, -5000, 250],
+  [-1001, null, 2000],
+])('a log %i ms ahead, with a peer %s ms ahead, is confirmed after %i ms', async (aheadMs, b, expected) => {
   const { clock, time, check } = checking({ b, c: null });
   time.aheadMs = aheadMs;
-  const confirmedAt = check.confirm().then(() => clock.now());
-  await clock.run(1500);
+  const confirmedAt = Promise.resolve(check.confirm()).then(() => clock.now());
+  await clock.run(2500);
   expect(await confirmedAt).toBe(expected);
+  expect(check.confirm()).toBeNull();
 });
 
 it('reports a log that is ahead of the clocks', () => {
   const { time, check } = checking({});
   time.aheadMs = 1001;
   expect(check.problems).toMatchObject([{ member: 'a', reason: 'clock-differs' }]);
+});
+
+it('a member that is cut off confirms no jump, and asks again when it is back', async () => {
+  const ahead: Record<string, number | null> = { b: null, c: null };
+  const { clock, time, check, reachQuorum } = checking(ahead);
+  time.aheadMs = -86_400_000;
+  reachQuorum.mockRejectedValueOnce(new Error('cut off'));
+  await Promise.all([expect(check.confirm()).rejects.toThrow('cut off'), clock.run(250)]);
+  const confirmed = check.confirm();
+  ahead['b'] = -86_400_000;
+  await Promise.all([confirmed, clock.run(500)]);
+  expect(time.agree.mock.calls).toEqual([[[-86_400_000], 3]]);
 });

@@ -47,6 +47,8 @@ describe('a log of calls without batches, on a member of another version than th
     const service = new CommandService({
       log: { propose: async () => 'taken' },
       kind: {},
+      peers: {},
+      confirmTime: () => null,
       versions: { refusalOfCall: () => new QuorateError('version-differs', 'too new') },
       machine: {
         contents: { chain: null },

@@ -72,19 +72,30 @@ describe('data of version 2', () => {
 it.each([
   [[60, null, null, null], 0],
   [[-60, null, null], 0],
-  [[60, 70, null, null], 60],
+  [[60, 70, null, null], 0],
+  [[60, 70, 80, null], 60],
   [[60, 60, 0, 0], 0],
   [[90, -30, 70, 80], 70],
   [[-90, -70, 30, -80], -70],
   [[60], 0],
   [[-60], -60],
-])('context.time is the median of a majority: others that are %j s ahead move it by %i s', async (ahead, seconds) => {
-  const clock = new VirtualClock(0, 1_700_000_000_000);
-  const time = new StateClock(clock);
-  const walls = ahead.map((by) => () => (by === null ? null : clock.wall() + 1000 * by));
-  const timeOf = async (id: string) => walls[Number(id)]!();
-  const check = new ClockCheck({ id: 'a', clock, time, others: () => Object.keys(ahead), timeOf });
-  await clock.run(2500);
-  check.close();
-  expect(time.read() - clock.wall()).toBe(1000 * seconds);
-});
+])(
+  'context.time is what most clocks have reached: others that are %j s ahead move it by %i s',
+  async (ahead, seconds) => {
+    const clock = new VirtualClock(0, 1_700_000_000_000);
+    const time = new StateClock(clock);
+    const walls = ahead.map((by) => () => (by === null ? null : clock.wall() + 1000 * by));
+    const timeOf = async (id: string) => walls[Number(id)]!();
+    const check = new ClockCheck({
+      id: 'a',
+      clock,
+      time,
+      others: () => Object.keys(ahead),
+      timeOf,
+      reachQuorum: async () => {},
+    });
+    await clock.run(2500);
+    check.close();
+    expect(time.read() - clock.wall()).toBe(1000 * seconds);
+  },
+);

@@ -175,7 +175,7 @@ export const stateMutants: readonly Mutant[] = [
     name: 'takes a snapshot when it is read',
     suite: snapshot,
     file: 'replication/state/collections/map.ts',
-    find: 'return pairsOf(entriesOf(this.#entries.snapshot()));',
+    find: 'return pairsOf(entriesOf(this.#entries.snapshot(), {}, skips));',
     replace:
       'const entries = this.#entries;\n    return { *[Symbol.iterator]() { yield* pairsOf(entriesOf(entries.snapshot())); } };',
   },
@@ -260,8 +260,8 @@ export const stateMutants: readonly Mutant[] = [
     name: 'a key that a failed command added stays in an ordered map',
     suite: 'test/replication/state/edges.test.ts',
     file: 'replication/state/collections/ordered-map.ts',
-    find: 'if (before === undefined) this.#entries.delete(key);',
-    replace: 'if (before === undefined) return;',
+    find: 'this.write(key, before);',
+    replace: 'if (before !== undefined) this.write(key, before);',
   },
   {
     name: 'a value that a failed command pushed stays in a queue',
@@ -302,8 +302,8 @@ export const stateMutants: readonly Mutant[] = [
     name: 'a query can delete from a map',
     suite: 'test/replication/state/guards.test.ts',
     file: 'replication/state/collections/map-collection.ts',
-    find: 'this.changes.requireOpen();\n    this.expiries?.delete',
-    replace: 'this.expiries?.delete',
+    find: 'this.changes.requireOpen();\n    const key',
+    replace: 'const key',
   },
   {
     name: 'a query can add to a counter',

@@ -11,6 +11,7 @@ import { UPDATES } from '../../../src/replication/state/programs.js';
 import { Primary, type PrimaryOptions } from '../../../src/replication/state/updates/primary.js';
 import { StateLog } from './state-log.js';
 import { Epoch } from '../../../src/replication/state/updates/epoch.js';
+import { LostRuns } from '../../../src/replication/state/updates/lost-runs.js';
 import { encodePart } from '../../../src/replication/state/updates/update.js';
 
 const state = defineState(
@@ -20,6 +21,17 @@ const state = defineState(
     put: ({ values }, key: string, length: number, ttlMs?: number) => values.set(key, 'x'.repeat(length), { ttlMs }),
     push: ({ line }, text: string) => line.push(text),
     later: ({ timers }, texts: string[]) => texts.map((text) => timers.add('push', [text], { delayMs: 100 })),
+    fill({ values }, prefix: string, count: number, ttlMs: number) {
+      for (let at = 0; at < count; at++) values.set(`${prefix}${at}`, '', { ttlMs });
+    },
+    look: ({ values }, key: string) => [values.size, values.has(key), [...values.keys()], values.delete(key)],
+    countLater: ({ timers }) => void timers.add('count', [], { delayMs: 100 }),
+    count: ({ values, line }) => line.push(`${values.size} ${[...values].length}`),
+    setInLoop({ values }, key: string) {
+      const earlier = values.entries();
+      values.set(key, 'new');
+      return [[...earlier], [...values]];
+    },
     stamp: ({ context }) => [context.index, context.time],
     fail({ sum }) {
       sum.add(100);
@@ -60,6 +72,7 @@ class Pair {
       async prepare() {},
       displaced() {},
       tooSlow() {},
+      migrated() {},
       migrationFailed() {},
       report() {},
     };
@@ -304,7 +317,7 @@ it('a primary whose state a snapshot has replaced runs commands on the new state
 
 it('the time of updates does not go back with the clock', async () => {
   const pair = await Pair.start();
-  const epoch = new Epoch(pair.members[0]!.machine);
+  const epoch = new Epoch(pair.members[0]!.machine, pair.clock, new LostRuns());
   epoch.begin(pair.clock.wall() - 5);
   expect(epoch.take().update.time).toBe(pair.clock.wall());
 });
@@ -314,4 +327,47 @@ it('a member does not skip an update of a later format', async () => {
   const { epoch, sequence } = machine.contents.chain!;
   const data = encodePart({ epoch, sequence: sequence + 1, isLast: true, bytes: Uint8Array.of(2) });
   expect(() => machine.apply([{ index: index + 1, data }])).toThrow('has format 2');
+});
+
+describe('with more expired entries than one update deletes', () => {
+  async function expired(...more: Uint8Array[]) {
+    const pair = await Pair.start();
+    await pair.run(call('fill', 'early', 900, 99), call('fill', 'k', 900, 100), call('put', 'live', 1, 101), ...more);
+    pair.clock.advance(100);
+    return { pair, stored: () => pair.members[1]!.machine.contents.store.agenda.size };
+  }
+
+  it('a command is in the first update, and neither it nor a later query sees them', async () => {
+    const { pair, stored } = await expired();
+    const looked = pair.submit(call('look', 'k899'));
+    await pair.commit(0);
+    expect(pair.members[0]!.query('lengths')).toHaveLength(1801);
+    await pair.commit(1);
+    expect([await looked, stored()]).toEqual([[answer([1, false, ['live'], false])], 1801 - 512]);
+    await pair.restoreFollower();
+    pair.expectBoth('lengths', ['live 1']);
+  });
+
+  it('a key that is set again is a new entry, which an earlier loop does not visit', async () => {
+    const { pair } = await expired();
+    const live = ['live', 'x'];
+    expect(await pair.run(call('setInLoop', 'k899'))).toEqual([answer([[live], [live, ['k899', 'new']]])]);
+  });
+
+  it('a scheduled command does not wait, and sees only the entries that expire after it', async () => {
+    const { pair } = await expired(call('countLater'), call('fill', 'later', 3, 100), call('countLater'));
+    void pair.submit(call('count'));
+    await pair.commit(1);
+    pair.expectBoth('line', ['4 4', '1 1', '1 1']);
+  });
+
+  it('one deletion is under way at a time, and the next also makes up for new entries', async () => {
+    const { pair, stored } = await expired();
+    void pair.submit(call('add'));
+    await pair.commit(0);
+    await pair.run(call('fill', 'new', 700, 5000));
+    expect(stored()).toBe(1801 - 512 + 700);
+    await pair.run(call('add'));
+    expect(stored()).toBe(1801 - 2 * 512);
+  });
 });

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { counter, defineState, map, orderedMap, queue, schedule } from '../../../src/entries/state.js';
 import { openTestCluster, type TestCluster } from '../../../src/entries/state/testing.js';
 import { budget, FIRST_SEED, isThorough } from '../../budget.js';
@@ -132,3 +132,17 @@ describe.each(Object.entries(logs).slice(0, budget(1, 3)))(
     it.each(seeds)('when they also migrate and revert (seed %i)', (seed) => simulate(seed, options, 2));
   },
 );
+
+it.each(seeds)('an old image on all members, replaced under faults, reverts nothing (seed %i)', async (seed) => {
+  const revert = vi.fn();
+  const newer = { ...release(1, 2), revert };
+  const history: History = { drawn: new Map(), failed: [], stale: [] };
+  await using cluster = await openTestCluster<State>(newer, { seed, callTimeoutMs: 120_000, onError() {} });
+  const draw = await cluster.state.draw('first');
+  for (const id of cluster.ids) await cluster.crash(id);
+  await Promise.allSettled(cluster.ids.map((id) => cluster.restart(id, release(0, 1))));
+  await cluster.advance(2000);
+  await cluster.withFaults(() => work(cluster, 'x', history), { definitionFor: () => newer });
+  for (const id of cluster.ids) await cluster.crash(id).then(() => cluster.restart(id, newer));
+  expect([revert.mock.calls, (await cluster.state.all()).draws[0]]).toEqual([[], ['first', draw]]);
+});

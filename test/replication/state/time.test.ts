@@ -78,3 +78,15 @@ it('an entry expires that was set while all clocks were a year ahead', async () 
   await cluster.advance(61_000);
   expect(await cluster.state.isHeld()).toBe(false);
 });
+
+it.each(ids)('a log of calls does not follow the clock of %s alone after a restart', async (id) => {
+  await using cluster = await openTestCluster(state, {
+    replicate: 'calls',
+    electionTimeoutMs: 300,
+    heartbeatIntervalMs: 100,
+  });
+  await cluster.state.time();
+  cluster.setClockOffset(id, YEAR_MS);
+  await restartAll(cluster);
+  expect(await errorOf(cluster)).toBe(0);
+});

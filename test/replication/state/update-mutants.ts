@@ -12,6 +12,20 @@ const tuples = 'test/replication/state/tuples.test.ts';
 /** Bugs in logs of updates, and in what stands on them: versions, times and watches. */
 export const updateMutants: readonly Mutant[] = [
   {
+    name: 'reverts on a member that started among older ones',
+    suite: versions,
+    file: 'replication/state/rollback.ts',
+    find: 'this.#ranBefore ||= !isWanted();',
+    replace: 'this.#ranBefore = true;',
+  },
+  {
+    name: 'shows queries the expired entries that commands no longer see',
+    suite: 'test/replication/state/primary.test.ts',
+    file: 'replication/state/contents.ts',
+    find: 'hideExpired(this.time)',
+    replace: 'hideExpired(0)',
+  },
+  {
     name: 'applies an update of an earlier primary',
     suite: updates,
     file: 'replication/state/updates/update-log.ts',
@@ -230,9 +244,9 @@ export const updateMutants: readonly Mutant[] = [
   },
   {
     name: 'runs commands before all that is due',
-    suite: 'test/replication/state/agenda.system.test.ts',
+    suite: 'test/replication/state/primary.test.ts',
     file: 'replication/state/updates/primary.ts',
-    find: 'if (hadDue && epoch.hasDue) return epoch.take();',
+    find: 'if (serves && epoch.hasDueCall) return epoch.take();',
     replace: '',
   },
   {
@@ -274,8 +288,8 @@ export const updateMutants: readonly Mutant[] = [
     name: 'asks nobody before it moves the time forward',
     suite: time,
     file: 'replication/state/clock-check.ts',
-    find: 'if (time.aheadMs >= -JUMP_MS) return;',
-    replace: 'if (time.aheadMs < Infinity) return;',
+    find: 'time.aheadMs >= -JUMP_MS',
+    replace: 'time.aheadMs < Infinity',
   },
   {
     name: 'tells no watch of a key',

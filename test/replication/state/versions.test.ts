@@ -209,7 +209,7 @@ it('a member with an older version is not ready when no member can revert, says 
   expect(onError.mock.calls).toMatchObject(ids.map(() => [refusal]));
   expect(await cluster.rejection(cluster.client(first).state['book']!('1A', 'bob'))).toMatchObject(refusal);
   await cluster.crash('a');
-  await cluster.settled((await cluster.open('a', second)).ready());
+  await cluster.settled((await cluster.open('a', second, { revertTo: 1 })).ready());
   expect(await cluster.settled(cluster.client(first).state['ownerOf']!('1A'))).toBe('ann');
 });
 
@@ -297,4 +297,46 @@ describe('a member of version 1 beside one that can revert the data from version
     const versions = versionsWith(failure, outvoted);
     expect([versions.migrating, versions.isStuck]).toEqual([migrating, isStuck]);
   });
+});
+
+describe('revert', () => {
+  it.each([[[ids]], [[['a'], ['b'], ['c']]]])(
+    'does not run when an old image on all members is replaced: %j',
+    async (steps) => {
+      await using cluster = await openTestCluster(second, { onError() {} });
+      await cluster.state.book('1A', 'ann');
+      for (const [at, some] of [ids, ...steps].entries()) {
+        for (const id of some) await cluster.crash(id);
+        await Promise.allSettled(some.map((id) => cluster.restart<AnyState>(id, at === 0 ? first : second)));
+        await cluster.advance(3000);
+      }
+      expect([await cluster.state.migrations(), await cluster.state.ownerOf('1A')]).toEqual([0, 'ann']);
+    },
+  );
+
+  it('waits for an old member that is down, and is logged once', async () => {
+    const log = vi.fn();
+    await using cluster = (await openTestCluster<AnyState>(second, { log })) as Cluster;
+    await cluster.state.book('1A', 'ann');
+    await deploy(cluster, 'a', first);
+    await cluster.crash('a');
+    await deploy(cluster, 'b', first).catch(() => {});
+    await cluster.advance(3000);
+    expect(cluster.member('c').replica.status().state.dataVersion).toBe(2);
+    await cluster.restart('a', first);
+    await cluster.advance(3000);
+    expect(dataVersions(cluster)).toBe('1,1,1');
+    expect(log.mock.calls.filter(([, event]) => event === 'the state was reverted')).toMatchObject([
+      ['info', expect.anything(), { from: 2, to: 1 }],
+    ]);
+  });
+});
+
+it('a migration that moves a map waits until its expired entries are deleted', async () => {
+  await using cluster = await booked({ members: 1 });
+  await Promise.all(Array.from({ length: 400 }, (_, at) => cluster.state.book(`${at}`, 'bob', 5000)));
+  await cluster.crash('a');
+  await cluster.advance(5000);
+  const { state } = await cluster.restart('a', second);
+  expect([await state.migrations(), await state.ownerOf('399')]).toEqual([1, undefined]);
 });

@@ -1,6 +1,7 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { isPlain } from '../../../base/core/is-plain.js';
 import { checkNumber, checkOptions } from '../../../base/core/options.js';
+import type { Expired } from './expired.js';
 import type { StateKey } from './keys.js';
 
 /** When an entry is deleted. Give either `expiresAt` or `ttlMs`. */
@@ -17,6 +18,8 @@ export interface Expiries {
   /** The entry is being stored. Returns `false` if its time is over already. @throws InvalidOptionError */
   set(key: StateKey, expiry: Expiry | undefined): boolean;
   delete(key: StateKey): void;
+  /** The entries to hide from the running function; `undefined` when there are none. @internal */
+  expired?(): Expired | undefined;
   /** What a schedule needs to know of the commands, and of the one that runs. */
   readonly commands: { has(name: string): boolean; time(): number; newId(): string };
 }

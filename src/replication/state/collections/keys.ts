@@ -1,5 +1,5 @@
 import { describeValue, InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
-import { checkKey, type Key } from '../../../base/core/key.js';
+import { checkKey, wellFormed, type Key } from '../../../base/core/key.js';
 import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 
 /**
@@ -55,6 +55,27 @@ export function checkStateKey<K extends StateKey>(key: K): K {
   if (isTuple(key)) return Object.freeze(Array.from(key, checkPart)) as K;
   const allowed = 'a string, a finite number, or an array of these';
   throw new QuorateError('invalid-key', `the key is ${describeValue(key)}; it must be ${allowed}`);
+}
+
+/** A key that is looked up, in the form that {@link checkStateKey} stores. An invalid key stays as it is, and matches no entry. */
+export function storedKey<K>(key: K): K {
+  if (typeof key === 'string') return wellFormed(key) as K;
+  const isCut = isTuple(key) && key.some((part) => typeof part === 'string' && part !== wellFormed(part));
+  return isCut ? (key.map(storedKey) as K) : key;
+}
+
+/**
+ * A range over stored keys. A string as `from` or `to` is only a position, so it stays. So does half a character at the end of a prefix,
+ * which matches the whole character.
+ */
+export function storedRange<K>(range: Range<K> | undefined): Range<K> | undefined {
+  let stored = range;
+  for (const name of ['from', 'to', 'prefix'] as const) {
+    const bound: unknown = range?.[name];
+    if (typeof bound === 'string' && (name !== 'prefix' || /[\uD800-\uDBFF]$/.test(bound))) continue;
+    if (storedKey(bound) !== bound) stored = { ...stored, [name]: storedKey(bound) };
+  }
+  return stored;
 }
 
 function checkPart(part: Key, at: number): Key {

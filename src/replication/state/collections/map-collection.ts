@@ -1,9 +1,11 @@
+import { warn } from '../../../base/core/report.js';
 import type { ChangeLog } from '../change-log.js';
 import type { Lender } from '../loans.js';
 import type { Collection } from './collection.js';
+import type { Expired, SkipsPage } from './expired.js';
 import type { Expiries, Expiry } from './expiry.js';
 import { keptValue } from './kept-value.js';
-import { checkStateKey, type Range, type StateKey } from './keys.js';
+import { checkStateKey, storedKey, storedRange, type Range, type StateKey } from './keys.js';
 
 /** What maps of all orders have in common. */
 export abstract class MapCollection<K extends StateKey, V> implements Collection, Lender<K, V> {
@@ -22,41 +24,75 @@ export abstract class MapCollection<K extends StateKey, V> implements Collection
   /** Removes an entry, and notes the change. Returns whether there was one. */
   protected abstract remove(key: K): boolean;
   /** The stored entries as of this call. Notes the read. */
-  protected abstract read(range?: Range<K>): Iterable<[K, V]>;
+  protected abstract read(range?: Range<K>, skips?: SkipsPage): Iterable<[K, V]>;
   abstract records(): Iterable<[K, V]>;
   abstract undo(key: unknown, before: unknown): void;
 
-  get size(): number {
-    this.changes.reads?.all(this);
-    return this.count;
+  /** Whether nothing is stored. Unlike `size`, it does not count as a read for watches. */
+  get isEmpty(): boolean {
+    return this.count === 0;
   }
 
-  get(key: K): V | undefined {
-    this.changes.reads?.key(this, key);
-    return this.changes.lend(this.find(key), this, key);
+  get size(): number {
+    this.changes.reads?.all(this);
+    return this.count - (this.#expired?.size ?? 0);
+  }
+
+  get(given: K): V | undefined {
+    const key = this.#repaired(given, storedKey(given));
+    return this.changes.lend(this.#lookUp(key), this, key);
   }
 
   has(key: K): boolean {
-    this.changes.reads?.key(this, key);
-    return this.find(key) !== undefined;
+    return this.#lookUp(this.#repaired(key, storedKey(key))) !== undefined;
   }
 
   expiresAt(key: K): number | undefined {
-    return this.expiries?.get(key);
+    return this.#expired?.has(key) === true ? undefined : this.expiries?.get(key);
   }
 
   set(key: K, value: V, expiry?: Expiry): void {
     this.changes.requireOpen();
     const checked = checkStateKey(key);
     const kept = keptValue(value);
-    if (this.expiries?.set(checked, expiry) === false) this.delete(checked);
+    if (this.#expired?.replace(checked) === true) this.discard(checked); // the new entry is last in insertion order
+    if (this.expiries?.set(checked, expiry) === false) this.discard(checked);
     else this.put(checked, kept);
   }
 
-  delete(key: K): boolean {
+  delete(given: K): boolean {
     this.changes.requireOpen();
+    const key = this.#repaired(given, storedKey(given));
+    return this.#expired?.has(key) !== true && this.discard(key);
+  }
+
+  /** Removes a stored entry with its expiry, also one that has expired. Returns whether there was one. */
+  discard(key: K): boolean {
     this.expiries?.delete(key);
     return this.remove(key);
+  }
+
+  get #expired(): Expired | undefined {
+    return this.expiries?.expired?.();
+  }
+
+  /** Returns the stored form of a key or range. A call in the log keeps the given form, since older members run it too. */
+  #repaired<Sought>(given: Sought, stored: Sought): Sought {
+    if (!this.changes.sharesBytes || Object.is(given, stored)) return stored;
+    const found = 'a command looks up a key with half a character, which matches no entry while the log holds calls';
+    warn({}, 'invalid-key', `${found}; pass key.toWellFormed()`);
+    return given;
+  }
+
+  #lookUp(key: K): V | undefined {
+    this.changes.reads?.key(this, key);
+    const value = this.find(key);
+    return value === undefined || this.#expired?.has(key) === true ? undefined : value;
+  }
+
+  #visible(given: Range<K> | undefined): Iterable<[K, V]> {
+    const range = this.#repaired(given, storedRange(given));
+    return this.#expired?.omitFrom((skips) => this.read(range, skips), this.count) ?? this.read(range);
   }
 
   current(key: K): V | undefined {
@@ -77,11 +113,11 @@ export abstract class MapCollection<K extends StateKey, V> implements Collection
   }
 
   entries(range?: Range<K>): Iterable<[K, V]> {
-    return this.#lent(this.read(range));
+    return this.#lent(this.#visible(range));
   }
 
   *keys(range?: Range<K>): Generator<K> {
-    for (const [key] of this.read(range)) yield key;
+    for (const [key] of this.#visible(range)) yield key;
   }
 
   *values(range?: Range<K>): Generator<V> {

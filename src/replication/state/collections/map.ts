@@ -2,12 +2,13 @@ import type { Key } from '../../../base/core/key.js';
 import type { Plain } from '../plain.js';
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import type { CollectionKind } from './collection.js';
+import type { SkipsPage } from './expired.js';
 import type { Expiry } from './expiry.js';
 import { keptValue } from './kept-value.js';
 import { KeyIndex } from './key-index.js';
-import { checkStateKey, identityOf, type StateKey } from './keys.js';
+import { checkStateKey, identityOf, type Range, type StateKey } from './keys.js';
 import { MapCollection } from './map-collection.js';
-import { entriesOf, SortedPages } from './sorted-pages.js';
+import { entriesOf, SortedPages, type Page } from './sorted-pages.js';
 
 /**
  * What queries see of a {@link ReplicatedMap}. A loop visits the entries that existed when it began, in insertion
@@ -134,14 +135,14 @@ export class InsertionOrderedMap<K extends StateKey, V> extends MapCollection<K,
     return true;
   }
 
-  protected read(): Iterable<[K, V]> {
+  protected read(_?: Range<K>, skips?: SkipsPage): Iterable<[K, V]> {
     this.changes.reads?.all(this);
-    return this.records();
+    return this.records(skips && ((page) => skips(page, () => page.values.map(({ key }) => key))));
   }
 
-  records(): Iterable<[K, V]> {
+  records(skips?: (page: Page<number, Entry<K, V>>) => boolean): Iterable<[K, V]> {
     this.#epoch++;
-    return pairsOf(entriesOf(this.#entries.snapshot()));
+    return pairsOf(entriesOf(this.#entries.snapshot(), {}, skips));
   }
 
   /** @param before - the entry if it was deleted, otherwise the value */

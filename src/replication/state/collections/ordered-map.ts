@@ -1,10 +1,11 @@
 import type { Key } from '../../../base/core/key.js';
 import type { Plain } from '../plain.js';
 import type { CollectionKind } from './collection.js';
+import type { SkipsPage } from './expired.js';
 import { checkStateKey, type KeyPrefix, type Range, type StateKey } from './keys.js';
 import { MapCollection } from './map-collection.js';
 import type { MapReader, ReplicatedMap } from './map.js';
-import { SortedPages } from './sorted-pages.js';
+import { entriesOf, SortedPages } from './sorted-pages.js';
 
 /** What queries see of an {@link OrderedMap}. A loop visits the entries that existed when it began, in key order. */
 export interface OrderedMapReader<K extends StateKey = Key, V = unknown> extends MapReader<K, V> {
@@ -56,20 +57,21 @@ export class KeyOrderedMap<K extends StateKey, V> extends MapCollection<K, V> im
   }
 
   protected put(key: K, value: V): void {
-    this.changes.note(this, key, this.#entries.set(key, value), key, value);
+    this.changes.note(this, key, this.write(key, value), key, value);
   }
 
   protected remove(key: K): boolean {
-    const before = this.#entries.delete(key);
+    const before = this.write(key, undefined);
     if (before === undefined) return false;
     const own = checkStateKey(key);
     this.changes.note(this, own, before, own, undefined);
     return true;
   }
 
-  protected read(range?: Range<K>): Iterable<[K, V]> {
+  protected read(range?: Range<K>, skips?: SkipsPage): Iterable<[K, V]> {
     this.changes.reads?.range(this, range ?? {});
-    return this.#entries.entries(range);
+    if (skips === undefined) return this.#entries.entries(range);
+    return entriesOf(this.#entries.snapshot(), range, (page) => skips(page, () => page.keys));
   }
 
   records(): Iterable<[K, V]> {
@@ -77,7 +79,11 @@ export class KeyOrderedMap<K extends StateKey, V> extends MapCollection<K, V> im
   }
 
   undo(key: K, before: V | undefined): void {
-    if (before === undefined) this.#entries.delete(key);
-    else this.#entries.set(key, before);
+    this.write(key, before);
+  }
+
+  /** Makes every change; `undefined` removes the entry. Returns the previous value. */
+  protected write(key: K, value: V | undefined): V | undefined {
+    return value === undefined ? this.#entries.delete(key) : this.#entries.set(key, value);
   }
 }

@@ -180,19 +180,22 @@ export class SortedPages<K extends StateKey, V> {
 export function entriesOf<K extends StateKey, V>(
   pages: readonly Page<K, V>[],
   range: Range<K> = {},
+  skips?: (page: Page<K, V>) => boolean,
 ): Generator<[K, V], void, undefined> {
-  return entriesIn(pages, intervalOf(range as Range<StateKey>), range.reverse ?? false);
+  return entriesIn(pages, intervalOf(range as Range<StateKey>), range.reverse ?? false, skips);
 }
 
 function* entriesIn<K extends StateKey, V>(
   pages: readonly Page<K, V>[],
   { from, to }: Interval,
   reverse: boolean,
+  skips: ((page: Page<K, V>) => boolean) | undefined,
 ): Generator<[K, V], void, undefined> {
   const first = from === undefined ? 0 : pageOf(pages, from);
   const last = to === undefined ? pages.length - 1 : pageOf(pages, to);
   const step = reverse ? -1 : 1;
   for (let place = reverse ? last : first; place >= first && place <= last && place < pages.length; place += step) {
+    if (skips?.(pages[place]!) === true) continue;
     const { keys, values } = pages[place]!;
     const begin = from === undefined ? 0 : placeOf(keys, from);
     const end = to === undefined ? keys.length : placeOf(keys, to);

@@ -12,6 +12,7 @@ import type { CollectionMachine } from '../machine.js';
 import type { Peers } from '../peers.js';
 import type { Versions } from '../versions.js';
 import type { LogKind } from './log-kind.js';
+import { SLOW_REMEDY, type SlowRun } from './lost-runs.js';
 import { Primary } from './primary.js';
 
 /** What a {@link Dispatcher} needs. */
@@ -23,8 +24,9 @@ export interface DispatcherOptions {
   readonly peers: Peers;
   readonly clock: Clock;
   /** Resolves when the time of this member may go into the log. */
-  readonly confirmTime: () => Promise<void>;
+  readonly confirmTime: () => Promise<void> | null;
   readonly migrationFailed: (message: string) => void;
+  readonly migrated: (from: number, to: number) => void;
   readonly report: Report;
 }
 
@@ -35,7 +37,7 @@ export type MemberRequest =
   /** The deputy asks the leader to propose an entry. */
   | { readonly $propose: Uint8Array }
   /** A member has lost an update whose commands took so many milliseconds. */
-  | { readonly $slow: number };
+  | { readonly $slow: number; readonly run?: SlowRun | null };
 
 /** How often a member looks who should be the primary, and how long a deputy stays one without a word, in milliseconds. */
 const LOOK_EVERY_MS = 500;
@@ -43,6 +45,12 @@ const DEPUTY_MS = 3 * LOOK_EVERY_MS;
 
 /** How long the leader waits for its deputy, and how long it then passes it over. */
 const ANSWER_MS = 5000;
+
+/** A lost update is reported if it took this long. */
+const REPORTED_MS = 1000;
+
+/** How often a member tries to tell another of a slow command, which may have cost it its connections. */
+const TELL_ATTEMPTS = 20;
 
 /** How long leaders leave commands to a deputy after a slow one. */
 const SLOW_FOR_MS = 60_000;
@@ -80,7 +88,7 @@ export class Dispatcher {
         await confirmTime();
       },
       displaced: () => (this.#deputyUntil = -Infinity), // until the leader asks again
-      tooSlow: (ms, wasMigration) => this.#tooSlow(ms, wasMigration),
+      tooSlow: (ms, wasMigration, run) => this.#tooSlow(ms, wasMigration, run),
     });
     this.#stopLooking = every(clock, LOOK_EVERY_MS, async () => this.look());
   }
@@ -103,7 +111,7 @@ export class Dispatcher {
   answer(request: MemberRequest): unknown {
     const { log, clock } = this.#options;
     if ('$propose' in request) return log.propose(request.$propose);
-    if ('$slow' in request) return this.#noteSlow(request.$slow);
+    if ('$slow' in request) return this.#noteSlow(request.$slow, request.run ?? null);
     this.#deputyUntil = clock.now() + DEPUTY_MS;
     return request.$run.length > 0 ? this.#primary.submit(request.$run) : (this.#wakeForWork(), []);
   }
@@ -175,21 +183,28 @@ export class Dispatcher {
     if (member === this.#deputy) this.look();
   }
 
-  #tooSlow(ms: number, wasMigration: boolean): void {
+  #tooSlow(ms: number, wasMigration: boolean, run: SlowRun | null): void {
     const { peers, report, migrationFailed } = this.#options;
     if (this.#isClosed) return;
-    this.#noteSlow(ms);
-    // One that does not hear of it finds out itself.
-    for (const member of peers.others) peers.ask(member, { $slow: ms }).catch(() => {});
-    if (ms < ANSWER_MS) return;
-    const remedy = 'split the work into several commands, or raise electionTimeoutMs and silenceTimeoutMs';
-    const found = `ran for ${Math.round(ms)} ms, and was not committed; ${remedy}`;
+    this.#noteSlow(ms, run);
+    // The others do not count the runs of a migration: they would refuse it in a corrected release, too.
+    for (const member of peers.others) this.#tell(member, { $slow: ms, run: wasMigration ? null : run }, TELL_ATTEMPTS);
+    const found = `ran for ${Math.round(ms)} ms, and was not committed; ${SLOW_REMEDY}`;
     // Another attempt would stop the cluster again.
-    if (wasMigration) migrationFailed(`the migration ${found}`);
-    else report(new QuorateError('too-slow', `a command ${found}`));
+    if (wasMigration && ms >= ANSWER_MS) migrationFailed(`the migration ${found}`);
+    if (!wasMigration && ms >= REPORTED_MS) report(new QuorateError('too-slow', `a command ${found}`));
   }
 
-  #noteSlow(ms: number): void {
+  #tell(member: NodeId, request: MemberRequest, attempts: number): void {
+    const { peers, clock } = this.#options;
+    if (this.#isClosed || attempts === 0) return;
+    peers
+      .ask(member, request)
+      .catch(() => after(clock, LOOK_EVERY_MS, () => this.#tell(member, request, attempts - 1)));
+  }
+
+  #noteSlow(ms: number, run: SlowRun | null): void {
+    if (run !== null) this.#primary.lostRuns.add(run);
     this.#slow = { ms, until: this.#options.clock.now() + SLOW_FOR_MS };
     queueMicrotask(() => this.look());
   }

@@ -1,11 +1,16 @@
+import type { Clock } from '../../../base/core/clock.js';
+import { crc32 } from '../../../base/core/crc32.js';
 import { QuorateError } from '../../../base/core/errors.js';
 import type { CommittedCommand } from '../../log/state-machine.js';
+import { parseSessionCommand } from '../../sessions/session-command.js';
 import type { DueCall } from '../agenda.js';
 import { isRefused, refusalOf, type Answer, type CallResult, type Refusal } from '../call-result.js';
-import { readCall } from '../command.js';
+import type { Slot } from '../collections/timetable.js';
+import { readCall, type StateCall } from '../command.js';
 import type { Contents } from '../contents.js';
 import type { CollectionMachine } from '../machine.js';
 import { ANNOUNCEMENT } from '../programs.js';
+import { SLOW_MS, type LostRuns, type SlowRun } from './lost-runs.js';
 import { UpdateWriter, type Update } from './update.js';
 
 /** So many entries expire in one step. It takes up to four times as many, to keep those of one command together. */
@@ -22,6 +27,10 @@ export interface Made {
   readonly answers: readonly Answer[];
   /** Of scheduled commands. */
   readonly failures: readonly QuorateError[];
+  /** The version that the data had, if the update migrates or reverts it. */
+  readonly migratedFrom: number | null;
+  /** Its slowest run, if any was slow. */
+  readonly slowest: SlowRun | null;
 }
 
 /** The time for which one member is the primary: it runs commands ahead of the log, and makes updates of what they do. */
@@ -41,9 +50,21 @@ export class Epoch {
   #results: CallResult[] = [];
   #answers: readonly Answer[] = [];
   #failures: QuorateError[] = [];
+  readonly #clock: Clock;
+  readonly #lostRuns: LostRuns;
+  readonly #maxResultBytes: number;
+  #migratedFrom: number | null = null;
+  #slowest: SlowRun | null = null;
+  /** When the update began, or its last run ended. */
+  #lapAt = 0;
+  /** The size of the agenda after the last step, if that left due entries behind. */
+  #sizeWithBacklog = Infinity;
 
   /** Begins where the log stands, which must be its first entry. */
-  constructor(machine: CollectionMachine) {
+  constructor(machine: CollectionMachine, clock: Clock, lostRuns: LostRuns) {
+    this.#clock = clock;
+    this.#lostRuns = lostRuns;
+    this.#maxResultBytes = machine.sessions().limits.maxResultBytes;
     const contents = (this.contents = machine.contents);
     this.index = contents.chain!.epoch;
     this.version = contents.chain!.version;
@@ -56,13 +77,22 @@ export class Epoch {
   begin(time: number): void {
     this.contents.speculation.show();
     this.#time = Math.max(this.#time, time);
+    this.#lapAt = this.#clock.now();
+    this.#migratedFrom = null;
+    this.#slowest = null;
   }
 
   /** Brings the data to another version. Returns why that failed, or `null`. */
   migrate(to: number): string | null {
     const [name, other] = to > this.version ? (['migrate', this.version] as const) : (['revert', to] as const);
-    const refusal = this.#keep(this.contents.store.migrate(name, other, ++this.#number, this.#time));
+    const { store } = this.contents;
+    const call = `${name} ${to}`;
+    store.agenda.hideExpired(this.#time);
+    const refusal =
+      this.#lostRuns.refusalOf(call) ?? this.#keep(store.migrate(name, other, ++this.#number, this.#time));
+    this.#endRun(call);
     if (refusal !== null) return `${name} from version ${this.version} to ${to} failed: ${refusal.message}`;
+    this.#migratedFrom = this.version;
     this.version = to;
     return null;
   }
@@ -72,27 +102,52 @@ export class Epoch {
     return (this.contents.store.agenda.next?.[0] ?? Infinity) <= this.#time;
   }
 
-  /** Does a step of what is due. */
-  runDue(): void {
-    const { agenda, changes } = this.contents.store;
-    let last: number | undefined;
-    for (let count = 0; this.hasDue && count < 4 * STEP_ENTRIES; count++) {
-      const [, command] = agenda.next!;
-      if (count >= STEP_ENTRIES && command !== last) return;
-      last = command;
-      const call = changes.during(() => agenda.takeNext());
-      this.#keep(undefined);
-      if (call !== null) this.#runScheduled(call);
-    }
+  /** Whether a scheduled command is to run by now. */
+  get hasDueCall(): boolean {
+    return (this.contents.store.agenda.nextCall?.[0] ?? Infinity) <= this.#time;
   }
 
-  #runScheduled(call: DueCall): void {
+  /** Whether the next thing to do is to delete an expired entry. */
+  get hasExpired(): boolean {
+    const { next, nextCall } = this.contents.store.agenda;
+    return this.hasDue && next !== nextCall;
+  }
+
+  /** Does a step of what is due. @param runsCalls - `false` stops at the first scheduled call */
+  runDue(runsCalls: boolean): void {
+    const { agenda } = this.contents.store;
+    const until = this.#lapAt + SLOW_MS;
+    const goesOn = (): boolean => this.#lapAt < until && (runsCalls ? this.hasDue : this.hasExpired);
+    // Commands do not wait for a backlog, so a step also deletes as many entries as they have added.
+    const added = Math.max(agenda.size - this.#sizeWithBacklog, 0);
+    let last: number | undefined;
+    for (let count = -added; goesOn() && count < 4 * STEP_ENTRIES; count++) {
+      const [, command] = agenda.next!;
+      if (count >= STEP_ENTRIES && command !== last) break;
+      last = command;
+      this.#take(agenda.next!);
+    }
+    // Scheduled calls do not wait for it either.
+    for (let count = 0; count < STEP_ENTRIES && runsCalls && goesOn() && this.hasExpired && this.hasDueCall; count++)
+      this.#take(agenda.nextCall!);
+    this.#sizeWithBacklog = this.hasDue ? agenda.size : Infinity;
+  }
+
+  #take(slot: Slot): void {
+    const { agenda, changes } = this.contents.store;
+    if (slot === agenda.nextCall) agenda.hideExpired(this.#time);
+    const call = changes.during(() => agenda.takeNext(slot));
+    this.#keep(undefined);
+    if (call !== null) this.#runScheduled(call, slot);
+  }
+
+  #runScheduled(call: DueCall, slot: Slot): void {
     const { store } = this.contents;
     const what = `the scheduled command ${call.name} (id ${call.id})`;
     if (store.hasCommand(call.name)) {
       // Its arguments are not frozen, as those of any call.
       const refusal = this.#keep(
-        store.run(structuredClone({ name: call.name, args: call.args }), ++this.#number, this.#time),
+        this.#runCall(structuredClone({ name: call.name, args: call.args }), ++this.#number, slot.join()),
       );
       if (refusal !== null)
         this.#failures.push(new QuorateError(refusal.code, `${what} threw, and changed nothing: ${refusal.message}`));
@@ -107,6 +162,27 @@ export class Epoch {
     this.#failures.push(new QuorateError('unknown-function', `this member lacks ${what}; ${remedy}`));
   }
 
+  /** Runs a call, unless it was given up as too slow. */
+  #runCall(call: StateCall, index: number, origin: Origin): CallResult {
+    const error = this.#lostRuns.refusesAny ? this.#lostRuns.refusalOf(idOf(origin)) : undefined;
+    if (error !== undefined) return this.#refuse(error);
+    const result = this.contents.store.run(call, index, this.#time);
+    this.#endRun(origin);
+    return result;
+  }
+
+  /** Counts as a command that changed nothing. */
+  #refuse(error: Refusal): CallResult {
+    return this.contents.store.changes.during(() => ({ error }));
+  }
+
+  #endRun(origin: Origin): void {
+    const ms = this.#clock.now() - this.#lapAt;
+    this.#lapAt += ms;
+    if (ms >= (this.#slowest?.ms ?? SLOW_MS))
+      this.#slowest = { id: `${this.index} ${this.#number}`, call: idOf(origin), ms };
+  }
+
   /** Adds the changes of a command that has no caller. Returns why it has changed nothing, or `null`. */
   #keep(result: CallResult): Refusal | null {
     const kept = isRefused(result) ? result : this.#add(0, undefined);
@@ -117,7 +193,7 @@ export class Epoch {
   #add(place: number, result: CallResult): CallResult {
     const { store } = this.contents;
     try {
-      this.#writer.add(store, place, result);
+      this.#writer.add(store, place, result, this.#maxResultBytes);
       return result;
     } catch (error) {
       store.changes.takeBack();
@@ -141,8 +217,9 @@ export class Epoch {
     const command = this.#commands[place]!;
     this.#commands[place] = command.subarray(0, command.length - data.length);
     if ('name' in call && !store.hasCommand(call.name)) return undefined; // it has a meaning only in a log of calls
-    if ('error' in call) store.changes.during(() => {});
-    return (this.#results[place] = this.#add(place, 'error' in call ? call : store.run(call, index, this.#time)));
+    store.agenda.hideExpired(this.#time);
+    const result = 'error' in call ? this.#refuse(call.error) : this.#runCall(call, index, command);
+    return (this.#results[place] = this.#add(place, result));
   }
 
   /** Ends the update. @param isLast - whether the log holds calls after it */
@@ -163,6 +240,23 @@ export class Epoch {
     this.#results = [];
     this.#answers = [];
     this.#failures = [];
-    return { update, bytes: this.#writer.take(store, update), answers, failures };
+    return {
+      update,
+      bytes: this.#writer.take(store, update),
+      answers,
+      failures,
+      migratedFrom: this.#migratedFrom,
+      slowest: this.#slowest,
+    };
   }
+}
+
+/** The id of a call, or the command of a session that holds the call. */
+type Origin = string | Uint8Array;
+
+/** The same each time that a client sends a command again. */
+function idOf(origin: Origin): string {
+  if (typeof origin === 'string') return origin;
+  const command = parseSessionCommand(origin);
+  return command?.type === 'command' ? `${command.session} ${command.sequence}` : `${crc32(origin)}`;
 }

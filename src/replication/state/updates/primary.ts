@@ -8,6 +8,7 @@ import type { CollectionMachine } from '../machine.js';
 import type { Versions } from '../versions.js';
 import { Epoch, type Made } from './epoch.js';
 import type { LogKind } from './log-kind.js';
+import { LostRuns, SLOW_MS, type SlowRun } from './lost-runs.js';
 import { Outbox, Sizes } from './outbox.js';
 import { BEGINNING } from './update.js';
 
@@ -23,7 +24,9 @@ export interface PrimaryOptions {
   /** Resolves when this member has applied the entry with an index, and knows the time. */
   readonly prepare: (index: number) => Promise<void>;
   /** An update was lost whose commands took so long, in milliseconds, that this may be why. */
-  readonly tooSlow: (ms: number, wasMigration: boolean) => void;
+  readonly tooSlow: (ms: number, wasMigration: boolean, slowest: SlowRun | null) => void;
+  /** A migration or revert of this member was committed. */
+  readonly migrated: (from: number, to: number) => void;
   /** Another member has begun as the primary. */
   readonly displaced: () => void;
   /** The migration of this member has failed. */
@@ -47,23 +50,23 @@ const COMMAND_BYTES = 256;
 /** An update takes no more requests from this size on, so that the event loop has its turn. */
 const STEP_BYTES = 128 * 1024;
 
-/** A step that takes less has not cost the member its leadership, in milliseconds. */
-const SLOW_MS = 100;
-
 /**
  * Runs each command once, on the state with all earlier ones, and has the log replicate what it did. Any member can do that at any time:
  * the log lets only the updates of the one count that began last.
  */
 export class Primary {
+  readonly lostRuns = new LostRuns();
   readonly #options: PrimaryOptions;
   readonly #sizes = new Sizes();
   #current: { readonly epoch: Epoch; readonly outbox: Outbox } | null = null;
   #waiting: Request[] = [];
   #waitingBytes = 0;
-  /** The time at which the first so many requests run, after all that is due by then. */
+  /** The time at which the first so many requests run, after all scheduled calls that are due by then. */
   #round: { readonly time: number; requests: number } | null = null;
   #isBeginning = false;
   #isStepping = false;
+  /** The update with the last step of what is due, until it is committed. Commands would queue behind more such updates. */
+  #dueStep: Made | null = null;
 
   constructor(options: PrimaryOptions) {
     this.#options = options;
@@ -131,7 +134,8 @@ export class Primary {
     const made = this.#make(epoch, requests);
     if (made !== null) this.#send(epoch, outbox, made, requests, clock.now() - begunAt);
     if (made?.update.isLast === true) this.resign(replacedError());
-    if (this.#waiting.length === 0 && this.#round === null) return;
+    const hasMoreDue = made !== null && epoch.hasDue;
+    if (this.#waiting.length === 0 && this.#round === null && !hasMoreDue) return;
     this.#isStepping = true;
     soon(clock, this.#step);
   };
@@ -139,13 +143,14 @@ export class Primary {
   async #begin(): Promise<void> {
     if (this.#isBeginning) return;
     this.#isBeginning = true;
-    const { machine, propose, prepare, displaced } = this.#options;
+    const { machine, clock, propose, prepare, displaced } = this.#options;
     try {
       const answer = await propose(BEGINNING);
       const index = answer.type === 'result' ? (Object(answer.result) as { readonly value?: unknown }).value : null;
       if (typeof index === 'number') await prepare(index);
       if (machine.contents.chain?.epoch !== index) throw (displaced(), replacedError());
-      this.#current = { epoch: new Epoch(machine), outbox: this.#outboxOf(index as number) };
+      this.#dueStep = null;
+      this.#current = { epoch: new Epoch(machine, clock, this.lostRuns), outbox: this.#outboxOf(index as number) };
       this.wake();
     } catch (error) {
       this.#rejectWaiting(error);
@@ -178,11 +183,14 @@ export class Primary {
     epoch.begin(round.time);
     const { version } = epoch;
     if (kind.goesBack(version)) return epoch.take(true);
-    this.#migrate(epoch);
+    const mayDelete = this.#dueStep === null;
+    const hasDeleted = this.#migrate(epoch, mayDelete);
     const refusal = versions.refusalOfCall(epoch);
-    const hadDue = refusal === null && epoch.hasDue;
-    if (hadDue) epoch.runDue();
-    if (hadDue && epoch.hasDue) return epoch.take();
+    const serves = refusal === null;
+    const runsDue = serves && (mayDelete ? epoch.hasDue : epoch.hasDueCall);
+    if (runsDue) epoch.runDue(true);
+    const hadDue = hasDeleted || runsDue;
+    if (serves && epoch.hasDueCall) return epoch.take();
     for (let bytes = 0; round.requests > 0 && bytes < STEP_BYTES; round.requests--) {
       const request = this.#waiting.shift()!;
       bytes += request.bytes;
@@ -193,33 +201,39 @@ export class Primary {
     if (round.requests === 0) this.#round = null;
     if (requests.length === 0 && !hadDue && epoch.version === version) return null;
     epoch.runCommands(requests.flatMap(({ commands }) => commands));
-    return epoch.take();
+    const made = epoch.take();
+    if (hadDue) this.#dueStep = made;
+    return made;
   }
 
-  #migrate(epoch: Epoch): void {
+  /** Migrates once the expired entries are deleted, since a migration could not move them. Returns whether it deleted some. */
+  #migrate(epoch: Epoch, mayDelete: boolean): boolean {
     const { id, versions, migrationFailed } = this.#options;
     if (epoch.version === 0) epoch.version = versions.own;
     const to = versions.migrationOf(id, epoch.version);
-    const failure = to === null ? null : epoch.migrate(to);
+    if (to === null) return false;
+    const deletes = mayDelete && epoch.hasExpired;
+    if (deletes) epoch.runDue(false);
+    const failure = epoch.hasExpired ? null : epoch.migrate(to);
     if (failure !== null) migrationFailed(failure);
+    return deletes;
   }
 
-  #send(
-    epoch: Epoch,
-    outbox: Outbox,
-    { update, bytes, answers, failures }: Made,
-    requests: readonly Request[],
-    ms: number,
-  ): void {
-    const { report, tooSlow } = this.#options;
+  #send(epoch: Epoch, outbox: Outbox, made: Made, requests: readonly Request[], ms: number): void {
+    const { report, tooSlow, migrated, versions } = this.#options;
+    const { update, bytes, answers, failures, migratedFrom, slowest } = made;
     const committed = (): void => {
       let at = 0;
       for (const { commands, resolve } of requests) resolve(answers.slice(at, (at += commands.length)));
       for (const failure of failures) queueMicrotask(() => report(failure));
+      if (migratedFrom !== null) queueMicrotask(() => migrated(migratedFrom, update.version));
+      if (made !== this.#dueStep) return;
+      this.#dueStep = null;
+      if (this.#current !== null && epoch.version !== versions.own) this.wake(); // a migration waits for the next step
     };
     const dropped = (reason: unknown): void => {
       for (const { reject } of requests) reject(reason);
-      if (ms >= SLOW_MS) tooSlow(ms, update.version !== epoch.contents.chain?.version);
+      if (ms >= SLOW_MS) tooSlow(ms, update.version !== epoch.contents.chain?.version, slowest);
     };
     const sequence = outbox.add(bytes);
     epoch.contents.speculation.add({ epoch: epoch.index, sequence, update, notes: update.changes, committed, dropped });

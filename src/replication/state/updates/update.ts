@@ -1,7 +1,8 @@
 import { ByteReader, ByteWriter } from '../../../base/codec/bytes.js';
+import { messagePackCodec } from '../../../base/codec/messagepack.js';
 import { joinBytes } from '../../../base/core/bytes.js';
 import { MalformedError, QuorateError } from '../../../base/core/errors.js';
-import type { CallResult } from '../call-result.js';
+import { isRefused, type CallResult } from '../call-result.js';
 import { addChange, type Notes } from '../change-log.js';
 import type { Collection } from '../collections/collection.js';
 import { keptValue } from '../collections/kept-value.js';
@@ -106,7 +107,7 @@ export class UpdateWriter {
    *
    * @throws NotEncodableError, and QuorateError with code `too-large`: then nothing was added
    */
-  add(store: Store, place: number, result: CallResult): void {
+  add(store: Store, place: number, result: CallResult, maxResultBytes = Infinity): void {
     const body = this.#body;
     const { length } = body;
     try {
@@ -114,7 +115,9 @@ export class UpdateWriter {
       if (result === undefined) return;
       body.count(RESULT);
       body.count(place);
+      const start = body.length;
       writeValue(body, result);
+      if (body.length - start > maxResultBytes) checkResultSize(result, maxResultBytes);
     } catch (error) {
       body.truncate(length);
       throw error;
@@ -151,6 +154,27 @@ export class UpdateWriter {
     this.#collections.clear();
     return bytes;
   }
+}
+
+/** An error that is too large keeps its code and this much of its message. */
+const KEPT_CHARACTERS = 200;
+
+/** Measures a result as sessions do. @throws QuorateError if they would not keep it */
+function checkResultSize(result: CallResult, maxBytes: number): void {
+  const { length } = messagePackCodec().encode(result);
+  if (length <= maxBytes) return;
+  const found = `takes ${length} bytes, and ${maxBytes} are allowed`;
+  if (isRefused(result)) {
+    const { code, message } = result.error;
+    throw new QuorateError(
+      code.slice(0, KEPT_CHARACTERS),
+      `${message.slice(0, KEPT_CHARACTERS)} (shortened: the error ${found})`,
+    );
+  }
+  throw new QuorateError(
+    'too-large',
+    `the result ${found}, so the command changed nothing; return a key, and read the value with a query`,
+  );
 }
 
 /**

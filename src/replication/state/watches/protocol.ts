@@ -7,6 +7,8 @@ export interface WatchRequest {
   readonly $watch: Uint8Array;
   /** That of the last answer; `null` before the first. */
   readonly digest: string | null;
+  /** See `SentRounds`. */
+  readonly round?: number;
 }
 
 /** With the digest of the request and no result, it says that the watch is to ask again. */
@@ -17,6 +19,14 @@ export interface WatchAnswer {
 
 /** Asks a member to show that it takes part in the cluster, by a linearizable read. */
 export const READ = '$read';
+
+/** The answer to {@link READ}; `null` from quorate 0.2, and when a member asks itself. */
+export type ReadAnswer = null | {
+  /** How many watch requests of the asker the member holds, by round. */
+  readonly rounds: Readonly<Record<number, number>>;
+  /** See `ProgramFacts.wanted`. */
+  readonly wanted: number;
+};
 
 /** How long a request waits on a member while nothing changes, in milliseconds. So that of a client which is gone ends. */
 export const WAIT_MS = 30_000;

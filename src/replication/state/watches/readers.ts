@@ -29,7 +29,8 @@ export class ReadSet implements QueryReads {
   range(collection: Collection, range: Range<StateKey>): void {
     if (!this.#hasRoom(collection)) return;
     try {
-      const own = (key: unknown): StateKey | undefined => (key === undefined ? key : checkStateKey(key as StateKey));
+      const own = (key: unknown): StateKey | undefined =>
+        key === undefined || typeof key === 'string' ? key : checkStateKey(key as StateKey);
       const { from, to } = intervalOf({
         from: own(range.from),
         to: own(range.to),

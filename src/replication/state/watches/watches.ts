@@ -18,6 +18,7 @@ import {
   type WatchAnswer,
   type WatchRequest,
 } from './protocol.js';
+import { SentRounds } from './rounds.js';
 
 /** Options of a {@link WatchQuery}. */
 export interface WatchOptions {
@@ -87,6 +88,9 @@ export class Watches {
   #place: { readonly member: string; readonly left: AbortController } | null = null;
   #stopProbing: Cancel = () => {};
   #isProbing = false;
+  readonly #rounds = new SentRounds();
+  /** The answer to the last probe; `undefined` if there was none. */
+  #probed: unknown;
   /** When a member last showed that it works, or an outage was reported. */
   #quietSince = -Infinity;
   #isClosed = false;
@@ -136,9 +140,11 @@ export class Watches {
   async #ask(request: WatchRequest, over: AbortSignal): Promise<WatchAnswer> {
     const { ask, asked } = this.#options;
     if (this.#place?.member !== asked()) this.#leave();
-    this.#place ??= { member: asked(), left: new AbortController() };
-    const answer = await withAnySignal([over, this.#place.left.signal], (signal) =>
-      ask(request, { signal, timeoutMs: WATCH_TIMEOUT_MS }),
+    const { left } = (this.#place ??= { member: asked(), left: new AbortController() });
+    const answer = await this.#rounds.during((round, lost) =>
+      withAnySignal([over, left.signal, lost], (signal) =>
+        ask({ ...request, round }, { signal, timeoutMs: WATCH_TIMEOUT_MS }),
+      ),
     );
     const { digest, result } = Object(answer) as Partial<WatchAnswer>;
     if (typeof digest === 'string') return { digest, result };
@@ -151,12 +157,10 @@ export class Watches {
     const place = this.#place;
     if (place === null || this.#isProbing) return;
     this.#isProbing = true;
-    const isWell =
-      place.member === asked() &&
-      (await ask(READ, { timeoutMs: PROBE_MS }).then(
-        () => true,
-        () => false,
-      ));
+    this.#rounds.next(this.#probed);
+    this.#probed =
+      place.member === asked() ? await ask(READ, { timeoutMs: PROBE_MS }).catch(() => undefined) : undefined;
+    const isWell = this.#probed !== undefined;
     this.#isProbing = false;
     if (isWell) this.#quietSince = this.#options.clock.now();
     if (!isWell && place === this.#place) this.#leave();

@@ -1,0 +1,76 @@
+import type { Key } from '../../../base/core/key.js';
+import { identityOf, isBefore, type StateKey } from './keys.js';
+import type { Slot, Timetable } from './timetable.js';
+
+/** Whether a loop leaves out a whole page of a snapshot. */
+export type SkipsPage = (page: object, keys: () => readonly StateKey[]) => boolean;
+
+/** A map whose entries may expire. */
+interface ExpiringMap {
+  readonly name: string;
+  readonly kind: string;
+  readonly timetable: Timetable;
+  readonly slotOf: (key: StateKey) => Slot | undefined;
+}
+
+/** Pages in which all entries expire before a slot. A page of a snapshot never changes, so only the first loop reads it. */
+const expiredPages = /* @__PURE__ */ new WeakMap<object, Slot>();
+
+/** The entries of a map that have expired and are not deleted yet. They are hidden from the running command or query. */
+export class Expired {
+  /** Entries with an earlier slot have expired. */
+  readonly horizon: Slot;
+  readonly #map: ExpiringMap;
+  /** The expired keys that the command has set again, numbered from 0. Loops that began earlier still hold the old entries. */
+  readonly #replaced = new Map<Key, number>();
+
+  constructor(map: ExpiringMap, horizon: Slot) {
+    this.#map = map;
+    this.horizon = horizon;
+  }
+
+  get size(): number {
+    const { name, kind, timetable } = this.#map;
+    let size = this.#ofEarlierTimes;
+    for (const place of timetable.values({ from: [this.horizon[0], 0, 0], to: this.horizon })) {
+      if (place[0] === name && place[1] === kind) size++;
+    }
+    return size;
+  }
+
+  get #ofEarlierTimes(): number {
+    const { name, kind, timetable } = this.#map;
+    return timetable.countsOf(name, kind).sumBefore(this.horizon[0]);
+  }
+
+  has(key: StateKey): boolean {
+    const slot = this.#map.slotOf(key);
+    return slot !== undefined && isBefore(slot, this.horizon);
+  }
+
+  /** Notes that the command sets a key. Returns whether that replaces an expired entry. */
+  replace(key: StateKey): boolean {
+    if (!this.has(key)) return false;
+    this.#replaced.set(identityOf(key), this.#replaced.size);
+    return true;
+  }
+
+  /** The entries of a loop that have not expired. @param stored - how many entries the map stores */
+  omitFrom<K extends StateKey, V>(read: (skips: SkipsPage) => Iterable<[K, V]>, stored: number): Iterable<[K, V]> {
+    if (this.#ofEarlierTimes === stored) return read(() => true);
+    const begun = this.#replaced.size;
+    const isExpired = (key: StateKey): boolean => this.has(key) || (this.#replaced.get(identityOf(key)) ?? -1) >= begun;
+    const entries = read((page, keys) => {
+      const known = expiredPages.get(page);
+      if (known !== undefined && !isBefore(this.horizon, known)) return true;
+      if (!keys().every(isExpired)) return false;
+      expiredPages.set(page, this.horizon);
+      return true;
+    });
+    return without(entries, isExpired);
+  }
+}
+
+function* without<K, V>(entries: Iterable<[K, V]>, isOmitted: (key: K) => boolean): Generator<[K, V]> {
+  for (const entry of entries) if (!isOmitted(entry[0])) yield entry;
+}

@@ -1,0 +1,64 @@
+import type { StateKey } from './keys.js';
+import { KeyOrderedMap } from './ordered-map.js';
+import { SCHEDULE } from './schedule.js';
+import { SortedPages } from './sorted-pages.js';
+
+/** When an entry expires, the number of the command that set this time, and how many times that command had set before. */
+export type Slot = readonly [time: number, command: number, count: number];
+
+/** An entry of a map. */
+export type Place = readonly [name: string, kind: string, key: StateKey];
+
+/** All entries that expire and all scheduled calls, in time order. Each member derives two indexes from them, which are not stored. */
+export class Timetable extends KeyOrderedMap<Slot, Place> {
+  readonly #calls = new SortedPages<Slot, true>();
+  /** By the kind and name of a map. */
+  readonly #counts = new Map<string, TimeCounts>();
+
+  /** The slot of the earliest scheduled call. */
+  get firstCall(): Slot | undefined {
+    return this.#calls.firstKey;
+  }
+
+  /** How many entries of a map expire at each time. */
+  countsOf(name: string, kind: string): TimeCounts {
+    const id = `${kind} ${name}`;
+    if (!this.#counts.has(id)) this.#counts.set(id, new TimeCounts());
+    return this.#counts.get(id)!;
+  }
+
+  protected override write(slot: Slot, place: Place | undefined): Place | undefined {
+    const before = super.write(slot, place);
+    if (before !== undefined) this.#index(slot, before, -1);
+    if (place !== undefined) this.#index(slot, place, 1);
+    return before;
+  }
+
+  #index(slot: Slot, [name, kind]: Place, change: 1 | -1): void {
+    if (kind !== SCHEDULE) this.countsOf(name, kind).add(slot[0], change);
+    else if (change > 0) this.#calls.set(slot, true);
+    else this.#calls.delete(slot);
+  }
+}
+
+/** A count for each time. It keeps the last sum, so the next sum reads only the times in between. */
+class TimeCounts {
+  readonly #counts = new SortedPages<number, number>();
+  #summedTo = 0;
+  #sum = 0;
+
+  add(time: number, change: number): void {
+    const count = (this.#counts.get(time) ?? 0) + change;
+    if (count === 0) this.#counts.delete(time);
+    else this.#counts.set(time, count);
+    if (time < this.#summedTo) this.#sum += change;
+  }
+
+  sumBefore(time: number): number {
+    const sign = Math.sign(time - this.#summedTo);
+    const between = { from: Math.min(time, this.#summedTo), to: Math.max(time, this.#summedTo) };
+    for (const [, count] of this.#counts.entries(between)) this.#sum += sign * count;
+    this.#summedTo = time;
+    return this.#sum;
+  }
+}

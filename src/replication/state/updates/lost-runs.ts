@@ -1,0 +1,56 @@
+import type { Refusal } from '../call-result.js';
+
+/** One run of a command that blocked its member. */
+export interface SlowRun {
+  /** Unique in the cluster. */
+  readonly id: string;
+  /** The same for all runs of one call. */
+  readonly call: string;
+  readonly ms: number;
+}
+
+/** A run that takes less has not cost the member its leadership, in milliseconds. */
+export const SLOW_MS = 100;
+
+export const SLOW_REMEDY = 'split the work into several commands, or raise electionTimeoutMs and silenceTimeoutMs';
+
+/** A call is given up when two or more lost runs took this long together, in milliseconds. That leaves time to try a deputy. */
+const MOST_LOST_MS = 20_000;
+
+const MOST_RUNS = 1024;
+
+/** The latest slow runs, of all members, that were not committed. Without them, each new primary would run the call again. */
+export class LostRuns {
+  readonly #runs = new Map<string, SlowRun>();
+  readonly #refusals = new Map<string, Refusal>();
+
+  /** Whether any call was given up. */
+  get refusesAny(): boolean {
+    return this.#refusals.size > 0;
+  }
+
+  add(run: SlowRun): void {
+    this.#runs.set(run.id, run);
+    if (this.#runs.size > MOST_RUNS) {
+      const [oldest] = this.#runs.values();
+      this.#runs.delete(oldest!.id);
+      this.#refusals.delete(oldest!.call);
+    }
+    const runs = [...this.#runs.values()].filter(({ call }) => call === run.call);
+    const lostMs = runs.reduce((sum, { ms }) => sum + ms, 0);
+    if (runs.length < 2 || lostMs < MOST_LOST_MS) return;
+    const found = `the command ran ${runs.length} times, for ${Math.round(lostMs)} ms in all, and was too slow to be committed`;
+    this.#refusals.set(run.call, { code: 'too-slow', message: `${found}; ${SLOW_REMEDY}` });
+  }
+
+  /** Why a call must not run again, if it was given up. */
+  refusalOf(call: string): Refusal | undefined {
+    return this.#refusals.get(call);
+  }
+}
+
+/** The run in a message of another member; `null` if it has none. */
+export function parseSlowRun(value: unknown): SlowRun | null {
+  const { id, call, ms } = Object(value) as Record<string, unknown>;
+  return typeof id === 'string' && typeof call === 'string' && typeof ms === 'number' ? { id, call, ms } : null;
+}

@@ -1,0 +1,63 @@
+import { QuorateError } from '../../../base/core/errors.js';
+import type { ReadAnswer } from './protocol.js';
+
+/*
+ * A watch whose request or answer was lost looks like one whose query has not changed. So each request names its round, which is the number
+ * of probes that the client has sent. The member answers a probe with how many requests of each round it holds.
+ */
+
+/** The open watch requests of a client. */
+export class SentRounds {
+  readonly #open = new Map<number, { count: number; readonly lost: AbortController }>();
+  #round = 0;
+
+  /** Counts a request while it is open. The signal aborts if it must be sent again. */
+  async during<Answer>(ask: (round: number, lost: AbortSignal) => Promise<Answer>): Promise<Answer> {
+    const round = this.#round;
+    const open = this.#open.get(round) ?? { count: 0, lost: new AbortController() };
+    this.#open.set(round, open);
+    open.count++;
+    try {
+      return await ask(round, open.lost.signal);
+    } finally {
+      if (--open.count === 0) this.#open.delete(round);
+    }
+  }
+
+  /**
+   * Begins the next round, and aborts the rounds of which the member lacked a request.
+   *
+   * @param answer - the answer to the previous probe: answers that were under way then have arrived by now
+   */
+  next(answer: unknown): void {
+    const probed = this.#round++;
+    const held = (answer as ReadAnswer | undefined)?.rounds;
+    if (held === undefined) return;
+    for (const [round, { count, lost }] of this.#open) {
+      if (round < probed && count > (held[round] ?? 0))
+        lost.abort(new QuorateError('unavailable', 'a message of a watch was lost'));
+    }
+  }
+}
+
+/** The watch requests that a member holds, by client and round. */
+export class HeldRounds {
+  readonly #clients = new Map<string, Map<number, number>>();
+
+  /** Counts a request until it is answered. */
+  during(client: string, round: number, answer: Promise<unknown>): Promise<unknown> {
+    this.#add(client, round, 1);
+    return answer.finally(() => this.#add(client, round, -1));
+  }
+
+  of(client: string): Record<number, number> {
+    return Object.fromEntries(this.#clients.get(client) ?? []);
+  }
+
+  #add(client: string, round: number, change: number): void {
+    const rounds = this.#clients.get(client) ?? new Map<number, number>();
+    this.#clients.set(client, rounds.set(round, (rounds.get(round) ?? 0) + change));
+    if (rounds.get(round) === 0) rounds.delete(round);
+    if (rounds.size === 0) this.#clients.delete(client);
+  }
+}

@@ -1,0 +1,36 @@
+import { isBytes } from '../../base/core/bytes.js';
+
+/** A guarded field costs about a microsecond, so only the first runs of a command get them. */
+const GUARDED_FIELDS = 2000;
+
+/**
+ * Outside strict mode, JavaScript ignores an assignment to a frozen object. So during development a command reads copies whose setters
+ * throw. A `Proxy` would also notice new fields, but `structuredClone` refuses it.
+ */
+export class WriteGuard {
+  readonly #copies = new WeakMap<object, object>();
+  #fieldsLeft = GUARDED_FIELDS;
+
+  /** The same copy each time, or the value itself when the fields are used up. */
+  guarded<V>(value: V): V {
+    if (typeof value !== 'object' || value === null || isBytes(value)) return value;
+    if (this.#fieldsLeft > 0 && !this.#copies.has(value)) this.#copies.set(value, this.#copy(value));
+    return (this.#copies.get(value) ?? value) as V;
+  }
+
+  #copy(value: object): object {
+    const fields: [string, unknown][] = Object.entries(value);
+    this.#fieldsLeft -= fields.length;
+    if (fields.length > GUARDED_FIELDS) return value;
+    const copy = Array.isArray(value) ? [] : {};
+    for (const [name, field] of fields) {
+      const set = (): never => {
+        this.#fieldsLeft = GUARDED_FIELDS; // a command with this mistake stays guarded
+        throw new TypeError(`Cannot assign to read only property '${name}'`);
+      };
+      Object.defineProperty(copy, name, { enumerable: true, get: () => this.guarded(field), set });
+    }
+    Object.defineProperty(copy, Symbol.for('nodejs.util.inspect.custom'), { value: () => value });
+    return Object.freeze(copy);
+  }
+}

@@ -1,0 +1,161 @@
+import { runInThisContext } from 'node:vm';
+import { describe, expect, it, vi } from 'vitest';
+import {
+  counter,
+  defineState,
+  expiresAt,
+  map,
+  orderedMap,
+  queue,
+  schedule,
+  type AnyState,
+} from '../../../src/entries/state.js';
+import { openTestState } from '../../../src/entries/state/testing.js';
+import { replacedError } from '../../../src/replication/log/log-errors.js';
+import { LostRuns } from '../../../src/replication/state/updates/lost-runs.js';
+import { ids, StateCluster } from './cluster.js';
+
+describe('a result', () => {
+  const mails = defineState(
+    { line: queue<string>() },
+    {
+      add: ({ line }, length: number) => line.push('x'.repeat(length)),
+      take: ({ line }) => line.shift(),
+      fail({ line }) {
+        throw Object.assign(new Error(line.shift()), { code: 'mine' });
+      },
+    },
+    { size: ({ line }) => line.size },
+  );
+
+  it('may take 16 KiB; with one byte more the command fails and changes nothing', async () => {
+    await using one = await openTestState(mails);
+    for (const length of [16_374, 16_375]) await one.state.add(length);
+    expect(await one.state.take()).toHaveLength(16_374);
+    await expect(one.state.take()).rejects.toMatchObject({ code: 'too-large', outcome: 'failed' });
+    await expect(one.state.fail()).rejects.toMatchObject({ code: 'mine', outcome: 'failed' });
+    expect(await one.state.size()).toBe(1);
+  });
+});
+
+describe('a command that takes 7 s, and whose update is lost each time', () => {
+  const slowed = (block: () => void) =>
+    defineState(
+      { timers: schedule(), sum: counter() },
+      {
+        plan: ({ timers }) => timers.add('report', [], { delayMs: 1 }),
+        report({ sum }) {
+          block();
+          sum.add(100);
+        },
+        add: ({ sum }) => sum.add(),
+      },
+    );
+
+  async function start() {
+    const cluster = new StateCluster<ReturnType<typeof slowed>>();
+    const { clock: time } = cluster;
+    const onError = vi.fn();
+    const runs: string[] = [];
+    let lost = 0;
+    for (const id of ids) {
+      let lateMs = 0;
+      const clock = { now: () => time.now() + lateMs, wall: () => time.wall() + lateMs, after: time.after.bind(time) };
+      const block = (): void => {
+        runs.push(id);
+        lateMs += 7000;
+      };
+      const { node } = await cluster.open(id, slowed(block), { clock, onError });
+      const propose = node.propose.bind(node);
+      vi.spyOn(node, 'propose').mockImplementation((entry) => {
+        if (lost === runs.length) return propose(entry);
+        lost++;
+        return Promise.reject(replacedError());
+      });
+    }
+    return { cluster, onError, runs, state: cluster.client(slowed(vi.fn()), { callTimeoutMs: 120_000 }).state };
+  }
+
+  it('is given up and reported if it was scheduled', async () => {
+    const { cluster, onError, runs, state } = await start();
+    await cluster.settled(state.plan());
+    await cluster.clock.run(3000);
+    expect(await cluster.settled(state.add())).toBe(1);
+    expect(runs).toHaveLength(3);
+    expect(onError).toHaveBeenCalledWith(
+      expect.objectContaining({ code: 'too-slow', message: expect.stringContaining('the scheduled command report') }),
+    );
+  });
+
+  it('fails if it was called', async () => {
+    const { cluster, state } = await start();
+    const failure = state.report().catch((error: unknown) => error);
+    expect(await cluster.settled(failure)).toMatchObject({ code: 'too-slow', outcome: 'failed' });
+    expect(await cluster.settled(state.add())).toBe(1);
+  });
+});
+
+it.each([
+  [[60_000], false],
+  [[10_000, 9999], false],
+  [[10_000, 10_000], true],
+])('a call with lost runs of %j ms is given up: %s', (times, isGivenUp) => {
+  const lost = new LostRuns();
+  lost.add({ id: 'other', call: 'other', ms: 60_000 });
+  for (const [at, ms] of [...times.entries(), ...times.entries()]) lost.add({ id: `${at}`, call: 'report', ms });
+  expect(lost.refusalOf('report') !== undefined).toBe(isGivenUp);
+  for (let at = 0; at < 1024; at++) lost.add({ id: `later ${at}`, call: `${at}`, ms: 100 });
+  expect(lost.refusesAny).toBe(false);
+});
+
+describe('a key with half a character', () => {
+  const cut = 'a🌈'.slice(0, 2);
+  const names = defineState(
+    { plain: map<string | string[], number>(), sorted: orderedMap<string | string[], number>() },
+    {
+      use: ({ plain, sorted }) =>
+        [plain, sorted].flatMap((one) =>
+          [cut, ['x', cut]].map((key) => {
+            one.set(key, 1, { ttlMs: 5 });
+            return [one.has(key), one.get(key), expiresAt(one, key) !== undefined, one.delete(key), one.size];
+          }),
+        ),
+      ranges({ sorted }) {
+        for (const [at, key] of [[cut, 'x'], `${cut}/x`, 'a🌈'].entries()) sorted.set(key, at);
+        return [[cut], `${cut}/`, cut].map((prefix) => [...sorted.values({ prefix })]);
+      },
+      isFound({ plain }) {
+        plain.set(cut, 1);
+        return plain.has(cut);
+      },
+    },
+  );
+
+  it('is found by every method', async () => {
+    await using one = await openTestState(names);
+    expect(await one.state.use()).toEqual(Array(4).fill([true, 1, true, true, 0]));
+    expect(await one.state.ranges()).toEqual([[0], [1], [2]]);
+  });
+
+  it('causes a warning in a log of calls, whose results must not change', async () => {
+    const warned = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+    await using one = await openTestState(names, { replicate: 'calls' });
+    expect(await one.state.isFound()).toBe(false);
+    expect(warned).toHaveBeenCalledWith(expect.stringContaining('half a character'), expect.anything());
+    warned.mockRestore();
+  });
+});
+
+it('without strict mode, an assignment to a stored value rejects, and one to a clone works', async () => {
+  const commands: unknown = runInThisContext(`({
+    open: ({ accounts }) => accounts.set('ann', { sums: [1] }),
+    inPlace: ({ accounts }) => accounts.get('ann').sums[0]++,
+    cloned: ({ accounts }) => [++structuredClone(accounts.get('ann')).sums[0], accounts.get('ann') === accounts.get('ann')],
+  })`);
+  await using one = await openTestState<AnyState>(defineState({ accounts: map() }, commands as never), {
+    onWarning() {},
+  });
+  await one.state['open']!();
+  await expect(one.state['inPlace']!()).rejects.toThrow('set a changed copy');
+  expect(await one.state['cloned']!()).toEqual([2, true]);
+});
