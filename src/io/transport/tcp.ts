@@ -29,8 +29,8 @@ export async function openTcpTransportIn(
   domain: string | undefined,
   options: TcpTransportOptions,
 ): Promise<TcpTransport> {
-  const checked = { ...checkTcpOptions(options), domain };
+  const checked = checkTcpOptions(options);
   const edge = new TcpEdge(checked);
   if (checked.listen !== null) await edge.bind(checked.listen);
-  return new SecureNode(checked, edge);
+  return new SecureNode({ ...checked, stream: { ...checked.stream, domain } }, edge);
 }

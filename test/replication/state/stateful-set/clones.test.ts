@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { ZabNode } from '../../../../src/entries/zab.js';
 import { Handshake } from '../../../../src/io/transport/stream/handshake.js';
+import { openTcpTransportIn } from '../../../../src/io/transport/tcp.js';
 import { StateService } from '../../../../src/replication/state/service.js';
 import { nextMove } from '../../../../src/replication/state/stateful-set/decisions.js';
 import { withinDomain } from '../../../../src/replication/state/stateful-set/set.js';
@@ -59,4 +60,13 @@ it.each([
     const hello = new Handshake({ ...self, id: 'a', domain: from }, 'b', () => null).start('b');
     expect(new Handshake({ ...self, id: 'b', domain: to }, null, () => null).receive(hello)).toMatchObject({ type });
   }
+});
+
+it('a TCP transport refuses a peer of another domain, and names both', async () => {
+  const problems: string[] = [];
+  const common = { cluster: 'shop', onConnectionProblem: ({ message }: Error) => problems.push(message) };
+  await using a = await openTcpTransportIn('prod', { ...common, id: 'a', listen: { host: '127.0.0.1', port: 0 } });
+  await using b = await openTcpTransportIn('staging', { ...common, id: 'b', listen: null });
+  b.setAddress('a', a.address);
+  await expect.poll(() => problems.join()).toMatch(/"staging".*"prod"/);
 });
