@@ -6,7 +6,7 @@ function stampOf({ acquaintances }: PrimaryBackupState): number {
   return Number(acquaintances[CLUSTER_NOTE] ?? 0);
 }
 
-/** The id of this member's cluster, final or proposed. A cluster that is new or was just restored has none. */
+/** The id of this member's cluster, final or proposed. A journal that is new or from version 0.2.0 has none. */
 export function clusterOf(state: PrimaryBackupState): string | undefined {
   return stampOf(state) === 0 ? undefined : showClusterId(Math.abs(stampOf(state)));
 }

@@ -188,7 +188,7 @@ it.each([
   ['final', '10', undefined, '00000000000a'],
   ['proposed', '-10', undefined, undefined],
   ['proposed, and in the record', '-10', '00000000000a', '00000000000a'],
-  ['missing, as after a restore', '0', '00000000000a', undefined],
+  ['missing, as in an old backup', '0', '00000000000a', undefined],
 ])('a claim names the cluster only by an id that cannot change: the id is %s', (_, note, before, after) => {
   const cluster = Cluster.led('ab');
   cluster.stop('a');
