@@ -2,7 +2,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { seededRandom } from '../../../src/entries/core.js';
 import type { LogNodeOptions } from '../../../src/entries/host.js';
 import { MultiPaxosNode } from '../../../src/entries/paxos.js';
-import { RaftNode } from '../../../src/entries/raft.js';
+import { RaftNode, seedNewCluster } from '../../../src/entries/raft.js';
 import { defineState, map } from '../../../src/entries/state.js';
 import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
@@ -89,6 +89,17 @@ describe.each<[string, (options: Options) => Promise<Node>]>([
     expect(await cluster.failure(route.propose(line('z')))).toMatchObject({ code: 'not-served', outcome: 'failed' });
     expect(cluster.get('a').notebook.lines).toEqual([]);
   });
+});
+
+it('a restored cluster keeps its id', async () => {
+  const cluster = await startLogCluster<Node, Options>((options) => RaftNode.open(options), { ids: ['a'] });
+  const old = cluster.get('a');
+  await write(cluster, old, 'x', 'y');
+  await cluster.stop('a');
+  const journal = new MemoryJournal();
+  await seedNewCluster(old.journal, journal, { node: 'a', members: { a: null } });
+  const { node } = await cluster.start('a', { journal });
+  expect(clusterIds.get(node)!.matches(clusterIds.get(old.node)!.final!)).toBe(true);
 });
 
 describe('a client', () => {

@@ -5,6 +5,7 @@ import { checkOptionKeys } from '../../../base/core/options.js';
 import { newIdentity } from '../../../io/driver/group.js';
 import { checkMembers } from '../../../io/driver/members.js';
 import { refuseSealed, refuseSealedChunks } from '../../../io/driver/replay-group.js';
+import { CLUSTER_NOTE } from '../../log/cluster-id.js';
 import { introductionsNeeded } from './admission.js';
 import { withHeader } from './checkpoints.js';
 import { configurationOf } from './configuration.js';
@@ -126,6 +127,8 @@ class Seeding {
     replay(this.#stateOf(group), decoded);
     const { type } = decoded;
     if (type === 'command' || type === 'noop') await this.#append(record);
+    // The cluster keeps its id, so that connected clients can go on after a restore under the same name.
+    if (type === 'introduced' && decoded.member === CLUSTER_NOTE) await this.#append(record);
     if (type === 'configuration') {
       await this.#append(this.#encode(group, { type: 'noop', index: decoded.index, term: decoded.term, data: null }));
     }
