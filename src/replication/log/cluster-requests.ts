@@ -1,3 +1,4 @@
+import type { Clock } from '../../base/core/clock.js';
 import { QuorateError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import type { Report } from '../../base/core/report.js';
@@ -27,24 +28,49 @@ export function keepInCluster(requests: Requests, node: object): void {
   requests.calledCluster = { expected: () => id.final };
 }
 
-/** Binds a client to the first cluster that tells its id. Reports a member of another cluster, but not at each retry. */
-export function firstCluster(isMember: (id: NodeId) => boolean, report?: Report): CalledCluster {
-  let expected: number | undefined;
-  let reported: number | undefined;
-  return {
-    expected: (to) => (isMember(to) ? expected : undefined),
-    told(from, found) {
-      if (!isMember(from)) return;
-      expected ??= found;
-      if (found === expected || found === reported) return;
-      reported = found;
-      report?.(new QuorateError('wrong-cluster', mismatch(from, found, expected)));
-    },
-  };
+/**
+ * How long a client waits before it follows its only member to a new cluster, in milliseconds. The old cluster may have
+ * grown without the client's knowledge. Its next leader then stops that member.
+ */
+const ONLY_MEMBER_MS = 3000;
+
+/**
+ * Binds a client to the first cluster that tells its id, until ALL known members tell one other id: the cluster was then
+ * founded again. Reports a member of another cluster, but not at each retry.
+ */
+export class ClientCluster implements CalledCluster {
+  report: Report | undefined;
+  readonly #members: ReadonlySet<NodeId>;
+  readonly #clock: Clock;
+  #expected: number | undefined;
+  #other: { readonly id: number; readonly since: number; readonly members: Set<NodeId> } | undefined;
+
+  constructor(members: ReadonlySet<NodeId>, clock: Clock) {
+    this.#members = members;
+    this.#clock = clock;
+  }
+
+  expected(to: NodeId): number | undefined {
+    return this.#members.has(to) ? this.#expected : undefined;
+  }
+
+  told(from: NodeId, found: number): void {
+    if (!this.#members.has(from)) return;
+    this.#expected ??= found;
+    if (found === this.#expected) return void this.#other?.members.delete(from);
+    if (found !== this.#other?.id) {
+      this.#other = { id: found, since: this.#clock.now(), members: new Set() };
+      this.report?.(new QuorateError('wrong-cluster', mismatch(from, found, this.#expected)));
+    }
+    const { since, members } = this.#other;
+    members.add(from);
+    if (this.#members.size === 1 && this.#clock.now() - since < ONLY_MEMBER_MS) return;
+    if ([...this.#members].every((id) => members.has(id))) this.#expected = found;
+  }
 }
 
 function mismatch(member: string, found: number | undefined, expected: number): string {
   const has = found === undefined ? 'has no cluster id yet' : `belongs to the cluster ${showClusterId(found)}`;
-  const remedy = 'check its directory and address; if the cluster was replaced on purpose, open a new client';
+  const remedy = 'check its directory and address; a client follows a new cluster only if all members belong to it';
   return `${member} ${has}, but the caller uses the cluster ${showClusterId(expected)}; ${remedy} ${seePage('other-cluster')}`;
 }

@@ -9,7 +9,7 @@ import type { Transport } from '../../base/core/transport.js';
 import { unlessAborted, withAnySignal } from '../../base/waiting/index.js';
 import { checkCallOptions, type CallOptions } from '../../io/requests/call-options.js';
 import { ChannelRequests, RequestError, type RequestOptions, type Requests } from '../../io/requests/request.js';
-import { firstCluster, serveOwnCluster } from '../log/cluster-requests.js';
+import { ClientCluster, serveOwnCluster } from '../log/cluster-requests.js';
 import { NotLeaderError } from '../log/log-errors.js';
 import type { ReplicatedLog } from '../log/replicated-log.js';
 import type { SessionAnswer } from './answer.js';
@@ -120,9 +120,12 @@ export function inBatches<Result>(route: LeaderRoute<Result>, _options: InBatche
  * Sends commands to the leader, and follows changes of leader and members. Open a session on it in a process that is
  * not a member. Each call makes one attempt, plus one more if a member names another leader; retries are left to the
  * session. While an answer is late, the route asks the other members which member leads. So if the leader hangs, the
- * route switches as soon as a new leader is elected. It stays with the first cluster that answers.
+ * route switches as soon as a new leader is elected. It stays with the first cluster that answers, until all known
+ * members belong to another one.
  */
 export class LeaderRoute<Result = unknown> implements Proposer<Result> {
+  /** @internal */
+  readonly cluster: ClientCluster;
   readonly #options: LeaderRouteOptions;
   /** Former members stay: one that is cut off may know nobody but itself. */
   readonly #members: Set<NodeId>;
@@ -154,8 +157,9 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
     this.#leader = members[0]!;
     const { transport, requests } = options;
     this.#addresses = new RouteAddresses(transport, clockOf(requests));
+    this.cluster = new ClientCluster(this.#members, clockOf(requests));
     if (!(requests instanceof ChannelRequests)) return;
-    requests.calledCluster = firstCluster((id) => this.#members.has(id));
+    requests.calledCluster = this.cluster;
     requests.onPeerUp.add((id) => this.#members.has(id) && this.#tellNews());
     if (options.leader === undefined) this.#search = this.#openSearch(requests);
   }

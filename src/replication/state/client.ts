@@ -7,7 +7,6 @@ import { checkClock, systemRandom } from '../../base/core/system.js';
 import type { Transport } from '../../base/core/transport.js';
 import { checkGroup } from '../../io/driver/group.js';
 import { checkReporting } from '../../io/driver/node-options.js';
-import { firstCluster } from '../log/cluster-requests.js';
 import { LeaderRoute, type AskOptions } from '../sessions/leader-route.js';
 import type { CallResult } from './call-result.js';
 import { Caller, type CallSettings } from './caller.js';
@@ -151,7 +150,7 @@ export function openClientWith<State extends AnyState, More extends object>(
     void requests.close();
     throw error;
   }
-  requests.calledCluster = firstCluster(() => true, reporter(reporting, 'a member belongs to another cluster'));
+  route.cluster.report = reporter(reporting, 'a member belongs to another cluster');
   const caller = new Caller({ ...settings, definition, route });
   const watches = new Watches({
     ...settings,

@@ -11,7 +11,7 @@ import { openRequests } from '../../../src/io/requests/request.js';
 import { leaderLogCodec } from '../../../src/replication/consensus/leader-log/message-codec.js';
 import { ClusterGate } from '../../../src/replication/log/cluster-gate.js';
 import { CLUSTER_NOTE } from '../../../src/replication/log/cluster-id.js';
-import { clusterIds, firstCluster } from '../../../src/replication/log/cluster-requests.js';
+import { ClientCluster, clusterIds } from '../../../src/replication/log/cluster-requests.js';
 import { LeaderRoute, serveClients } from '../../../src/replication/sessions/leader-route.js';
 import { seedsFor } from '../../budget.js';
 import { StateCluster } from '../state/cluster.js';
@@ -103,7 +103,7 @@ it('a restored cluster keeps its id', async () => {
 });
 
 describe('a client', () => {
-  it('neither reads nor writes a state that was founded again, and says why', async () => {
+  it('reports that its only member was founded again, and follows it only after a wait', async () => {
     const state = defineState(
       { seats: map<string, string>() },
       { book: ({ seats }, user: string) => void seats.set('1A', user) },
@@ -120,13 +120,28 @@ describe('a client', () => {
     expect(String(await cluster.rejection(client.state.owner()))).toMatch(/cluster \w{12}, but .* cluster \w{12}/);
     await cluster.rejection(client.state.book('bob'));
     expect(empty.local.owner()).toBeUndefined();
+    await cluster.clock.run(3000);
+    await cluster.settled(client.state.book('cy'));
+    expect(empty.local.owner()).toBe('cy');
     expect(onError.mock.calls).toMatchObject([[{ code: 'wrong-cluster' }]]);
   });
 
   it('expects the first id that a member told, and only of members', () => {
-    const called = firstCluster((id) => id !== 'stranger');
-    ['stranger', 'a', 'b'].forEach((id, i) => called.told!(id, i + 1));
+    const called = new ClientCluster(new Set(IDS), new VirtualClock());
+    ['stranger', 'a', 'b'].forEach((id, i) => called.told(id, i + 1));
     expect(['stranger', 'a', 'b'].map((id) => called.expected(id))).toEqual([undefined, 2, 2]);
+  });
+
+  it.each([
+    ['a1 a2 b2 c2', 2],
+    ['a1 a2 b2 b2', 1],
+    ['a1 a2 b3 c2', 1],
+    ['a1 a2 b2 a1 c2', 1],
+    ['a1 a2 b2 c2 a1', 2],
+  ])('changes its cluster only with all members: after %s it expects %i', (answers, expected) => {
+    const called = new ClientCluster(new Set(IDS), new VirtualClock());
+    for (const answer of answers.split(' ')) called.told(answer[0]!, Number(answer[1]));
+    expect(called.expected('a')).toBe(expected);
   });
 });
 

@@ -508,4 +508,11 @@ export const hostMutants: readonly Mutant[] = [
     find: 'expected ??= found',
     replace: 'expected = found',
   },
+  {
+    name: 'a client follows one of its members to another cluster',
+    suite: 'test/replication/log/cluster-id.test.ts',
+    file: 'replication/log/cluster-requests.ts',
+    find: '.every((id) => members.has(id))',
+    replace: '.some((id) => members.has(id))',
+  },
 ];
