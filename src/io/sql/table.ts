@@ -81,6 +81,9 @@ export function checkDatabase(database: Database): Database {
   throw new InvalidOptionError('the database', database, allowed);
 }
 
+/** Calls that begin within this many milliseconds share one check of the format. Later ones do not: it may hang. */
+const SHARED_CHECK_MS = 100;
+
 /** A table of this package in a database of the user's. */
 export class SqlTable {
   readonly database: Database;
@@ -88,6 +91,7 @@ export class SqlTable {
   /** The statements that create it, for your own migrations. */
   readonly schema: readonly string[];
   #isChecked = false;
+  #check: { readonly done: Promise<void>; readonly sharedUntil: number } | null = null;
 
   /**
    * @param columns - gives the definitions of the columns and keys
@@ -125,7 +129,13 @@ export class SqlTable {
    * @throws QuorateError with code `unknown-format`
    */
   async checkFormat(): Promise<void> {
-    if (!this.#isChecked) await checkFormat(this.database, this.schema);
+    if (this.#isChecked) return;
+    const now = this.database.clock.now();
+    if (this.#check === null || now >= this.#check.sharedUntil) {
+      const done = checkFormat(this.database, this.schema).finally(() => (this.#check = null));
+      this.#check = { done, sharedUntil: now + SHARED_CHECK_MS };
+    }
+    await this.#check.done;
     this.#isChecked = true;
   }
 

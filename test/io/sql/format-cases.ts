@@ -1,7 +1,8 @@
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { sqlStore } from '../../../src/entries/coordination/sql.js';
 import { sqlJobs } from '../../../src/entries/jobs/sql.js';
 import { sqlStreams } from '../../../src/entries/stream/sql.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
 import { BranchFence, TransactionTable } from '../../../src/entries/transaction.js';
 import { PositionTable } from '../../../src/services/stream/groups/position-table.js';
 import { MessageTable } from '../../../src/services/transaction/messages/message-table.js';
@@ -89,8 +90,28 @@ export function formatCases(here: DatabasesHere): void {
       intercept(here.database, (text, send) => (sent.push(text), send())),
       { table: 'ours' },
     );
-    for (const id of ['a', 'b', 'c']) await fence.doneIn(id);
+    await Promise.all(['a', 'b', 'c'].map((id) => fence.doneIn(id)));
+    await fence.doneIn('d');
     expect(sent.filter((text) => text.startsWith('SELECT name, format'))).toHaveLength(1);
+  });
+
+  it('is read again if the first read hangs, but not after a success', async () => {
+    const clock = new VirtualClock();
+    const retryConflicts = vi
+      .fn()
+      .mockReturnValueOnce(new Promise(() => {}))
+      .mockResolvedValue(undefined);
+    const database = Object.create(here.database, {
+      clock: { value: clock },
+      retryConflicts: { value: retryConflicts },
+    });
+    const table = limitTable(database, 'hanging');
+    void table.checkFormat();
+    for (let i = 0; i < 3; i++) {
+      await clock.run(100);
+      await table.checkFormat();
+    }
+    expect(retryConflicts).toHaveBeenCalledTimes(2);
   });
 
   it('is kept in the schema of the table', async () => {
