@@ -7,6 +7,7 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { AgentClient } from '../../../src/entries/supervisor.js';
+import { nodeFileLayer } from '../../../src/io/storage/file/node-file-layer.js';
 import { download } from '../../../src/tools/supervisor/agent/archive.js';
 import { checkDeploy } from '../../../src/tools/supervisor/agent/source.js';
 import { Agents } from './agents.js';
@@ -97,4 +98,11 @@ it.each([
   [{ url: 'https://shop.test', sha256: `${OTHER}a` }, 'sha256'],
 ])('refuses the source %j for its %s', (source, option) => {
   expect(() => checkDeploy(source)).toThrow(`${option} is`);
+});
+
+it('reports no success while the folder of a version is not durable', async () => {
+  const { agent, source } = await open();
+  const sync = vi.spyOn(nodeFileLayer, 'syncDirectory').mockRejectedValue(new Error('EIO'));
+  onTestFinished(() => sync.mockRestore());
+  for (let i = 0; i < 2; i++) await expect(agent.fetch('2', source)).rejects.toThrow('EIO');
 });

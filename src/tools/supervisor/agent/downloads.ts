@@ -1,7 +1,7 @@
 import { createHash, randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { mkdir, rename, rm, writeFile } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { ClosedError, QuorateError } from '../../../base/core/errors.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { systemClock } from '../../../base/core/system.js';
@@ -48,6 +48,7 @@ export class Downloads {
       end.signal.throwIfAborted();
       if (!existsSync(folder)) await install(source, folder, join(versions, this.#scratch), end.signal);
       checkDigest(folder, source);
+      await nodeFileLayer.syncDirectory(versions, 'metadata-file');
     });
     this.#last = fetched.then(unlink, unlink);
     await unlessAborted(fetched, end.signal);
@@ -73,7 +74,6 @@ async function install(source: VersionSource, folder: string, scratch: string, s
     await writeFile(join(files, DIGEST_FILE), JSON.stringify(source.sha256));
     await flush(files, signal);
     await rename(files, folder);
-    await nodeFileLayer.syncDirectory(dirname(folder), 'metadata-file');
   } catch (cause) {
     if (existsSync(folder)) return; // another agent was faster
     const { origin, pathname } = new URL(source.url);
