@@ -35,7 +35,10 @@ interface GatedNode<Message> {
   readonly currentMembers: () => readonly Member[];
 }
 
-/** Entries are larger in MessagePack than size limits assume. The excess of this many fits into any message. */
+/**
+ * A peer of unknown version gets MessagePack, which takes more bytes per entry than the leader has allowed for. With at
+ * most this many entries, the message still fits the size limit.
+ */
 const MAX_ENTRIES_TO_UNKNOWN = 16;
 
 /** A foreign node is a problem until it has been silent for this many election timeouts. */

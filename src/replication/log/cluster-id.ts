@@ -12,6 +12,11 @@ export type Stamp = number;
 /** The key of the stamp among the journal identities, which every version stores and carries through checkpoints. */
 export const CLUSTER_NOTE = '$cluster-id';
 
+/** The stamp in a machine's state. Its write may be pending. */
+export function stampOf({ acquaintances }: ClusterIdOptions['state']): Stamp {
+  return Number(acquaintances[CLUSTER_NOTE] ?? 0);
+}
+
 const HEX_DIGITS = 12;
 
 /** A cluster id as errors show it. */
@@ -45,7 +50,7 @@ export class ClusterId {
   constructor(options: ClusterIdOptions) {
     this.#options = options;
     this.#ownProposal = -Number.parseInt(options.identity.slice(0, HEX_DIGITS), 16);
-    this.#durable = this.#latest = this.#noted();
+    this.#durable = this.#latest = stampOf(options.state);
   }
 
   /** The id, once it is final and durable here. */
@@ -95,15 +100,11 @@ export class ClusterId {
   /** Watches an append of the machine's writes, to learn when a stamp is durable. Returns the same promise. */
   watch(append: Promise<void>): Promise<void> {
     if (this.#durable > 0) return append;
-    const stamp = this.#noted();
+    const stamp = stampOf(this.#options.state);
     append.then(
       () => (this.#durable = this.final ?? stamp),
       () => {}, // the node fails
     );
     return append;
-  }
-
-  #noted(): Stamp {
-    return Number(this.#options.state.acquaintances[CLUSTER_NOTE] ?? 0);
   }
 }

@@ -1,7 +1,7 @@
 import type { NodeId } from '../../base/core/node-id.js';
 import { knownCommit } from '../../replication/consensus/leader-log/commit-note.js';
 import { lastTerm } from '../../replication/consensus/leader-log/log.js';
-import type { LeaderLogMessage } from '../../replication/consensus/leader-log/messages.js';
+import { isReplication, type LeaderLogMessage } from '../../replication/consensus/leader-log/messages.js';
 import { evidenceOf } from '../../replication/consensus/leader-log/node/evidence.js';
 import type { PrimaryBackupState } from './state.js';
 
@@ -22,7 +22,7 @@ export function obeyForce(state: PrimaryBackupState): void {
 export function awaitsRecord(state: PrimaryBackupState, message: LeaderLogMessage, from: NodeId): boolean {
   const { record, hasFailed } = state.store;
   if (knownCommit(state) === state.commitIndex || hasFailed) return false;
-  if (message.type !== 'appendEntries' && message.type !== 'installSnapshot') return false;
+  if (!isReplication(message)) return false;
   if (message.term <= (record?.epoch ?? 0)) return false;
   return message.type === 'installSnapshot' || evidenceOf(state).contradicts(message, from) > 0;
 }

@@ -1,6 +1,6 @@
 import type { NodeId } from '../../base/core/node-id.js';
 import { lastTerm } from '../../replication/consensus/leader-log/log.js';
-import type { LeaderLogMessage } from '../../replication/consensus/leader-log/messages.js';
+import { isReplication, type LeaderLogMessage } from '../../replication/consensus/leader-log/messages.js';
 import { evidenceOf } from '../../replication/consensus/leader-log/node/evidence.js';
 import type { Evidence } from '../../replication/log/witness.js';
 import type { PrimaryBackupState } from './state.js';
@@ -24,6 +24,6 @@ function isSecondPrimary(
   from: NodeId,
 ): boolean {
   if (votedFor === from || votedFor === null) return false;
-  if (message.type !== 'appendEntries' && message.type !== 'installSnapshot') return false;
+  if (!isReplication(message)) return false;
   return message.term === currentTerm && lastTerm(log) === currentTerm;
 }

@@ -1,10 +1,6 @@
-import { CLUSTER_NOTE, showClusterId } from '../../replication/log/cluster-id.js';
+import { showClusterId, stampOf } from '../../replication/log/cluster-id.js';
 import type { EpochRecord } from './record.js';
 import type { PrimaryBackupState } from './state.js';
-
-function stampOf({ acquaintances }: PrimaryBackupState): number {
-  return Number(acquaintances[CLUSTER_NOTE] ?? 0);
-}
 
 /** The id of this member's cluster, final or proposed. A journal that is new or from version 0.2.0 has none. */
 export function clusterOf(state: PrimaryBackupState): string | undefined {

@@ -127,7 +127,7 @@ export const STREAM_KEYS = `id cluster addresses incarnation codec codecs maxFra
 export interface CheckedStreamOptions extends Codecs, Reports, Required<Pick<StreamTransportOptions, Plain>> {
   readonly addresses: ReadonlyMap<NodeId, string>;
   readonly prover: Prover | null;
-  /** Of a pod of a StatefulSet. */
+  /** The DNS domain, if this node is a pod of a StatefulSet. */
   readonly domain?: string | undefined;
 }
 

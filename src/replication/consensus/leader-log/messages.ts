@@ -135,3 +135,8 @@ export interface Removed {
   /** The term of the entry at `index`. */
   readonly term: number;
 }
+
+/** Whether a message is one by which a leader replicates its log. */
+export function isReplication(message: LeaderLogMessage): message is AppendEntries | InstallSnapshot {
+  return message.type === 'appendEntries' || message.type === 'installSnapshot';
+}

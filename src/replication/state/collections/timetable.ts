@@ -3,7 +3,7 @@ import { KeyOrderedMap } from './ordered-map.js';
 import { SCHEDULE } from './schedule.js';
 import { SortedPages } from './sorted-pages.js';
 
-/** When an entry expires, the number of the command that set this time, and how many times that command had set before. */
+/** When an entry expires, the number of the command that set the expiry, and a counter within that command. */
 export type Slot = readonly [time: number, command: number, count: number];
 
 /** An entry of a map. */
@@ -23,8 +23,9 @@ export class Timetable extends KeyOrderedMap<Slot, Place> {
   /** How many entries of a map expire at each time. */
   countsOf(name: string, kind: string): TimeCounts {
     const id = `${kind} ${name}`;
-    if (!this.#counts.has(id)) this.#counts.set(id, new TimeCounts());
-    return this.#counts.get(id)!;
+    let counts = this.#counts.get(id);
+    if (counts === undefined) this.#counts.set(id, (counts = new TimeCounts()));
+    return counts;
   }
 
   protected override write(slot: Slot, place: Place | undefined): Place | undefined {

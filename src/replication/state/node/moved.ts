@@ -58,7 +58,7 @@ function originalOf(place: Place, stored: readonly Member[]): readonly Member[] 
  * Has the cluster store the address of this member.
  *
  * @param unstored - the given addresses; each is deleted once the log has it
- * @returns what gives it up
+ * @returns a handle whose `close` stops the attempts
  */
 export function moveTo(
   unstored: Map<NodeId, string>,

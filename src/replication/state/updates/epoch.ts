@@ -113,7 +113,7 @@ export class Epoch {
     return this.hasDue && next !== nextCall;
   }
 
-  /** Does a step of what is due. @param runsCalls - `false` stops at the first scheduled call */
+  /** Deletes a batch of expired entries, and runs due calls. @param runsCalls - `false` stops at the first scheduled call */
   runDue(runsCalls: boolean): void {
     const { agenda } = this.contents.store;
     const until = this.#lapAt + SLOW_MS;

@@ -9,7 +9,7 @@ export interface SlowRun {
   readonly ms: number;
 }
 
-/** A run that takes less has not cost the member its leadership, in milliseconds. */
+/** Runs count as slow from this many milliseconds. A shorter one cannot have cost the member its leadership. */
 export const SLOW_MS = 100;
 
 export const SLOW_REMEDY = 'split the work into several commands, or raise electionTimeoutMs and silenceTimeoutMs';

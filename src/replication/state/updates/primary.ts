@@ -65,7 +65,7 @@ export class Primary {
   #round: { readonly time: number; requests: number } | null = null;
   #isBeginning = false;
   #isStepping = false;
-  /** The update with the last step of what is due, until it is committed. Commands would queue behind more such updates. */
+  /** The uncommitted update that deletes expired entries. The next one waits for it, so that commands do not queue behind many. */
   #dueStep: Made | null = null;
 
   constructor(options: PrimaryOptions) {

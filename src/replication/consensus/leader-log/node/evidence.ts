@@ -4,7 +4,7 @@ import { knownCommit } from '../commit-note.js';
 import { memberIdsIn } from '../configuration.js';
 import type { Entry } from '../entry.js';
 import { entryAt, memoryFrom, termAt, type LogState } from '../log.js';
-import type { LeaderLogMessage } from '../messages.js';
+import { isReplication, type LeaderLogMessage } from '../messages.js';
 import { configurationIndex, currentConfiguration, type LeaderLogState } from '../state.js';
 
 /** The checks that detect from messages that a member's journal has lost entries. */
@@ -38,7 +38,7 @@ function lacks({ currentTerm, log }: LeaderLogState, message: LeaderLogMessage, 
  * term must have every committed entry (section 5.4.3). By the Log Matching Property, comparing one entry is enough.
  */
 function contradicts(state: LeaderLogState, message: LeaderLogMessage): number {
-  if (message.type !== 'appendEntries' && message.type !== 'installSnapshot') return 0;
+  if (!isReplication(message)) return 0;
   if (message.term < state.currentTerm) return 0;
   // If a founding member leads alone and hears from another leader, it has lost its journal. The machine reports that.
   if (state.role === 'leader' && memberIdsIn(currentConfiguration(state)).length === 1) return 0;

@@ -9,7 +9,7 @@ import { membersIn } from '../configuration.js';
 import type { Entry, LeaderLogRecord } from '../entry.js';
 import { isNew } from '../log.js';
 import { canReach } from '../membership.js';
-import type { LeaderLogMessage } from '../messages.js';
+import { isReplication, type LeaderLogMessage } from '../messages.js';
 import { evidenceOf } from './evidence.js';
 import type { ResolvedNodeOptions } from './options.js';
 import { sendSample } from './samples.js';
@@ -65,8 +65,7 @@ export function hostOptionsOf<Result>(
       isLeader: (message) => message.type === 'appendEntries' && state.admitted && message.term >= state.currentTerm,
       isFollower: (message) =>
         message.type === 'appendEntriesReply' && message.success && message.term === state.currentTerm,
-      provesLoss: ({ type }) =>
-        (type === 'appendEntries' || type === 'installSnapshot') && hasAlwaysLedAlone({ state }),
+      provesLoss: (message) => isReplication(message) && hasAlwaysLedAlone({ state }),
     },
     currentMembers: () => membersIn(currentConfiguration(state)),
     membership: () => currentConfiguration(state),
