@@ -1,0 +1,22 @@
+import { expect, it } from 'vitest';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
+import { ChannelRequests } from '../../../src/io/requests/request.js';
+
+it.each([
+  ['its own cluster', 5, null, 'result'],
+  ['a version without ids', undefined, null, 'result'],
+  ['another cluster, which serves it', 6, null, 'timeout'],
+  ['another cluster, which refuses it', 6, 'not ours', 'not-served'],
+])('a request takes no result from another cluster: it goes to %s', async (_, id, refusal, expected) => {
+  const clock = new VirtualClock();
+  const network = new MemoryNetwork({ clock });
+  const server = new ChannelRequests(network.transport('a').channel('calls'), { clock, handler: () => 'result' });
+  const client = new ChannelRequests(network.transport('b').channel('calls'), { clock });
+  server.servedCluster = { told: () => id, refusal: () => refusal };
+  client.calledCluster = { expected: () => 5 };
+  await clock.run(10);
+  const outcome = client.request('a', null, { timeoutMs: 100 }).catch((error: { code: string }) => error.code);
+  await clock.run(200);
+  expect(await outcome).toBe(expected);
+});

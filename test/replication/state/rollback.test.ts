@@ -1,0 +1,41 @@
+import { expect, it, vi } from 'vitest';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { Rollback } from '../../../src/replication/state/rollback.js';
+
+function open() {
+  const options = {
+    clock: new VirtualClock(),
+    catchUp: vi.fn(async () => {}),
+    isWanted: vi.fn(() => true),
+    poll: vi.fn(async () => ['b', 'c']),
+    changed: vi.fn(),
+  };
+  return { ...options, rollback: new Rollback(options) };
+}
+
+it('answers count for three seconds from the start of their poll', async () => {
+  const { rollback, clock, isWanted, poll } = open();
+  isWanted.mockReturnValueOnce(false);
+  poll.mockImplementation(() => clock.run(2999).then(() => ['b']));
+  await rollback.look();
+  expect(rollback.confirmed).toEqual(['b']);
+  await clock.run(1);
+  expect(rollback.confirmed).toEqual([]);
+});
+
+it('a member that starts among older ones refuses, but only once it has caught up', async () => {
+  const { rollback, catchUp, changed } = open();
+  catchUp.mockRejectedValueOnce(new Error('no leader'));
+  for (const isRefused of [false, true, true]) {
+    await rollback.look();
+    expect([rollback.isRefused, rollback.confirmed]).toEqual([isRefused, []]);
+  }
+  expect(changed).toHaveBeenCalledOnce();
+});
+
+it('one poll runs at a time', async () => {
+  const { rollback, isWanted, poll } = open();
+  isWanted.mockReturnValueOnce(false);
+  await Promise.all([rollback.look(), rollback.look(), rollback.look()]);
+  expect(poll).toHaveBeenCalledOnce();
+});

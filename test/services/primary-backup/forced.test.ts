@@ -1,0 +1,16 @@
+import { expect, it } from 'vitest';
+import { obeyForce } from '../../../src/services/primary-backup/forced.js';
+import { Cluster } from './script.js';
+
+it.each([
+  ['an earlier', -1, 2],
+  ['the same', 0, 2],
+  ['a later', 1, undefined],
+])('force gives up only the commits before it: it began %s epoch', (_, offset, notedCommit) => {
+  const cluster = Cluster.led('ab');
+  const state = cluster.state('b');
+  state.notedCommit = 2;
+  state.store.record = { ...cluster.record, forced: cluster.record.epoch + offset };
+  obeyForce(state);
+  expect(state.notedCommit).toBe(notedCommit);
+});
