@@ -9,6 +9,11 @@ const dialed = (redirect: Redirect, stored: Record<string, string>) =>
 const OLD = { a: 'old:1', b: 'old:2', c: 'old:3' };
 const NEW = { a: 'new:1', b: 'new:2', c: 'new:3' };
 
+async function resolve(host: string) {
+  if (host === 'unknown') throw new Error('ENOTFOUND');
+  return (host === 'alias' ? ['other', 'old'] : [host]).map((address) => ({ address }));
+}
+
 it.each([
   ['all addresses are new', { members: NEW }, NEW, 1],
   ['it listens at its new address', { members: NEW, listen: { host: 'new', port: 1 } }, NEW, 1],
@@ -20,15 +25,29 @@ it.each([
   ['it is not a member yet', { id: 'd', members: { ...NEW, d: 'new:4' } }, OLD, 0],
 ])('chooses whom to dial without moved when %s', (_, options, expected, warnings) => {
   const log = vi.fn();
-  const redirect = apartFromOriginal({ id: 'a', log, ...options });
+  const redirect = apartFromOriginal({ id: 'a', log, ...options }, { setAddress() {} }, resolve);
   expect(dialed(redirect, OLD)).toEqual(Object.values(expected));
   expect(dialed(redirect, { ...OLD, b: 'later:2' })).toEqual([expected.a, 'later:2', expected.c]);
   expect(log).toHaveBeenCalledTimes(warnings);
 });
 
+it.each([
+  ['alias:2', OLD.c],
+  ['alias:9', null],
+  ['new:2', null],
+  ['unknown:2', null],
+])('dials an unlisted member only if the list names the same servers: %s', async (b, c) => {
+  const setAddress = vi.fn();
+  const redirect = apartFromOriginal({ id: 'a', members: { a: 'alias:1', b }, log() {} }, { setAddress }, resolve);
+  dialed(redirect, OLD);
+  await new VirtualClock().run(1);
+  expect(dialed(redirect, OLD)).toEqual(['alias:1', b, c]);
+  expect(setAddress.mock.calls).toEqual(c === null ? [] : [['c', c]]);
+});
+
 it('does not warn a lone member of its new address', () => {
   const log = vi.fn();
-  dialed(apartFromOriginal({ id: 'a', members: NEW, log }), { a: OLD.a });
+  dialed(apartFromOriginal({ id: 'a', members: NEW, log }, { setAddress() {} }, resolve), { a: OLD.a });
   expect(log).not.toHaveBeenCalled();
 });
 

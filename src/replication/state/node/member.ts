@@ -186,7 +186,8 @@ async function openMemberBy<State extends AnyState, Node extends ReplicaNode>(
     const transport = await openTcpTransportIn(set?.domain, { ...connection, id, cluster, listen, addresses: members });
     opened.push(transport);
     const unstored = new Map(Object.entries(members));
-    if (set === null) setRedirect(transport, options.moved === true ? toGiven(unstored) : apartFromOriginal(options));
+    if (set === null)
+      setRedirect(transport, options.moved === true ? toGiven(unstored) : apartFromOriginal(options, transport));
     const { members: _, ...tuning } = pickOptions(options, RAFT_TUNING_KEYS);
     const open = async (parts: NodeParts): Promise<Node> => {
       if (set === null) return openNode({ ...tuning, ...(!join && { members }), ...parts });

@@ -1,4 +1,5 @@
-import { formatAddress, type HostPort } from '../../../base/core/address.js';
+import { lookup } from 'node:dns/promises';
+import { formatAddress, parseAddress, type HostPort } from '../../../base/core/address.js';
 import type { Clock } from '../../../base/core/clock.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { warn, type LogOptions, type Report } from '../../../base/core/report.js';
@@ -26,17 +27,46 @@ export function toGiven(unstored: ReadonlyMap<NodeId, string>): Redirect {
   return (stored) => stored.map(({ id, address }) => ({ id, address: unstored.get(id) ?? address }));
 }
 
+/** Looks up the IP addresses of a host. */
+type Resolve = (host: string) => Promise<readonly { readonly address: string }[]>;
+
 /** For a member without `moved`: if it opens a copy of a log at other addresses, it never uses those of the original. */
-export function apartFromOriginal(place: Place): Redirect {
+export function apartFromOriginal(
+  place: Place,
+  transport: Pick<Transport, 'setAddress'>,
+  resolve: Resolve = (host) => lookup(host, { all: true }),
+): Redirect {
   const given = new Map(Object.entries(place.members));
   let original: readonly Member[] | undefined;
+  // A list that only has other names for the same servers is no copy, so the members that it omits are dialed after all.
+  const admitUnlisted = async (stored: readonly Member[]): Promise<void> => {
+    const unlisted = stored.filter(({ id }) => !given.has(id));
+    if (unlisted.length === 0) return;
+    for (const { id, address } of stored) {
+      if (given.has(id) && !(await isSameServer(address, given.get(id), resolve))) return;
+    }
+    original = stored.filter(({ id }) => given.has(id));
+    for (const { id, address } of unlisted) if (address !== null) transport.setAddress(id, address);
+  };
   return (stored) => {
-    const avoided = (original ??= originalOf(place, stored));
+    if (original === undefined) {
+      original = originalOf(place, stored);
+      admitUnlisted(original).catch(() => {}); // a name does not resolve: the member stays apart, as it has warned
+    }
+    const avoided = original;
     return stored.map(({ id, address }) => {
       const isOriginal = avoided.some((member) => member.id === id && member.address === address);
       return { id, address: isOriginal ? (given.get(id) ?? null) : address };
     });
   };
+}
+
+async function isSameServer(stored: unknown, given: unknown, resolve: Resolve): Promise<boolean> {
+  const one = parseAddress('members', stored);
+  const other = parseAddress('members', given);
+  if (one.port !== other.port) return false;
+  const ips = (await resolve(one.host)).map(({ address }) => address);
+  return (await resolve(other.host)).some(({ address }) => ips.includes(address));
 }
 
 /** The stored members if the options place the whole cluster elsewhere, and otherwise none. Warns if no address agrees. */
@@ -48,7 +78,9 @@ function originalOf(place: Place, stored: readonly Member[]): readonly Member[] 
   const isListCurrent = listen === undefined || formatAddress(listen.host, listen.port) === members[id];
   const isApart = isListCurrent && stored.some((member) => member.id !== id && Object.hasOwn(members, member.id));
   const found = `the log has ${id} at ${own}, but the option members has it at ${members[id]}`;
-  const effect = isApart ? 'it dials only the addresses in members' : 'it dials the addresses in the log';
+  const effect = isApart
+    ? 'if those are other servers, it dials only the addresses in members'
+    : 'it dials the addresses in the log';
   const remedy = `if the directory was moved or copied, list all members and set moved ${seePage('new-addresses')}`;
   warn(place, 'invalid-option', `${found}; ${effect}; ${remedy}`);
   return isApart ? stored : [];
