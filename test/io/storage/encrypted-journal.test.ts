@@ -1,5 +1,6 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { Readable } from 'node:stream';
 import { describe, expect, it } from 'vitest';
 import type { Journal, JournalRecord } from '../../../src/base/core/journal.js';
 import { decryptReplay, EncryptedJournal, keyId, readKeyFile } from '../../../src/entries/storage/encrypted.js';
@@ -271,10 +272,38 @@ describe('a journal with acceptPlain', () => {
     await expect(replayed(decryptReplay(below, { keys: [NEW], acceptPlain: true }))).rejects.toMatchObject(refusal);
   });
 
-  it('reads a plain record that begins like an encrypted one, but is too short for that', async () => {
+  const varied = (length: number, distinct = length) => Array.from({ length }, (_, at) => 200 + (at % distinct));
+  const zeros = (length: number) => new Array<number>(length).fill(0);
+  const text = [...Buffer.from('{"order":17,"state":"paid","by":"ann"}')];
+
+  it.each([
+    ['is too short', [...varied(16), ...zeros(21)]],
+    ['has random bytes', varied(38)],
+    ['has too high a number', [...varied(16), 0, 1, ...zeros(20)]],
+    ['has few distinct bytes', [...varied(16, 8), ...zeros(22)]],
+    ['has text', text],
+  ])('reads a plain record that begins like an encrypted one, but %s', async (_, rest) => {
     const { below, journal } = encrypted(undefined, [OLD], true);
-    const record = { group: 'g', index: 1, data: Uint8Array.of(0xc1, 1, ...new Uint8Array(37)) };
+    const record = { group: 'g', index: 1, data: Uint8Array.of(0xc1, 1, ...rest) };
     await below.append([record]);
     expect(await journal.read('g', 1, 1)).toEqual([record]);
+  });
+
+  it.each([
+    ['is too short', varied(15)],
+    ['has few distinct bytes', varied(38, 8)],
+    ['has text', text],
+  ])('reads a plain checkpoint that begins like an encrypted one, but %s', async (_, rest) => {
+    const { below, journal } = encrypted(undefined, [OLD], true);
+    const data = Uint8Array.of(0xc1, 1, ...rest);
+    await below.checkpoint('g', Readable.from([data]), { keepFrom: 1, carry: [] });
+    expect((await journal.readCheckpoint('g', 0, 99))?.data).toEqual(data);
+  });
+
+  it('refuses a late record of a key that it lacks', async () => {
+    const { below, journal } = encrypted(undefined, [OLD], true);
+    const data = Uint8Array.of(0xc1, 1, ...varied(15, 8), 65, 0, 0, ...varied(20));
+    await below.append([{ group: 'g', index: 1, data }]);
+    await expect(journal.read('g', 1, 1)).rejects.toMatchObject({ code: 'journal-key' });
   });
 });

@@ -20,7 +20,7 @@ export const storageMutants: readonly Mutant[] = [
     name: 'with acceptPlain, ciphertext of an unknown key is read as data',
     suite: 'test/io/storage/encrypted-journal.test.ts',
     file: 'io/storage/encrypted/format.ts',
-    find: 'data.length >= minBytes || ',
+    find: ' || (fitsLayout && looksRandom(head))',
     replace: '',
   },
   {

@@ -83,7 +83,7 @@ export class CheckpointCipher {
 
   #needsKey(group: string, head: Uint8Array): boolean {
     const what = `checkpoint of group ${group}`;
-    if (!needsKey(head, this.#keys, what, HEAD_BYTES)) return false;
+    if (!needsKey(head, this.#keys, what, head.length >= HEAD_BYTES)) return false;
     if (head.length < HEAD_BYTES) throw damaged(what);
     return true;
   }

@@ -1,6 +1,6 @@
 import { QuorateError } from '../../../base/core/errors.js';
 import { isSealed, SEALED } from '../../../base/core/sealed.js';
-import { KEY_ID_BYTES, type Keyring } from './keyring.js';
+import { KEY_ID_BYTES, SALT_BYTES, type Keyring } from './keyring.js';
 
 /** Of AES-GCM. */
 export const NONCE_BYTES = 12;
@@ -11,15 +11,24 @@ export const TAG_BYTES = 16;
  * Whether bytes are encrypted; false only where plain ones are accepted. Bytes that look encrypted count as encrypted
  * even if their key is unknown, or a wrong key would give ciphertext as data.
  *
- * @param minBytes - encrypted data is never shorter than this
+ * @param fitsLayout - whether the length and the fields after the salt are those of encrypted data
  * @throws QuorateError with code `journal-plain`
  */
-export function needsKey(data: Uint8Array, keys: Keyring, what: string, minBytes: number): boolean {
-  if (keys.acceptPlain) return isSealed(data) && (data.length >= minBytes || keys.has(data.subarray(SEALED.length)));
+export function needsKey(data: Uint8Array, keys: Keyring, what: string, fitsLayout: boolean): boolean {
+  if (keys.acceptPlain) {
+    const head = data.subarray(SEALED.length, SEALED.length + KEY_ID_BYTES + SALT_BYTES);
+    return isSealed(data) && (keys.has(head) || (fitsLayout && looksRandom(head)));
+  }
   if (isSealed(data)) return true;
   const remedy =
     'if the journal was used without encryption before, set the option acceptPlain, or --accept-plain, until all data is encrypted';
   throw new QuorateError('journal-plain', `The ${what} is not encrypted: ${remedy}`);
+}
+
+/** Tells a key id and salt from text or small numbers. Fewer than one in a million random heads fail this test. */
+function looksRandom(head: Uint8Array): boolean {
+  const isText = /^[ -~]*$/.test(String.fromCharCode(...head));
+  return !isText && new Set(head).size > head.length / 2;
 }
 
 /** The name of the key that bytes need, or `plain`. */

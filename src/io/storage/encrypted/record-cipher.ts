@@ -50,7 +50,9 @@ export class RecordCipher {
   open(record: JournalRecord): JournalRecord {
     const { group, index, data } = record;
     const what = `record ${index} of group ${group}`;
-    if (!needsKey(data, this.#keys, what, RECORD_OVERHEAD)) return record;
+    // The counter begins with two zeros for the first four billion records of each opening.
+    const fitsLayout = data.length >= RECORD_OVERHEAD && data[COUNTER] === 0 && data[COUNTER + 1] === 0;
+    if (!needsKey(data, this.#keys, what, fitsLayout)) return record;
     if (data.length < RECORD_OVERHEAD) throw damaged(what);
     const key = this.#keys.find(PURPOSE, data.subarray(HEAD, COUNTER));
     const nonce = Buffer.alloc(NONCE_BYTES);
