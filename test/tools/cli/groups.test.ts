@@ -12,6 +12,7 @@ import { openStateRequests } from '../../../src/replication/state/service.js';
 import { transactionState } from '../../../src/services/transaction/store/state.js';
 import { findGroup } from '../../../src/tools/cli/store/groups.js';
 import { promote } from '../../../src/tools/cli/store/promote.js';
+import { openFleet } from '../../../src/tools/cli/supervise/fleet.js';
 import { quorate } from './in-process.js';
 
 async function listen(id = 'a') {
@@ -45,6 +46,15 @@ it('prefers the default group, even if only one member runs it', async () => {
   expect(await findGroup({ members }, null)).toEqual({ part: 'state', group: 'shop' });
   announceGroup(all[2]!.transport, { part: 'state', group: 'raft' }, systemClock);
   expect(await findGroup({ members }, 'state')).toMatchObject({ group: 'raft' });
+});
+
+it('a fleet waits for the default store while its member has opened only another one', async () => {
+  const place = { ...(await listen()), journal: new MemoryJournal() };
+  await using _other = await openStoreReplica({ ...place, group: 'settings' });
+  await using client = (await openFleet({ name: 'shop', host: 'one', members: place.members }, {} as never)).store;
+  await using store = await openStoreReplica(place);
+  await client.put('plan', 'new');
+  expect(await store.get('plan')).toMatchObject({ text: 'new' });
 });
 
 describe('cluster promote', () => {

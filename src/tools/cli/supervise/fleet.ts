@@ -1,10 +1,11 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkOptions, checkRecord } from '../../../base/core/options.js';
+import { connectStore } from '../../../services/coordination/node/member.js';
 import type { CoordinationStore } from '../../../services/coordination/store.js';
 import { invalidSecret, withoutValue, type AgentOptions } from '../../supervisor/agent/options.js';
 import { Fleet } from '../../supervisor/fleet/fleet.js';
 import type { FleetStatus } from '../../supervisor/fleet/view.js';
-import { connectTo } from '../store/connect.js';
+import { connectionOf, connectTo } from '../store/connect.js';
 import { asText } from '../terminal.js';
 import { table } from '../text.js';
 
@@ -48,7 +49,9 @@ export function checkFleet(choice: FleetChoice): FleetChoice {
 /** Connects to the store of a fleet. @throws InvalidOptionError */
 export async function openFleet(choice: FleetChoice, options: AgentOptions): Promise<OpenFleet> {
   const { name, store: url = null, members = {}, cluster, secretFile = null } = choice;
-  const store = await connectTo({ url, members, cluster, secretFile });
+  const place = { url, members, cluster, secretFile };
+  // All agents must use one group, so they do not ask members, which may still be opening it.
+  const store = url === null ? await connectStore(await connectionOf(place)) : await connectTo(place);
   const { rollout, gate, gateMs } = options;
   const rules = { ...(rollout && { rollout }), ...(gate && { gate }), ...(gateMs !== undefined && { gateMs }) };
   try {
