@@ -124,6 +124,10 @@ describe('a key with half a character', () => {
         for (const [at, key] of [[cut, 'x'], `${cut}/x`, 'a🌈'].entries()) sorted.set(key, at);
         return [[cut], `${cut}/`, cut].map((prefix) => [...sorted.values({ prefix })]);
       },
+      bounds({ sorted }) {
+        for (const [at, name] of ['a', 'a🌈', 'b'].entries()) sorted.set([cut, name], at);
+        return [{ from: [cut, cut] }, { to: [cut, cut] }].map((range) => [...sorted.values(range)]);
+      },
       isFound({ plain }) {
         plain.set(cut, 1);
         return plain.has(cut);
@@ -135,6 +139,11 @@ describe('a key with half a character', () => {
     await using one = await openTestState(names);
     expect(await one.state.use()).toEqual(Array(4).fill([true, 1, true, true, 0]));
     expect(await one.state.ranges()).toEqual([[0], [1], [2]]);
+  });
+
+  it('is only a position at the end of a bound', async () => {
+    await using one = await openTestState(names);
+    expect(await one.state.bounds()).toEqual([[1, 2], [0]]);
   });
 
   it('causes a warning in a log of calls, whose results must not change', async () => {

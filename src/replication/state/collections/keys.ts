@@ -64,18 +64,27 @@ export function storedKey<K>(key: K): K {
   return isCut ? (key.map(storedKey) as K) : key;
 }
 
-/**
- * A range over stored keys. A string as `from` or `to` is only a position, so it stays. So does half a character at the end of a prefix,
- * which matches the whole character.
- */
+/** A range over stored keys. The same object if nothing in it changes. */
 export function storedRange<K>(range: Range<K> | undefined): Range<K> | undefined {
   let stored = range;
   for (const name of ['from', 'to', 'prefix'] as const) {
-    const bound: unknown = range?.[name];
-    if (typeof bound === 'string' && (name !== 'prefix' || /[\uD800-\uDBFF]$/.test(bound))) continue;
-    if (storedKey(bound) !== bound) stored = { ...stored, [name]: storedKey(bound) };
+    const given: unknown = range?.[name];
+    const bound = name === 'prefix' ? storedPrefix(given) : storedBound(given);
+    if (bound !== given) stored = { ...stored, [name]: bound };
   }
   return stored;
+}
+
+/** Half a character at the end of a string stays, since it matches the whole character. */
+function storedPrefix(prefix: unknown): unknown {
+  return typeof prefix === 'string' && /[\uD800-\uDBFF]$/.test(prefix) ? prefix : storedKey(prefix);
+}
+
+/** A string, or the last part of a tuple, is only a position, so it stays. */
+function storedBound(bound: unknown): unknown {
+  if (!isTuple(bound)) return bound;
+  const leading = bound.slice(0, -1);
+  return storedKey(leading) === leading ? bound : [...storedKey(leading), bound.at(-1)];
 }
 
 function checkPart(part: Key, at: number): Key {
