@@ -1,4 +1,5 @@
 import { QuorateError } from '../../base/core/errors.js';
+import { isForbidden } from '../../io/sql/errors.js';
 import type { Row } from '../../io/sql/query.js';
 
 /** A store that is being opened in PostgreSQL. */
@@ -17,7 +18,7 @@ const hasSibling = (name: string): string =>
 
 const PREFIX = "left(c.relname, -length('_head'))";
 
-/** How the catalog shows the stores of each kind. Every role may read it. `usual`: the store has the default name. */
+/** How the catalog shows the stores of each kind. `usual`: the store has the default name. */
 const KINDS = {
   connectPostgres: {
     other: 'sqlStore',
@@ -65,11 +66,15 @@ interface OtherStore {
   readonly isOwnMissing: boolean;
 }
 
+/** Finds none if the role may not read the catalog. */
 async function findOther({ opener, table, query }: Opening): Promise<OtherStore | undefined> {
   const { place, usual, where } = KINDS[KINDS[opener].other];
   const [row] = await query(`SELECT ${place} AS place, ${usual} AS usual, to_regclass('${table}') IS NULL AS missing
     FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace JOIN pg_attribute ON attrelid = c.oid
-    WHERE attname = 'revision' AND ${where} ORDER BY usual DESC, place LIMIT 1`);
+    WHERE attname = 'revision' AND ${where} ORDER BY usual DESC, place LIMIT 1`).catch((error: unknown) => {
+    if (isForbidden(error)) return [];
+    throw error;
+  });
   if (typeof row?.['place'] !== 'string') return undefined;
   return { place: row['place'], isUsual: row['usual'] === true, isOwnMissing: row['missing'] === true };
 }

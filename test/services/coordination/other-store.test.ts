@@ -1,6 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import { connectPostgres } from '../../../src/entries/coordination/postgres.js';
 import { sqlStore } from '../../../src/entries/coordination/sql.js';
+import { createUnlessOtherStore } from '../../../src/services/coordination/other-store.js';
 import { mockDatabase } from '../../io/sql/mock-database.js';
 
 const ROW = { encoding: 'UTF8', format: 1, incarnation: '1', revision: '5' };
@@ -35,4 +36,15 @@ describe.each(['connectPostgres', 'sqlStore'])('%s beside a store of the other k
   it('warns if both are created at once', async () => {
     expect(await outcomeOf(false, [], [{ place: 'there', usual: true, missing: false }])).toBe('warn');
   });
+});
+
+it.each([
+  ['42501', 'created'],
+  ['57014', 'failed'],
+])('after the error %s from the catalog, the outcome is: %s', async (code, expected) => {
+  const query = () => Promise.reject(Object.assign(new Error('no catalog'), { code }));
+  const opening = { opener: 'sqlStore', table: 'store_head', isNamed: false, query, warn() {} } as const;
+  let outcome = '';
+  await createUnlessOtherStore(opening, async () => void (outcome = 'created')).catch(() => (outcome = 'failed'));
+  expect(outcome).toBe(expected);
 });
