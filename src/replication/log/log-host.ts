@@ -310,8 +310,13 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
       case 'snapshotNeeded':
         return void this.snapshots.take().catch(() => this.#snapshotNotTaken());
       case 'denied':
-        return this.driver.fail(journalLostError(this.#options.transport.id, output.by));
+        return this.#denied(output.by);
     }
+  }
+
+  #denied(by: NodeId): void {
+    const { transport, currentMembers, isNew } = this.#options;
+    this.driver.fail(journalLostError(transport.id, by, currentMembers().length === 1 && !isNew()));
   }
 
   #tooLarge({ peer: member, index }: LogMachineOutput<Entry> & { type: 'tooLarge' }): void {

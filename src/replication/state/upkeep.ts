@@ -178,7 +178,8 @@ export class Upkeep {
     if (versions.data !== versions.own) return;
     for (const { name, kind } of this.#parts.machine.contents.store.foreign) {
       const found = `the state has data in the ${kind} ${name}, which this program does not declare`;
-      const remedy = 'the data is kept: declare the collection, or move the data in a migration';
+      const remedy =
+        'the data is kept: check that this is not the directory of another state, then declare the collection, or move the data in a migration';
       if (isNew(found)) warn(this.#settings.reporting, 'unknown-collection', `${found}; ${remedy}`);
     }
   }

@@ -16,6 +16,7 @@ interface BackupCommand {
   readonly directory: string;
   readonly target: string;
   readonly json: boolean;
+  readonly acceptTruncated: boolean;
   /** With `--every`: how often, how many to keep, and the keys to try them out with. */
   readonly regularly: { readonly everyMs: number; readonly keep: number; readonly keys: JournalKeys | null } | null;
 }
@@ -36,6 +37,7 @@ const OPTIONS = {
   'as-new-cluster': { type: 'string' },
   member: { type: 'string', multiple: true },
   ...KEY_OPTIONS,
+  'accept-truncated': { type: 'boolean' },
   every: { type: 'string' },
   keep: { type: 'string' },
   json: { type: 'boolean' },
@@ -64,6 +66,10 @@ export function parseCommand(args: readonly string[]): Command {
   if (verb !== 'backup' && (values.every ?? values.keep) !== undefined) {
     throw wrong('--every and --keep are only for journal backup');
   }
+  const acceptTruncated = values['accept-truncated'] ?? false;
+  if (acceptTruncated && (verb !== 'backup' || values.every !== undefined)) {
+    throw wrong('--accept-truncated is only for journal backup without --every');
+  }
   switch (verb) {
     case 'check': {
       const [directory] = expectPaths(paths, 'DIRECTORY');
@@ -71,7 +77,7 @@ export function parseCommand(args: readonly string[]): Command {
     }
     case 'backup': {
       const [directory, target] = expectPaths(paths, 'DIRECTORY', 'TARGET');
-      return { type: 'backup', directory, target, json, regularly: regularityOf(values) };
+      return { type: 'backup', directory, target, json, acceptTruncated, regularly: regularityOf(values) };
     }
     case 'restore': {
       const [backup, target] = expectPaths(paths, 'BACKUP', 'TARGET');

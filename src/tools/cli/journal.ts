@@ -7,6 +7,7 @@ import { EncryptedJournal } from '../../io/storage/encrypted/encrypted-journal.j
 import type { EncryptionOptions } from '../../io/storage/encrypted/keyring.js';
 import {
   backupFileJournal,
+  backUpTruncated,
   copyAttached,
   openJournalBackup,
   type JournalBackup,
@@ -45,6 +46,7 @@ export async function runJournalCommand(
   }
   if (command.type === 'check') return tellReport(await inspectFileJournal(command.directory));
   const { directory, target, regularly } = command;
+  if (command.acceptTruncated) return tellReport(await backUpTruncated(directory, target));
   if (regularly === null) return tellReport(await backupFileJournal(directory, target));
   const { everyMs, keep, keys } = regularly;
   if (keys !== null) await readJournalKeys(keys); // a wrong file is told at once

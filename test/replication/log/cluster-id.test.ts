@@ -46,6 +46,18 @@ describe.each<[string, (options: Options) => Promise<Node>]>([
     expect(cluster.idOf('b')).toBe(cluster.idOf('a'));
   });
 
+  it.each([true, false])('tells whether a lone founder took writes on an empty disk: %s', async (hasWritten) => {
+    const cluster = await start('ours');
+    const alone = await start('lost', ['a']);
+    await alone.stop('a');
+    await cluster.stop('a');
+    const journal = new MemoryJournal(hasWritten ? { store: alone.store('a') } : {});
+    const { node } = await cluster.start('a', { journal, members: { a: null } });
+    await cluster.until('the failure', () => Boolean(node.status().failed));
+    const [error] = cluster.onError.mock.calls.find(([{ code }]) => code === 'journal-lost')!;
+    expect(String(error).includes('the cluster lacks')).toBe(hasWritten);
+  });
+
   it.each(seedsFor(1, 30))('mixes no data when members get empty or foreign disks, seed %i', async (seed) => {
     const random = seededRandom(seed);
     const cluster = await start('ours');

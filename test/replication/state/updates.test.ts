@@ -224,7 +224,9 @@ describe('a collection that a release adds', () => {
     await first.state.note('kept');
     const older = await first.restart(store);
     await older.snapshot();
-    expect(log).toHaveBeenCalledWith('warn', expect.stringContaining('queue notes'), { code: 'unknown-collection' });
+    expect(log).toHaveBeenCalledWith('warn', expect.stringMatching(/queue notes.*another state/), {
+      code: 'unknown-collection',
+    });
     expect(await (await older.restart(next)).state.notes()).toEqual(['kept']);
   });
 

@@ -1,8 +1,13 @@
-import { readdir, writeFile } from 'node:fs/promises';
+import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { configurationOf, type RaftRecord } from '../../../src/entries/raft.js';
-import { backupFileJournal, openFileJournal, type FileLayer } from '../../../src/entries/storage/file.js';
+import {
+  backupFileJournal,
+  inspectFileJournal,
+  openFileJournal,
+  type FileLayer,
+} from '../../../src/entries/storage/file.js';
 import { EncryptedJournal } from '../../../src/io/storage/encrypted/encrypted-journal.js';
 import { backUp } from '../../../src/io/storage/file/backup.js';
 import { nodeFileLayer } from '../../../src/io/storage/file/node-file-layer.js';
@@ -38,6 +43,31 @@ function fill(directory: string, group = 'store', options = {}): Promise<void> {
     },
   );
 }
+
+describe('a truncated last segment', () => {
+  const silent = { out() {}, error() {} };
+
+  it.each(['journal', 'backup'])('of a %s is left as it is, and copied only on request', async (name) => {
+    const root = await temporaryDirectory();
+    await fill(join(root, 'journal'));
+    const { takenAt } = await backupFileJournal(join(root, 'journal'), join(root, 'backup'));
+    const directory = join(root, name);
+    const segment = join(directory, (await readdir(directory)).sort().at(-1)!);
+    const rest = (await readFile(segment)).subarray(0, -1);
+    await writeFile(segment, rest);
+    const saved = join(root, 'saved');
+    await expect(inspectFileJournal(directory)).rejects.toThrow('--accept-truncated');
+    expect(await runCommand(['journal', 'backup', directory, saved], silent)).toBe(1);
+    await quorate('journal', 'backup', directory, saved, '--accept-truncated');
+    await quorate('journal', 'restore', saved, join(root, 'new'), '--as-new-cluster', 'new', '--member', 'a');
+    expect(await readFile(segment)).toEqual(rest);
+    expect(await inspectFileJournal(saved)).toMatchObject(name === 'backup' ? { takenAt } : { unfinished: null });
+  });
+
+  it.each(['check a', 'backup a b --every 1'])('cannot be accepted by %s', async (command) => {
+    expect(await runCommand(['journal', ...command.split(' '), '--accept-truncated'], silent)).toBe(2);
+  });
+});
 
 describe('the next command', () => {
   const members = '--member a=a.example:4100 --member b=b.example:4100';

@@ -5,6 +5,7 @@ import { mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { createServer, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
+import { gzipSync } from 'node:zlib';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { AgentClient } from '../../../src/entries/supervisor.js';
 import { nodeFileLayer } from '../../../src/io/storage/file/node-file-layer.js';
@@ -64,6 +65,10 @@ it.each([
 
 it.each<[string, (response: ServerResponse) => unknown]>([
   ['its SHA-256 is', (response) => response.end('other')],
+  [
+    'the server sent Content-Encoding: gzip',
+    (response) => response.setHeader('content-encoding', 'gzip').end(gzipSync('tar')),
+  ],
   ['the server answered 404', (response) => response.writeHead(404).end()],
   ['other side closed', (response) => response.write('half', () => response.socket!.end())],
 ])('says "%s" without the token, and leaves no file', async (reason, answer) => {

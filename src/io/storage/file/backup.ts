@@ -45,6 +45,16 @@ export async function backUp(directory: string, target: string, layer: FileLayer
   });
 }
 
+/** Makes a valid backup of what is left of a journal or a backup whose end is missing. */
+export async function backUpTruncated(directory: string, target: string): Promise<JournalReport> {
+  const to = checkDirectory('target', target);
+  return withFrozenJournal(
+    checkDirectory('directory', directory),
+    async (store, files) => writeBackup(await sourceOf(store), (await report(store, files)).groups, to, nodeFileLayer),
+    { acceptTruncated: true },
+  );
+}
+
 /** What a backup is copied from: a journal as it is at one moment, here or on another machine. */
 export interface BackupSource {
   readonly metadata: Metadata;
@@ -166,7 +176,7 @@ async function removeCopy(directory: string, created: boolean): Promise<void> {
 /** Writes the files of a backup into an empty directory; they are durable when this resolves. */
 export async function copyJournal(source: BackupSource, to: string, layer: FileLayer): Promise<void> {
   for (const file of source.files) await copyFile(layer, file, join(to, file.name));
-  const metadata = { ...source.metadata, takenAt: new Date().toISOString() };
+  const metadata = { ...source.metadata, takenAt: source.metadata.takenAt ?? new Date().toISOString() };
   await writeMetadata(layer, join(to, BACKUP_NAME), metadata);
   for (const directory of [to, dirname(to)]) await layer.syncDirectory(directory, 'segment-directory');
 }

@@ -67,8 +67,9 @@ export class JournalError extends QuorateError {
  */
 const LOST =
   'Nothing was changed. Keep the directory as it is and check the disk. Do not put an older copy in its place: the ' +
-  'cluster could then lose acknowledged writes. While a majority of the members is up, leave this ' +
-  'member down; if the majority is lost, start a new cluster from a backup (quorate journal restore)';
+  'cluster could then lose acknowledged writes. While a majority of the members is up, let this member rejoin ' +
+  'on an empty directory; if the majority is lost, start a new cluster from a backup (quorate journal restore). ' +
+  'See docs/guide/disasters/lost-disk.md';
 
 /** The error for damaged bytes. It never offers to throw data away: only an operator knows whether others have it. */
 export function corruption(path: string, offset: number, what: string, cause?: unknown): JournalError {

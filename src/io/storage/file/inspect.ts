@@ -48,12 +48,20 @@ export async function inspectFileJournal(directory: string): Promise<JournalRepo
   return withFrozenJournal(checkDirectory('directory', directory), report);
 }
 
+interface LoadOptions {
+  /** Whether the journal may be shorter than its recorded length. */
+  readonly acceptTruncated?: boolean;
+}
+
 /** Opens a journal as it is at one moment, and verifies its segments. The caller closes the files. */
-export async function openFrozenJournal(directory: string): Promise<{ store: Store; files: FrozenFiles }> {
+export async function openFrozenJournal(
+  directory: string,
+  options?: LoadOptions,
+): Promise<{ store: Store; files: FrozenFiles }> {
   let files: FrozenFiles | undefined;
   try {
     files = await freeze(directory);
-    return { store: await load(directory, files), files };
+    return { store: await load(directory, files, options), files };
   } catch (error) {
     await files?.close();
     throw openFailure(directory, error);
@@ -64,8 +72,9 @@ export async function openFrozenJournal(directory: string): Promise<{ store: Sto
 export async function withFrozenJournal<T>(
   directory: string,
   use: (store: Store, files: FrozenFiles) => Promise<T>,
+  options?: LoadOptions,
 ): Promise<T> {
-  const { store, files } = await openFrozenJournal(directory);
+  const { store, files } = await openFrozenJournal(directory, options);
   try {
     return await use(store, files);
   } finally {
@@ -74,9 +83,14 @@ export async function withFrozenJournal<T>(
 }
 
 /** Reads and verifies the files of a journal or a backup, as they are. */
-export async function load(directory: string, { names, layer }: Pick<FrozenFiles, 'names' | 'layer'>): Promise<Store> {
+export async function load(
+  directory: string,
+  { names, layer }: Pick<FrozenFiles, 'names' | 'layer'>,
+  { acceptTruncated = false }: LoadOptions = {},
+): Promise<Store> {
   const name = names.includes(BACKUP_NAME) ? BACKUP_NAME : METADATA_NAME;
-  const store = new Store(layer, directory, await readMetadata(layer, join(directory, name)));
+  const metadata = await readMetadata(layer, join(directory, name));
+  const store = new Store(layer, directory, acceptTruncated ? { ...metadata, minEnd: 0 } : metadata);
   await recover(store, names);
   return store;
 }

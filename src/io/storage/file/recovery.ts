@@ -228,12 +228,13 @@ async function checkEnd({ metadata, segments, directory, end }: Store): Promise<
   if (end >= minEnd) return;
   const when = takenAt === undefined ? 'it was last closed' : 'this backup was taken';
   const what = `the journal ends at position ${end}, but reached ${minEnd} when ${when}`;
+  const rescue = 'If no other copy exists, "quorate journal backup --accept-truncated" saves what is left';
   const next = segmentPath(directory, end);
   const last = segments.at(-1);
-  if (last === undefined || last.stub) throw missingFile(next, what);
+  if (last === undefined || last.stub) throw missingFile(next, `${what}. ${rescue}`);
   const looksWhole = last.end > last.base && (await last.file.size()) === last.fileBytes;
   const why = looksWhole ? `was truncated, or ${basename(next)} is missing` : 'was truncated or damaged';
-  throw corruption(last.path, last.fileBytes, `${what}. This file ${why}`);
+  throw corruption(last.path, last.fileBytes, `${what}. This file ${why}. ${rescue}`);
 }
 
 function checkGroup(store: Store, group: GroupState): void {

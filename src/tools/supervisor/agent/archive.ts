@@ -16,7 +16,7 @@ export async function download(
   signal: AbortSignal,
   maxBytes = MAX_ARCHIVE_BYTES,
 ): Promise<void> {
-  const { ok, status, body } = await fetch(url, { signal, headers: { 'accept-encoding': 'identity' } });
+  const { ok, status, headers, body } = await fetch(url, { signal, headers: { 'accept-encoding': 'identity' } });
   if (!ok || body === null) {
     await body?.cancel();
     throw new Error(`the server answered ${status}, not 200`);
@@ -33,7 +33,9 @@ export async function download(
   }
   await writeFile(file, hashed(body));
   const found = hash.digest('hex');
-  if (found !== sha256) throw new Error(`its SHA-256 is ${found}, not ${sha256}`);
+  const encoding = headers.get('content-encoding');
+  const hint = encoding === null ? '' : `the server sent Content-Encoding: ${encoding}, and after decoding `;
+  if (found !== sha256) throw new Error(`${hint}its SHA-256 is ${found}, not ${sha256}`);
 }
 
 /** Unpacks an archive into an empty folder. Throws if a path or a link leads out of it. */
