@@ -19,15 +19,24 @@ export type Answer = SessionAnswer<CallResult>;
 
 /** What a caller is told of an error that a function threw. */
 export function refusalOf(thrown: unknown): Refusal {
-  const { code, message = textOf(thrown), details } = Object(thrown) as Partial<Record<keyof Refusal, unknown>>;
+  const [code, message = thrown, details] = ['code', 'message', 'details'].map((name) => fieldOf(thrown, name));
   const refusal = {
     code: typeof code === 'string' && code !== '' ? code : 'rejected',
-    message: `${textOf(message)}${isFrozenError(thrown) ? '; values of a state are frozen: set a changed copy' : ''}`,
+    message: `${textOf(message)}${isFrozenError(thrown, textOf(message)) ? '; values of a state are frozen: set a changed copy' : ''}`,
   };
   try {
     return details === undefined ? refusal : { ...refusal, details: seal(details) };
   } catch {
     return refusal; // no plain data
+  }
+}
+
+/** A field of an error; `undefined` if its getter throws, which must not end the member. */
+export function fieldOf(thrown: unknown, name: string): unknown {
+  try {
+    return Reflect.get(Object(thrown) as object, name);
+  } catch {
+    return undefined;
   }
 }
 
@@ -41,8 +50,8 @@ function textOf(value: unknown): string {
 }
 
 /** The engines of Node.js and Chromium say so in these words. */
-function isFrozenError(thrown: unknown): boolean {
-  return thrown instanceof TypeError && /read only property|not extensible|Cannot delete property/.test(thrown.message);
+function isFrozenError(thrown: unknown, message: string): boolean {
+  return thrown instanceof TypeError && /read only property|not extensible|Cannot delete property/.test(message);
 }
 
 /** The error for the caller. @param outcome - `failed` for a function that threw: nothing of it has happened */

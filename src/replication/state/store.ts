@@ -1,7 +1,7 @@
 import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
 import { warn } from '../../base/core/report.js';
 import { Agenda } from './agenda.js';
-import { isRefused, refusalOf, requireSync, type CallResult, type Refusal } from './call-result.js';
+import { fieldOf, isRefused, refusalOf, requireSync, type CallResult } from './call-result.js';
 import { ChangeLog } from './change-log.js';
 import type { Collection, CollectionKind } from './collections/collection.js';
 import { counter } from './collections/counter.js';
@@ -192,8 +192,8 @@ export class Store {
     } catch (error) {
       const refusal = refusalOf(error);
       if (error instanceof TypeError || error instanceof ReferenceError) {
-        this.#tellMistake(name, `threw ${error.stack ?? error.message}`, error);
-      } else if (refusal.details === undefined && (Object(error) as Partial<Refusal>).details !== undefined) {
+        this.#tellMistake(name, `threw ${(fieldOf(error, 'stack') as string | undefined) ?? refusal.message}`, error);
+      } else if (refusal.details === undefined && fieldOf(error, 'details') !== undefined) {
         this.#tellMistake(name, 'threw an error whose details are not plain data, so its caller gets none', error);
       }
       return { error: refusal };

@@ -42,6 +42,11 @@ describe('a command that throws', () => {
     ['a text', 'no', 'no'],
     ['an error with details that are no plain data', Object.assign(new Error('no'), { details: new Map() }), 'no'],
     ['nothing', undefined, 'undefined'],
+    ...['code', 'message', 'details'].map((field): [string, unknown, string] => [
+      `an error with a getter of ${field} that throws`,
+      Object.defineProperty(new TypeError('no'), field, { get: () => expect.unreachable() }),
+      field === 'message' ? 'an object without a text' : 'no',
+    ]),
     ['an object that has no text', { toString: 1 }, 'an object without a text'],
   ])('rejects with code rejected after %s', (_, thrown, message) => {
     const log = stateWith(() => {
