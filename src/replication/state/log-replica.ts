@@ -91,14 +91,13 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
       done: (): Promise<void> => this.#caller.open(),
     }));
     const { peers, versions, dispatcher, commands } = upkeep;
-    const hub =
-      (machine.observer =
-      this.#hub =
-        new WatchHub({ ...settings, id, machine, serves: () => versions.refusal() === null }));
+    const hub = (this.#hub = new WatchHub({ ...settings, id, machine, serves: () => versions.refusal() === null }));
+    machine.observer = hub;
     const leaderNews = new LeaderNews(node, clock, MOST_QUESTIONS);
     const service = (this.#service = new StateService({
       log: node,
-      transport: parts.transport,
+      clock,
+      transport,
       machine,
       commands,
       dispatcher,

@@ -1,4 +1,5 @@
 import { isBytes } from '../../base/core/bytes.js';
+import type { Clock } from '../../base/core/clock.js';
 import { MalformedError, QuorateError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import type { Transport } from '../../base/core/transport.js';
@@ -17,8 +18,9 @@ import type { Peers } from './peers.js';
 import type { Dispatcher, MemberRequest } from './updates/dispatcher.js';
 import { parseSlowRun } from './updates/lost-runs.js';
 import { isClash, type Versions } from './versions.js';
+import { WatchForwarder } from './watches/forwarder.js';
 import type { WatchHub } from './watches/hub.js';
-import { READ, WATCH_TIMEOUT_MS, type ReadAnswer, type WatchRequest } from './watches/protocol.js';
+import { READ, type ReadAnswer, type WatchRequest } from './watches/protocol.js';
 import { HeldRounds } from './watches/rounds.js';
 
 /** A query; `local` asks for what the member has by now. Answered with a `CallResult`. */
@@ -36,6 +38,7 @@ export const EFFECTS = '$effects';
 /** What a {@link StateService} stands on. */
 export interface ServiceOptions {
   readonly log: ReplicatedLog<Answer>;
+  readonly clock: Clock;
   readonly transport: Transport;
   readonly machine: CollectionMachine;
   readonly commands: CommandService;
@@ -70,6 +73,7 @@ export function roomOf(transport: Transport, group: string): number {
 export class StateService {
   readonly #options: ServiceOptions;
   readonly #rounds = new HeldRounds();
+  readonly #forwarders = new Map<NodeId, WatchForwarder>();
   #forwarded = 0;
 
   constructor(options: ServiceOptions) {
@@ -136,8 +140,15 @@ export class StateService {
     }
     const able = isForwarded || isClash(refusal) ? [] : peers.reachable(versions.serving);
     if (able.length === 0) throw versions.refusalOfCall()!;
-    const options = { signal, ...('$watch' in question && { timeoutMs: WATCH_TIMEOUT_MS }) };
-    return peers.ask(able[this.#forwarded++ % able.length]!, question, options);
+    return this.#forward(able[this.#forwarded++ % able.length]!, question, signal);
+  }
+
+  #forward(member: NodeId, question: QueryRequest | WatchRequest, signal?: AbortSignal): Promise<unknown> {
+    const { clock, peers } = this.#options;
+    if ('query' in question) return peers.ask(member, question, { signal });
+    if (!this.#forwarders.has(member))
+      this.#forwarders.set(member, new WatchForwarder(clock, peers.ask.bind(peers, member)));
+    return this.#forwarders.get(member)!.forward(question, signal);
   }
 
   /** As clients of any log are told: see `serveClients`. */

@@ -1,5 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import { QuorateError } from '../../../src/entries/core.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
 import { EFFECTS, StateService, TIME_OF_DAY } from '../../../src/replication/state/service.js';
 
 const bytes = Uint8Array.of(1);
@@ -13,7 +14,7 @@ function outdated() {
     all: [...'abc'],
     refresh: () => void peers.all.push('d'),
     reachable: (ids: string[]) => ids.slice(1),
-    ask: vi.fn((id: string) => id),
+    ask: vi.fn(async (id: string) => id),
   };
   const log = { read: vi.fn(), status: () => ({ addresses: { a: 'a:1' } }) };
   const node = { status: vi.fn(() => ({ id: 'a', leader: 'a' })), changeMembers: vi.fn(), transferLeadership: vi.fn() };
@@ -21,6 +22,7 @@ function outdated() {
   const onRequest = vi.fn(() => 'other');
   const service = new StateService({
     log,
+    clock: new VirtualClock(),
     peers,
     cluster,
     onRequest,
@@ -58,12 +60,12 @@ it('forwards queries to the able members in turn, but never a second time', asyn
   await expect(answer(body, 'b')).rejects.toThrow('outdated');
 });
 
-it('forwards a watch with its digest, its signal and a timeout of its own', async () => {
+it('forwards a watch with its digest, and a round and a timeout of its own', async () => {
   const { answer, peers, log } = outdated();
-  const body = { $watch: bytes, digest: 'seen' };
+  const body = { $watch: bytes, digest: 'seen', round: 7 };
   await answer(body);
   expect(log.read).toHaveBeenCalledWith({ signal });
-  expect(peers.ask).toHaveBeenCalledWith('b', body, { signal, timeoutMs: expect.any(Number) });
+  expect(peers.ask).toHaveBeenCalledWith('b', { ...body, round: 0 }, expect.objectContaining({ timeoutMs: 40_000 }));
 });
 
 it('passes on the signal of an operator', async () => {

@@ -369,6 +369,13 @@ export const updateMutants: readonly Mutant[] = [
     replace: 'bytes.length < sizes.partBytes',
   },
   {
+    name: 'ignores the probes of forwarded watches',
+    suite: 'test/replication/state/watch-rounds.test.ts',
+    file: 'replication/state/watches/forwarder.ts',
+    find: 'this.#rounds.next(this.#probed);',
+    replace: '',
+  },
+  {
     name: 'migrates for half of the voters',
     suite: 'test/replication/state/majorities.test.ts',
     file: 'replication/state/versions.ts',

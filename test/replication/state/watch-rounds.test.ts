@@ -1,5 +1,9 @@
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
+import { counter, defineState } from '../../../src/entries/state.js';
 import { openTestCluster } from '../../../src/entries/state/testing.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { WatchForwarder } from '../../../src/replication/state/watches/forwarder.js';
+import { READ } from '../../../src/replication/state/watches/protocol.js';
 import { HeldRounds, SentRounds } from '../../../src/replication/state/watches/rounds.js';
 import { follow, state } from './watch-setup.js';
 
@@ -13,6 +17,59 @@ it('a watch whose answer was lost gets it within two probes', async () => {
   expect(seen).toEqual([0]);
   await cluster.advance(3100);
   expect(seen).toEqual([0, 1]);
+});
+
+it('a forwarded watch whose answer was lost gets it within two probes', async () => {
+  let runs = 0;
+  const losingFirstChange = (sum: number): number => {
+    if (sum === 2 && runs++ === 0) cluster.disturb({ loss: 1 });
+    return sum;
+  };
+  const release = (version: number) =>
+    defineState(
+      { sum: counter() },
+      { add: ({ sum }) => sum.add() },
+      { sum: ({ sum }) => losingFirstChange(sum.value) },
+      { version, migrate() {} },
+    );
+  await using cluster = await openTestCluster(release(2));
+  await cluster.state.add();
+  await cluster.stop('c');
+  await cluster.restart('c', release(3));
+  await using watch = cluster.member('c').replica.watch('sum');
+  await cluster.run(watch.next());
+  const next = watch.next();
+  await cluster.advance(5000);
+  const added = cluster.member(await cluster.leader()).replica.state.add();
+  while (runs === 0) await cluster.advance(20);
+  cluster.disturb({ loss: 0 });
+  await cluster.run(added);
+  const seen = await Promise.race([next, cluster.advance(3100)]);
+  expect(seen).toEqual({ done: false, value: 2 });
+});
+
+it.each([
+  ['holds them', async () => ({ rounds: { 0: 3 } }), 'left', 3],
+  ['has quorate 0.2', async () => null, 'left', 3],
+  ['is silent', () => new Promise(() => {}), 'unavailable', 2],
+  ['refuses the probe', () => Promise.reject(new Error('no')), 'unavailable', 2],
+])('watches forwarded to a member that %s are probed until they end', async (_, probed, code, probes) => {
+  const clock = new VirtualClock();
+  const probe = vi.fn(probed);
+  const forwarder = new WatchForwarder(clock, (request, { signal }) =>
+    request === READ ? probe() : new Promise((_, reject) => (signal!.onabort = () => reject(signal!.reason))),
+  );
+  const over = new AbortController();
+  const ends = Promise.allSettled(
+    [1, 2, 3].map((call) => forwarder.forward({ $watch: Uint8Array.of(call), digest: '' }, over.signal)),
+  );
+  for (let step = 0; step < 6; step++) {
+    clock.advance(1500);
+    if (step === 2) over.abort({ code: 'left' });
+    await new Promise(setImmediate);
+  }
+  expect(await ends).toMatchObject(Array(3).fill({ reason: { code } }));
+  expect(probe).toHaveBeenCalledTimes(probes);
 });
 
 it('only a round of which the member lacks a request is sent again', async () => {

@@ -34,6 +34,9 @@ export const WAIT_MS = 30_000;
 /** How long its client waits. */
 export const WATCH_TIMEOUT_MS = WAIT_MS + 10_000;
 
+/** How often the member is probed while watches wait there, and how long it may take, in milliseconds. */
+export const PROBE_MS = 1500;
+
 /** Members keep the call of each watch. */
 const MOST_CALL_BYTES = 4096;
 

@@ -12,6 +12,7 @@ import type { AnyState, LocalQueries, PlainArguments } from '../define.js';
 import { every } from '../every.js';
 import {
   checkWatchedCall,
+  PROBE_MS,
   READ,
   tooManyWatches,
   WATCH_TIMEOUT_MS,
@@ -73,9 +74,6 @@ export interface WatchesOptions {
   /** Asks until there is an answer, within the time of a call. */
   readonly repeated: <Value>(name: string, ask: () => Promise<Value>, signal: AbortSignal) => Promise<Value>;
 }
-
-/** How often the member is probed while watches wait there, and how long it may take, in milliseconds. */
-const PROBE_MS = 1500;
 
 const BACK_OFF = { backoffMs: 20, maxBackoffMs: 1000 };
 

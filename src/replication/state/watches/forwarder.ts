@@ -1,0 +1,46 @@
+import type { Cancel, Clock } from '../../../base/core/clock.js';
+import { withAnySignal } from '../../../base/waiting/index.js';
+import type { RequestOptions } from '../../../io/requests/request.js';
+import { every } from '../every.js';
+import { PROBE_MS, READ, WATCH_TIMEOUT_MS, type WatchRequest } from './protocol.js';
+import { SentRounds } from './rounds.js';
+
+type Ask = (request: WatchRequest | typeof READ, options: RequestOptions) => Promise<unknown>;
+
+/** A member that does not answer a probe counts as one that holds no requests. */
+const NO_ANSWER = { rounds: {} };
+
+/** Passes watch requests on to one other member, and probes that member while they wait, as a client does. */
+export class WatchForwarder {
+  readonly #clock: Clock;
+  readonly #ask: Ask;
+  readonly #rounds = new SentRounds();
+  #open = 0;
+  #probed: unknown;
+  #stopProbing: Cancel = () => {};
+
+  constructor(clock: Clock, ask: Ask) {
+    this.#clock = clock;
+    this.#ask = ask;
+  }
+
+  /** @throws QuorateError with code `unavailable` if the request or its answer was lost */
+  async forward(request: WatchRequest, over?: AbortSignal): Promise<unknown> {
+    if (this.#open++ === 0) this.#stopProbing = every(this.#clock, PROBE_MS, () => this.#probe());
+    try {
+      return await this.#rounds.during((round, lost) =>
+        withAnySignal([over, lost], (signal) =>
+          this.#ask({ ...request, round }, { signal, timeoutMs: WATCH_TIMEOUT_MS }),
+        ),
+      );
+    } finally {
+      if (--this.#open === 0) this.#stopProbing();
+    }
+  }
+
+  async #probe(): Promise<void> {
+    this.#rounds.next(this.#probed);
+    this.#probed = NO_ANSWER;
+    this.#probed = await this.#ask(READ, { timeoutMs: PROBE_MS }).catch(() => NO_ANSWER);
+  }
+}
