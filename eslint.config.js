@@ -195,6 +195,8 @@ export default defineConfig(
   },
   {
     files: ['test/**/*.ts'],
+    // The rules that need types would double the linter's time. A rejection that nobody handles fails the tests anyway.
+    extends: [tseslint.configs.disableTypeChecked],
     rules: {
       'no-restricted-globals': [
         'error',
@@ -213,16 +215,6 @@ export default defineConfig(
           ['only', 'skip', 'todo', 'fails'].map((property) => ({ object, property, message: 'Every test runs.' })),
         ),
       ],
-      // Values from JSON, mocks and deliberately wrong calls are part of testing.
-      '@typescript-eslint/no-unsafe-argument': 'off',
-      '@typescript-eslint/no-unsafe-assignment': 'off',
-      '@typescript-eslint/no-unsafe-member-access': 'off',
-      '@typescript-eslint/no-unsafe-call': 'off',
-      '@typescript-eslint/no-unsafe-return': 'off',
-      '@typescript-eslint/unbound-method': 'off',
-      // These two cost a large share of the linter's time. A rejection that nobody handles fails the tests anyway.
-      '@typescript-eslint/no-misused-promises': ['error', { checksVoidReturn: false }],
-      '@typescript-eslint/no-unnecessary-type-assertion': 'off',
     },
   },
 );

@@ -40,7 +40,8 @@ function createEncoder(): Utf8Encoder {
 const CHARACTER = /%[cd].%[89ab].|%e.(?:%[89ab].){1,2}|%f.(?:%[89ab].){1,3}|%../g;
 
 /** With `fatal`, the decoder throws for invalid bytes. With `ignoreBOM`, it keeps a byte-order mark as text. */
-export function createDecoder({ fatal = false, ignoreBOM = false }): Utf8Decoder {
+export function createDecoder(options: { fatal?: boolean; ignoreBOM?: boolean }): Utf8Decoder {
+  const { fatal = false, ignoreBOM = false } = options;
   if (typeof TextDecoder === 'function') return new TextDecoder('utf-8', { fatal, ignoreBOM });
   return {
     decode(bytes = new Uint8Array()) {

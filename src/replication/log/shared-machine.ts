@@ -1,4 +1,5 @@
 import { warn, type LogOptions } from '../../base/core/report.js';
+import { onAbort } from '../../base/waiting/index.js';
 
 /** For each state machine, the groups of the open nodes that apply commands to it. */
 const groupsByMachine = /* @__PURE__ */ new WeakMap<object, Set<string>>();
@@ -15,5 +16,5 @@ export function warnIfShared(
     return warn(node, 'invalid-option', `${problem}; create one for each node`);
   }
   groupsByMachine.set(stateMachine, groups.add(group));
-  ended.addEventListener('abort', () => groups.delete(group));
+  onAbort(ended, () => groups.delete(group));
 }

@@ -246,7 +246,6 @@ describe('HealthChecks', () => {
   });
 
   it.each([undefined, null, 0])('counts a rejection with %s as failed', async (reason) => {
-    // eslint-disable-next-line @typescript-eslint/prefer-promise-reject-errors
     const probe = new Probe({ unhealthyThreshold: 1, check: () => Promise.reject(reason) });
     probe.checks.add('a');
     await probe.clock.run(1);

@@ -1,6 +1,5 @@
 import { createServer } from 'node:http';
 import { text } from 'node:stream/consumers';
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { RoundRobin } from 'quorate/balancer';
 import { ConnectionLimits } from 'quorate/balancer/layers';
@@ -9,6 +8,7 @@ import { reverseProxy } from 'quorate/http/node';
 import { VirtualClock } from 'quorate/testing';
 import { deferred } from '../../../src/base/waiting/index.js';
 import { listen, send, serveListener } from './serve-listener.js';
+import { nextTurn } from '../../next-turn.js';
 
 function busyFetch(queueTimeoutMs = 5000) {
   const clock = new VirtualClock();

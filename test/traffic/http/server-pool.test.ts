@@ -41,7 +41,7 @@ describe('a request that may have arrived', () => {
 
   it('stays in doubt after an attempt that was not sent', () => {
     const { attempts, second } = afterReset();
-    attempts.afterError(second, new Error('refused'), true);
+    void attempts.afterError(second, new Error('refused'), true);
     expect(attempts.error()).toMatchObject({ outcome: 'unknown', cause: { message: 'refused' } });
   });
 

@@ -118,7 +118,6 @@ describe('logging', () => {
 
   it('takes a call for failed that was rejected with undefined', async () => {
     const records: CallRecord[] = [];
-    // eslint-disable-next-line @typescript-eslint/prefer-promise-reject-errors -- people do
     const { time, client } = await scene([logging((record) => records.push(record))], () => Promise.reject());
     await time.rejection(client.say('x'));
     expect(records).toMatchObject([{ code: 'internal', error: null }]);

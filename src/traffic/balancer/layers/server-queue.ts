@@ -22,7 +22,8 @@ export function shareQueue<Context>(layer: Balancer<Context>, inner: Balancer<Co
   queue.outer = queues.get(layer) ?? queue;
   if (queues.has(layer)) return;
   queues.set(layer, queue);
-  layer.acquire ??= (context, options) => queue.acquire(() => layer.pick(context), options);
+  if (layer.acquire) return;
+  layer.acquire = (context, options) => queue.acquire(() => layer.pick(context), options);
 }
 
 /**

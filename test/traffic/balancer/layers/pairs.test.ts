@@ -1,4 +1,3 @@
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import { EarliestDeadlineFirst, type Balancer } from 'quorate/balancer';
 import {
@@ -20,6 +19,7 @@ import {
 import { balancedFetch } from 'quorate/http';
 import { LeakyQueue, RequestScheduler } from 'quorate/resilience';
 import { VirtualClock } from 'quorate/testing';
+import { nextTurn } from '../../../next-turn.js';
 
 const [A, B, C] = ['http://127.0.0.1:1', 'http://127.0.0.1:2', 'http://127.0.0.1:3'] as const;
 const servers = [A, B, C];
