@@ -39,7 +39,7 @@ const packages = {
   'src/services/coordination/postgres/*.ts': ['postgres'],
   'src/services/coordination/nats/*.ts': ['@nats-io/[a-z-]+', 'node:.*'],
   'src/services/coordination/zookeeper/*.ts': ['node-zookeeper-client', 'node:.*'],
-  'src/services/link/postgres.ts': ['postgres'],
+  'src/services/engine-client/postgres.ts': ['postgres'],
   'src/services/jobs/schedules/timing.ts': ['croner'],
   'src/services/stream/nats/*.ts': ['@nats-io/[a-z-]+'], // types only
   'src/tools/cli/transactions/load.ts': ['mysql2/promise', 'pg', 'postgres', 'node:.*'], // types only

@@ -16,7 +16,7 @@ export const families = {
   ],
   services: [
     ['coordination'],
-    ['link'],
+    ['engine-client'],
     ['transaction', 'shards', 'primary-backup', 'replicas', 'kubernetes'],
     ['jobs', 'stream'],
   ],

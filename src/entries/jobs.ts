@@ -5,7 +5,7 @@
  * @module jobs
  */
 export { Jobs } from '../services/jobs/jobs.js';
-export type { LinkOptions } from '../services/link/link.js';
+export type { LinkOptions } from '../services/engine-client/link.js';
 export type { JobsOptions } from '../services/jobs/link.js';
 export type { AddedJob, ListJobsOptions, Queue, SendOptions } from '../services/jobs/queue.js';
 export type { QueueOptions, Retention } from '../services/jobs/rules.js';

@@ -5,7 +5,7 @@
  * @module stream
  */
 export { Streams, type StreamOptions, type StreamsOptions } from '../services/stream/streams.js';
-export type { LinkOptions } from '../services/link/link.js';
+export type { LinkOptions } from '../services/engine-client/link.js';
 export { memoryStreams } from '../services/stream/memory.js';
 export { toStream } from '../services/stream/outbox.js';
 export type { AppendOptions, ReadKeyOptions, Stream, StreamStatus } from '../services/stream/stream.js';

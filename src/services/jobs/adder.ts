@@ -1,7 +1,7 @@
 import { isQuorateError, OverloadedError, TimeoutError } from '../../base/core/errors.js';
 import { Batch, checkSignal, deferred, waitAtMost, type Deferred } from '../../base/waiting/index.js';
 import { MAX_BATCH, type NewJob } from './engine.js';
-import { withUnknownOutcome } from '../link/link.js';
+import { withUnknownOutcome } from '../engine-client/link.js';
 import type { Link } from './link.js';
 import { maxBatchOf, weightOf } from './values.js';
 

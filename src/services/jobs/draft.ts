@@ -5,7 +5,7 @@ import { weightOfJob } from './adder.js';
 import { MAX_BATCH, MAX_TEXT_BYTES, type NewJob } from './engine.js';
 import type { Link } from './link.js';
 import { MAX_MS, type QueueRules } from './rules.js';
-import { checkLabel, encode } from '../link/texts.js';
+import { checkLabel, encode } from '../engine-client/texts.js';
 import { parseInput, type Meta } from './values.js';
 
 /** Options of a job. */

@@ -4,7 +4,7 @@ import type { SchemaInput, SchemaOutput, StandardSchema } from '../../base/core/
 import { checkCallOptions, type CallOptions } from '../../io/requests/call-options.js';
 import { Adder } from './adder.js';
 import type { JobEngine } from './engine.js';
-import { LINK_KEYS } from '../link/link.js';
+import { LINK_KEYS } from '../engine-client/link.js';
 import { Link, type JobsOptions } from './link.js';
 import { Queue } from './queue.js';
 import { rulesOf, type QueueOptions } from './rules.js';

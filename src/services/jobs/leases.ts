@@ -2,7 +2,7 @@ import { reasonOf } from '../../base/core/reason.js';
 import type { Report } from '../../base/core/report.js';
 import { Batch, Deadlines, doubled, pauseInBackground, retryForever } from '../../base/waiting/index.js';
 import type { Settlement } from './engine.js';
-import { ATTEMPT_MS, BACK_OFF } from '../link/link.js';
+import { ATTEMPT_MS, BACK_OFF } from '../engine-client/link.js';
 import type { Link } from './link.js';
 import { leaseLost, type Run } from './run.js';
 import { maxBatchOf } from './values.js';

@@ -1,4 +1,4 @@
-import { Link as EngineLink, type LinkOptions } from '../link/link.js';
+import { Link as EngineLink, type LinkOptions } from '../engine-client/link.js';
 import type { JobEngine } from './engine.js';
 
 /**

@@ -1,6 +1,6 @@
 import { QuorateError } from '../../base/core/errors.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
-import { inRounds, notListed } from '../link/operate.js';
+import { inRounds, notListed } from '../engine-client/operate.js';
 import { MAX_BATCH, type JobCounts, type JobEngine, type JobPage } from './engine.js';
 import type { Jobs } from './jobs.js';
 import type { Queue } from './queue.js';

@@ -14,7 +14,7 @@ import type { ScheduleDefinition } from './schedules/definition.js';
 import { QueueSchedules, type Schedule } from './schedules/in-queue.js';
 import { scheduleInfoOf, type ScheduleInfo } from './schedules/record.js';
 import { traceAdd } from './traced.js';
-import { checkLabel } from '../link/texts.js';
+import { checkLabel } from '../engine-client/texts.js';
 import { infoOf, type JobInfo } from './values.js';
 import { Worker, type WorkerOptions } from './worker.js';
 

@@ -12,7 +12,7 @@ import {
   type Deferred,
 } from '../../base/waiting/index.js';
 import { MAX_BATCH, type JobState, type StoredJob } from './engine.js';
-import { BACK_OFF } from '../link/link.js';
+import { BACK_OFF } from '../engine-client/link.js';
 import type { Link } from './link.js';
 import { decode, failedError, type Outcome } from './values.js';
 

@@ -1,7 +1,7 @@
 import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { checkSchema, type StandardSchema } from '../../base/core/standard-schema.js';
 import type { JobLimits, JobRate } from './engine.js';
-import { checkName } from '../link/texts.js';
+import { checkName } from '../engine-client/texts.js';
 
 /** How long finished jobs are kept. A kept job can be read, and its id cannot be added again. */
 export interface Retention {

@@ -2,7 +2,7 @@ import { QuorateError } from '../../base/core/errors.js';
 import { deferred } from '../../base/waiting/index.js';
 import { MAX_TEXT_BYTES, type ChildOutcome, type Settlement, type StoredJob } from './engine.js';
 import type { Link } from './link.js';
-import { encode } from '../link/texts.js';
+import { encode } from '../engine-client/texts.js';
 import { decode, failedError, weightOf, type Meta, type Outcome } from './values.js';
 
 /** A running job, as its handler sees it. */

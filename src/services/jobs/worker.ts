@@ -15,13 +15,13 @@ import {
 } from '../../base/waiting/index.js';
 import { MAX_BATCH, MAX_TEXT_BYTES, type Claimed } from './engine.js';
 import { Leases } from './leases.js';
-import { BACK_OFF } from '../link/link.js';
+import { BACK_OFF } from '../engine-client/link.js';
 import type { Link } from './link.js';
 import { MAX_MS, type QueueRules } from './rules.js';
 import { leaseLost, Run, type Ending, type Job } from './run.js';
 import { Sweeper } from './sweeper.js';
 import { traceAttempt } from './traced.js';
-import { encode } from '../link/texts.js';
+import { encode } from '../engine-client/texts.js';
 import { decode, failureOf, parseInput, type Outcome } from './values.js';
 
 /** The job that a failure belongs to. */

@@ -11,7 +11,7 @@ import { checkName, requireFencing } from '../coordination/checks.js';
 import { checkTtl } from '../coordination/session.js';
 import type { CoordinationStore } from '../coordination/store.js';
 import { inBackground, retryCall, signalOf } from '../coordination/waits.js';
-import { checkLabel } from '../link/texts.js';
+import { checkLabel } from '../engine-client/texts.js';
 import type { Holding, OwnedShard } from './holding.js';
 import { agreeOnLayout, shardOf, ShardView, type ShardMember } from './layout.js';
 import { followStore, Term, type TermRules } from './term.js';

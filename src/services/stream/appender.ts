@@ -2,7 +2,7 @@ import { ClosedError, InvalidOptionError, OverloadedError, QuorateError } from '
 import { Batch, deferred, onAbort, unlessAborted, type Deferred } from '../../base/waiting/index.js';
 import type { DriverQuery } from '../../io/sql/query.js';
 import type { WithRoom } from '../../replication/state/client.js';
-import { withUnknownOutcome } from '../link/link.js';
+import { withUnknownOutcome } from '../engine-client/link.js';
 import {
   MAX_APPEND_BYTES,
   MAX_CALL_BYTES,

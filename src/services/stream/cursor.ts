@@ -3,7 +3,7 @@ import { isTemporary } from '../../base/core/error-meaning.js';
 import type { Report } from '../../base/core/report.js';
 import { retryTemporary, WakeablePause, whileHeld, withAnySignal } from '../../base/waiting/index.js';
 import { whenLasting } from '../coordination/background.js';
-import { BACK_OFF } from '../link/link.js';
+import { BACK_OFF } from '../engine-client/link.js';
 import type { RecordPage } from './engine.js';
 import type { Log, Opened } from './log.js';
 import type { Offsets } from './position.js';

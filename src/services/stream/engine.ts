@@ -2,7 +2,7 @@ import type { Cancel } from '../../base/core/clock.js';
 import { QuorateError } from '../../base/core/errors.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
 import type { DriverQuery } from '../../io/sql/query.js';
-import { byteLength } from '../link/texts.js';
+import { byteLength } from '../engine-client/texts.js';
 
 /** The settings of a stream that never change after it is created. */
 export interface StreamLayout {

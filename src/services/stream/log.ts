@@ -1,6 +1,6 @@
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/core/errors.js';
 import type { DriverQuery } from '../../io/sql/query.js';
-import type { Link } from '../link/link.js';
+import type { Link } from '../engine-client/link.js';
 import { HASH, shardOf } from '../shards/layout.js';
 import type { RecordPage, StreamEngine, StreamInfo, StreamLayout, StreamRetention } from './engine.js';
 import { checkPosition, foreignPosition, parsePosition, toPosition, type Offsets, type Position } from './position.js';

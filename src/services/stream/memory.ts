@@ -4,7 +4,7 @@ import { checkOptionKeys, checkOptions, pickOptions } from '../../base/core/opti
 import { checkClock } from '../../base/core/system.js';
 import { memoryStore } from '../coordination/memory-engine.js';
 import type { CoordinationStore } from '../coordination/store.js';
-import { LINK_KEYS } from '../link/link.js';
+import { LINK_KEYS } from '../engine-client/link.js';
 import * as Seam from './engine.js';
 import { storeGroups } from './groups/store-groups.js';
 import { Streams, type StreamsOptions } from './streams.js';

@@ -1,6 +1,6 @@
 import { isQuorateError } from '../../base/core/errors.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
-import { inRounds, notListed } from '../link/operate.js';
+import { inRounds, notListed } from '../engine-client/operate.js';
 import { countBetween, type StreamEngine, type StreamInfo } from './engine.js';
 import { deadName, deadRange, groupStatus, type Group, type GroupStatus } from './groups/group.js';
 import type { Stream, StreamStatus } from './stream.js';

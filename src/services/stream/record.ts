@@ -2,7 +2,7 @@ import { isWellFormed } from '../../base/codec/utf8.js';
 import { InvalidOptionError, MalformedError, QuorateError } from '../../base/core/errors.js';
 import { checkOptionKeys, checkOptions, checkRecord } from '../../base/core/options.js';
 import { describeIssues, type StandardSchema } from '../../base/core/standard-schema.js';
-import { checkLabel, encode } from '../link/texts.js';
+import { checkLabel, encode } from '../engine-client/texts.js';
 import { recordBytes, type NewRecord, type StoredRecord } from './engine.js';
 import type { Position } from './position.js';
 

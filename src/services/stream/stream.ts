@@ -6,7 +6,7 @@ import type { CallOptions } from '../../io/requests/call-options.js';
 import type { DriverQuery } from '../../io/sql/query.js';
 import { stoppable } from '../coordination/recipes/stoppable.js';
 import { signalOf } from '../coordination/waits.js';
-import { checkLabel } from '../link/texts.js';
+import { checkLabel } from '../engine-client/texts.js';
 import type { Appender, AppendResult } from './appender.js';
 import type { Bounds, StreamInfo } from './engine.js';
 import { Consumer } from './groups/consumer.js';

@@ -8,8 +8,8 @@ import {
 } from '../../base/core/standard-schema.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
 import { signalOf } from '../coordination/waits.js';
-import { Link, LINK_KEYS, type LinkOptions } from '../link/link.js';
-import { checkName } from '../link/texts.js';
+import { Link, LINK_KEYS, type LinkOptions } from '../engine-client/link.js';
+import { checkName } from '../engine-client/texts.js';
 import { Appender } from './appender.js';
 import { MAX_PARTITIONS, MAX_STREAMS, type StreamEngine, type StreamInfo } from './engine.js';
 import { deadName } from './groups/group.js';

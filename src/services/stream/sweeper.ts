@@ -1,7 +1,7 @@
 import { isQuorateError } from '../../base/core/errors.js';
 import { reporter } from '../../base/core/report.js';
 import { linkAbort, pauseInBackground, retryForever, WakeablePause } from '../../base/waiting/index.js';
-import { BACK_OFF } from '../link/link.js';
+import { BACK_OFF } from '../engine-client/link.js';
 import type { StreamInfo } from './engine.js';
 import type { StreamLink } from './log.js';
 

@@ -128,7 +128,7 @@ export const jobsMutants: readonly Mutant[] = [
   {
     name: 'an add that may have happened has failed',
     suite: adding,
-    file: 'services/link/link.ts',
+    file: 'services/engine-client/link.ts',
     find: "mayHaveHappened ||= meaningOf(error).outcome === 'unknown';",
     replace: '',
   },

@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import { QuorateError } from '../../../src/entries/core.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
-import { Link } from '../../../src/services/link/link.js';
+import { Link } from '../../../src/services/engine-client/link.js';
 import { Sweeper } from '../../../src/services/stream/sweeper.js';
 import { away } from '../jobs/world.js';
 import { infoOf } from './samples.js';

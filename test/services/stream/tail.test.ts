@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import { VirtualClock } from '../../../src/entries/testing.js';
-import { Link } from '../../../src/services/link/link.js';
+import { Link } from '../../../src/services/engine-client/link.js';
 import { Tail } from '../../../src/services/stream/tail.js';
 import { range } from '../jobs/world.js';
 import { infoOf } from './samples.js';

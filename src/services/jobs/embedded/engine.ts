@@ -6,7 +6,7 @@ import type { CallOptions } from '../../../io/requests/call-options.js';
 import { isTooLarge } from '../../../replication/sessions/attempts.js';
 import type { WithRoom } from '../../../replication/state/client.js';
 import type { Calls } from '../../../replication/state/define.js';
-import { withUnknownOutcome } from '../../link/link.js';
+import { withUnknownOutcome } from '../../engine-client/link.js';
 import type * as Seam from '../engine.js';
 import { receivedJob, type SentJob, type SweepRule } from './read.js';
 import type { JobsState } from './state.js';

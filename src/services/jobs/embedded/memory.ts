@@ -7,7 +7,7 @@ import { valueOf } from '../../../replication/state/call-result.js';
 import type { Calls } from '../../../replication/state/define.js';
 import { Store } from '../../../replication/state/store.js';
 import { Jobs } from '../jobs.js';
-import { LINK_KEYS } from '../../link/link.js';
+import { LINK_KEYS } from '../../engine-client/link.js';
 import type { JobsOptions } from '../link.js';
 import { EmbeddedEngine, type JobsAccess } from './engine.js';
 import { jobsState, type JobsLimits, type JobsState } from './state.js';

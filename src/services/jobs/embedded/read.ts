@@ -1,4 +1,4 @@
-import { byteLength } from '../../link/texts.js';
+import { byteLength } from '../../engine-client/texts.js';
 import {
   MAX_ANSWER_BYTES,
   type ChildOutcome,

@@ -11,8 +11,8 @@ import { clusterCallsOf, type ClusterCalls } from '../../../replication/state/cl
 import { openReplica, REPLICA_KEYS, type Replica, type ReplicaOptions } from '../../../replication/state/replica.js';
 import type { WithoutState } from '../../coordination/embedded/replica.js';
 import { Jobs } from '../jobs.js';
-import { LINK_KEYS } from '../../link/link.js';
-import { operated } from '../../link/member.js';
+import { LINK_KEYS } from '../../engine-client/link.js';
+import { operated } from '../../engine-client/member.js';
 import type { JobsOptions } from '../link.js';
 import { EmbeddedEngine } from './engine.js';
 import { jobsState, type JobsLimits, type JobsState } from './state.js';

@@ -13,8 +13,8 @@ import type { WithoutState } from '../../coordination/embedded/replica.js';
 import { defaultMaxBytes } from '../../coordination/node/heap.js';
 import { clientJobs, GROUP, openMemberJobs, type ClientJobs, type MemberJobs } from '../embedded/replica.js';
 import { jobsState, type JobsLimits } from '../embedded/state.js';
-import { LINK_KEYS } from '../../link/link.js';
-import { stopping } from '../../link/node/stopping.js';
+import { LINK_KEYS } from '../../engine-client/link.js';
+import { stopping } from '../../engine-client/node/stopping.js';
 import type { JobsOptions } from '../link.js';
 
 /** Options of {@link openJobs}: the options of `Jobs`, and those of `openMember` except `state`. */

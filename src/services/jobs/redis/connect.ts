@@ -5,7 +5,7 @@ import { loadRedis } from '../../coordination/redis/connection.js';
 import { checkScriptOptions, SCRIPT_KEYS } from '../../coordination/redis/script-client.js';
 import type { EngineTlsOptions } from '../../coordination/tls.js';
 import { Jobs } from '../jobs.js';
-import { LINK_KEYS } from '../../link/link.js';
+import { LINK_KEYS } from '../../engine-client/link.js';
 import type { JobsOptions } from '../link.js';
 import { RedisJobEngine } from './engine.js';
 

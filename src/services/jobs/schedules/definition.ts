@@ -2,7 +2,7 @@ import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkNumber } from '../../../base/core/options.js';
 import { MAX_BATCH } from '../engine.js';
 import { MAX_MS } from '../rules.js';
-import { encode } from '../../link/texts.js';
+import { encode } from '../../engine-client/texts.js';
 import { MAX_TEXT_BYTES } from '../engine.js';
 import { decode } from '../values.js';
 import { timingOf, type When } from './timing.js';

@@ -8,7 +8,7 @@ import { draftOf } from '../draft.js';
 import type { NewJob } from '../engine.js';
 import type { Link } from '../link.js';
 import type { QueueRules } from '../rules.js';
-import { checkName } from '../../link/texts.js';
+import { checkName } from '../../engine-client/texts.js';
 import { checkDefinition, DEFINITION_KEYS, type Definition, type ScheduleDefinition } from './definition.js';
 import { ScheduleLoop, type Reading } from './loop.js';
 import { MAX_REPLACED, redefine } from './plan.js';

@@ -7,7 +7,7 @@ import type { CallOptions } from '../../../io/requests/call-options.js';
 import { logOf, randomOf, reporterOf } from '../../coordination/background.js';
 import type { CoordinationStore } from '../../coordination/store.js';
 import { retryCall, signalOf } from '../../coordination/waits.js';
-import { checkName } from '../../link/texts.js';
+import { checkName } from '../../engine-client/texts.js';
 import { checkDefinition, DEFINITION_KEYS, type ScheduleDefinition } from './definition.js';
 import type { Schedule } from './in-queue.js';
 import { ScheduleLoop, type Reading } from './loop.js';

@@ -1,7 +1,7 @@
 import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import type { EngineTlsOptions } from '../../coordination/tls.js';
-import { LINK_KEYS } from '../../link/link.js';
-import { onOwnPool } from '../../link/postgres.js';
+import { LINK_KEYS } from '../../engine-client/link.js';
+import { onOwnPool } from '../../engine-client/postgres.js';
 import { SqlJobs, type SqlJobsOptions } from './sql-jobs.js';
 
 /** Options of {@link connectPostgresJobs}. */

@@ -3,7 +3,7 @@ import { borrowed, type Connections } from '../../../io/sql/access.js';
 import type { Database } from '../../../io/sql/database.js';
 import { checkDatabase, checkTable } from '../../../io/sql/table.js';
 import { Jobs } from '../jobs.js';
-import { LINK_KEYS } from '../../link/link.js';
+import { LINK_KEYS } from '../../engine-client/link.js';
 import type { JobsOptions } from '../link.js';
 import { SqlEngine } from './sql-engine.js';
 

@@ -4,7 +4,7 @@ import { isQuorateError, MalformedError, QuorateError } from '../../../base/core
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { Report } from '../../../base/core/report.js';
 import { backOffMs, pauseInBackground } from '../../../base/waiting/index.js';
-import { BACK_OFF } from '../../link/link.js';
+import { BACK_OFF } from '../../engine-client/link.js';
 import type { Disk } from './disk.js';
 import { SEGMENT_NAME, type Partition, type Segment } from './partition.js';
 import type { StreamsState } from './state.js';

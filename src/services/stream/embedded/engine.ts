@@ -8,7 +8,7 @@ import { isWorthRepeating } from '../../../replication/sessions/attempts.js';
 import type { AskOptions } from '../../../replication/sessions/leader-route.js';
 import type { ClientSettings, WithRoom } from '../../../replication/state/client.js';
 import type { CoordinationStore } from '../../coordination/store.js';
-import { ATTEMPT_MS, withUnknownOutcome } from '../../link/link.js';
+import { ATTEMPT_MS, withUnknownOutcome } from '../../engine-client/link.js';
 import type * as Seam from '../engine.js';
 import { storeGroups } from '../groups/store-groups.js';
 import { decodeFrames, encodeRecords } from './frames.js';

@@ -18,8 +18,8 @@ import type { NodeParts, Replica, ReplicaOptions } from '../../../replication/st
 import { storeOf } from '../../coordination/embedded/client.js';
 import { openMemberBy, type StoreSettings, type WithoutState } from '../../coordination/embedded/replica.js';
 import { storeState } from '../../coordination/embedded/state.js';
-import { LINK_KEYS } from '../../link/link.js';
-import { operated } from '../../link/member.js';
+import { LINK_KEYS } from '../../engine-client/link.js';
+import { operated } from '../../engine-client/member.js';
 import { Streams, type StreamsOptions } from '../streams.js';
 import { EmbeddedEngine, type StreamsAccess } from './engine.js';
 import type { SegmentFiles } from './files.js';

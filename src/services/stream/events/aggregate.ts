@@ -5,8 +5,8 @@ import { backOffMs, checkSignal, pause, withLimit } from '../../../base/waiting/
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import type { DriverQuery } from '../../../io/sql/query.js';
 import { signalOf } from '../../coordination/waits.js';
-import { withUnknownOutcome } from '../../link/link.js';
-import { checkLabel } from '../../link/texts.js';
+import { withUnknownOutcome } from '../../engine-client/link.js';
+import { checkLabel } from '../../engine-client/texts.js';
 import type { AppendResult } from '../appender.js';
 import { KNOWN_MS, type InTransaction } from '../engine.js';
 import type { Log } from '../log.js';

@@ -5,7 +5,7 @@ import { checkSignal, retryForever } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import type { Database } from '../../../io/sql/database.js';
 import { signalOf } from '../../coordination/waits.js';
-import { BACK_OFF } from '../../link/link.js';
+import { BACK_OFF } from '../../engine-client/link.js';
 import type { StreamInfo } from '../engine.js';
 import { Consumer } from '../groups/consumer.js';
 import { isAt, untilFound, withinWait, type GroupStatus, type GroupWaitOptions } from '../groups/group.js';

@@ -4,7 +4,7 @@ import { onErrorIn, reporter, type Report } from '../../../base/core/report.js';
 import { holdProcess, linkAbort, pauseInBackground, retryForever, withAnySignal } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { signalOf } from '../../coordination/waits.js';
-import { BACK_OFF } from '../../link/link.js';
+import { BACK_OFF } from '../../engine-client/link.js';
 import { countBetween, type Assignment } from '../engine.js';
 import type { From, Log, Opened } from '../log.js';
 import type { Offsets } from '../position.js';

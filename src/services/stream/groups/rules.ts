@@ -5,7 +5,7 @@ import type { BackOff } from '../../../base/waiting/index.js';
 import type { Database } from '../../../io/sql/database.js';
 import type { Query } from '../../../io/sql/query.js';
 import { checkTtl } from '../../coordination/session.js';
-import { checkLabel } from '../../link/texts.js';
+import { checkLabel } from '../../engine-client/texts.js';
 import { checkFrom, type From } from '../log.js';
 import { PositionTable } from './position-table.js';
 

@@ -5,7 +5,7 @@ import { notHeldError } from '../../coordination/errors.js';
 import type { Entry } from '../../coordination/entry.js';
 import type { CoordinationStore } from '../../coordination/store.js';
 import { inBackground, retryCall } from '../../coordination/waits.js';
-import { ATTEMPT_MS } from '../../link/link.js';
+import { ATTEMPT_MS } from '../../engine-client/link.js';
 import type { OwnedShard } from '../../shards/holding.js';
 import { prefixOf, ShardView } from '../../shards/layout.js';
 import { labelOf, openShards } from '../../shards/shards.js';

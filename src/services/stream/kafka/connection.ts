@@ -1,7 +1,7 @@
 import type { Clock } from '../../../base/core/clock.js';
 import { ClosedError } from '../../../base/core/errors.js';
 import { unlessAborted, waitAtMost } from '../../../base/waiting/index.js';
-import { ATTEMPT_MS } from '../../link/link.js';
+import { ATTEMPT_MS } from '../../engine-client/link.js';
 import type { KafkaConnection } from './client.js';
 import { fromKafka } from './errors.js';
 

@@ -4,7 +4,7 @@ import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/o
 import { checkClock } from '../../../base/core/system.js';
 import { after } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
-import { BACK_OFF, LINK_KEYS } from '../../link/link.js';
+import { BACK_OFF, LINK_KEYS } from '../../engine-client/link.js';
 import * as Seam from '../engine.js';
 import { Streams, type StreamsOptions } from '../streams.js';
 import type { KafkaClient } from './client.js';

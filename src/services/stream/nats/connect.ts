@@ -3,7 +3,7 @@ import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/o
 import { warn } from '../../../base/core/report.js';
 import { ACCESS_KEYS, connectNats, openLink, type NatsOptions } from '../../coordination/nats/connect.js';
 import { checkServerOptions, SERVER_KEYS } from '../../coordination/server.js';
-import { LINK_KEYS } from '../../link/link.js';
+import { LINK_KEYS } from '../../engine-client/link.js';
 import { Streams, type StreamsOptions } from '../streams.js';
 import { NatsStreamEngine } from './engine.js';
 import { Server } from './server.js';

@@ -2,7 +2,7 @@ import type { Cancel } from '../../../base/core/clock.js';
 import { isQuorateError } from '../../../base/core/errors.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { isAnswer } from '../../coordination/nats/errors.js';
-import { withUnknownOutcome } from '../../link/link.js';
+import { withUnknownOutcome } from '../../engine-client/link.js';
 import {
   streamFull,
   type Append,

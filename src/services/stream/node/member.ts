@@ -13,8 +13,8 @@ import {
 import type { InStatefulSet } from '../../../replication/state/node/stateful-set.js';
 import type { WithoutState } from '../../coordination/embedded/replica.js';
 import { storeState } from '../../coordination/embedded/state.js';
-import { LINK_KEYS } from '../../link/link.js';
-import { stopping } from '../../link/node/stopping.js';
+import { LINK_KEYS } from '../../engine-client/link.js';
+import { stopping } from '../../engine-client/node/stopping.js';
 import { clientStreams, GROUP, LIMIT_KEYS, openMemberStreams } from '../embedded/replica.js';
 import type { ClientStreams, MemberStreams, StreamsLimits } from '../embedded/replica.js';
 import type { StreamsOptions } from '../streams.js';

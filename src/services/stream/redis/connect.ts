@@ -6,7 +6,7 @@ import { loadRedis } from '../../coordination/redis/connection.js';
 import { RedisEngine } from '../../coordination/redis/engine.js';
 import { checkScriptOptions, SCRIPT_KEYS } from '../../coordination/redis/script-client.js';
 import type { EngineTlsOptions } from '../../coordination/tls.js';
-import { LINK_KEYS } from '../../link/link.js';
+import { LINK_KEYS } from '../../engine-client/link.js';
 import { Streams, type StreamsOptions } from '../streams.js';
 import { RedisStreamEngine } from './engine.js';
 

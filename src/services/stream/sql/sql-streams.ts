@@ -7,7 +7,7 @@ import { checkDatabase, checkTable } from '../../../io/sql/table.js';
 import { createStore, STORE_KEYS } from '../../coordination/create-store.js';
 import { SqlStoreEngine } from '../../coordination/sql/engine.js';
 import type { CoordinationStore } from '../../coordination/store.js';
-import { LINK_KEYS } from '../../link/link.js';
+import { LINK_KEYS } from '../../engine-client/link.js';
 import { Streams, type StreamsOptions } from '../streams.js';
 import { SqlStreamEngine } from './sql-engine.js';
 

@@ -1,7 +1,7 @@
 import { isTemporary } from '../../../base/core/error-meaning.js';
 import { systemClock } from '../../../base/core/system.js';
 import { retryTemporary, withLimit } from '../../../base/waiting/index.js';
-import { BACK_OFF } from '../../../services/link/link.js';
+import { BACK_OFF } from '../../../services/engine-client/link.js';
 import { countStreams, knownGroup, knownStream } from '../../../services/stream/operate.js';
 import type { Streams } from '../../../services/stream/streams.js';
 import { withEngine } from '../engines.js';

@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { RedisJobEngine } from '../../../../src/services/jobs/redis/engine.js';
-import { mockScript } from '../../link/mocked-script.js';
+import { mockScript } from '../../engine-client/mocked-script.js';
 
 function open() {
   const script = mockScript();

@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { RedisStreamEngine } from '../../../../src/services/stream/redis/engine.js';
 import { range } from '../../jobs/world.js';
-import { mockScript } from '../../link/mocked-script.js';
+import { mockScript } from '../../engine-client/mocked-script.js';
 import { infoOf, recordOf } from '../samples.js';
 import { memoryStore } from '../../../../src/entries/coordination.js';
 

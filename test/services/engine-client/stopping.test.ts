@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { stopping } from '../../../src/services/link/node/stopping.js';
+import { stopping } from '../../../src/services/engine-client/node/stopping.js';
 
 it('listens for signals only if it is asked to, and until it is closed', async () => {
   const before = process.listenerCount('SIGTERM');

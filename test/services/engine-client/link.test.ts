@@ -2,7 +2,7 @@ import { expect, it, vi } from 'vitest';
 import { pause } from '../../../src/base/waiting/index.js';
 import { QuorateError } from '../../../src/entries/core.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
-import { ATTEMPT_MS, Link } from '../../../src/services/link/link.js';
+import { ATTEMPT_MS, Link } from '../../../src/services/engine-client/link.js';
 import { drive } from '../jobs/drive.js';
 import { away, never } from '../jobs/world.js';
 

@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { inRounds } from '../../../src/services/link/operate.js';
+import { inRounds } from '../../../src/services/engine-client/operate.js';
 import { range } from '../jobs/world.js';
 
 it('counts each name once and in order, over several rounds', async () => {
