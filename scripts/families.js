@@ -6,7 +6,10 @@
  */
 export const families = {
   base: [['core'], ['collections'], ['waiting'], ['codec', 'id', 'clock', 'hashing', 'quorum', 'config']],
-  io: [['driver'], ['requests', 'transport', 'storage', 'sql']],
+  io: [
+    ['driver', 'client'],
+    ['requests', 'transport', 'storage', 'sql', 'redis'],
+  ],
   traffic: [['detector', 'resilience'], ['health'], ['balancer'], ['http'], ['tcp', 'rpc', 'cache', 'kubernetes']],
   replication: [
     ['log'],

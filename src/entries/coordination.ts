@@ -11,7 +11,8 @@ export type { LockOptions } from '../services/coordination/waits.js';
 export { Election } from '../services/coordination/recipes/election.js';
 export type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../services/coordination/engine.js';
 export { StoredEntry, type Entry } from '../services/coordination/entry.js';
-export { conflictError, notHeldError, SessionLostError, unavailableError } from '../services/coordination/errors.js';
+export { unavailableError } from '../io/client/errors.js';
+export { conflictError, notHeldError, SessionLostError } from '../services/coordination/errors.js';
 export { Fence, type Fenced, type FenceState } from '../services/coordination/recipes/fence.js';
 export type { Grant } from '../services/coordination/recipes/grant.js';
 export { IdBlocks, type IdBlock, type IdBlocksOptions } from '../services/coordination/recipes/id-blocks.js';
@@ -56,7 +57,7 @@ export type {
   WatchOptions,
   WriteOptions,
 } from '../services/coordination/store.js';
-export type { EngineTlsOptions } from '../services/coordination/tls.js';
+export type { EngineTlsOptions } from '../io/client/tls.js';
 export type { ChangesAfter, StoreChange } from '../services/coordination/watches.js';
 export type { TaskState } from '../services/coordination/recipes/tasks/record.js';
 export type { TaskFailure } from '../services/coordination/recipes/tasks/rules.js';

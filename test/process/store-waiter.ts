@@ -12,7 +12,7 @@ import {
   type StoreEngine,
 } from '../../src/entries/coordination.js';
 import { systemClock as clock } from '../../src/entries/core.js';
-import { EngineCalls } from '../../src/services/coordination/engine-calls.js';
+import { EngineCalls } from '../../src/io/client/engine-calls.js';
 import { MemoryEngine } from '../../src/services/coordination/memory-engine.js';
 import { clientOf } from '../services/coordination/owners.js';
 

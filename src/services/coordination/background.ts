@@ -1,4 +1,3 @@
-import type { Clock } from '../../base/core/clock.js';
 import { isTemporary } from '../../base/core/error-meaning.js';
 import { isQuorateError } from '../../base/core/errors.js';
 import { checkFunction } from '../../base/core/options.js';
@@ -69,22 +68,6 @@ export function reporterOf<Details extends readonly unknown[] = []>(
     reporters.set(event, make(background));
   }
   return reporters.get(event) as Report<Details>;
-}
-
-/** How long an outage lasts before it is reported, in milliseconds: longer than an election. */
-const QUIET_MS = 3000;
-const AGAIN_MS = 60_000;
-
-/** Reports the errors of one series of attempts: not while the store is away for a moment, and then once a minute. */
-export function whenLasting(clock: Clock, report: Report, quietMs = QUIET_MS): Report {
-  let due = -Infinity;
-  return (error) => {
-    const now = clock.now();
-    if (now > due + 2 * AGAIN_MS) due = now + quietMs; // the first error, or the first of another outage
-    if (now < due) return;
-    due = now + AGAIN_MS;
-    report(error);
-  };
 }
 
 /** For a request that nothing depends on. Sessions and watches report outages; this reports all else. */

@@ -1,5 +1,4 @@
-import type { ErrorCode } from '../../base/core/error-table.js';
-import { isQuorateError, QuorateError, type QuorateErrorOptions } from '../../base/core/errors.js';
+import { QuorateError, type QuorateErrorOptions } from '../../base/core/errors.js';
 import type { WriteConditions } from './engine.js';
 import type { Guard } from './store.js';
 
@@ -38,26 +37,9 @@ export function notHeldError({ key, token }: Guard, options?: QuorateErrorOption
   return new QuorateError('not-held', message, options);
 }
 
-/**
- * Creates the `unavailable` error: the engine cannot be reached, or cannot answer.
- *
- * @group Inner
- */
-export function unavailableError(engine: string, why: string, options?: QuorateErrorOptions): QuorateError {
-  return new QuorateError('unavailable', `${engine} is unavailable: ${why}`, { outcome: 'unknown', ...options });
-}
-
 /** Takes the answer of an engine whose own functions check the conditions of a write. @throws QuorateError when they did not hold */
 export function requireWritten(refusal: unknown, key: string, { ifRevision, guard }: WriteConditions): void {
   if (refusal === 'conflict') throw conflictError(key, ifRevision!);
   if (refusal === 'not-held') throw notHeldError(guard!);
   if (refusal === 'session-lost') throw new SessionLostError('the engine has ended it');
-}
-
-/** The result of a request, or `null` when it is refused with this code. */
-export function unlessRefused<Result>(code: ErrorCode, request: Promise<Result>): Promise<Result | null> {
-  return request.catch((error: unknown) => {
-    if (isQuorateError(error, code)) return null;
-    throw error;
-  });
 }

@@ -4,9 +4,10 @@ import { checkNumber, checkOptions } from '../../base/core/options.js';
 import { reasonOf } from '../../base/core/reason.js';
 import type { Report, ReportOptions } from '../../base/core/report.js';
 import { backOffMs, onDeadline, waitAtMost, whileHeld, withLimit } from '../../base/waiting/index.js';
+import { asUpkeep } from '../../io/client/engine-calls.js';
+import { whenLasting } from '../../io/client/errors.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
-import { unlessAway, whenLasting } from './background.js';
-import { asUpkeep } from './engine-calls.js';
+import { unlessAway } from './background.js';
 import type { EngineSession } from './engine.js';
 import { SessionLostError } from './errors.js';
 

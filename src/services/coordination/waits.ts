@@ -11,8 +11,9 @@ import {
   withLimit,
   type RetryOptions,
 } from '../../base/waiting/index.js';
+import { whenLasting } from '../../io/client/errors.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
-import { newsOf, randomOf, whenLasting } from './background.js';
+import { newsOf, randomOf } from './background.js';
 import type { CoordinationStore } from './store.js';
 
 /** Options of calls that wait for other processes, such as `lock`. */

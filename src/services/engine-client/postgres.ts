@@ -3,13 +3,13 @@ import { isQuorateError } from '../../base/core/errors.js';
 import { notLoaded } from '../../base/core/optional-package.js';
 import { checkNumber, pickOptions } from '../../base/core/options.js';
 import { onAbort, withLimit } from '../../base/waiting/index.js';
+import { checkServerOptions, type ServerSettings } from '../../io/client/settings.js';
+import type { EngineTlsOptions } from '../../io/client/tls.js';
+import { checkUrl } from '../../io/client/url.js';
 import type { Connections } from '../../io/sql/access.js';
 import { Database, type SqlConnection } from '../../io/sql/database.js';
 import { listenerOf } from '../../io/sql/listen.js';
-import { checkUrl } from '../coordination/checks.js';
 import { openPool, TEXT } from '../coordination/postgres/connections.js';
-import { checkServerOptions, type ServerSettings } from '../coordination/server.js';
-import type { EngineTlsOptions } from '../coordination/tls.js';
 import type { LinkOptions } from './link.js';
 
 interface PoolOptions extends LinkOptions {

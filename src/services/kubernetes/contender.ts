@@ -1,7 +1,7 @@
 import { isTemporary } from '../../base/core/error-meaning.js';
 import type { Report } from '../../base/core/report.js';
 import { noteError, WakeablePause, whileHeld } from '../../base/waiting/index.js';
-import { whenLasting } from '../coordination/background.js';
+import { whenLasting } from '../../io/client/errors.js';
 import { LocalLine } from '../coordination/recipes/local-line.js';
 import { withLockOptions, type LockOptions } from '../coordination/waits.js';
 import { Claim } from './claim.js';

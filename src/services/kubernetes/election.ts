@@ -12,9 +12,9 @@ import {
   withAnySignal,
   withLimit,
 } from '../../base/waiting/index.js';
+import { whenLasting } from '../../io/client/errors.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
 import type { KubernetesClient } from '../../traffic/kubernetes/client.js';
-import { whenLasting } from '../coordination/background.js';
 import type { Grant } from '../coordination/recipes/grant.js';
 import { signalOf, type LockOptions } from '../coordination/waits.js';
 import { Contender } from './contender.js';

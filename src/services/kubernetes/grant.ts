@@ -4,7 +4,7 @@ import { ClosedError, isQuorateError, QuorateError } from '../../base/core/error
 import { reasonOf } from '../../base/core/reason.js';
 import type { Report } from '../../base/core/report.js';
 import { after, pauseInBackground, whileHeld } from '../../base/waiting/index.js';
-import { whenLasting } from '../coordination/background.js';
+import { whenLasting } from '../../io/client/errors.js';
 import { SessionLostError } from '../coordination/errors.js';
 import type { Fenced } from '../coordination/recipes/fence.js';
 import type { Grant } from '../coordination/recipes/grant.js';

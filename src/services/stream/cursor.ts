@@ -2,7 +2,7 @@ import type { Cancel } from '../../base/core/clock.js';
 import { isTemporary } from '../../base/core/error-meaning.js';
 import type { Report } from '../../base/core/report.js';
 import { retryTemporary, WakeablePause, whileHeld, withAnySignal } from '../../base/waiting/index.js';
-import { whenLasting } from '../coordination/background.js';
+import { whenLasting } from '../../io/client/errors.js';
 import { BACK_OFF } from '../engine-client/link.js';
 import type { RecordPage } from './engine.js';
 import type { Log, Opened } from './log.js';

@@ -1,10 +1,10 @@
 import { QuorateError } from '../../base/core/errors.js';
 import { withLimit } from '../../base/waiting/index.js';
+import type { EngineTlsOptions } from '../../io/client/tls.js';
 import { hasTable } from '../../io/sql/create.js';
 import type { Database } from '../../io/sql/database.js';
 import type { Query } from '../../io/sql/query.js';
 import type { ConnectStoreOptions } from '../../services/coordination/node/member.js';
-import type { EngineTlsOptions } from '../../services/coordination/tls.js';
 import { wrong, type parseOptions } from './shell.js';
 import { STORE_OPTIONS, storeChoice, type StoreChoice } from './store/choice.js';
 import { connectionOf, given } from './store/connect.js';

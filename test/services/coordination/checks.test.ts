@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { checkName, checkUrl, checkUser } from '../../../src/services/coordination/checks.js';
+import { checkUrl } from '../../../src/io/client/url.js';
+import { checkName, checkUser } from '../../../src/services/coordination/checks.js';
 import { checkHttpOptions } from '../../../src/services/coordination/requests/settings.js';
 
 describe('the url of an engine', () => {

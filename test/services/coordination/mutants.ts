@@ -490,8 +490,8 @@ export const coordinationMutants: readonly Mutant[] = [
   },
   {
     name: 'the keys of a store in a Redis Cluster move although they have a hash tag',
-    suite: 'test/services/coordination/redis/address.test.ts',
-    file: 'services/coordination/redis/address.ts',
+    suite: 'test/io/redis/address.test.ts',
+    file: 'io/redis/address.ts',
     find: '.test(keyPrefix)) return keyPrefix;',
     replace: '.test(keyPrefix)) return `{${keyPrefix}}`;',
   },
@@ -512,7 +512,7 @@ export const coordinationMutants: readonly Mutant[] = [
   {
     name: 'believes the first sentinel of Redis that answers',
     suite: 'test/services/coordination/redis/engine.test.ts',
-    file: 'services/coordination/redis/sentinels.ts',
+    file: 'io/redis/sentinels.ts',
     find: 'named.toSorted((a, b) => votesOf(b) - votesOf(a))',
     replace: 'named',
   },

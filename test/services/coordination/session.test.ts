@@ -2,7 +2,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { pauseInBackground } from '../../../src/base/waiting/index.js';
 import { unavailableError } from '../../../src/entries/coordination.js';
 import { busyClock } from '../../busy-clock.js';
-import { EngineCalls } from '../../../src/services/coordination/engine-calls.js';
+import { EngineCalls } from '../../../src/io/client/engine-calls.js';
 import { Owners } from './owners.js';
 import { QuorateError } from '../../../src/entries/core.js';
 import { renewedAt } from '../../../src/services/coordination/session.js';

@@ -1,6 +1,6 @@
 import { onTestFinished, vi } from 'vitest';
 import { VirtualClock } from '../../../src/entries/testing.js';
-import { checkScriptOptions, ScriptClient } from '../../../src/services/coordination/redis/script-client.js';
+import { checkScriptOptions, ScriptClient } from '../../../src/io/redis/script-client.js';
 
 /** Replaces the calls of scripts in Redis, for one test. */
 export function mockScript() {

@@ -1,6 +1,6 @@
 import { QuorateError } from '../../../base/core/errors.js';
 import type { Report } from '../../../base/core/report.js';
-import { unlessRefused } from '../errors.js';
+import { unlessRefused } from '../../../io/client/errors.js';
 import type { ConsulClient } from './client.js';
 import { isLiteral, Keys } from './keys.js';
 

@@ -1,7 +1,7 @@
 import { QuorateError } from '../../../base/core/errors.js';
 import type { Report } from '../../../base/core/report.js';
 import { withAnySignal } from '../../../base/waiting/index.js';
-import { EngineCalls } from '../engine-calls.js';
+import { EngineCalls } from '../../../io/client/engine-calls.js';
 import { Endpoints } from '../requests/endpoints.js';
 import { networkError, readAnswerText } from '../requests/fetch.js';
 import type { HttpSettings } from '../requests/settings.js';

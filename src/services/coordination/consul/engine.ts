@@ -1,8 +1,9 @@
 import { toBase64 } from '../../../base/core/binary-text.js';
 import type { Clock } from '../../../base/core/clock.js';
+import { unavailableError } from '../../../io/client/errors.js';
 import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../engine.js';
 import type { Entry } from '../entry.js';
-import { conflictError, notHeldError, unavailableError } from '../errors.js';
+import { conflictError, notHeldError } from '../errors.js';
 import { USUAL_CAPS, type Guard, type Listing, type StoreCapabilities } from '../store.js';
 import { ConsulClient, type ConsulSettings } from './client.js';
 import { chooseKeys } from './choose-keys.js';

@@ -1,5 +1,6 @@
 import { QuorateError } from '../../../base/core/errors.js';
-import { SessionLostError, unavailableError } from '../errors.js';
+import { unavailableError } from '../../../io/client/errors.js';
+import { SessionLostError } from '../errors.js';
 
 /** What the words of Consul mean, whatever the status is: it sends most errors with 500, and those of a transaction with 409. */
 export function errorInWords(words: string): QuorateError | null {

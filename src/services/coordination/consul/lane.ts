@@ -1,6 +1,6 @@
 import { isQuorateError, OverloadedError } from '../../../base/core/errors.js';
 import { deferred, unlessAborted, type Deferred } from '../../../base/waiting/index.js';
-import { unavailableError } from '../errors.js';
+import { unavailableError } from '../../../io/client/errors.js';
 
 /** How many requests may wait in a lane. */
 export const MOST_QUEUED = 10_000;

@@ -1,6 +1,6 @@
 import { fromBase64 } from '../../../base/core/binary-text.js';
+import { unavailableError } from '../../../io/client/errors.js';
 import { StoredEntry, type Entry } from '../entry.js';
-import { unavailableError } from '../errors.js';
 import type { Listing } from '../store.js';
 import { WAIT_MS, type ConsulClient, type Pair } from './client.js';
 import type { Keys } from './keys.js';

@@ -1,7 +1,7 @@
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { systemRandom } from '../../../base/core/system.js';
+import { unlessRefused } from '../../../io/client/errors.js';
 import type { EngineSession } from '../engine.js';
-import { unlessRefused } from '../errors.js';
 import type { ConsulClient, ConsulSettings } from './client.js';
 
 /** The node in the catalog that sessions belong to. It has no agent: Consul ends the sessions of an agent as soon as that leaves. */

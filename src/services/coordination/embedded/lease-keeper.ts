@@ -1,9 +1,9 @@
 import type { Clock } from '../../../base/core/clock.js';
 import type { Report } from '../../../base/core/report.js';
 import { Deadlines, retryForever } from '../../../base/waiting/index.js';
+import { whenLasting } from '../../../io/client/errors.js';
 import { NotLeaderError } from '../../../replication/log/log-errors.js';
 import type { Replica, ReplicaNode } from '../../../replication/state/replica.js';
-import { whenLasting } from '../background.js';
 import type { storeState } from './state.js';
 import type { UpkeepCalls } from './upkeep.js';
 

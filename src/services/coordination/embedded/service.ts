@@ -1,13 +1,13 @@
 import { MalformedError } from '../../../base/core/errors.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { Report } from '../../../base/core/report.js';
+import { unlessRefused } from '../../../io/client/errors.js';
 import { isRoutine } from '../../../io/driver/node-events.js';
 import { NotLeaderError } from '../../../replication/log/log-errors.js';
 import { clusterStatusOf, type MemberStatus } from '../../../replication/state/cluster/status.js';
 import { onNodeFailure } from '../../../replication/log/node-failure.js';
 import type { LogReplica } from '../../../replication/state/log-replica.js';
 import type { Replica, ReplicaNode } from '../../../replication/state/replica.js';
-import { unlessRefused } from '../errors.js';
 import { LeaseKeeper, type LeaseKeeperOptions } from './lease-keeper.js';
 import { pageOfChanges } from './pages.js';
 import { Room } from './room.js';

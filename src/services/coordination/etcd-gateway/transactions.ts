@@ -1,4 +1,5 @@
 import { QuorateError } from '../../../base/core/errors.js';
+import { unavailableError } from '../../../io/client/errors.js';
 import type { StoreCalls } from '../embedded/access.js';
 import type { KeyRow } from '../embedded/read.js';
 import { FIRST_REVISION, type Head } from '../embedded/rows.js';
@@ -11,7 +12,6 @@ import {
   type Transaction,
   type TransactionResult,
 } from '../embedded/transaction.js';
-import { unavailableError } from '../errors.js';
 import type { CoordinationStore } from '../store.js';
 import { pauseAfter } from '../waits.js';
 import { checkTransaction } from './checks.js';

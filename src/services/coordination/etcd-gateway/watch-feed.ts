@@ -1,11 +1,11 @@
 import type { Clock } from '../../../base/core/clock.js';
 import { soon } from '../../../base/waiting/index.js';
+import { unlessRefused } from '../../../io/client/errors.js';
 import { reporterOf, WATCH_FAILED } from '../background.js';
 import { accessOf, type StoreAccess } from '../embedded/access.js';
 import { RangeIndex } from '../embedded/range-index.js';
 import type { KeyRange } from '../embedded/read.js';
 import type { Head, Row } from '../embedded/rows.js';
-import { unlessRefused } from '../errors.js';
 import type { CoordinationStore } from '../store.js';
 import { retryWatch } from '../waits.js';
 

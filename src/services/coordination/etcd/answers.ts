@@ -1,5 +1,6 @@
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
-import { SessionLostError, unavailableError } from '../errors.js';
+import { unavailableError } from '../../../io/client/errors.js';
+import { SessionLostError } from '../errors.js';
 import { parseObject } from '../recipes/json.js';
 
 /** int64 as etcd writes it in JSON. What is zero, false or empty is absent. */

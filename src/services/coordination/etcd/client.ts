@@ -1,8 +1,8 @@
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { linkAbort, onAbort } from '../../../base/waiting/index.js';
+import { EngineCalls } from '../../../io/client/engine-calls.js';
+import { unavailableError } from '../../../io/client/errors.js';
 import type { User } from '../checks.js';
-import { EngineCalls } from '../engine-calls.js';
-import { unavailableError } from '../errors.js';
 import { Endpoints } from '../requests/endpoints.js';
 import { isInBrowser, networkError, readAnswerText, readLines } from '../requests/fetch.js';
 import type { HttpSettings } from '../requests/settings.js';

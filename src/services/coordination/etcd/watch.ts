@@ -2,7 +2,7 @@ import type { Clock } from '../../../base/core/clock.js';
 import { isTemporary } from '../../../base/core/error-meaning.js';
 import type { Report } from '../../../base/core/report.js';
 import { backOffMs, linkAbort, onDeadline, pauseInBackground, retryTemporary } from '../../../base/waiting/index.js';
-import { whenLasting } from '../background.js';
+import { whenLasting } from '../../../io/client/errors.js';
 import { revisionOf, type StoreChange } from '../watches.js';
 import { refusedWatchError, type WatchAnswer } from './answers.js';
 import type { EtcdClient, EtcdStream } from './client.js';

@@ -2,13 +2,8 @@ import type * as Transport from '@nats-io/transport-node';
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkList, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { warn } from '../../../base/core/report.js';
-import {
-  checkServerOptions,
-  SERVER_KEYS,
-  startStore,
-  type ServerSettings,
-  type ServerStoreOptions,
-} from '../server.js';
+import { checkServerOptions, type ServerSettings } from '../../../io/client/settings.js';
+import { SERVER_KEYS, startStore, type ServerStoreOptions } from '../server.js';
 import type { CoordinationStore } from '../store.js';
 import { NatsLink, type NatsLinkOptions } from './connection.js';
 import { dial } from './dial.js';

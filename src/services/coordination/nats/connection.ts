@@ -4,7 +4,7 @@ import type { Clock } from '../../../base/core/clock.js';
 import { isQuorateError, type Outcome } from '../../../base/core/errors.js';
 import type { Report } from '../../../base/core/report.js';
 import { deferred, onAbort, unlessAborted } from '../../../base/waiting/index.js';
-import { unavailableError } from '../errors.js';
+import { unavailableError } from '../../../io/client/errors.js';
 import { hangUp } from './dial.js';
 import { hadNoResponders, isAnswer, storeError } from './errors.js';
 

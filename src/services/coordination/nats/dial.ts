@@ -4,8 +4,8 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { isIP, type Socket } from 'node:net';
 import { checkServerIdentity, type ConnectionOptions } from 'node:tls';
 import { backOffMs } from '../../../base/waiting/index.js';
-import type { ServerSettings } from '../server.js';
-import type { EngineTls } from '../tls.js';
+import type { ServerSettings } from '../../../io/client/settings.js';
+import type { EngineTls } from '../../../io/client/tls.js';
 import { storeError } from './errors.js';
 import type { Login } from './login.js';
 

@@ -1,6 +1,6 @@
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import type { Report } from '../../../base/core/report.js';
-import { unavailableError } from '../errors.js';
+import { unavailableError } from '../../../io/client/errors.js';
 import type { Bucket, BucketState } from './bucket.js';
 import type { NatsLink } from './connection.js';
 

@@ -1,6 +1,6 @@
 import type { StreamConfig } from '@nats-io/jetstream';
+import { unavailableError, unlessRefused } from '../../../io/client/errors.js';
 import { newIdentity } from '../../../io/driver/group.js';
-import { unavailableError, unlessRefused } from '../errors.js';
 import { Bucket } from './bucket.js';
 import type { NatsLink } from './connection.js';
 

@@ -1,9 +1,9 @@
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { backOffMs, onAbort } from '../../../base/waiting/index.js';
-import type { ServerSettings } from '../server.js';
 import { isReadOnly, storeError } from './errors.js';
 import type { Pool, PostgresRow, PostgresValue } from './statements.js';
 import type postgres from 'postgres';
+import type { ServerSettings } from '../../../io/client/settings.js';
 
 /** The package `postgres`. */
 type Postgres = typeof postgres;

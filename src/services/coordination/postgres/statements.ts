@@ -1,8 +1,8 @@
 import { QuorateError } from '../../../base/core/errors.js';
 import { onAbort, retryTemporary } from '../../../base/waiting/index.js';
-import { EngineCalls } from '../engine-calls.js';
-import { unlessRefused } from '../errors.js';
-import type { ServerSettings } from '../server.js';
+import { EngineCalls } from '../../../io/client/engine-calls.js';
+import { unlessRefused } from '../../../io/client/errors.js';
+import type { ServerSettings } from '../../../io/client/settings.js';
 import { isCollision, storeError } from './errors.js';
 
 /** A parameter of a statement: bytes, `null`, or a string for every other type. */

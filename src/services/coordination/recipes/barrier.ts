@@ -1,7 +1,8 @@
 import { checkNumber } from '../../../base/core/options.js';
+import { unlessRefused } from '../../../io/client/errors.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { checkName } from '../checks.js';
-import { SessionLostError, unlessRefused } from '../errors.js';
+import { SessionLostError } from '../errors.js';
 import type { CoordinationStore } from '../store.js';
 import { retryCall, withLockOptions, type LockOptions } from '../waits.js';
 import { checkOwnerOptions, Queue, type OwnerOptions, type Turn } from './queue.js';

@@ -2,7 +2,7 @@ import type { Cancel, Clock } from '../../../base/core/clock.js';
 import { ClosedError, isQuorateError } from '../../../base/core/errors.js';
 import type { Report } from '../../../base/core/report.js';
 import { holdProcess, linkAbort, unlessAborted, whileHeld } from '../../../base/waiting/index.js';
-import { whenLasting } from '../background.js';
+import { whenLasting } from '../../../io/client/errors.js';
 import type { Session } from '../session.js';
 import type { CoordinationStore, Guard } from '../store.js';
 import { retryCall } from '../waits.js';

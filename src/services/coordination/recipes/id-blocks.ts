@@ -2,11 +2,11 @@ import { describeValue, MalformedError, OverloadedError, QuorateError } from '..
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { warn, type LogOptions } from '../../../base/core/report.js';
 import { unlessAborted, whileHeld } from '../../../base/waiting/index.js';
+import { unlessRefused } from '../../../io/client/errors.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { RESTORED_FROM } from '../../../replication/log/restored-index.js';
 import { checkName } from '../checks.js';
 import type { Entry } from '../entry.js';
-import { unlessRefused } from '../errors.js';
 import type { CoordinationStore } from '../store.js';
 import { signalOf } from '../waits.js';
 

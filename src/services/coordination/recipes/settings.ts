@@ -4,11 +4,11 @@ import { checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../../.
 import { isCount } from '../../../base/core/parsing.js';
 import type { Report, ReportOptions } from '../../../base/core/report.js';
 import { linkAbort, waitAtMost, whileHeld } from '../../../base/waiting/index.js';
+import { unlessRefused } from '../../../io/client/errors.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { reporterOf, WATCH_FAILED } from '../background.js';
 import { checkName } from '../checks.js';
 import type { Entry } from '../entry.js';
-import { unlessRefused } from '../errors.js';
 import type { CoordinationStore, WatchEvent } from '../store.js';
 import { signalOf } from '../waits.js';
 import { parseObject, toJson } from './json.js';

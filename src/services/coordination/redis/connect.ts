@@ -1,10 +1,11 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { warn } from '../../../base/core/report.js';
-import { checkServerOptions, SERVER_KEYS, startStore, type ServerStoreOptions } from '../server.js';
+import { checkServerOptions } from '../../../io/client/settings.js';
+import { ACCESS_KEYS, readAddress, withHashTag, type RedisAccess } from '../../../io/redis/address.js';
+import { loadRedis } from '../../../io/redis/connection.js';
+import { SERVER_KEYS, startStore, type ServerStoreOptions } from '../server.js';
 import type { CoordinationStore } from '../store.js';
-import { ACCESS_KEYS, readAddress, withHashTag, type RedisAccess } from './address.js';
-import { loadRedis } from './connection.js';
 import { RedisEngine } from './engine.js';
 
 /** Options of {@link connectRedis}. */

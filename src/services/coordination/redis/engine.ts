@@ -1,16 +1,16 @@
 import { compactBytes } from '../../../base/core/bytes.js';
 import type { Clock } from '../../../base/core/clock.js';
+import { EngineCalls } from '../../../io/client/engine-calls.js';
+import type { ServerSettings } from '../../../io/client/settings.js';
+import type { RedisAddress } from '../../../io/redis/address.js';
+import type { RedisClient } from '../../../io/redis/connection.js';
+import { RedisConnections } from '../../../io/redis/connections.js';
 import { newIdentity } from '../../../io/driver/group.js';
-import { EngineCalls } from '../engine-calls.js';
 import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../engine.js';
 import { decoder, StoredEntry, type Entry } from '../entry.js';
 import { requireWritten } from '../errors.js';
 import { Lookout } from '../lookout.js';
-import type { ServerSettings } from '../server.js';
 import { USUAL_CAPS, type Enqueued, type Listing, type StoreCapabilities } from '../store.js';
-import type { RedisAddress } from './address.js';
-import type { RedisClient } from './connection.js';
-import { RedisConnections } from './connections.js';
 import { KEYS, SCRIPT, SCRIPT_WITH_ROOM } from './script.js';
 
 /** What an operation of the script gives. */

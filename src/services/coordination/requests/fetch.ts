@@ -2,7 +2,7 @@ import { piecesOf, readBody } from '../../../base/core/body.js';
 import { wasNotSent } from '../../../base/core/error-meaning.js';
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { reasonOf } from '../../../base/core/reason.js';
-import { unavailableError } from '../errors.js';
+import { unavailableError } from '../../../io/client/errors.js';
 
 /** A function that sends HTTP requests: the platform's `fetch`, or a compatible function. */
 export type Fetch = (url: string, init: RequestInit) => Promise<Response>;

@@ -1,8 +1,9 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkList } from '../../../base/core/options.js';
-import { withoutPassword } from '../checks.js';
-import { checkServerOptions, type ServerSettings, type ServerStoreOptions } from '../server.js';
-import type { EngineTls } from '../tls.js';
+import { checkServerOptions, type ServerSettings } from '../../../io/client/settings.js';
+import type { EngineTls } from '../../../io/client/tls.js';
+import { withoutPassword } from '../../../io/client/url.js';
+import type { ServerStoreOptions } from '../server.js';
 import { checkFetch, type Fetch } from './fetch.js';
 import { createTlsFetch, type Requester } from './tls-fetch.js';
 

@@ -3,7 +3,7 @@ import type * as Https from 'node:https';
 import type * as Tls from 'node:tls';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { reasonOf } from '../../../base/core/reason.js';
-import type { EngineTls } from '../tls.js';
+import type { EngineTls } from '../../../io/client/tls.js';
 import type { Fetch } from './fetch.js';
 
 /** What sends requests, and what ends the connections that it keeps between them. */

@@ -1,8 +1,8 @@
 import { toBase64 } from '../../../base/core/binary-text.js';
 import type { Clock } from '../../../base/core/clock.js';
+import { EngineCalls } from '../../../io/client/engine-calls.js';
 import { Access, type Connections } from '../../../io/sql/access.js';
 import { raw, sql } from '../../../io/sql/template.js';
-import { EngineCalls } from '../engine-calls.js';
 import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../engine.js';
 import type { Entry } from '../entry.js';
 import { SessionLostError } from '../errors.js';

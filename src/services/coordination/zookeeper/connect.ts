@@ -1,7 +1,8 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { checkServerOptions } from '../../../io/client/settings.js';
 import { checkUser } from '../checks.js';
-import { checkServerOptions, SERVER_KEYS, startStore, type ServerStoreOptions } from '../server.js';
+import { SERVER_KEYS, startStore, type ServerStoreOptions } from '../server.js';
 import type { CoordinationStore } from '../store.js';
 import { ZooKeeperEngine } from './engine.js';
 import { loadZooKeeper } from './load.js';

@@ -3,8 +3,8 @@ import { connect, isIP, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { reasonOf } from '../../../base/core/reason.js';
 import type { Report } from '../../../base/core/report.js';
-import { unavailableError } from '../errors.js';
-import type { EngineTls } from '../tls.js';
+import { unavailableError } from '../../../io/client/errors.js';
+import type { EngineTls } from '../../../io/client/tls.js';
 import { CONNECTION_LOSS } from './errors.js';
 import type { Address, ConnectionManager, Failure } from './load.js';
 

@@ -1,5 +1,6 @@
 import { QuorateError } from '../../../base/core/errors.js';
-import { SessionLostError, unavailableError } from '../errors.js';
+import { unavailableError } from '../../../io/client/errors.js';
+import { SessionLostError } from '../errors.js';
 
 /** Codes of ZooKeeper: the nodes are not as a request expects them. */
 export const UNEXPECTED: readonly unknown[] = [-101, -103, -110, -111]; // no node, bad version, node exists, not empty

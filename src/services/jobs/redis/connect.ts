@@ -1,9 +1,9 @@
 import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
 import { warn } from '../../../base/core/report.js';
-import type { RedisAccess } from '../../coordination/redis/address.js';
-import { loadRedis } from '../../coordination/redis/connection.js';
-import { checkScriptOptions, SCRIPT_KEYS } from '../../coordination/redis/script-client.js';
-import type { EngineTlsOptions } from '../../coordination/tls.js';
+import type { EngineTlsOptions } from '../../../io/client/tls.js';
+import type { RedisAccess } from '../../../io/redis/address.js';
+import { loadRedis } from '../../../io/redis/connection.js';
+import { checkScriptOptions, SCRIPT_KEYS } from '../../../io/redis/script-client.js';
 import { Jobs } from '../jobs.js';
 import { LINK_KEYS } from '../../engine-client/link.js';
 import type { JobsOptions } from '../link.js';

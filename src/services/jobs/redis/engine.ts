@@ -1,9 +1,9 @@
 import type { Cancel } from '../../../base/core/clock.js';
 import { QuorateError } from '../../../base/core/errors.js';
+import type { RedisClient } from '../../../io/redis/connection.js';
+import { wordsOf } from '../../../io/redis/errors.js';
+import { ScriptClient, type ScriptArgument, type ScriptSettings } from '../../../io/redis/script-client.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
-import type { RedisClient } from '../../coordination/redis/connection.js';
-import { wordsOf } from '../../coordination/redis/errors.js';
-import { ScriptClient, type ScriptArgument, type ScriptSettings } from '../../coordination/redis/script-client.js';
 import type * as Seam from '../engine.js';
 import { queueFull } from '../engine.js';
 import { KEYS } from './layout.js';

@@ -1,5 +1,5 @@
 import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import type { EngineTlsOptions } from '../../coordination/tls.js';
+import type { EngineTlsOptions } from '../../../io/client/tls.js';
 import { LINK_KEYS } from '../../engine-client/link.js';
 import { onOwnPool } from '../../engine-client/postgres.js';
 import { SqlJobs, type SqlJobsOptions } from './sql-jobs.js';

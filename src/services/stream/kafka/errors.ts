@@ -1,7 +1,7 @@
 import type { ErrorCode } from '../../../base/core/error-table.js';
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { causesOf, reasonOf } from '../../../base/core/reason.js';
-import { unavailableError } from '../../coordination/errors.js';
+import { unavailableError } from '../../../io/client/errors.js';
 import type { StreamInfo } from '../engine.js';
 
 /** An error of kafkajs. Those of calls for many topics, groups or partitions hold one for each. */

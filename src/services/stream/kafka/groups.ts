@@ -1,8 +1,8 @@
 import { ClosedError, QuorateError } from '../../../base/core/errors.js';
 import { systemLabel } from '../../../base/core/system.js';
 import { pause, pauseInBackground, withAnySignal, type RetryOptions } from '../../../base/waiting/index.js';
+import { unavailableError, unlessRefused } from '../../../io/client/errors.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
-import { unavailableError, unlessRefused } from '../../coordination/errors.js';
 import { groupInUse, MAX_STREAMS } from '../engine.js';
 import type { GroupEngine, GroupMember, StoredGroup, StreamInfo } from '../engine.js';
 import type { KafkaAdmin } from './client.js';

@@ -1,7 +1,7 @@
 import { ClosedError } from '../../../base/core/errors.js';
 import { linkAbort, retryForever, waitAtMost, WakeablePause } from '../../../base/waiting/index.js';
 import type { RetryOptions } from '../../../base/waiting/index.js';
-import { unavailableError } from '../../coordination/errors.js';
+import { unavailableError } from '../../../io/client/errors.js';
 import type { GroupMember, StreamInfo } from '../engine.js';
 import { fromKafka, layoutChanged } from './errors.js';
 import { Holding, type Holder } from './holding.js';

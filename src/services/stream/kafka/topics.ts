@@ -2,7 +2,7 @@ import type { Clock } from '../../../base/core/clock.js';
 import { QuorateError } from '../../../base/core/errors.js';
 import { hashKey128 } from '../../../base/hashing/key.js';
 import { unlessAborted } from '../../../base/waiting/index.js';
-import { unavailableError } from '../../coordination/errors.js';
+import { unavailableError } from '../../../io/client/errors.js';
 import { MAX_PARTITIONS, MAX_STREAMS, streamDeleted } from '../engine.js';
 import type { Bounds, StreamDefinition, StreamInfo } from '../engine.js';
 import type { KafkaAdmin, KafkaClient } from './client.js';

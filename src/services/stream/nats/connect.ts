@@ -1,8 +1,9 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
 import { warn } from '../../../base/core/report.js';
+import { checkServerOptions } from '../../../io/client/settings.js';
 import { ACCESS_KEYS, connectNats, openLink, type NatsOptions } from '../../coordination/nats/connect.js';
-import { checkServerOptions, SERVER_KEYS } from '../../coordination/server.js';
+import { SERVER_KEYS } from '../../coordination/server.js';
 import { LINK_KEYS } from '../../engine-client/link.js';
 import { Streams, type StreamsOptions } from '../streams.js';
 import { NatsStreamEngine } from './engine.js';

@@ -1,6 +1,6 @@
 import type { StreamInfo as JetStreamInfo } from '@nats-io/jetstream';
 import { QuorateError, type Outcome } from '../../../base/core/errors.js';
-import { unavailableError } from '../../coordination/errors.js';
+import { unavailableError } from '../../../io/client/errors.js';
 import type { JetStream } from '../../coordination/nats/connection.js';
 import { hadNoResponders, isAnswer } from '../../coordination/nats/errors.js';
 import { encodePart } from '../../coordination/nats/keys.js';

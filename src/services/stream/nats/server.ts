@@ -2,10 +2,10 @@ import type { MsgHdrs } from '@nats-io/transport-node';
 import type { Clock } from '../../../base/core/clock.js';
 import { QuorateError, type Outcome } from '../../../base/core/errors.js';
 import { deferred, unlessAborted, withLimit } from '../../../base/waiting/index.js';
-import { EngineCalls } from '../../coordination/engine-calls.js';
+import { EngineCalls } from '../../../io/client/engine-calls.js';
+import type { ServerSettings } from '../../../io/client/settings.js';
 import type { OpenLink } from '../../coordination/nats/connect.js';
 import type { JetStream } from '../../coordination/nats/connection.js';
-import type { ServerSettings } from '../../coordination/server.js';
 import { MAX_PAGE_BYTES } from '../engine.js';
 import type { Message } from './format.js';
 

@@ -1,11 +1,11 @@
 import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
 import { warn } from '../../../base/core/report.js';
+import type { EngineTlsOptions } from '../../../io/client/tls.js';
+import type { RedisAccess } from '../../../io/redis/address.js';
+import { loadRedis } from '../../../io/redis/connection.js';
+import { checkScriptOptions, SCRIPT_KEYS } from '../../../io/redis/script-client.js';
 import { createStore, STORE_KEYS } from '../../coordination/create-store.js';
-import type { RedisAccess } from '../../coordination/redis/address.js';
-import { loadRedis } from '../../coordination/redis/connection.js';
 import { RedisEngine } from '../../coordination/redis/engine.js';
-import { checkScriptOptions, SCRIPT_KEYS } from '../../coordination/redis/script-client.js';
-import type { EngineTlsOptions } from '../../coordination/tls.js';
 import { LINK_KEYS } from '../../engine-client/link.js';
 import { Streams, type StreamsOptions } from '../streams.js';
 import { RedisStreamEngine } from './engine.js';

@@ -1,6 +1,6 @@
 import { readTextFile } from '../../../base/config/node/text-file.js';
 import { reasonOf } from '../../../base/core/reason.js';
-import type { EngineTlsOptions } from '../../../services/coordination/tls.js';
+import type { EngineTlsOptions } from '../../../io/client/tls.js';
 import { shown, wrong } from '../shell.js';
 
 /** What `--store` says. `URL` cannot read it: it may have several hosts. */

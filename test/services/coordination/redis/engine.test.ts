@@ -1,10 +1,10 @@
 import { EventEmitter } from 'node:events';
 import { describe, expect, it, vi } from 'vitest';
-import { readAddress } from '../../../../src/services/coordination/redis/address.js';
-import type { RedisClient } from '../../../../src/services/coordination/redis/connection.js';
+import { readAddress } from '../../../../src/io/redis/address.js';
+import type { RedisClient } from '../../../../src/io/redis/connection.js';
 import { RedisEngine } from '../../../../src/services/coordination/redis/engine.js';
-import { storeError } from '../../../../src/services/coordination/redis/errors.js';
-import { Sentinels } from '../../../../src/services/coordination/redis/sentinels.js';
+import { redisError } from '../../../../src/io/redis/errors.js';
+import { Sentinels } from '../../../../src/io/redis/sentinels.js';
 import { VirtualTime } from '../../../virtual-time.js';
 
 const CLUSTER = 'redis+cluster://a:1';
@@ -281,7 +281,7 @@ describe('the search for the primary', () => {
     ['NOAUTH log in', ['redis://s:1', 'redis://me:pw@s:1']],
     ['Connection is closed.', ['redis://s:1']],
   ])('tries a sentinel that says "%s" at %j', async (message, urls) => {
-    const dial = vi.fn((_url: string) => Promise.reject(storeError(new Error(message), 'failed')));
+    const dial = vi.fn((_url: string) => Promise.reject(redisError(new Error(message), 'failed')));
     const address = readAddress('redis+sentinel://me:pw@s:1/main', {});
     const sentinels = new Sentinels({ address, dial, clock: new VirtualTime().clock, report() {}, onFailover() {} });
     await expect(sentinels.locate(new AbortController().signal)).rejects.toThrow(message);

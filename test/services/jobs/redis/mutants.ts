@@ -35,7 +35,7 @@ export const redisJobsMutants: readonly Mutant[] = [
   {
     name: 'nobody is woken for what was published while the subscription was lost',
     suite,
-    file: 'services/coordination/redis/connection.ts',
+    file: 'io/redis/connection.ts',
     find: '        onGap();\n',
     replace: '',
   },

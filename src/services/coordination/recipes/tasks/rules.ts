@@ -2,8 +2,8 @@ import { isQuorateError, QuorateError } from '../../../../base/core/errors.js';
 import { reasonOf } from '../../../../base/core/reason.js';
 import type { Report } from '../../../../base/core/report.js';
 import { backOffMs } from '../../../../base/waiting/index.js';
+import { unlessRefused } from '../../../../io/client/errors.js';
 import { checkValue } from '../../checks.js';
-import { unlessRefused } from '../../errors.js';
 import { isOver, isPartOf, type TaskRecord } from './record.js';
 import type { Reminder, StoredTask, TaskTable } from './table.js';
 

@@ -1,11 +1,11 @@
 import { wallForDueTimes } from '../../../../base/clock/due-time.js';
 import { isQuorateError } from '../../../../base/core/errors.js';
 import type { Report } from '../../../../base/core/report.js';
+import { unlessRefused } from '../../../../io/client/errors.js';
 import { unlessAway } from '../../background.js';
 import { checkName, checkValue } from '../../checks.js';
 import { countKeys } from '../../create-store.js';
 import type { Entry } from '../../entry.js';
-import { unlessRefused } from '../../errors.js';
 import type { CoordinationStore, Guard, ListOptions } from '../../store.js';
 import { retryCall } from '../../waits.js';
 import { checkRoom, parseRecord, type TaskRecord } from './record.js';

@@ -1,5 +1,5 @@
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkUrl, urlError } from '../checks.js';
+import { InvalidOptionError } from '../../base/core/errors.js';
+import { checkUrl, urlError } from '../client/url.js';
 
 /** What the url of a store says. */
 export interface RedisAddress {

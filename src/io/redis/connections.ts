@@ -1,8 +1,8 @@
 import type { Redis } from 'ioredis';
 import { Buffer } from 'node:buffer';
-import { QuorateError } from '../../../base/core/errors.js';
-import { retryTemporary } from '../../../base/waiting/index.js';
-import { unlessRefused } from '../errors.js';
+import { QuorateError } from '../../base/core/errors.js';
+import { retryTemporary } from '../../base/waiting/index.js';
+import { unlessRefused } from '../client/errors.js';
 import type { RedisAddress } from './address.js';
 import { Cluster, redirectOf } from './cluster.js';
 import { Connection, createDial, Subscription, type Dial, type DialOptions, type RedisClient } from './connection.js';

@@ -1,6 +1,6 @@
 import { hostOf, type RedisAddress } from './address.js';
 import { briefly, type Dial } from './connection.js';
-import { allFailed, storeError, wordsOf } from './errors.js';
+import { allFailed, redisError, wordsOf } from './errors.js';
 
 /** Where a node of a cluster sends a call. */
 export interface Redirect {
@@ -50,7 +50,7 @@ export class Cluster {
     try {
       this.#learn((await client.call('CLUSTER', 'SLOTS')) as readonly SlotRange[], host);
     } catch (error) {
-      const failure = storeError(error, 'failed');
+      const failure = redisError(error, 'failed');
       if (failure.code !== 'unauthorized') throw failure; // without that right the nodes of the url must do
     }
     try {
@@ -58,7 +58,7 @@ export class Cluster {
       return host;
     } catch (error) {
       const redirect = redirectOf(error, host);
-      if (redirect === null) throw storeError(error, 'failed');
+      if (redirect === null) throw redisError(error, 'failed');
       return redirect.isOnce ? host : redirect.host;
     }
   }

@@ -1,8 +1,8 @@
-import { isTemporary } from '../../../base/core/error-meaning.js';
-import { isQuorateError, QuorateError, type Outcome } from '../../../base/core/errors.js';
-import { reasonOf } from '../../../base/core/reason.js';
+import { isTemporary } from '../../base/core/error-meaning.js';
+import { isQuorateError, QuorateError, type Outcome } from '../../base/core/errors.js';
+import { reasonOf } from '../../base/core/reason.js';
 
-/** What the messages of errors have, with the code for a store and a remedy. All others count as passing. */
+/** Patterns of error messages, each with its code and remedy. All other errors count as temporary. */
 const KINDS: readonly (readonly [RegExp, string, string])[] = [
   [/^(NOAUTH|WRONGPASS|DENIED|ERR AUTH|ERR invalid password)/, 'unauthorized', 'check user and password'],
   [/^NOPERM|^ERR (The user executing the script|ACL failure)/, 'unauthorized', 'give the user this permission'],
@@ -26,8 +26,8 @@ const KINDS: readonly (readonly [RegExp, string, string])[] = [
 /** Errors that a script may meet after it has written something. Redis undoes nothing. */
 const IN_SCRIPT = /^(ERR|WRONGTYPE|NOPERM) .*\bscript: /;
 
-/** An error as stores have it. @param outcome - of a call that had no answer */
-export function storeError(error: unknown, outcome: Outcome): QuorateError {
+/** Gives an error of Redis or its driver a code and a remedy. @param outcome - of a call that had no answer */
+export function redisError(error: unknown, outcome: Outcome): QuorateError {
   if (isQuorateError(error)) return error;
   // The client adds the arguments of the command, and the server may repeat them. Those of a login have the password.
   const reason = reasonOf(error).replace(/, with args beginning with.*/s, '');
@@ -37,7 +37,7 @@ export function storeError(error: unknown, outcome: Outcome): QuorateError {
   return new QuorateError(code, `Redis: ${reason}; ${remedy}`, { cause, outcome: isRefusal ? 'failed' : outcome });
 }
 
-/** The words of the server or the client in an error of {@link storeError}. */
+/** The words of the server or the client in an error of {@link redisError}. */
 export function wordsOf(error: unknown): string {
   return isQuorateError(error) && error.cause !== undefined ? reasonOf(error.cause) : reasonOf(error);
 }

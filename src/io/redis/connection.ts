@@ -1,13 +1,13 @@
 import type { Redis } from 'ioredis';
-import type { Clock } from '../../../base/core/clock.js';
-import { isQuorateError } from '../../../base/core/errors.js';
-import { notLoaded } from '../../../base/core/optional-package.js';
-import type { Report } from '../../../base/core/report.js';
-import { onAbort, unlessAborted } from '../../../base/waiting/index.js';
-import { urlError } from '../checks.js';
-import { unavailableError } from '../errors.js';
-import type { ServerSettings } from '../server.js';
-import { storeError } from './errors.js';
+import type { Clock } from '../../base/core/clock.js';
+import { isQuorateError } from '../../base/core/errors.js';
+import { notLoaded } from '../../base/core/optional-package.js';
+import type { Report } from '../../base/core/report.js';
+import { onAbort, unlessAborted } from '../../base/waiting/index.js';
+import { urlError } from '../client/url.js';
+import { unavailableError } from '../client/errors.js';
+import type { ServerSettings } from '../client/settings.js';
+import { redisError } from './errors.js';
 
 /** The client of the package `ioredis`. */
 export type RedisClient = typeof Redis;
@@ -66,14 +66,14 @@ export function createDial(Client: RedisClient, { tls, report, lua, letsProcessE
     let isReady = false;
     client.on('error', (error) => {
       failure ??= error;
-      if (isReady && !signal.aborted) report(storeError(error, 'unknown'));
+      if (isReady && !signal.aborted) report(redisError(error, 'unknown'));
     });
     await client.connect().catch((error: unknown) => void (failure ??= error));
     isReady = failure === null;
     if (isReady && letsProcessEnd === true) client.stream.unref();
     if (isReady) return client;
     client.disconnect(); // it would go on in database 0 when the server refuses that of the url
-    throw storeError(failure, 'failed');
+    throw redisError(failure, 'failed');
   };
 }
 
@@ -108,7 +108,7 @@ export class Connection {
       return await unlessAborted(send(), signal);
     } catch (error) {
       if (isQuorateError(signal?.reason, 'timeout')) this.#isRetired = true; // it may be cut off without notice
-      throw storeError(error, 'unknown');
+      throw redisError(error, 'unknown');
     } finally {
       if (--this.#calls === 0 && this.#isRetired) this.close();
     }

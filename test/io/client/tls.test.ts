@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { checkEngineTls } from '../../../src/services/coordination/tls.js';
+import { checkEngineTls } from '../../../src/io/client/tls.js';
 
 const block = (label: string): string => `-----BEGIN ${label}-----\nQUJD\n-----END ${label}-----`;
 

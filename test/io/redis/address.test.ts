@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { readAddress, withHashTag } from '../../../../src/services/coordination/redis/address.js';
+import { readAddress, withHashTag } from '../../../src/io/redis/address.js';
 
 describe('the address of Redis', () => {
   it('gives user and database to the primary, and tries sentinels without a user first', () => {

@@ -1,9 +1,9 @@
-import type { Cancel, Clock } from '../../../base/core/clock.js';
-import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
-import { pickOptions } from '../../../base/core/options.js';
-import { pauseInBackground } from '../../../base/waiting/index.js';
-import { EngineCalls } from '../engine-calls.js';
-import { checkServerOptions, type ServerSettings, type ServerStoreOptions } from '../server.js';
+import type { Cancel, Clock } from '../../base/core/clock.js';
+import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
+import { pickOptions } from '../../base/core/options.js';
+import { pauseInBackground } from '../../base/waiting/index.js';
+import { EngineCalls } from '../client/engine-calls.js';
+import { checkServerOptions, type ServerSettings, type ServerOptions } from '../client/settings.js';
 import { ACCESS_KEYS, readAddress, withHashTag, type RedisAccess, type RedisAddress } from './address.js';
 import type { RedisClient } from './connection.js';
 import { RedisConnections } from './connections.js';
@@ -21,7 +21,7 @@ export const SCRIPT_KEYS = `${ACCESS_KEYS} prefix tls`;
 
 /** @throws InvalidOptionError */
 export function checkScriptOptions(
-  options: RedisAccess & Omit<ServerStoreOptions, 'callTimeoutMs'> & { readonly prefix?: string },
+  options: RedisAccess & Omit<ServerOptions, 'callTimeoutMs'> & { readonly prefix?: string },
 ): ScriptSettings {
   const { url, prefix = 'quorate:' } = options;
   const settings = checkServerOptions(pickOptions(options, 'tls clock random onError log'));

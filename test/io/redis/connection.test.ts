@@ -1,11 +1,11 @@
 import { EventEmitter } from 'node:events';
 import { describe, expect, it, vi } from 'vitest';
-import { deferred } from '../../../../src/base/waiting/index.js';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { redirectOf } from '../../../../src/services/coordination/redis/cluster.js';
-import { briefly, Connection, Subscription } from '../../../../src/services/coordination/redis/connection.js';
-import { storeError } from '../../../../src/services/coordination/redis/errors.js';
-import { checkScriptOptions, ScriptClient } from '../../../../src/services/coordination/redis/script-client.js';
+import { deferred } from '../../../src/base/waiting/index.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { redirectOf } from '../../../src/io/redis/cluster.js';
+import { briefly, Connection, Subscription } from '../../../src/io/redis/connection.js';
+import { redisError } from '../../../src/io/redis/errors.js';
+import { checkScriptOptions, ScriptClient } from '../../../src/io/redis/script-client.js';
 
 /** A script client on a mock of the driver. */
 function open(url = 'redis://a:1', users: object = {}) {
@@ -158,7 +158,7 @@ it('a redirect may name an IPv6 address, or only a port', () => {
 });
 
 it('an error keeps no arguments of its command', () => {
-  const error = storeError(
+  const error = redisError(
     Object.assign(new Error('ERR unknown command, with args beginning with: secret'), { command: 'secret' }),
     'failed',
   );

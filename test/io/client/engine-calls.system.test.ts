@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { VirtualClock } from '../../../src/entries/testing.js';
-import { EngineCalls } from '../../../src/services/coordination/engine-calls.js';
+import { EngineCalls } from '../../../src/io/client/engine-calls.js';
 
 const never = (): Promise<never> => new Promise(() => {});
 

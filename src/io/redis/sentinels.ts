@@ -1,11 +1,11 @@
 import type { Redis } from 'ioredis';
-import type { Clock } from '../../../base/core/clock.js';
-import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
-import type { Report } from '../../../base/core/report.js';
-import { deferred, waitAtMost } from '../../../base/waiting/index.js';
+import type { Clock } from '../../base/core/clock.js';
+import { isQuorateError, QuorateError } from '../../base/core/errors.js';
+import type { Report } from '../../base/core/report.js';
+import { deferred, waitAtMost } from '../../base/waiting/index.js';
 import { hostOf, type RedisAddress } from './address.js';
 import { briefly, Subscription, type Dial } from './connection.js';
-import { allFailed, storeError } from './errors.js';
+import { allFailed, redisError } from './errors.js';
 
 /** What {@link Sentinels} are made with. */
 export interface SentinelsOptions {
@@ -76,7 +76,7 @@ export class Sentinels {
     const { name } = this.#options.address;
     const client = await this.#dial(host, signal);
     const answer = await client.call('SENTINEL', 'get-master-addr-by-name', name).catch((error: unknown) => {
-      throw storeError(error, 'failed');
+      throw redisError(error, 'failed');
     });
     if (Array.isArray(answer)) return hostOf(...(answer as [string, string]));
     const message = `Redis: the sentinel ${host} has no primary ${JSON.stringify(name)}; check the name in the url`;
@@ -100,9 +100,9 @@ export class Sentinels {
 /** Sentinels may name a primary that has been demoted. @throws QuorateError with code `unavailable` */
 export async function requirePrimary(client: Redis): Promise<void> {
   const fields = await client.call('HELLO').catch((error: unknown) => {
-    throw storeError(error, 'failed');
+    throw redisError(error, 'failed');
   }); // unlike ROLE, it needs no right
   const all = Array.isArray(fields) ? fields : Object.entries(fields as object).flat();
   if (all[all.indexOf('role') + 1] !== 'master')
-    throw storeError(new Error('READONLY the sentinels name a server that is a replica'), 'failed');
+    throw redisError(new Error('READONLY the sentinels name a server that is a replica'), 'failed');
 }

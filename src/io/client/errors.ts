@@ -1,0 +1,37 @@
+import type { Clock } from '../../base/core/clock.js';
+import type { ErrorCode } from '../../base/core/error-table.js';
+import { isQuorateError, QuorateError, type QuorateErrorOptions } from '../../base/core/errors.js';
+import type { Report } from '../../base/core/report.js';
+
+/**
+ * Creates the `unavailable` error: the engine cannot be reached, or cannot answer.
+ *
+ * @group Inner
+ */
+export function unavailableError(engine: string, why: string, options?: QuorateErrorOptions): QuorateError {
+  return new QuorateError('unavailable', `${engine} is unavailable: ${why}`, { outcome: 'unknown', ...options });
+}
+
+/** The result of a request, or `null` when it is refused with this code. */
+export function unlessRefused<Result>(code: ErrorCode, request: Promise<Result>): Promise<Result | null> {
+  return request.catch((error: unknown) => {
+    if (isQuorateError(error, code)) return null;
+    throw error;
+  });
+}
+
+/** How long an outage lasts before it is reported, in milliseconds: longer than an election. */
+const QUIET_MS = 3000;
+const AGAIN_MS = 60_000;
+
+/** Reports the errors of one series of attempts: not while the server is away for a moment, and then once a minute. */
+export function whenLasting(clock: Clock, report: Report, quietMs = QUIET_MS): Report {
+  let due = -Infinity;
+  return (error) => {
+    const now = clock.now();
+    if (now > due + 2 * AGAIN_MS) due = now + quietMs; // the first error, or the first of another outage
+    if (now < due) return;
+    due = now + AGAIN_MS;
+    report(error);
+  };
+}
