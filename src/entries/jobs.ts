@@ -23,9 +23,11 @@ export type { SlotHandler, SlotRun, SlotRunOptions } from '../services/jobs/sche
 export type { ScheduleInfo } from '../services/jobs/schedules/record.js';
 export { FinalError } from '../services/transaction/coordinator/errors.js';
 export type {
+  CancelMode,
   ChildOutcome,
   Claim,
   Claimed,
+  Exchanged,
   JobCapabilities,
   JobCounts,
   JobEngine,
@@ -33,10 +35,12 @@ export type {
   JobLimits,
   JobPage,
   JobRate,
+  JobStalls,
   JobState,
   NewJob,
   ScheduleChange,
   Settlement,
   StoredJob,
   StoredSchedule,
+  UpsertedJob,
 } from '../services/jobs/engine.js';

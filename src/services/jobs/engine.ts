@@ -65,12 +65,24 @@ export interface NewJob extends JobFields {
   readonly children: { readonly group: string; readonly jobs: readonly NewJob[] } | null;
 }
 
+/** A job for {@link JobEngine.upsert}. It has a key and no children. */
+export interface UpsertedJob extends NewJob {
+  /** What happens to the job that already waits for its first start. */
+  readonly ifWaiting: 'replace' | 'keep';
+}
+
+/** How a cancelled job ends: as a dead job that records the cancellation, or removed. */
+export type CancelMode = 'dead' | 'removed';
+
 /** A job as an engine stores it. */
 export interface StoredJob extends JobFields {
   readonly state: JobState;
   /** The number of claims that count as attempts. */
   readonly attempts: number;
-  /** The number of all claims of the job, including those that do not count as attempts. */
+  /**
+   * The number of all claims of the job, including those that do not count as attempts. With the capability
+   * `keyTokens`, each claim of a job that has a key gives it any safe integer above all earlier tokens of that key.
+   */
   readonly token: number;
   /** The number of children that the job was added with. */
   readonly children: number;
@@ -82,6 +94,8 @@ export interface StoredJob extends JobFields {
   readonly checkpoint: string | null;
   /** The outcome stored by the last `done`, `retry` or `dead` settlement. */
   readonly outcome: string | null;
+  /** Present only while a job that {@link JobEngine.cancel} has marked is still running. */
+  readonly cancelled?: CancelMode;
 }
 
 /** A worker's request for jobs to run. */
@@ -125,6 +139,17 @@ export type Settlement = {
   | { readonly type: 'done' | 'dead' }
 );
 
+/** The answer of {@link JobEngine.exchange}. */
+export interface Exchanged {
+  /**
+   * For each settlement, whether it was accepted. The job's mark stands in place of `true` if the job was cancelled
+   * while it ran. A repeat of the settlement that ended such a job may get either boolean.
+   */
+  readonly answers: readonly (boolean | CancelMode)[];
+  /** The answer to the claim; `null` if there was no claim. */
+  readonly claimed: Claimed | null;
+}
+
 /** How a child job ended. The parent job keeps the outcomes of its children until the parent is removed. */
 export interface ChildOutcome {
   readonly state: 'done' | 'dead' | 'removed';
@@ -138,6 +163,21 @@ export interface JobCounts extends Readonly<Record<JobState, number>> {
   /** How long the oldest job that is ready to start has been ready, in milliseconds; 0 if no job is ready. */
   readonly oldestMs: number;
   readonly isPaused: boolean;
+}
+
+/** What holds up a queue, beyond what {@link JobCounts} shows. */
+export interface JobStalls {
+  /** The engine's time. */
+  readonly now: number;
+  /** When the earliest lease of a running job ends or ended; `null` if no job is running. */
+  readonly firstLeaseEndsAt: number | null;
+  /** Whether the bucket of the queue's `rate` is not full. `false` if the engine cannot tell. */
+  readonly isRateLimited: boolean;
+  /**
+   * The key and the `runAt` of the job that has been due longest, among those that wait behind a started job of their
+   * key; `null` if there is none. An engine may examine only the first unstarted job of a key, and only 1,000 keys.
+   */
+  readonly blocked: { readonly key: string; readonly dueAt: number } | null;
 }
 
 /** One page of a list of jobs. */
@@ -163,6 +203,11 @@ export interface ScheduleChange {
   readonly text: string | null;
   /** Jobs to add in the same atomic step, as `add` does. */
   readonly jobs: readonly NewJob[];
+  /**
+   * From when {@link JobEngine.dueSchedules} returns the schedule. Each applied change replaces this time, even if the
+   * text stays the same. A change without it takes the schedule out of that index.
+   */
+  readonly dueAt?: number | undefined;
 }
 
 /** The guarantees and features of an engine. */
@@ -173,6 +218,8 @@ export interface JobCapabilities {
   readonly transactions: boolean;
   /** Whether the limit `maxJobs` is kept exactly, even when several processes add at once. */
   readonly exactMaxJobs: boolean;
+  /** Whether tokens grow along a key, even after all earlier jobs of the key were removed. @defaultValue false */
+  readonly keyTokens?: boolean;
 }
 
 /**
@@ -185,6 +232,8 @@ export interface JobCapabilities {
  * - Strings are opaque, well-formed and without NUL. Ids and keys have up to 255 bytes, and other strings up to 1 MiB.
  * - A call has up to 1,000 jobs or ids and about 4 MiB, and only a call of `add` may contain the same id twice. An
  *   answer is cut off after the first item that brings its size above 2 MiB.
+ * - Optional methods serve the features that they name. If a server is too old for one, the method rejects with
+ *   `not-supported` and changes nothing. Only `exchange` must then fall back on `settle` and `claim` by itself.
  */
 export interface JobEngine {
   /** The engine's name, such as `postgres`. */
@@ -192,7 +241,7 @@ export interface JobEngine {
   readonly caps: JobCapabilities;
   /**
    * Adds jobs in order, and returns for each whether it is new. A job is dropped if the queue already has its id, in
-   * any state.
+   * any state. An engine with a size limit removes done jobs of any queue, oldest first, before it refuses a job.
    *
    * @param options - `query` is the user's transaction, in which the jobs are added. With `givesWay`, the engine may
    * throw `conflict` instead of waiting for another transaction that holds the same job id. No job is added then.
@@ -202,6 +251,20 @@ export interface JobEngine {
     jobs: readonly NewJob[],
     options?: CallOptions & { readonly query?: DriverQuery; readonly givesWay?: boolean },
   ): Promise<readonly boolean[]>;
+  /**
+   * For the option `ifWaiting`. Adds jobs in order, and returns for each the id of the job that stands for it:
+   *
+   * 1. If the queue has the job's id, nothing changes.
+   * 2. Otherwise, if the last unstarted job of its key has neither a parent nor children, that job stands for it.
+   *    With `keep` it stays unchanged. With `replace` it takes the new input, meta, priority and due time, and loses
+   *    any checkpoint. It keeps its id and its place in the key. This needs no room under `maxJobs`.
+   * 3. Otherwise the job is added, as by `add`. So it goes behind a job that runs or waits for a retry.
+   *
+   * A call may have a key several times. Concurrent calls for one key add only one job.
+   *
+   * @throws QuorateError with code `queue-full`. Nothing changes then.
+   */
+  upsert?(queue: string, jobs: readonly UpsertedJob[], options?: CallOptions): Promise<readonly string[]>;
   /**
    * Starts jobs that can start now, and does not wait for more. Jobs whose lease has expired come first. Due jobs
    * follow, ordered by priority and then by how long they have been ready to start. A paused queue returns no jobs.
@@ -220,16 +283,39 @@ export interface JobEngine {
    * is claimed, retried or removed.
    */
   settle(queue: string, settlements: readonly Settlement[], options?: CallOptions): Promise<readonly boolean[]>;
+  /**
+   * Does `settle` and then `claim`, in one request and one durable write where it can. The two need not be atomic
+   * together. The claim sees the keys and places that the settlements have freed. Workers prefer this method, also for
+   * renewals, since its answers report cancellations.
+   */
+  exchange?(
+    queue: string,
+    settlements: readonly Settlement[],
+    claim: Claim | null,
+    options?: CallOptions,
+  ): Promise<Exchanged>;
   /** Returns the job with this id, or `null` if the job does not exist. */
   get(queue: string, id: string, options?: CallOptions): Promise<StoredJob | null>;
   /** Returns the state of each job; `null` for a job that does not exist. */
   states(queue: string, ids: readonly string[], options?: CallOptions): Promise<readonly (JobState | null)[]>;
-  /** Lists up to `limit` jobs in a state. Finished jobs come newest first, and other jobs in any fixed order. */
+  /**
+   * Lists up to `limit` jobs in a state. Finished jobs come newest first, and other jobs in any fixed order. In an
+   * engine that has `listKey`, the waiting jobs of each key come in the order of that key.
+   */
   list(
     queue: string,
     page: { readonly state: JobState; readonly after: string | null; readonly limit: number },
     options?: CallOptions,
   ): Promise<JobPage<StoredJob>>;
+  /**
+   * Lists up to `limit` of the unstarted jobs of a key, in the order in which they will start. `started` counts the
+   * other unfinished jobs of the key, which run or wait for a retry. The cost must not grow with the backlog.
+   */
+  listKey?(
+    queue: string,
+    page: { readonly key: string; readonly after: string | null; readonly limit: number },
+    options?: CallOptions,
+  ): Promise<JobPage<StoredJob> & { readonly started: number }>;
   /**
    * Returns the latest outcome of each child of a started job, in the order in which the children were given, from the
    * index `from`.
@@ -237,6 +323,8 @@ export interface JobEngine {
   childOutcomes(queue: string, id: string, from: number, options?: CallOptions): Promise<readonly ChildOutcome[]>;
   /** Counts the jobs of a queue. All counts are 0 for a queue that was never used. */
   counts(queue: string, options?: CallOptions): Promise<JobCounts>;
+  /** For `Queue.health`. Reports what holds up a queue. It may cost as much as `counts`. */
+  stalls?(queue: string, options?: CallOptions): Promise<JobStalls>;
   /**
    * Returns the sorted names of the queues, up to the first 1,000. A queue may be left out only if it has no jobs and
    * no schedules, and is not paused.
@@ -249,6 +337,35 @@ export interface JobEngine {
    * `ids`. Returns for each id whether the job was dead.
    */
   retry(queue: string, ids: readonly string[], options?: CallOptions): Promise<readonly boolean[]>;
+  /**
+   * Makes waiting jobs due now, if their `runAt` is later. Their keys, children and limits still apply. Returns for
+   * each id whether the job is waiting.
+   */
+  runNow?(queue: string, ids: readonly string[], options?: CallOptions): Promise<readonly boolean[]>;
+  /**
+   * Ends jobs without freeing the key of a handler that still runs. An engine that has it must have `exchange` too.
+   *
+   * | The job is | Mode `dead` | Mode `removed` |
+   * | --- | --- | --- |
+   * | missing | `false` | `false` |
+   * | finished | unchanged: `false` | removed: `true` |
+   * | waiting | dead: `true` | removed: `true` |
+   * | running, without a key | `marked` | removed: `true` |
+   * | running, with a key | `marked` | `marked` |
+   *
+   * A marked job stays running. Its lease can be renewed, and after the lease a claim returns the job with its mark.
+   * Any other settlement ends it as the mark says, except that `done` wins over the mark `dead`. The mark `removed`
+   * replaces the mark `dead`, but not the reverse. A mark may overwrite the job's outcome, and ends with the job.
+   *
+   * A job that dies in this way gets the outcome
+   * `{"error":{"name":"QuorateError","message":"the job was cancelled","code":"cancelled"}}`.
+   */
+  cancel?(
+    queue: string,
+    ids: readonly string[],
+    mode: CancelMode,
+    options?: CallOptions,
+  ): Promise<readonly (boolean | 'marked')[]>;
   /** Removes jobs in any state, but not their children. Returns for each id whether the job existed. */
   remove(queue: string, ids: readonly string[], options?: CallOptions): Promise<readonly boolean[]>;
   /**
@@ -262,13 +379,32 @@ export interface JobEngine {
   ): Promise<number>;
   /**
    * Returns the engine's time and the schedule with this name, or all schedules if the name is `null`. A queue has up
-   * to 1,000 schedules of up to 2 KiB each.
+   * to 1,000 schedules of up to 2 KiB each, or up to 100,000 in an engine that has `listSchedules`.
    */
   schedules(
     queue: string,
     name: string | null,
     options?: CallOptions,
   ): Promise<{ readonly now: number; readonly schedules: readonly StoredSchedule[] }>;
+  /**
+   * Lists up to `limit` schedules whose names come after `after`, in the byte order of their names. An empty page is
+   * the end. With a `limit` of 0, `count` is the number of all schedules of the queue; otherwise it may be 0.
+   */
+  listSchedules?(
+    queue: string,
+    page: { readonly after: string | null; readonly limit: number },
+    options?: CallOptions,
+  ): Promise<{ readonly now: number; readonly schedules: readonly StoredSchedule[]; readonly count: number }>;
+  /**
+   * Returns up to `limit` schedules whose `dueAt` has come, earliest first. `nextAt` is the earliest `dueAt` among the
+   * others, or `null`. The cost must not grow with the number of schedules. An engine that has it must have
+   * `listSchedules` too.
+   */
+  dueSchedules?(
+    queue: string,
+    limit: number,
+    options?: CallOptions,
+  ): Promise<{ readonly now: number; readonly schedules: readonly StoredSchedule[]; readonly nextAt: number | null }>;
   /**
    * Applies the change if the stored schedule equals the change's `expected`. Returns whether the change was applied.
    *
@@ -281,6 +417,11 @@ export interface JobEngine {
    * such as at the start. Extra calls are allowed.
    */
   watch(queue: string, topic: 'ready' | 'finished', wake: () => void): Cancel;
+  /**
+   * Like `watch`, for the optional features. Topic `cancelled`: a running job was marked or removed. Topic `schedules`:
+   * the earliest `dueAt` may have become earlier.
+   */
+  watchControl?(queue: string, topic: 'cancelled' | 'schedules', wake: () => void): Cancel;
   /** Closes the resources that the engine opened. Later calls reject with code `closed`. Closing twice is harmless. */
   close(): Promise<void>;
 }
@@ -290,6 +431,10 @@ export const MAX_BATCH = 1000;
 export const MAX_TEXT_BYTES = 1024 ** 2;
 export const MAX_CALL_BYTES = 4 * MAX_TEXT_BYTES;
 export const MAX_ANSWER_BYTES = 2 * MAX_TEXT_BYTES;
+
+/** The outcome of a job that is dead because it was cancelled. */
+export const CANCELLED_OUTCOME =
+  '{"error":{"name":"QuorateError","message":"the job was cancelled","code":"cancelled"}}';
 
 /** What engines throw for an `add` beyond `maxJobs`. */
 export function queueFull(queue: string, maxJobs: number): QuorateError {

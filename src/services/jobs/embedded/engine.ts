@@ -12,7 +12,7 @@ import { receivedJob, type SentJob, type SweepRule } from './read.js';
 import type { JobsState } from './state.js';
 
 type Topic = 'ready' | 'finished';
-type Answer<Name extends Exclude<keyof Seam.JobEngine, 'name' | 'caps'>> = ReturnType<Seam.JobEngine[Name]>;
+type Answer<Name extends Exclude<keyof Seam.JobEngine, 'name' | 'caps'>> = ReturnType<Required<Seam.JobEngine>[Name]>;
 
 /** How an engine reaches its state: as a member, as a client, or in memory. */
 export interface JobsAccess extends WithRoom {

@@ -24,7 +24,9 @@ const CLOSE_MS = 1000;
 type Work<Result> = (session: Session) => Promise<Result>;
 
 /** The answer of a method of the seam. */
-type Answer<Method extends Exclude<keyof Seam.JobEngine, 'name' | 'caps'>> = ReturnType<Seam.JobEngine[Method]>;
+type Answer<Method extends Exclude<keyof Seam.JobEngine, 'name' | 'caps'>> = ReturnType<
+  Required<Seam.JobEngine>[Method]
+>;
 
 /** Queues in the tables of a {@link Database}. */
 export class SqlEngine implements Seam.JobEngine {
