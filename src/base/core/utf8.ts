@@ -21,6 +21,17 @@ export const encoder: Utf8Encoder = /* @__PURE__ */ createEncoder();
 /** Decodes documents: drops a byte-order mark, and replaces invalid bytes with U+FFFD. */
 export const decoder: Utf8Decoder = /* @__PURE__ */ createDecoder({});
 
+/** The number of bytes, or the length of a well-formed text in UTF-8. */
+export function byteLength(value: string | Uint8Array): number {
+  if (typeof value !== 'string' || /^[\0-\x7f]*$/.test(value)) return value.length;
+  let bytes = value.length;
+  for (let at = 0; at < value.length; at++) {
+    const unit = value.charCodeAt(at);
+    if (unit > 0x7f) bytes += unit > 0x7ff && (unit & 0xf800) !== 0xd800 ? 2 : 1; // each half of a pair takes two
+  }
+  return bytes;
+}
+
 function createEncoder(): Utf8Encoder {
   if (typeof TextEncoder === 'function') return new TextEncoder();
   return {

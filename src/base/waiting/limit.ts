@@ -15,7 +15,7 @@ export interface Limit {
 }
 
 /** The limit of an action. */
-interface ActionLimit extends Limit {
+export interface ActionLimit extends Limit {
   /** Whose answer is awaited, for the `TimeoutError`. */
   readonly what: string;
   /** Of the `TimeoutError`. @defaultValue `'unknown'` */

@@ -1,6 +1,6 @@
 import { checkBytes } from '../../base/core/bytes.js';
 import { describeValue, InvalidOptionError, QuorateError } from '../../base/core/errors.js';
-import { byteLength } from './entry.js';
+import { byteLength } from '../../base/core/utf8.js';
 import type { CoordinationStore, Guard, PutOptions, WriteOptions } from './store.js';
 
 type Limits = Pick<CoordinationStore, 'engine' | 'caps'>;

@@ -45,14 +45,3 @@ export class StoredEntry implements Entry {
     return { key: this.key, text: this.text, revision: String(this.revision) };
   }
 }
-
-/** How many bytes a text or bytes take in a store. */
-export function byteLength(value: string | Uint8Array): number {
-  if (typeof value !== 'string') return value.length;
-  let bytes = value.length;
-  for (let at = 0; at < value.length; at++) {
-    const unit = value.charCodeAt(at);
-    if (unit > 0x7f) bytes += unit > 0x7ff && (unit & 0xf800) !== 0xd800 ? 2 : 1; // each half of a pair takes two
-  }
-  return bytes;
-}

@@ -8,8 +8,10 @@ export class SessionLostError extends QuorateError {
     return 'SessionLostError';
   }
 
-  constructor(why: string, options: QuorateErrorOptions = {}) {
-    super('session-lost', `the session is lost: ${why}; its keys and locks are gone, so take them again`, options);
+  /** @param options - `message` replaces the whole message, for a lock that has no session */
+  constructor(why: string, options: QuorateErrorOptions & { readonly message?: string } = {}) {
+    const { message = `the session is lost: ${why}; its keys and locks are gone, so take them again` } = options;
+    super('session-lost', message, options);
   }
 }
 

@@ -1,6 +1,6 @@
 import type { Cancel } from '../../base/core/clock.js';
 import { isTemporary } from '../../base/core/error-meaning.js';
-import { ClosedError, isQuorateError, QuorateError } from '../../base/core/errors.js';
+import { ClosedError, isQuorateError } from '../../base/core/errors.js';
 import { reasonOf } from '../../base/core/reason.js';
 import type { Report } from '../../base/core/report.js';
 import { after, pauseInBackground, whileHeld } from '../../base/waiting/index.js';
@@ -141,8 +141,7 @@ export class LeaseGrant implements Grant {
   #lose(why: string, cause?: unknown): void {
     if (this.#renewals.signal.aborted) return;
     const message = `the Lease ${this.key} is lost: ${why}; stop the work, and acquire it again`;
-    // The class that a `Grant` promises, without the words about sessions and keys that its constructor adds.
-    const error = Reflect.construct(QuorateError, ['session-lost', message, { cause }], SessionLostError);
+    const error = new SessionLostError(why, { cause, message });
     this.#stop(error);
     this.stopWork(error);
     this.#won.remote.settings.report(error);

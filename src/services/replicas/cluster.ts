@@ -1,6 +1,6 @@
 import { ClosedError, isQuorateError, OverloadedError } from '../../base/core/errors.js';
 import { reporter, type Report, type ReportOptions } from '../../base/core/report.js';
-import { whileHeld } from '../../base/waiting/index.js';
+import { WaitingCalls, whileHeld } from '../../base/waiting/index.js';
 import type { Sample } from './observation.js';
 import type { Settings } from './options.js';
 import { Poller } from './poller.js';
@@ -10,7 +10,6 @@ import { postgresProbe, type Timelines } from './probes/postgres.js';
 import { Routing, type Need, type Route } from './routing.js';
 import { NOTHING_SEEN } from './session-entries.js';
 import { Topology } from './topology.js';
-import { WaitingCalls } from './waiting-calls.js';
 
 /** Polls the servers, and lets calls wait until the routing has a server for them. */
 export class Cluster {

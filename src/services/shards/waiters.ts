@@ -1,6 +1,6 @@
 import type { Clock } from '../../base/core/clock.js';
 import { ClosedError, OverloadedError } from '../../base/core/errors.js';
-import { deferred, waitAtMost, type Limit } from '../../base/waiting/index.js';
+import { WaitingCalls, type Limit } from '../../base/waiting/index.js';
 
 const MAX_WAITING = 10_000;
 
@@ -9,7 +9,7 @@ export class Waiters {
   isClosed = false;
   readonly #clock: Clock;
   readonly #what: string;
-  readonly #checks = new Set<() => void>();
+  readonly #calls = new WaitingCalls();
 
   constructor(clock: Clock, what: string) {
     this.#clock = clock;
@@ -21,28 +21,17 @@ export class Waiters {
     if (this.isClosed) throw new ClosedError(this.#what);
     const now = look();
     if (now !== undefined) return now;
-    if (this.#checks.size >= MAX_WAITING)
+    if (this.#calls.size >= MAX_WAITING)
       throw new OverloadedError(`the queue of calls waiting for ${this.#what}`, MAX_WAITING);
-    const { promise, resolve, reject } = deferred<Found>();
-    const check = (): void => {
-      if (this.isClosed) return reject(new ClosedError(this.#what));
-      const found = look();
-      if (found !== undefined) resolve(found);
-    };
-    this.#checks.add(check);
-    try {
-      return await waitAtMost({ ...limit, clock: this.#clock }, promise);
-    } finally {
-      this.#checks.delete(check);
-    }
+    return this.#calls.until({ ...limit, clock: this.#clock }, look);
   }
 
   changed(): void {
-    for (const check of this.#checks) check();
+    this.#calls.check();
   }
 
   close(): void {
     this.isClosed = true;
-    this.changed();
+    this.#calls.rejectAll(new ClosedError(this.#what));
   }
 }

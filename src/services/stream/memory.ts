@@ -1,3 +1,4 @@
+import { countWhile } from '../../base/collections/search.js';
 import type { Cancel, Clock } from '../../base/core/clock.js';
 import { ClosedError } from '../../base/core/errors.js';
 import { checkOptionKeys, checkOptions, pickOptions } from '../../base/core/options.js';
@@ -67,13 +68,7 @@ class Partition {
 
   /** The index of the first record from an offset on. */
   indexOf(offset: number): number {
-    let [low, high] = [0, this.records.length];
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if (this.records[middle]!.offset < offset) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    return countWhile(this.records.length, (at) => this.records[at]!.offset < offset);
   }
 
   keep(isKept: (record: Seam.StoredRecord) => boolean): void {

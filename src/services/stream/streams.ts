@@ -1,3 +1,4 @@
+import { evictOldest } from '../../base/collections/evict.js';
 import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
 import { checkBoolean, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import {
@@ -114,7 +115,7 @@ export class Streams implements AsyncDisposable {
     const key = `${name} ${JSON.stringify(wanted)}`;
     const appender = this.#appenders.get(key) ?? new Appender(new Log(this.#link, name, wanted), this.#unsent);
     this.#appenders.set(key, appender);
-    if (this.#appenders.size > 2 * MAX_STREAMS) this.#appenders.delete(this.#appenders.keys().next().value!);
+    evictOldest(this.#appenders, 2 * MAX_STREAMS);
     return appender;
   }
 }

@@ -1,3 +1,4 @@
+import { evictOldest } from '../../base/collections/evict.js';
 import { MalformedError } from '../../base/core/errors.js';
 import type { Balancer, NodeState } from './balancer.js';
 import { checkAvailable, checkBalancer, checkNode } from './checks.js';
@@ -133,7 +134,7 @@ export class AgentWeights {
     if (agent === undefined) return;
     this.#agents.delete(node);
     this.#removed.set(node, agent);
-    if (this.#removed.size > MAX_REMOVED) this.#removed.delete(this.#removed.keys().next().value!);
+    evictOldest(this.#removed, MAX_REMOVED);
     this.#balancer.remove?.(node);
   }
 

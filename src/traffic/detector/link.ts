@@ -1,3 +1,4 @@
+import { countWhile } from '../../base/collections/search.js';
 import { InvalidOptionError } from '../../base/core/errors.js';
 import { checkList, checkNumber, checkOptions } from '../../base/core/options.js';
 
@@ -51,14 +52,7 @@ export function empiricalDelay(samples: Iterable<number>): DelayDistribution {
 
 /** How many of the ascending numbers are above the limit. */
 function countAbove(sorted: Float64Array, limit: number): number {
-  let low = 0;
-  let high = sorted.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (sorted[middle]! > limit) high = middle;
-    else low = middle + 1;
-  }
-  return sorted.length - low;
+  return sorted.length - countWhile(sorted.length, (at) => sorted[at]! <= limit);
 }
 
 /**

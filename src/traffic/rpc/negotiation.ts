@@ -1,3 +1,4 @@
+import { evictOldest } from '../../base/collections/evict.js';
 import type { Clock } from '../../base/core/clock.js';
 import { isQuorateError } from '../../base/core/errors.js';
 import type { CallCodec, MethodCodecs } from './codecs.js';
@@ -60,7 +61,7 @@ export class Negotiation {
   isRefusal(error: unknown, server: string, { service, method }: Call, { type }: Agreed): boolean {
     if (!isQuorateError(error) || error.outcome !== 'failed' || !REFUSALS.includes(error.code)) return false;
     this.#refused.set(keyOf(server, service, method, type), this.#clock.now() + REFUSED_MS);
-    if (this.#refused.size > MAX_REFUSALS) this.#refused.delete(this.#refused.keys().next().value!);
+    evictOldest(this.#refused, MAX_REFUSALS);
     return true;
   }
 }

@@ -1,3 +1,5 @@
+import { countWhile } from '../../../base/collections/search.js';
+
 const MISSING = -1;
 const SMALLEST_CAPACITY = 16;
 
@@ -88,14 +90,7 @@ export class EntryTable {
 
   /** How many entries lie before a position. O(log n). */
   countBefore(position: number): number {
-    let low = 0;
-    let high = this.#count;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((this.#positions[this.#start + middle] ?? 0) < position) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    return countWhile(this.#count, (at) => (this.#positions[this.#start + at] ?? 0) < position);
   }
 
   /** The total size of the entries from position `from` to before `to`. O(their number). */

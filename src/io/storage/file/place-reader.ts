@@ -1,3 +1,4 @@
+import { countWhile } from '../../../base/collections/search.js';
 import type { JournalRecord } from '../../../base/core/journal.js';
 import { corruption } from './errors.js';
 import type { GroupState } from './group-state.js';
@@ -138,12 +139,5 @@ function placesOf({ entries, name }: GroupState, range: EntryRange): Place[] {
 
 /** The segment that holds a position. O(log n). */
 function segmentAt(segments: readonly Segment[], position: number): Segment | undefined {
-  let low = 0;
-  let high = segments.length;
-  while (high - low > 1) {
-    const middle = (low + high) >>> 1;
-    if (segments[middle]!.base <= position) low = middle;
-    else high = middle;
-  }
-  return segments[low];
+  return segments[countWhile(segments.length - 1, (at) => segments[at + 1]!.base <= position)];
 }

@@ -3,7 +3,7 @@ import { checkNodeId, type NodeId } from '../../../base/core/node-id.js';
 import { checkOptionKeys } from '../../../base/core/options.js';
 import { systemClock } from '../../../base/core/system.js';
 import type { Channel, ChannelOptions, DropReason, Transport, TransportStatus } from '../../../base/core/transport.js';
-import { checkSignal, whileHeld } from '../../../base/waiting/index.js';
+import { checkSignal, WaitingCalls, whileHeld } from '../../../base/waiting/index.js';
 import { Channels } from '../channels.js';
 import type { Port, PortHost } from '../port.js';
 import type { StreamEdge } from './byte-stream.js';
@@ -11,7 +11,6 @@ import { ChannelNumbers, NumberedPort, type Inbound } from './channel-numbers.js
 import { Links, type LinksUser } from './links.js';
 import type { CheckedStreamOptions } from './options.js';
 import type { Peer } from './peer.js';
-import { Waiters } from './waiters.js';
 
 /** A transport over connections that carry streams of bytes: one with each peer. */
 export interface StreamTransport extends Transport {
@@ -33,7 +32,7 @@ export class StreamNode implements StreamTransport, PortHost, LinksUser {
   readonly #numbers = new ChannelNumbers();
   readonly #edge: StreamEdge;
   readonly #links: Links;
-  readonly #waiters = new Waiters();
+  readonly #waiters = new WaitingCalls();
   #closing: Promise<void> | null = null;
 
   constructor(options: CheckedStreamOptions, edge: StreamEdge) {
@@ -68,7 +67,8 @@ export class StreamNode implements StreamTransport, PortHost, LinksUser {
   async connected(id: NodeId, options: { readonly signal?: AbortSignal } = {}): Promise<void> {
     checkSignal(checkOptionKeys('connected', options, 'signal').signal);
     if (this.#closing !== null) throw new ClosedError('the transport');
-    if (!this.#links.peers.get(id)?.connection) await this.#waiters.wait(id, options.signal);
+    const isConnected = (): true | undefined => Boolean(this.#links.peers.get(id)?.connection) || undefined;
+    if (!isConnected()) await this.#waiters.until({ clock: systemClock, signal: options.signal }, isConnected);
   }
 
   status(): TransportStatus {
@@ -133,7 +133,7 @@ export class StreamNode implements StreamTransport, PortHost, LinksUser {
   }
 
   notify(id: NodeId, up: boolean): void {
-    if (up) this.#waiters.release(id);
+    if (up) this.#waiters.check();
     this.channels.notify(id, up);
   }
 

@@ -1,14 +1,14 @@
 import { ClosedError, InvalidOptionError } from '../../../base/core/errors.js';
 import { checkNodeId, type NodeId } from '../../../base/core/node-id.js';
 import { checkOptionKeys } from '../../../base/core/options.js';
+import { systemClock } from '../../../base/core/system.js';
 import type { Channel, ChannelOptions, DropReason, Transport, TransportStatus } from '../../../base/core/transport.js';
-import { checkSignal } from '../../../base/waiting/index.js';
+import { checkSignal, WaitingCalls } from '../../../base/waiting/index.js';
 import { Channels } from '../channels.js';
 import { CodecPort } from '../codec-port.js';
 import { Counters } from '../counters.js';
 import type { Port, PortHost } from '../port.js';
 import type { ConnectionRefusedError } from '../stream/refusal.js';
-import { Waiters } from '../stream/waiters.js';
 import { PortConnection, type ConnectionOwner } from './connection.js';
 import { checkPort, type MessagePortLike } from './message-port.js';
 import type { CheckedOptions } from './options.js';
@@ -40,7 +40,7 @@ export class PortNode implements PortTransport, PortHost, ConnectionOwner {
   readonly #options: CheckedOptions;
   readonly #refused = new Counters();
   readonly channels: Channels<CodecPort>;
-  readonly #waiters = new Waiters();
+  readonly #waiters = new WaitingCalls();
   /** One for each port that the program gave and that is not given up. */
   readonly #connections = new Map<NodeId, PortConnection>();
   #closing: Promise<void> | null = null;
@@ -80,7 +80,8 @@ export class PortNode implements PortTransport, PortHost, ConnectionOwner {
   async connected(id: NodeId, options: { readonly signal?: AbortSignal } = {}): Promise<void> {
     checkSignal(checkOptionKeys('connected', options, 'signal').signal);
     if (this.#closing !== null) throw new ClosedError('the transport');
-    if (this.#connections.get(id)?.isOpen !== true) await this.#waiters.wait(id, options.signal);
+    const isConnected = (): true | undefined => this.#connections.get(id)?.isOpen === true || undefined;
+    if (!isConnected()) await this.#waiters.until({ clock: systemClock, signal: options.signal }, isConnected);
   }
 
   status(): TransportStatus {
@@ -119,7 +120,7 @@ export class PortNode implements PortTransport, PortHost, ConnectionOwner {
   // For the connections.
 
   opened({ peer }: PortConnection): void {
-    this.#waiters.release(peer);
+    this.#waiters.check();
     this.channels.notify(peer, true);
   }
 

@@ -1,3 +1,5 @@
+import { countWhile } from '../../../base/collections/search.js';
+
 /**
  * The sorted keys of all registers, so that recovery can send the registers in pages without sorting for each page.
  * Built on first use, and kept up to date while in use.
@@ -29,12 +31,6 @@ export class KeyOrder {
   }
 
   #placeBehind(key: string): number {
-    let [least, most] = [0, this.#keys.length];
-    while (least < most) {
-      const middle = (least + most) >>> 1;
-      if (this.#keys[middle]! <= key) least = middle + 1;
-      else most = middle;
-    }
-    return least;
+    return countWhile(this.#keys.length, (at) => this.#keys[at]! <= key);
   }
 }

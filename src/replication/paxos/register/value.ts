@@ -1,5 +1,7 @@
+import { isWellFormed } from '../../../base/codec/utf8.js';
 import { isBytes } from '../../../base/core/bytes.js';
 import { isPlain } from '../../../base/core/is-plain.js';
+import { byteLength } from '../../../base/core/utf8.js';
 
 /** Returns an object's own property, ignoring inherited properties such as `constructor`. */
 export function getOwn<T>(object: Readonly<Record<string, T>>, key: string): T | undefined {
@@ -45,16 +47,7 @@ function sizeOfObject(value: object, depth: number): number {
 
 /** The length in UTF-8; `Infinity` if the text has a lone surrogate, which would arrive as a different character. */
 function utf8Length(text: string): number {
-  let length = text.length;
-  for (let i = 0; i < text.length; i++) {
-    const unit = text.charCodeAt(i);
-    if (unit < 0x80) continue;
-    length += unit < 0x800 ? 1 : 2;
-    if (unit < 0xd800 || unit > 0xdfff) continue;
-    const next = text.charCodeAt(++i); // NaN past the end
-    if (unit > 0xdbff || !(next >= 0xdc00 && next <= 0xdfff)) return Infinity;
-  }
-  return length;
+  return isWellFormed(text) ? byteLength(text) : Infinity;
 }
 
 /** A deep copy of plain data. With `same-class`, a `Buffer` stays a `Buffer`. */

@@ -1,3 +1,4 @@
+import { evictOldest } from '../../../base/collections/evict.js';
 import type { Cancel, Clock } from '../../../base/core/clock.js';
 import { crc32 } from '../../../base/core/crc32.js';
 import { QuorateError } from '../../../base/core/errors.js';
@@ -21,7 +22,7 @@ export class Effects {
   note(index: number, name: string, effect: Uint8Array): void {
     this.#effects.set(index, [index, name, crc32(effect)]);
     this.lastIndex = index;
-    if (this.#effects.size > MOST_EFFECTS) this.#effects.delete(this.#effects.keys().next().value!);
+    evictOldest(this.#effects, MOST_EFFECTS);
   }
 
   /** All recorded effects as plain data, to send to other members. */

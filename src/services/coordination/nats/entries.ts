@@ -1,7 +1,8 @@
 import type { MsgHdrs } from '@nats-io/transport-node';
 import { isQuorateError } from '../../../base/core/errors.js';
 import type { Report } from '../../../base/core/report.js';
-import { byteLength, StoredEntry } from '../entry.js';
+import { byteLength } from '../../../base/core/utf8.js';
+import { StoredEntry } from '../entry.js';
 import type { Listing } from '../store.js';
 import { Bucket, type BucketState, type Message } from './bucket.js';
 import type { NatsLink } from './connection.js';

@@ -1,3 +1,4 @@
+import { evictOldest } from '../../../base/collections/evict.js';
 import type { Bucket, BucketState } from './bucket.js';
 import { decodeKey, filterOf } from './keys.js';
 
@@ -62,7 +63,7 @@ export class Heads {
     this.#known.delete(prefix);
     const left = keys.filter((key) => !gone.has(key));
     if (left.length <= (isAll ? MOST_KEYS : 0)) return;
-    if (this.#known.size === MOST_PREFIXES) this.#known.delete(this.#known.keys().next().value!);
+    evictOldest(this.#known, MOST_PREFIXES - 1);
     this.#known.set(prefix, { keys: left.slice(0, MOST_KEYS), isAll: false, last });
   }
 

@@ -1,3 +1,4 @@
+import { evictOldest } from '../../../base/collections/evict.js';
 import type { Entry } from '../entry.js';
 import { listEntries, type Reader } from './listing.js';
 import type { Stat } from './load.js';
@@ -23,7 +24,7 @@ export class Predecessors {
     if (earlier.length === 0) return null;
     if (revision <= revisionOf(now))
       this.#earlier.set(revision, { prefix, keys: new Set(earlier.map(({ key }) => key)) });
-    if (this.#earlier.size > MOST_PLACES) this.#earlier.delete(this.#earlier.keys().next().value!);
+    evictOldest(this.#earlier, MOST_PLACES);
     return earlier.reduce((last, entry) => (entry.revision > last.revision ? entry : last));
   }
 

@@ -1,9 +1,9 @@
 import { QuorateError } from '../../../base/core/errors.js';
 import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { reporter, warn } from '../../../base/core/report.js';
+import { byteLength } from '../../../base/core/utf8.js';
 import { checkSignal, unlessAborted } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
-import { byteLength } from '../../coordination/entry.js';
 import { draftOf } from '../draft.js';
 import type { NewJob } from '../engine.js';
 import type { Link } from '../link.js';

@@ -1,3 +1,4 @@
+import { evictOldest } from '../../../base/collections/evict.js';
 import { faultOf } from '../../../io/sql/errors.js';
 import type { Query } from '../../../io/sql/query.js';
 import type { Mark, Observation, Probe } from '../observation.js';
@@ -106,7 +107,7 @@ async function earlierTimelines(
     ends = [...earlier, { log, writer: `${timeline - 1}`, index: fork }];
   }
   ends = ends?.slice(-MAX_TIMELINES) ?? [];
-  if (timelines.size === MAX_TIMELINES) timelines.delete(timelines.keys().next().value!);
+  evictOldest(timelines, MAX_TIMELINES - 1);
   timelines.set(`${log}/${timeline}`, ends);
   return ends;
 }

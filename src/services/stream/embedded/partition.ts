@@ -1,3 +1,4 @@
+import { countWhile } from '../../../base/collections/search.js';
 import { QuorateError } from '../../../base/core/errors.js';
 import { derive32, mix32 } from '../../../base/hashing/mix.js';
 import { SUFFIX, type Disk } from './disk.js';
@@ -120,7 +121,7 @@ export class Partition {
     if (start.offset <= this.start.offset) return [];
     this.#marks.splice(
       0,
-      countWhile(this.#marks, ({ offset }) => offset <= start.offset),
+      countWhile(this.#marks.length, (at) => this.#marks[at]!.offset <= start.offset),
       start,
     );
     const dropped = this.segments.filter(({ to }) => to <= start.position);
@@ -134,7 +135,7 @@ export class Partition {
    * @param isWanted - gets the mark of a record, and its `recordBytes` or 0. Once it is true, it is for all later ones
    */
   async find(isWanted: (mark: Mark, counted: number) => boolean): Promise<Mark> {
-    const passed = countWhile(this.#marks, (mark) => !isWanted(mark, 0));
+    const passed = countWhile(this.#marks.length, (at) => !isWanted(this.#marks[at]!, 0));
     if (passed === 0) return this.start;
     const end = { ...this.end };
     let { counted, position } = this.#marks[passed - 1]!;
@@ -223,22 +224,11 @@ export class Partition {
   }
 
   #segmentAt(position: number): Segment {
-    return this.#segment(Math.max(0, countWhile(this.#segments, (from) => from <= position) - 1));
+    return this.#segment(Math.max(0, countWhile(this.#segments.length, (at) => this.#segments[at]! <= position) - 1));
   }
 
   #segment(number: number): Segment {
     const from = this.#segments[number] ?? this.end.position;
     return { name: `${this.#prefix}${from}${SUFFIX}`, from, to: this.#segments[number + 1] ?? this.end.position };
   }
-}
-
-/** How many of a list pass a test that holds for its first ones only. */
-function countWhile<Item>(items: readonly Item[], holds: (item: Item) => boolean): number {
-  let [low, high] = [0, items.length];
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    if (holds(items[middle]!)) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }

@@ -1,3 +1,4 @@
+import { evictOldest } from '../../../base/collections/evict.js';
 import { joinBytes } from '../../../base/core/bytes.js';
 import { keyErased, MAX_PAGE_BYTES, MAX_RECORDS, trimmed, type StreamInfo } from '../engine.js';
 import { headBytes, LEAP, type Frame } from './frames.js';
@@ -44,7 +45,7 @@ export async function readPage(
     next = pastGaps(next + 1);
     return ++count < MAX_RECORDS && counted <= MAX_PAGE_BYTES;
   });
-  if (known.set(next, position).size > MOST_BOOKMARKS) known.delete(known.keys().next().value!);
+  evictOldest(known.set(next, position), MOST_BOOKMARKS);
   const frames = pieces.map((piece) => piece.bytes.subarray(0, piece.to));
   return { frames: frames.length === 1 ? frames[0]! : joinBytes(frames), next, end };
 }

@@ -1,7 +1,7 @@
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import type { StandardSchema } from '../../../base/core/standard-schema.js';
-import { backOffMs, checkSignal, pause, withLimit } from '../../../base/waiting/index.js';
+import { backOffMs, checkSignal, KeyTurns, pause, withLimit } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import type { DriverQuery } from '../../../io/sql/query.js';
 import { signalOf } from '../../coordination/waits.js';
@@ -15,7 +15,6 @@ import { checkHeaders, parseData, toNewRecord } from '../record.js';
 import type { Stream } from '../stream.js';
 import { partsOf } from './checks.js';
 import { COMMAND_ID, Histories, type Current } from './histories.js';
-import { KeyTurns } from './key-turns.js';
 import { Snapshots, type SnapshotOptions } from './snapshots.js';
 
 /**
@@ -114,7 +113,7 @@ export class Aggregate<State, Command, Written, Event = Written> {
   readonly #maxAttempts: number;
   readonly #snapshots: Snapshots;
   readonly #histories: Histories<State, Event>;
-  readonly #turns: KeyTurns;
+  readonly #turns = new KeyTurns<string>('commands for one key');
 
   /** @throws InvalidOptionError */
   constructor(
@@ -133,7 +132,6 @@ export class Aggregate<State, Command, Written, Event = Written> {
     this.#maxAttempts = checkNumber('maxAttempts', maxAttempts, { min: 1 });
     this.#snapshots = new Snapshots(log, options.snapshots, cacheBytes);
     this.#histories = new Histories(log, schema, this.#snapshots, options);
-    this.#turns = new KeyTurns(log.link);
   }
 
   /**
@@ -181,7 +179,11 @@ export class Aggregate<State, Command, Written, Event = Written> {
       ...{ key: checkLabel('key', key), command, id, signal: checkSignal(options.signal) },
       headers: id === undefined ? headers : { ...headers, [COMMAND_ID]: checkLabel('id', id) },
     };
-    if (!('query' in options)) return this.#turns.run(key, call.signal, () => this.#execute(call));
+    if (!('query' in options)) {
+      const { clock, timeoutMs } = this.#log.link;
+      const what = `the earlier commands for the key ${JSON.stringify(key)}`;
+      return this.#turns.startWithin(key, { clock, timeoutMs, what, signal: call.signal }, () => this.#execute(call));
+    }
     const { name, caps } = this.#log.link.engine;
     if (!caps.transactions)
       throw new QuorateError('not-supported', `${name} cannot append in your transaction; leave out query`);

@@ -1,12 +1,11 @@
 import { isTemporary } from '../../../base/core/error-meaning.js';
 import { ClosedError, QuorateError } from '../../../base/core/errors.js';
-import { linkAbort, retryForever, retryTemporary, WakeablePause } from '../../../base/waiting/index.js';
+import { KeyTurns, linkAbort, retryForever, retryTemporary, WakeablePause } from '../../../base/waiting/index.js';
 import type { RetryOptions } from '../../../base/waiting/index.js';
 import { whenLasting } from '../../../io/client/errors.js';
 import { unavailableError } from '../../../io/client/errors.js';
 import type { Assignment, GroupMember } from '../engine.js';
 import { findKafkaError } from './errors.js';
-import { InTurn } from './in-turn.js';
 import type { Mark } from './marks.js';
 import type { Reader } from './reader.js';
 
@@ -34,7 +33,7 @@ export class Holding {
   readonly #partition: number;
   readonly #over = new AbortController();
   readonly #changed: WakeablePause;
-  readonly #writes = new InTurn<null>();
+  readonly #writes = new KeyTurns<null>('writes of a group');
   #releasing = new AbortController();
   #running: Promise<unknown> = Promise.resolve();
   #mark: Mark | undefined;

@@ -1,11 +1,10 @@
 import { ClosedError } from '../../../base/core/errors.js';
 import { systemLabel } from '../../../base/core/system.js';
-import { onAbort, WakeablePause, whileHeld, withAnySignal } from '../../../base/waiting/index.js';
+import { KeyTurns, onAbort, WakeablePause, whileHeld, withAnySignal } from '../../../base/waiting/index.js';
 import { MAX_PAGE_BYTES, MAX_RECORDS, recordBytes, trimmed } from '../engine.js';
 import type { RecordPage, StoredRecord, StreamInfo } from '../engine.js';
 import { beyondEnd } from '../log.js';
 import type { KafkaMessage } from './client.js';
-import { InTurn } from './in-turn.js';
 import { toStored } from './record.js';
 import { MIN_TTL_MS, Session } from './session.js';
 import type { Topics } from './topics.js';
@@ -65,7 +64,7 @@ export class Reader {
   readonly #stream: StreamInfo;
   readonly #windows = new Map<number, Window>();
   readonly #fetching = new Set<number>();
-  readonly #turns = new InTurn<number>();
+  readonly #turns = new KeyTurns<number>('reads of one partition');
   readonly #ending = new Set<Promise<unknown>>();
   #session: Session | undefined;
   #hasJoined = false;

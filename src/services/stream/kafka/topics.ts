@@ -1,3 +1,4 @@
+import { evictOldest } from '../../../base/collections/evict.js';
 import type { Clock } from '../../../base/core/clock.js';
 import { QuorateError } from '../../../base/core/errors.js';
 import { hashKey128 } from '../../../base/hashing/key.js';
@@ -128,7 +129,7 @@ export class Topics {
     const partitions = (await unlessKafka(NO_TOPIC, looking))?.topics[0]?.partitions.length ?? null;
     this.#seen.delete(name);
     if (partitions !== null) this.#seen.set(name, { partitions, at });
-    if (this.#seen.size > MAX_STREAMS) this.#seen.delete(this.#seen.keys().next().value!);
+    evictOldest(this.#seen, MAX_STREAMS);
     return partitions;
   }
 

@@ -1,12 +1,12 @@
 import { isTemporary } from '../../../base/core/error-meaning.js';
 import { warn, type LogOptions } from '../../../base/core/report.js';
+import { KeyTurns } from '../../../base/waiting/index.js';
 import { unavailableError } from '../../../io/client/errors.js';
 import { withUnknownOutcome } from '../../engine-client/link.js';
 import { MAX_APPEND_BYTES, recordBytes, type Append, type Appended, type StreamInfo } from '../engine.js';
 import type { KafkaProducer } from './client.js';
 import { connected, Connection } from './connection.js';
 import { unlessKafka } from './errors.js';
-import { InTurn } from './in-turn.js';
 import { toMessage } from './record.js';
 import type { Topics } from './topics.js';
 
@@ -17,7 +17,7 @@ const NO_PRODUCER_ID = /BrokerNotFound|DoesNotSupportApiKey|^CLUSTER_AUTHORIZATI
 export class Writer {
   readonly #topics: Topics;
   readonly #producer: Connection<KafkaProducer>;
-  readonly #turns = new InTurn<string>();
+  readonly #turns = new KeyTurns<string>('appends to one stream');
 
   constructor(topics: Topics, logging: LogOptions) {
     // Both kinds wait for all replicas that are in sync. Without a partitioner kafkajs prints a warning.

@@ -1,3 +1,4 @@
+import { evictOldest } from '../../../base/collections/evict.js';
 import type { Cancel } from '../../../base/core/clock.js';
 import { isQuorateError } from '../../../base/core/errors.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
@@ -186,7 +187,7 @@ export class NatsStreamEngine implements StreamEngine {
       this.#partitions.get(key) ??
       Array.from({ length: stream.partitions }, (_, number) => new Partition(server, prefix, stream, number));
     this.#partitions.set(key, all);
-    if (this.#partitions.size > MOST_STREAMS) this.#partitions.delete(this.#partitions.keys().next().value!);
+    evictOldest(this.#partitions, MOST_STREAMS);
     return all;
   }
 }

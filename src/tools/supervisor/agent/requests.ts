@@ -1,3 +1,4 @@
+import { evictOldest } from '../../../base/collections/evict.js';
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import type { Agent } from './agent.js';
@@ -51,7 +52,7 @@ export class AgentRequests {
   #fetch({ id, version, source }: AgentRequest & { readonly type: 'fetch' }): AgentAnswer {
     const known = this.#fetches.get(id);
     if (known !== undefined) return known.answer;
-    if (this.#fetches.size === MAX_FETCHES) this.#fetches.delete(this.#fetches.keys().next().value!);
+    evictOldest(this.#fetches, MAX_FETCHES - 1);
     const begun: { answer: AgentAnswer } = { answer: { ok: true, pending: true } };
     this.#fetches.set(id, begun);
     this.#agent.fetch(version, source).then(

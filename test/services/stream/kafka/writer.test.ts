@@ -1,7 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { pause } from '../../../../src/base/waiting/index.js';
 import { VirtualClock } from '../../../../src/entries/testing.js';
-import { InTurn } from '../../../../src/services/stream/kafka/in-turn.js';
 import { Writer } from '../../../../src/services/stream/kafka/writer.js';
 import { range } from '../../jobs/world.js';
 import { infoOf, recordOf } from '../samples.js';
@@ -82,16 +80,4 @@ it('sends no further request after an abort', async () => {
   await expect(writer.append(infoOf(), [appendOf(0, 'a'), appendOf(1, 'b')], caller.signal)).rejects.toThrow('left');
   await writer.append(infoOf(), [appendOf(1, 'c')]);
   expect(requests).toEqual(['c']);
-});
-
-it('a third request waits for the second, also when the first has ended', async () => {
-  const clock = new VirtualClock();
-  const turns = new InTurn<string>();
-  const first = turns.run('t', undefined, async () => {});
-  void turns.run('t', undefined, () => pause(clock, 10));
-  await first;
-  await clock.run(1);
-  const third = turns.run('t', undefined, async () => clock.now());
-  await clock.run(20);
-  expect(await third).toBe(10);
 });

@@ -1,6 +1,7 @@
 import { MalformedError, QuorateError } from '../../../../base/core/errors.js';
 import { isCount } from '../../../../base/core/parsing.js';
-import { byteLength, type Entry } from '../../entry.js';
+import { byteLength } from '../../../../base/core/utf8.js';
+import type { Entry } from '../../entry.js';
 import type { CoordinationStore } from '../../store.js';
 import { parseObject } from '../json.js';
 

@@ -1,3 +1,4 @@
+import { evictOldest } from '../../../../base/collections/evict.js';
 import type { CoordinationStore } from '../../store.js';
 
 /** Where a task stands in the timetable. */
@@ -57,6 +58,6 @@ export class Turns {
     this.#taken.set(to, takenThere);
     this.#taken.delete(from); // to be forgotten last
     this.#taken.set(from, (to - from) * TURNS_PER_MS + takenThere);
-    while (this.#taken.size > MAX_REMEMBERED) this.#taken.delete(this.#taken.keys().next().value!);
+    evictOldest(this.#taken, MAX_REMEMBERED);
   }
 }

@@ -1,8 +1,9 @@
-import { watchLimit, type Limit } from '../../base/waiting/index.js';
+import { watchLimit, type Limit } from './limit.js';
 
-/** Calls that wait for a server, in the order of their arrival. */
+/** Calls that wait until a condition holds. They are checked in the order of their arrival. */
 export class WaitingCalls {
-  readonly #checks = new Set<() => void>();
+  /** The check of each call, and the function that rejects the call. */
+  readonly #checks = new Map<() => void, (reason: unknown) => void>();
 
   get size(): number {
     return this.#checks.size;
@@ -20,25 +21,26 @@ export class WaitingCalls {
         endLimit();
         settle(value);
       };
+      const fail = (reason: unknown): void => leave(reject, reason);
       const check = (): void => {
         try {
           const result = attempt();
           if (result !== undefined) leave(resolve, result);
         } catch (error) {
-          leave(reject, error);
+          fail(error);
         }
       };
-      const endLimit = watchLimit(
-        limit,
-        () => leave(resolve, undefined),
-        (reason) => leave(reject, reason),
-      );
-      this.#checks.add(check);
+      const endLimit = watchLimit(limit, () => leave(resolve, undefined), fail);
+      this.#checks.set(check, fail);
     });
   }
 
-  /** Lets each call look again. */
+  /** Runs the `attempt` of each call again. */
   check(): void {
-    for (const check of this.#checks) check();
+    for (const check of this.#checks.keys()) check();
+  }
+
+  rejectAll(reason: unknown): void {
+    for (const fail of this.#checks.values()) fail(reason);
   }
 }

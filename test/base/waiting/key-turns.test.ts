@@ -1,0 +1,62 @@
+import { expect, it } from 'vitest';
+import { deferred, KeyTurns, pause } from '../../../src/base/waiting/index.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+
+it('a call that stops waiting lets no later one start early', async () => {
+  const clock = new VirtualClock();
+  const turns = new KeyTurns('calls');
+  const caller = new AbortController();
+  const work = () => pause(clock, 10).then(() => clock.now());
+  const ends = [0, 1, 2, 3].map((at) => turns.run('k', at === 1 ? caller.signal : undefined, work).catch(() => 'left'));
+  caller.abort();
+  await clock.run(2000);
+  expect(await Promise.all(ends)).toEqual([10, 'left', 20, 30]);
+});
+
+it('a call that stops waiting as its turn comes passes the turn on', async () => {
+  const clock = new VirtualClock();
+  const turns = new KeyTurns('calls');
+  const caller = new AbortController();
+  const first = deferred();
+  const ends = Promise.allSettled(
+    [0, 1, 2].map((at) => turns.run('k', at === 1 ? caller.signal : undefined, () => first.promise)),
+  );
+  first.resolve();
+  caller.abort();
+  await clock.run(2000);
+  expect((await ends).map(({ status }) => status)).toEqual(['fulfilled', 'rejected', 'fulfilled']);
+});
+
+it('a call that times out before its turn is known to have failed', async () => {
+  const clock = new VirtualClock();
+  const turns = new KeyTurns('calls');
+  const ends = Promise.allSettled(
+    [0, 1, 2].map(() => turns.startWithin('k', { clock, timeoutMs: 1000, what: 'k' }, () => pause(clock, 600))),
+  );
+  await clock.run(2000);
+  expect((await ends)[2]).toMatchObject({ reason: { code: 'timeout', outcome: 'failed' } });
+});
+
+it('a third request waits for the second, also when the first has ended', async () => {
+  const clock = new VirtualClock();
+  const turns = new KeyTurns('calls');
+  const first = turns.run('t', undefined, async () => {});
+  void turns.run('t', undefined, () => pause(clock, 10));
+  await first;
+  await clock.run(1);
+  const third = turns.run('t', undefined, async () => clock.now());
+  await clock.run(20);
+  expect(await third).toBe(10);
+});
+
+it('limits the waiting calls of each key', async () => {
+  const turns = new KeyTurns('calls', 2);
+  const ends = Array.from('aaaab', (key) => turns.run(key, undefined, async () => key).catch(({ code }) => code));
+  expect(await Promise.all(ends)).toEqual(['a', 'a', 'a', 'overloaded', 'b']);
+});
+
+it('starts no work for an aborted signal', async () => {
+  let runs = 0;
+  await expect(new KeyTurns('calls').run('k', AbortSignal.abort('no'), async () => runs++)).rejects.toBe('no');
+  expect(runs).toBe(0);
+});

@@ -1,0 +1,30 @@
+import { getEventListeners } from 'node:events';
+import { expect, it } from 'vitest';
+import { WaitingCalls } from '../../../src/base/waiting/index.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+
+const clock = new VirtualClock();
+
+it('a call that has ended leaves no listener at the signal', async () => {
+  const { signal } = new AbortController();
+  const waiters = new WaitingCalls();
+  const waiting = waiters.until({ clock, signal }, () => true);
+  expect(getEventListeners(signal, 'abort')).toHaveLength(1);
+  waiters.check();
+  await waiting;
+  expect(getEventListeners(signal, 'abort')).toEqual([]);
+});
+
+it.each([
+  ['fulfilled', (waiters: WaitingCalls) => waiters.check()],
+  ['rejected', (waiters: WaitingCalls) => waiters.rejectAll(new Error('closed'))],
+])('all waits are %s, also after one was given up', async (status, end) => {
+  const waiters = new WaitingCalls();
+  const controller = new AbortController();
+  const others = Promise.allSettled([1, 2, 3].map(() => waiters.until({ clock }, () => true)));
+  const givenUp = waiters.until({ clock, signal: controller.signal }, () => true);
+  controller.abort('enough');
+  await expect(givenUp).rejects.toBe('enough');
+  end(waiters);
+  expect(await others).toMatchObject([{ status }, { status }, { status }]);
+});
