@@ -1,7 +1,8 @@
 import { meaningOf } from '../../base/core/error-meaning.js';
 import { isQuorateError, MalformedError, QuorateError } from '../../base/core/errors.js';
 import { reporter, type Report } from '../../base/core/report.js';
-import { withLimit } from '../../base/waiting/index.js';
+import { pauseInBackground, withLimit } from '../../base/waiting/index.js';
+import { CloneCheck } from './clone-check.js';
 import type { FailoverCommand, FailoverOutput } from './messages.js';
 import { requireSafe, type Settings } from './node-options.js';
 import { clusterOf } from './owner.js';
@@ -10,35 +11,40 @@ import type { PrimaryBackupState } from './state.js';
 
 type Request = FailoverOutput & { readonly type: 'readRecord' | 'writeRecord' };
 
+interface Stored {
+  readonly record: EpochRecord | null;
+  readonly revision: bigint;
+}
+
 /** Reads and writes the record for a machine, within a time limit. Reports the first failure of each outage. */
 export class RecordAccess {
-  /** Why the last request failed; `null` if the store answered it. */
+  /** Why the last request failed, or why this member must leave the record alone; otherwise `null`. */
   failure: Error | null = null;
   readonly #settings: Settings<unknown>;
   readonly #state: PrimaryBackupState;
   readonly #report: Report;
+  readonly #cloneCheck: CloneCheck;
   readonly #closed = new AbortController();
 
   constructor(settings: Settings<unknown>, state: PrimaryBackupState) {
     this.#state = state;
     this.#settings = settings;
     this.#report = reporter(settings, `the primary-backup record ${settings.key} cannot be used`);
+    this.#cloneCheck = new CloneCheck(settings, state, {
+      read: () => this.#read(),
+      write: (record, ifRevision) =>
+        this.#call((signal) => settings.store.put(settings.key, formatRecord(record), { ifRevision, signal })),
+      pause: (ms) => pauseInBackground(settings.clock, ms, this.#closed.signal),
+    });
   }
 
   /** Resolves with the answer for the machine. Never rejects. */
   async run(request: Request): Promise<FailoverCommand> {
-    const { clock, store, storeTimeoutMs: timeoutMs } = this.#settings;
-    const limit = {
-      clock,
-      timeoutMs,
-      signal: this.#closed.signal,
-      what: `the store ${store.engine}`,
-      letsProcessEnd: true,
-    };
     const { id } = request;
+    this.#cloneCheck.notePrimary();
     try {
-      const { record, revision } = await withLimit(limit, (signal) => this.#send(request, signal));
-      this.failure = null;
+      const { record, revision } = await (request.type === 'readRecord' ? this.#read() : this.#write(request));
+      this.failure = this.#cloneCheck.refusal;
       return { type: 'record', id, record, revision: String(revision) };
     } catch (error) {
       if (isQuorateError(error, 'conflict')) return { type: 'recordFailed', id, outcome: 'conflict' };
@@ -48,17 +54,20 @@ export class RecordAccess {
     }
   }
 
-  async #send(request: Request, signal: AbortSignal): Promise<{ record: EpochRecord | null; revision: bigint }> {
-    const { store, key } = this.#settings;
+  #call<Result>(send: (signal: AbortSignal) => Promise<Result>): Promise<Result> {
+    const { clock, store, storeTimeoutMs: timeoutMs } = this.#settings;
     requireSafe(store); // some engines learn only from their server what they can promise
-    if (request.type === 'writeRecord') {
-      const { record, ifRevision } = request;
-      return {
-        record,
-        revision: await store.put(key, formatRecord(record), { ifRevision: BigInt(ifRevision), signal }),
-      };
-    }
-    const entry = await store.get(key, { signal });
+    const what = `the store ${store.engine}`;
+    return withLimit({ clock, timeoutMs, signal: this.#closed.signal, what, letsProcessEnd: true }, send);
+  }
+
+  async #write({ record, ifRevision }: Request & { readonly type: 'writeRecord' }): Promise<Stored> {
+    return { record, revision: await this.#cloneCheck.write(record, BigInt(ifRevision)) };
+  }
+
+  async #read(): Promise<Stored> {
+    const { store, key } = this.#settings;
+    const entry = await this.#call((signal) => store.get(key, { signal }));
     if (entry === null) return { record: null, revision: 0n };
     const record = parseRecord(entry.text);
     if (record !== undefined) return { record: this.#requireOwn(record), revision: entry.revision };

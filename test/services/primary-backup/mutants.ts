@@ -237,6 +237,10 @@ export const primaryBackupMutants: readonly Mutant[] = [
     ],
     ['promotion', 'waits for ever for a backup that has more', ' && !state.hasDeferred', ''],
   ]),
+  ...foundBy('clone', [
+    ['clone-check', 'a clone takes over while the original restarts', 'this.refusal !== null', 'false'],
+    ['clone-check', 'members that moved take each other for the original', 'isMarked(before) ?', 'false ?'],
+  ]),
   ...foundBy('parse', [
     ['record', 'reads a record that names a member twice', 'new Set(inSync).size === inSync.length && ', ''],
     ['record', 'reads a record that asks for no copy', 'copies >= 1 && ', ''],

@@ -1,0 +1,92 @@
+import { isQuorateError, QuorateError } from '../../base/core/errors.js';
+import { redirected } from '../../io/driver/member-addresses.js';
+import type { Member } from '../../io/driver/members.js';
+import { membersIn } from '../../replication/consensus/leader-log/configuration.js';
+import { currentConfiguration } from '../../replication/consensus/leader-log/state.js';
+import { seePage } from '../../replication/log/log-errors.js';
+import type { Settings } from './node-options.js';
+import { MAX_ENDS, type EpochRecord } from './record.js';
+import type { PrimaryBackupState } from './state.js';
+
+/** How many election timeouts a primary gets to remove the mark. It reads the record once in each. */
+const WAIT_TIMEOUTS = 3;
+
+/** The calls that the check makes. */
+interface RecordCalls {
+  read(): Promise<{ readonly record: EpochRecord | null }>;
+  /** Resolves with the new revision. */
+  write(record: EpochRecord, ifRevision: bigint): Promise<bigint>;
+  pause(ms: number): Promise<void>;
+}
+
+/**
+ * Keeps a clone of a running cluster from taking the original's record.
+ *
+ * A member that starts at another address than its log has was moved or copied. Only in the second case does the
+ * primary still run. So before the member claims an epoch, it marks the record and waits. A running primary restores
+ * its record, which makes the claim fail.
+ */
+export class CloneCheck {
+  /** Set once the original's primary has answered. The clone then also stays out while the original restarts. */
+  refusal: QuorateError | null = null;
+  readonly #settings: Settings<unknown>;
+  readonly #state: PrimaryBackupState;
+  readonly #calls: RecordCalls;
+  #hasJoined = false;
+
+  constructor(settings: Settings<unknown>, state: PrimaryBackupState, calls: RecordCalls) {
+    this.#settings = settings;
+    this.#state = state;
+    this.#calls = calls;
+  }
+
+  /** Ends the check for good if the member has a primary. */
+  notePrimary(): void {
+    if (this.#state.leader === null) return;
+    this.#hasJoined = true;
+    this.refusal = null;
+  }
+
+  /** Writes the record, unless that is the claim of a clone. @throws QuorateError with code `wrong-cluster` */
+  async write(record: EpochRecord, ifRevision: bigint): Promise<bigint> {
+    const calls = this.#calls;
+    const before = this.#state.store.record;
+    const isUnchecked = this.#hasJoined || before === null || record.forced === record.epoch;
+    const move = isUnchecked ? null : this.#describeMove();
+    if (isUnchecked || move === null) return calls.write(record, ifRevision);
+    if (this.refusal !== null) throw this.refusal;
+    // Members that moved together share one mark. A second write would look like the primary's answer.
+    const revision = isMarked(before) ? ifRevision : await calls.write(marked(before), ifRevision);
+    await calls.pause(WAIT_TIMEOUTS * this.#settings.tuning.electionTimeoutMs);
+    try {
+      return await calls.write(record, revision);
+    } catch (error) {
+      if (!isQuorateError(error, 'conflict') || (await calls.read()).record?.epoch !== before.epoch) throw error;
+      const found = `the primary ${before.primary} of ${this.#settings.key} was found running out of reach, and ${move}`;
+      const remedy = 'if this is a copy, give it its own key; if it has moved, stop the old members and restart it';
+      this.refusal = new QuorateError('wrong-cluster', `${found}; ${remedy} ${seePage('new-addresses')}`);
+      throw this.refusal;
+    }
+  }
+
+  /** Names both addresses of this member; `null` if its options agree with its log. */
+  #describeMove(): string | null {
+    const { transport, members } = this.#settings;
+    const addressIn = (list: readonly Member[]) => list.find(({ id }) => id === transport.id)?.address ?? null;
+    const stored = membersIn(currentConfiguration(this.#state));
+    const logged = addressIn(stored);
+    // With `join` or `rejoin` the node gets no members, so only the redirect has the new address.
+    const given = [members, redirected(transport, stored)].map(addressIn).find((at) => at !== null && at !== logged);
+    return given === undefined ? null : `${transport.id} is at ${given}, but its log has it at ${logged}`;
+  }
+}
+
+/** The mark repeats the last of `ends`. That changes no meaning, and version 0.2.0 notices it, unlike a new field. */
+function marked(record: EpochRecord): EpochRecord {
+  return { ...record, ends: [...record.ends, ...record.ends.slice(-1)].slice(-MAX_ENDS) };
+}
+
+/** A record without ends needs no mark: a running primary is about to write them. */
+function isMarked({ ends }: EpochRecord): boolean {
+  return ends.at(-1)?.term === ends.at(-2)?.term;
+}

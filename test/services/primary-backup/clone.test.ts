@@ -1,0 +1,86 @@
+import { expect, it, onTestFinished } from 'vitest';
+import { PrimaryBackupNode } from '../../../src/entries/primary-backup.js';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
+import { setRedirect } from '../../../src/io/driver/member-addresses.js';
+import { MAX_ENDS } from '../../../src/services/primary-backup/record.js';
+import { Notebook } from '../../replication/log/log-cluster.js';
+import { errorLike, KEY, startSynchronous } from './node-cluster.js';
+
+const IDS = ['a', 'b'];
+const HERE = { a: 'a', b: 'b' };
+const ELSEWHERE = { a: 'staging-a', b: 'staging-b' };
+
+/** A cluster that runs, and a way to start copies of its journals on another network. */
+async function startOriginal() {
+  const { scene, cluster } = await startSynchronous({ members: HERE });
+  await scene.write('a', 'one');
+  const { clock } = cluster;
+  const network = new MemoryNetwork({ latencyMs: 1, clock });
+  const errors: unknown[] = [];
+  const open = async (id: string, placedBy: string) => {
+    const transport = Object.assign(network.transport(id), { setAddress() {} });
+    if (placedBy === 'a redirect') setRedirect(transport, () => [{ id, address: `staging-${id}` }]);
+    const node = await PrimaryBackupNode.open({
+      transport,
+      clock,
+      journal: await scene.copyOf(id),
+      stateMachine: new Notebook(),
+      members: placedBy === 'members' ? ELSEWHERE : HERE,
+      store: scene.store,
+      key: KEY,
+      electionTimeoutMs: 100,
+      seed: 1,
+      onError: (error) => errors.push(error),
+    });
+    onTestFinished(() => node.close());
+    return node;
+  };
+  const startCopies = (placedBy = 'members') => Promise.all(IDS.map((id) => open(id, placedBy)));
+  const stop = () => Promise.all(IDS.map((id) => cluster.stop(id)));
+  return { scene, cluster, errors, startCopies, stop };
+}
+
+const leads = (node: PrimaryBackupNode) => node.status().role === 'leader';
+
+it.each(['members', 'a redirect'])('a clone stays out and says why: its addresses come from %s', async (placedBy) => {
+  const { scene, cluster, errors, startCopies, stop } = await startOriginal();
+  const before = await scene.record();
+  const copies = await startCopies(placedBy);
+  await cluster.run(1000);
+  expect(await scene.record()).toEqual(before);
+  await scene.write('a', 'two');
+  expect(scene.errors).toEqual([]);
+  expect(errors).toMatchObject(IDS.map(() => errorLike('wrong-cluster', /primary a .* staging-.* own key/)));
+  await stop();
+  await cluster.run(1000);
+  expect(await scene.record()).toEqual(before);
+  for (const copy of copies) expect(JSON.stringify(copy.status().problems)).toContain('is a copy');
+  await cluster.settled(copies[1]!.promote({ force: true }));
+  await cluster.run(300);
+  expect(copies.flatMap((copy) => copy.status().problems)).toEqual([]);
+});
+
+it('a cluster that has moved takes its record after a wait, and later fails over without one', async () => {
+  const { scene, cluster, errors, startCopies, stop } = await startOriginal();
+  const copies = await startCopies();
+  await stop();
+  const ends = Array.from({ length: MAX_ENDS }, (_, term) => ({ term, index: term }));
+  await scene.store.put(KEY, JSON.stringify({ ...(await scene.record()), ends }));
+  await cluster.run(399);
+  expect(copies.some(leads)).toBe(false);
+  expect((await scene.record()).ends).toHaveLength(MAX_ENDS);
+  await cluster.run(500);
+  const backup = copies.find((copy) => !leads(copy))!;
+  await copies.find(leads)!.close();
+  await cluster.run(250);
+  expect(leads(backup)).toBe(true);
+  expect(errors).toEqual([]);
+});
+
+it('members that start at their old addresses do not wait', async () => {
+  const { cluster, startCopies, stop } = await startOriginal();
+  const restarted = await startCopies('log');
+  await stop();
+  await cluster.run(250);
+  expect(restarted.some(leads)).toBe(true);
+});
