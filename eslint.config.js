@@ -32,6 +32,7 @@ const packages = {
   'src/base/hashing/*.ts': ['murmurhash3js-revisited'],
   'src/base/hashing/node.ts': ['node:.*'],
   'src/base/quorum/analysis/load-yalps.ts': ['yalps'],
+  'src/io/client/https.ts': ['node:.*'], // types only
   'src/io/driver/emitter.ts': ['eventemitter3'],
   'src/io/transport/stream/*.ts': ['p-retry'],
   'src/io/transport/websocket/node/*.ts': ['ws', 'node:.*'],

@@ -38,8 +38,12 @@ export class EngineCalls {
    * @param action - gets a signal that aborts when the caller has given up
    * @throws TimeoutError; ClosedError; OverloadedError; the reason of the signal
    */
-  async run<Result>(given: AbortSignal | undefined, action: (signal: AbortSignal) => Promise<Result>): Promise<Result> {
-    const { engine, clock, timeoutMs } = this.#options;
+  async run<Result>(
+    given: AbortSignal | undefined,
+    action: (signal: AbortSignal) => Promise<Result>,
+    timeoutMs = this.#options.timeoutMs,
+  ): Promise<Result> {
+    const { engine, clock } = this.#options;
     if (this.#isClosed) throw this.#closedError();
     const isFull = this.#open.size >= MOST_OPEN && (given === undefined || !upkeep.has(given));
     if (isFull) throw new OverloadedError(`the number of open calls to ${engine}`, MOST_OPEN);

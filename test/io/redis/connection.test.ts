@@ -52,6 +52,23 @@ describe('a script client', () => {
     expect(script).toHaveBeenCalledWith([3, 'first', 'second', 'third', 0, '', '\0', '\0']);
   });
 
+  it('doubles its time limit after each timeout, until a minute has passed without a slow call', async () => {
+    const { client, script, clock } = open();
+    const callFor = async (ms: number) => {
+      script.mockImplementation(() => new Promise((resolve) => void clock.after(ms, () => resolve('done'))));
+      const answer = client.run([]).catch((error: Error) => /\d+/.exec(error.message)![0]);
+      await clock.advanceAsync(ms);
+      return answer;
+    };
+    const answers = [];
+    for (const ms of [12_000, 1, 12_000, 1, 12_000]) answers.push(await callFor(ms));
+    expect(answers).toEqual(['5000', 'done', '10000', 'done', 'done']);
+    await clock.advanceAsync(59_999);
+    expect(await callFor(30_000)).toBe('24000');
+    await clock.advanceAsync(54_000);
+    expect(await callFor(6000)).toBe('5000');
+  });
+
   it('connects with its user and TLS, and lets the process end', async () => {
     const { client, clients } = open('redis://a:1/2', { username: 'a@b', password: 'c/%' });
     await client.run([]);

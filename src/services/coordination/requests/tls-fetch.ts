@@ -3,6 +3,7 @@ import type * as Https from 'node:https';
 import type * as Tls from 'node:tls';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { reasonOf } from '../../../base/core/reason.js';
+import { HttpsClient } from '../../../io/client/https.js';
 import type { EngineTls } from '../../../io/client/tls.js';
 import type { Fetch } from './fetch.js';
 
@@ -12,37 +13,24 @@ export interface Requester {
   readonly closeConnections: () => void;
 }
 
-/** How long an unused connection stays open. Shorter than servers wait: a write into one that they close has an unknown outcome. */
-const IDLE_MS = 4000;
-
-/** After this silence TCP asks whether the server is still there: a watch may hear nothing for hours. */
-const PROBE_MS = 30_000;
-
 /**
  * A `fetch` with certificates, which that of the platform does not take. It sends texts only, and follows no redirect.
  *
  * @throws InvalidOptionError; QuorateError with code `not-supported` where the modules of Node.js are missing
  */
 export function createTlsFetch({ servername, ...certificates }: EngineTls): Requester {
-  const https = builtin('https') as typeof Https;
-  const agent = new https.Agent({
-    keepAlive: true,
-    timeout: IDLE_MS,
-    rejectUnauthorized: true,
+  const client = new HttpsClient(builtin('https') as typeof Https, {
     secureContext: contextOf(certificates),
     ...(servername !== undefined && { servername }),
   });
   const fetch: Fetch = async (url, { method = 'GET', headers, body, signal }) => {
-    const options = { agent, method, headers: Object.fromEntries(new Headers(headers)), ...(signal && { signal }) };
-    const answer = await new Promise<IncomingMessage>((resolve, reject) => {
-      const request = https.request(url, options, resolve);
-      request.on('error', (cause) => reject(new TypeError('fetch failed', { cause })));
-      request.setSocketKeepAlive(true, PROBE_MS);
-      request.end(body ?? undefined);
+    const request = { method, headers: Object.fromEntries(new Headers(headers)), body, signal: signal ?? undefined };
+    const answer = await client.send(url, request).catch((cause: unknown) => {
+      throw new TypeError('fetch failed', { cause });
     });
     return toResponse(answer);
   };
-  return { fetch, closeConnections: () => agent.destroy() };
+  return { fetch, closeConnections: () => client.close() };
 }
 
 /** Not imported, so that bundlers and browsers load this file. */

@@ -1,0 +1,47 @@
+import type { IncomingMessage } from 'node:http';
+import type * as Https from 'node:https';
+import { isOfBackground, onAbort } from '../../base/waiting/index.js';
+
+/** How long an idle connection stays open. Servers wait longer: a write that races their close has an unknown outcome. */
+const IDLE_MS = 4000;
+
+/** After this silence, TCP probes the server. A watch may receive nothing for hours. */
+const PROBE_MS = 30_000;
+
+type Request = Omit<Https.RequestOptions, 'signal'> & {
+  readonly body: unknown;
+  readonly signal: AbortSignal | undefined;
+};
+
+/** Sends requests by HTTP/1.1, so a request that is given up takes its connection with it. Follows no redirect. */
+export class HttpsClient {
+  readonly #https: typeof Https;
+  readonly #agent: Https.Agent;
+
+  /** @param https - the module `node:https`, which is not imported here so that browsers can load this file */
+  constructor(https: typeof Https, tls: Https.AgentOptions = {}) {
+    this.#https = https;
+    this.#agent = new https.Agent({ ...tls, keepAlive: true, timeout: IDLE_MS, rejectUnauthorized: true });
+  }
+
+  /** Resolves when the head of the answer has arrived. A request of background work lets the process end. */
+  send(url: string, { body, signal, ...options }: Request): Promise<IncomingMessage> {
+    return new Promise((resolve, reject) => {
+      signal?.throwIfAborted();
+      const request = this.#https.request(url, { ...options, agent: this.#agent }, resolve);
+      request.on('error', reject);
+      if (signal !== undefined) {
+        const unwatch = onAbort(signal, () => request.destroy());
+        request.once('close', unwatch);
+        if (isOfBackground(signal)) request.once('socket', (socket) => socket.unref());
+      }
+      request.setSocketKeepAlive(true, PROBE_MS);
+      request.end(body);
+    });
+  }
+
+  /** Closes all connections. */
+  close(): void {
+    this.#agent.destroy();
+  }
+}
