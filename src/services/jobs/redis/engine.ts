@@ -1,5 +1,6 @@
 import type { Cancel } from '../../../base/core/clock.js';
 import { QuorateError } from '../../../base/core/errors.js';
+import { doubled } from '../../../base/waiting/index.js';
 import type { RedisClient } from '../../../io/redis/connection.js';
 import { wordsOf } from '../../../io/redis/errors.js';
 import { ScriptClient, type ScriptArgument, type ScriptSettings } from '../../../io/redis/script-client.js';
@@ -31,12 +32,23 @@ type Row = readonly [
   progress: Text,
   checkpoint: Text,
   outcome: Text,
+  cancelled?: Seam.CancelMode,
 ];
+
+type ScheduleRow = readonly [name: string, text: string];
+
+type Engine = Required<Seam.JobEngine>;
+type Page<Method extends 'list' | 'listKey' | 'listSchedules'> = Parameters<Engine[Method]>[1];
+type Answer<Method extends Exclude<keyof Engine, 'name' | 'caps'>> = ReturnType<Engine[Method]>;
+
+/** How many done jobs a full server removes at a time. */
+const FIRST_REMOVED = 8;
+const MAX_REMOVED = 256;
 
 /** Queues in Redis: see `layout.ts`. */
 export class RedisJobEngine implements Seam.JobEngine {
   readonly name = 'Redis';
-  readonly caps = { wakes: true, transactions: false, exactMaxJobs: true };
+  readonly caps = { wakes: true, transactions: false, exactMaxJobs: true, keyTokens: true };
   readonly #keys: readonly string[];
   readonly #client: ScriptClient;
 
@@ -55,16 +67,34 @@ export class RedisJobEngine implements Seam.JobEngine {
     return this.#flags(options, ['add', ...jobs.flatMap(argumentsOfJob)]);
   }
 
-  async claim(queue: string, claim: Seam.Claim, options?: CallOptions): Promise<Seam.Claimed> {
-    const { concurrency, rate, keyConcurrency = 1, keyRate } = claim.limits;
-    const limits = [concurrency, rate?.limit, rate?.windowMs, keyConcurrency, keyRate?.limit, keyRate?.windowMs];
-    const args = ['claim', queue, claim.id, claim.maxJobs, claim.ttlMs, ...limits];
-    const [rows, nextInMs] = await this.#run<[Row[], number | null]>(options, args);
-    return { jobs: rows.map((row) => Object.assign(jobOf(queue, row), { wasLost: row[10] === 1 })), nextInMs };
+  upsert(_queue: string, jobs: readonly Seam.UpsertedJob[], options?: CallOptions): Promise<readonly string[]> {
+    return this.#run(options, ['upsert', ...jobs.flatMap((job) => [job.ifWaiting, ...argumentsOfJob(job)])]);
   }
 
-  settle(queue: string, settlements: readonly Seam.Settlement[], options?: CallOptions): Promise<readonly boolean[]> {
-    return this.#flags(options, ['settle', queue, ...settlements.flatMap(argumentsOfSettlement)]);
+  async claim(queue: string, claim: Seam.Claim, options?: CallOptions): Promise<Seam.Claimed> {
+    return (await this.exchange(queue, [], claim, options)).claimed!;
+  }
+
+  async settle(
+    queue: string,
+    settlements: readonly Seam.Settlement[],
+    options?: CallOptions,
+  ): Promise<readonly boolean[]> {
+    return (await this.exchange(queue, settlements, null, options)).answers.map(Boolean);
+  }
+
+  async exchange(
+    queue: string,
+    settlements: readonly Seam.Settlement[],
+    claim: Seam.Claim | null,
+    options?: CallOptions,
+  ): Promise<Seam.Exchanged> {
+    type Reply = [(Flag | Seam.CancelMode)[], [Row[], number | null] | null];
+    const args: ScriptArgument[] = ['exchange', queue, settlements.length];
+    for (const settlement of settlements) args.push(...argumentsOfSettlement(settlement));
+    if (claim !== null) args.push(...argumentsOfClaim(claim));
+    const [answers, claimed] = await this.#run<Reply>(options, args);
+    return { answers: answers.map(answerOf), claimed: claimed && claimedOf(queue, ...claimed) };
   }
 
   async get(queue: string, id: string, options?: CallOptions): Promise<Seam.StoredJob | null> {
@@ -78,11 +108,17 @@ export class RedisJobEngine implements Seam.JobEngine {
 
   async list(
     queue: string,
-    { state, after, limit }: Parameters<Seam.JobEngine['list']>[1],
+    { state, after, limit }: Page<'list'>,
     options?: CallOptions,
   ): Promise<Seam.JobPage<Seam.StoredJob>> {
     const [rows, next] = await this.#run<[Row[], Text]>(options, ['list', queue, state, after, limit]);
     return { jobs: rows.map((row) => jobOf(queue, row)), next };
+  }
+
+  async listKey(queue: string, { key, after, limit }: Page<'listKey'>, options?: CallOptions): Answer<'listKey'> {
+    const args = ['list_key', queue, key, after, limit];
+    const [started, rows, next] = await this.#run<[number, Row[], Text]>(options, args);
+    return { jobs: rows.map((row) => jobOf(queue, row)), next, started };
   }
 
   async childOutcomes(queue: string, id: string, from: number, options?: CallOptions): Promise<Seam.ChildOutcome[]> {
@@ -99,6 +135,12 @@ export class RedisJobEngine implements Seam.JobEngine {
     return { waiting, running, done, dead, delayed, oldestMs, isPaused: paused > 0 };
   }
 
+  async stalls(queue: string, options?: CallOptions): Promise<Seam.JobStalls> {
+    type Reply = [number, number | null, Flag, [string, number] | null];
+    const [now, firstLeaseEndsAt, limited, job] = await this.#run<Reply>(options, ['stalls', queue]);
+    return { now, firstLeaseEndsAt, isRateLimited: limited === 1, blocked: job && { key: job[0], dueAt: job[1] } };
+  }
+
   queues(options?: CallOptions): Promise<readonly string[]> {
     return this.#run(options, ['queues']);
   }
@@ -111,6 +153,14 @@ export class RedisJobEngine implements Seam.JobEngine {
     return this.#flags(options, ['retry', queue, ...ids]);
   }
 
+  runNow(queue: string, ids: readonly string[], options?: CallOptions): Promise<readonly boolean[]> {
+    return this.#flags(options, ['run_now', queue, ...ids]);
+  }
+
+  cancel(queue: string, ids: readonly string[], mode: Seam.CancelMode, options?: CallOptions): Answer<'cancel'> {
+    return this.#flags<'marked'>(options, ['cancel', queue, mode, ...ids]);
+  }
+
   remove(queue: string, ids: readonly string[], options?: CallOptions): Promise<readonly boolean[]> {
     return this.#flags(options, ['remove', queue, ...ids]);
   }
@@ -119,35 +169,64 @@ export class RedisJobEngine implements Seam.JobEngine {
     return this.#run(options, ['sweep', queue, rule.state, rule.maxAgeMs, rule.maxCount]);
   }
 
-  async schedules(queue: string, only: Text, options?: CallOptions): ReturnType<Seam.JobEngine['schedules']> {
-    const [now, found] = await this.#run<[number, [string, string][]]>(options, ['schedules', queue, only]);
-    return { now, schedules: found.map(([name, text]) => ({ name, text })) };
+  async schedules(queue: string, only: Text, options?: CallOptions): Answer<'schedules'> {
+    const [now, found] = await this.#run<[number, ScheduleRow[]]>(options, ['schedules', queue, only]);
+    return { now, schedules: found.map(scheduleOf) };
+  }
+
+  async listSchedules(
+    queue: string,
+    { after, limit }: Page<'listSchedules'>,
+    options?: CallOptions,
+  ): Answer<'listSchedules'> {
+    const args = ['list_schedules', queue, after, limit];
+    const [now, found, count] = await this.#run<[number, ScheduleRow[], number]>(options, args);
+    return { now, schedules: found.map(scheduleOf), count };
+  }
+
+  async dueSchedules(queue: string, limit: number, options?: CallOptions): Answer<'dueSchedules'> {
+    const args = ['due_schedules', queue, limit];
+    const [now, found, nextAt] = await this.#run<[number, ScheduleRow[], number | null]>(options, args);
+    return { now, schedules: found.map(scheduleOf), nextAt };
   }
 
   async changeSchedule(queue: string, change: Seam.ScheduleChange, options?: CallOptions): Promise<boolean> {
-    const { name, expected, text, jobs } = change;
-    const args = ['change_schedule', queue, name, expected, text, ...jobs.flatMap(argumentsOfJob)];
+    const { name, expected, text, dueAt, jobs } = change;
+    const args = ['change_schedule', queue, name, expected, text, dueAt, ...jobs.flatMap(argumentsOfJob)];
     return (await this.#run<Flag>(options, args)) === 1;
   }
 
-  watch(queue: string, topic: 'ready' | 'finished', wake: () => void): Cancel {
+  watch(queue: string, topic: string, wake: () => void): Cancel {
     const awaited = `${topic} ${queue}`;
     return this.#client.listen((message) => void ((message === null || message === awaited) && wake()));
+  }
+
+  watchControl(queue: string, topic: string, wake: () => void): Cancel {
+    return this.watch(queue, topic, wake);
   }
 
   async close(): Promise<void> {
     this.#client.close();
   }
 
-  async #flags(options: CallOptions | undefined, args: readonly ScriptArgument[]): Promise<readonly boolean[]> {
-    return (await this.#run<Flag[]>(options, args)).map((flag) => flag === 1);
+  async #flags<Word extends string = never>(
+    options: CallOptions | undefined,
+    args: readonly ScriptArgument[],
+  ): Promise<readonly (boolean | Word)[]> {
+    return (await this.#run<(Flag | Word)[]>(options, args)).map(answerOf);
   }
 
+  /** While Redis is too full for the call, removes done jobs: a few at first, since one may be large. */
   async #run<Reply>(options: CallOptions | undefined, args: readonly ScriptArgument[]): Promise<Reply> {
-    try {
-      return (await this.#client.run(args, options?.signal)) as Reply;
-    } catch (error) {
-      throw refusalOf(wordsOf(error), this.#keys) ?? error;
+    for (let round = 0; ; round++) {
+      try {
+        return (await this.#client.run(args, options?.signal)) as Reply;
+      } catch (error) {
+        const words = wordsOf(error);
+        const makeRoom = ['make_room', doubled(FIRST_REMOVED, round, MAX_REMOVED)];
+        const hasMadeRoom = words.startsWith('OOM ') && (await this.#client.run(makeRoom, options?.signal)) === 1;
+        if (!hasMadeRoom) throw refusalOf(words, this.#keys) ?? error;
+      }
     }
   }
 }
@@ -159,7 +238,7 @@ function refusalOf(words: string, keys: readonly string[]): QuorateError | undef
   if (words.startsWith('OOM '))
     return new QuorateError(
       'queue-full',
-      'Redis has reached maxmemory and takes no more jobs; add workers, lower the option keep, or raise maxmemory',
+      'Redis has reached maxmemory and takes no more jobs; add workers, remove dead jobs, or raise maxmemory',
     );
   if (words.startsWith('KEYSLOST ')) {
     const remedy = 'set maxmemory-policy noeviction, then restore a backup or delete the remaining keys';
@@ -196,6 +275,24 @@ function argumentsOfSettlement(settlement: Seam.Settlement): ScriptArgument[] {
   return [id, claim, type, ms, Number(isUncounted), progress, checkpoint, outcome];
 }
 
+function argumentsOfClaim({ id, maxJobs, ttlMs, limits }: Seam.Claim): ScriptArgument[] {
+  const { concurrency, rate, keyConcurrency = 1, keyRate } = limits;
+  const ofKeys = [keyConcurrency, keyRate?.limit, keyRate?.windowMs];
+  return [id, maxJobs, ttlMs, concurrency, rate?.limit, rate?.windowMs, ...ofKeys];
+}
+
+function answerOf<Word extends string>(reply: Flag | Word): boolean | Word {
+  return typeof reply === 'string' ? reply : reply === 1;
+}
+
+function scheduleOf([name, text]: ScheduleRow): Seam.StoredSchedule {
+  return { name, text };
+}
+
+function claimedOf(queue: string, rows: readonly Row[], nextInMs: number | null): Seam.Claimed {
+  return { jobs: rows.map((row) => Object.assign(jobOf(queue, row), { wasLost: row[10] === 1 })), nextInMs };
+}
+
 function jobOf(queue: string, row: Row): Seam.StoredJob {
   const [
     id,
@@ -214,6 +311,7 @@ function jobOf(queue: string, row: Row): Seam.StoredJob {
     progress,
     checkpoint,
     outcome,
+    cancelled,
   ] = row;
   return {
     queue,
@@ -232,5 +330,6 @@ function jobOf(queue: string, row: Row): Seam.StoredJob {
     progress,
     checkpoint,
     outcome,
+    ...(cancelled && { cancelled }),
   };
 }

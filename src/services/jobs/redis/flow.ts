@@ -5,6 +5,14 @@ local function next_order()
   return digits(get(VALUES, 'order'))
 end
 
+-- Jobs with a key share one counter, so the tokens of a key grow although nothing of the key is kept.
+local function next_token(job)
+  if not job.key then return job.token + 1 end
+  local token = math.max(job.token, tonumber(get(VALUES, 'token')) or 0) + 1
+  set(VALUES, 'token', token)
+  return token
+end
+
 local news = {} -- is published when the call ends
 local function announce(topic, queue) news[topic .. ' ' .. queue] = true end
 
@@ -19,8 +27,10 @@ local function add_started(job, change)
   set(VALUES, field, started > 0 and started)
 end
 
+local function line_prefix(queue, key) return within(queue, 'waiting' .. line_of(key)) end
+
 local function next_of_key(queue, key)
-  local first = range(STATES, within(queue, 'waiting' .. line_of(key)), 1)[1]
+  local first = range(STATES, line_prefix(queue, key), 1)[1]
   return first and id_after_group(first)
 end
 
@@ -73,6 +83,7 @@ local function finish(job, state)
   if state == 'removed' then
     delete_job(job)
   else
+    release(job)
     job.state, job.finished_at, job.order = state, now, next_order()
     save_job(job)
   end
@@ -83,6 +94,18 @@ local function finish(job, state)
   if job.parent_id then tell_parent(job, state) end
   announce('ready', job.queue)
   announce('finished', job.queue)
+end
+
+local function finish_cancelled(job, mode)
+  set_text(job, 'outcome', CANCELLED)
+  finish(job, mode)
+end
+
+local function remove(job)
+  if job.state == 'running' then announce('cancelled', job.queue) end
+  if job.finished_at then delete_job(job) else finish(job, 'removed') end
+  announce('finished', job.queue)
+  return true
 end
 
 -- Rates: GCRA. A bucket has the time until it is full, since a sum with the date would round small steps away.
@@ -184,7 +207,7 @@ local function offer(claim, id)
 
   take_from(claim.bucket)
   job.state, job.claim, job.has_started = 'running', claim.id, true
-  job.attempts, job.token = job.attempts + 1, job.token + 1
+  job.attempts, job.token = job.attempts + 1, next_token(job)
   lease(job, claim.ttl)
   save_job(job)
   table.insert(claim.rows, row_of(job, was_lost))

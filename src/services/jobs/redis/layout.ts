@@ -1,4 +1,4 @@
-import { MAX_ANSWER_BYTES, MAX_BATCH } from '../engine.js';
+import { CANCELLED_OUTCOME, MAX_ANSWER_BYTES, MAX_BATCH } from '../engine.js';
 
 /**
  * The keys that hold all queues, after a prefix. They are a fixed set, so each call can name them: while a cluster moves their slot, it would
@@ -22,7 +22,7 @@ const FIELDS = [
  * | --- | --- |
  * | `records` | each job |
  * | `texts` | its long texts, and how its children ended |
- * | `values` | schedules, rate buckets, and the number of started jobs of each key that has any |
+ * | `values` | schedules and their places in `turns`, rate buckets, the last order and token, and the number of started jobs of each key that has any |
  * | `states` | each job by state, group and order; the names of schedules; the mark of a paused queue |
  * | `turns` | what a claim looks at, by kind and number: see `turn_of` |
  */
@@ -46,11 +46,23 @@ local function count(index, prefix)
   return query('ZLEXCOUNT', index, '[' .. prefix, '(' .. prefix .. END)
 end
 
+local function without(prefix, members)
+  for at, member in ipairs(members) do members[at] = string.sub(member, #prefix + 1) end
+  return members
+end
+
 -- The first members that begin with a prefix, without it.
 local function range(index, prefix, limit, from, before)
   local found = query('ZRANGEBYLEX', index, '[' .. prefix .. (from or ''), '(' .. prefix .. (before or END), 'LIMIT', 0, limit)
-  for at, member in ipairs(found) do found[at] = string.sub(member, #prefix + 1) end
-  return found
+  return without(prefix, found)
+end
+
+-- Like range, for the members that follow a cursor. nil is the start.
+local function range_after(index, prefix, limit, after) return range(index, prefix, limit, after and after .. '\0') end
+
+-- Like range, from the last member backwards.
+local function range_before(index, prefix, limit, before)
+  return without(prefix, query('ZREVRANGEBYLEX', index, '(' .. prefix .. (before or END), '[' .. prefix, 'LIMIT', 0, limit))
 end
 
 -- A member of STATES is a state, a group, an order and an id. The jobs of a key that have not started are a group: its line.
@@ -75,6 +87,7 @@ end
 --   crowded              how many jobs of its key have started
 --   throttled            the time at which the bucket of its key is full
 --   bucket               the same time, for the bucket itself
+--   due                  the time at which a schedule is due
 local function rank_of(job) return 1000 - job.priority end
 local function ready(rank) return string.format('ready%04d', rank) end
 
@@ -137,6 +150,11 @@ local function set_text(job, name, text)
   job[name] = is_long or text
 end
 
+local function clear_text(job, name)
+  set_text(job, name, '')
+  job[name] = nil
+end
+
 local function text_of(job, name)
   if job[name] == true then return get(TEXTS, text_field(job, name)) end
   return job[name]
@@ -144,11 +162,17 @@ end
 
 local function delete_job(job)
   set(RECORDS, within(job.queue, job.id), nil)
-  for _, name in ipairs(TEXT_NAMES) do set_text(job, name, '') end
+  for _, name in ipairs(TEXT_NAMES) do clear_text(job, name) end
   for index = 0, job.children - 1 do set(TEXTS, text_field(job, index), nil) end
   replace(STATES, job.in_states, nil)
   replace(TURNS, job.in_turns, nil)
 end
+
+-- A cancelled job that still runs has a mark as its outcome. Version 0.2 would drop a new field when it renews the lease.
+local CANCELLED = '${CANCELLED_OUTCOME}'
+local function mark_for(mode) return '{"cancelled":"' .. mode .. '",' .. string.sub(CANCELLED, 2) end
+local MODES = { [mark_for('dead')] = 'dead', [mark_for('removed')] = 'removed' }
+local function cancel_mode_of(job) return job.state == 'running' and MODES[job.outcome] end
 
 local answer_bytes = 0
 local function is_answer_full() return answer_bytes > MAX_ANSWER_BYTES end
@@ -164,7 +188,7 @@ local function row_of(job, was_lost)
     job.id, job.key or false, job.priority, job.state, job.attempts, job.token, job.children,
     job.added_at, job.run_at or false, job.finished_at or false, was_lost and 1 or 0,
     answered(text_of(job, 'input')), answered(text_of(job, 'meta')), answered(text_of(job, 'progress')),
-    answered(text_of(job, 'checkpoint')), answered(text_of(job, 'outcome')),
+    answered(text_of(job, 'checkpoint')), answered(text_of(job, 'outcome')), cancel_mode_of(job) or nil,
   }
 end
 

@@ -1,6 +1,7 @@
 import { BUFFER } from './buffer.js';
 import { FLOW } from './flow.js';
 import { LAYOUT } from './layout.js';
+import { SCHEDULES } from './schedules.js';
 
 /** Lua: the calls of `JobEngine`. Each takes its arguments in the order in which `RedisJobEngine` sends them. */
 const OPERATIONS = String.raw`
@@ -20,11 +21,20 @@ local function each(take)
   return results
 end
 
--- Reads the jobs whose ids are each so many arguments apart, from the next one on.
-local function read_named_jobs(queue, stride)
+-- Reads ahead the jobs whose ids are the next arguments, a stride apart.
+local function read_named_jobs(queue, size, stride)
   local ids = {}
-  for at = taken + 1, #ARGV, stride do ids[#ids + 1] = ARGV[at] end
+  for at = 1, size do ids[at] = ARGV[taken + 1 + (at - 1) * stride] end
   read_jobs_ahead(queue, ids)
+end
+
+-- Lists what a function returns for each job that the remaining arguments name; false for a missing job.
+local function each_job(queue, visit)
+  read_named_jobs(queue, #ARGV - taken, 1)
+  return each(function()
+    local job = load_job(queue, text())
+    return job and visit(job)
+  end)
 end
 
 local operations = {}
@@ -72,9 +82,44 @@ function operations.add()
   return answers
 end
 
-function operations.claim()
-  begin_writing() -- also for nothing: an idle worker must learn that its server has become a replica
-  local queue = text()
+-- The id of the last unstarted job of a key, unless that job belongs to a tree.
+local function replaceable_of(queue, key)
+  local last = range_before(STATES, line_prefix(queue, key), 1)[1]
+  local job = last and read_job(queue, id_after_group(last))
+  return job and job.children == 0 and not job.parent_id and job.id
+end
+
+local function overwrite(job, new)
+  job.priority, job.run_at = new.priority, new.run_at
+  set_text(job, 'input', new.input)
+  set_text(job, 'meta', new.meta)
+  clear_text(job, 'checkpoint')
+  save_job(job)
+  announce('ready', job.queue)
+end
+
+function operations.upsert()
+  local steps, standing, seen, sizes = {}, {}, {}, {} -- nothing is written until all jobs are known to have room
+  local ids = each(function()
+    local if_waiting, job = text(), take_job()
+    if seen[job.id] or get(RECORDS, within(job.queue, job.id)) then return job.id end
+    local id = standing[job.key] or replaceable_of(job.queue, job.key)
+    if not id then
+      require_room(job, sizes)
+      id, seen[job.id] = job.id, true
+      table.insert(steps, function() insert(job) end)
+    elseif if_waiting == 'replace' then
+      table.insert(steps, function() overwrite(load_job(job.queue, id), job) end)
+    end
+    standing[job.key] = id
+    return id
+  end)
+  if #steps > 0 then begin_writing(true) end
+  for _, step in ipairs(steps) do step() end
+  return ids
+end
+
+local function take_claim(queue)
   local claim = { queue = queue, id = text(), max_jobs = number(), ttl = number(), rows = {} }
   -- Any claim may be a repeat: a first attempt that was given up can arrive after the second.
   for at, own in ipairs(range(STATES, within(queue, 'running' .. sized(claim.id)), MAX_BATCH)) do
@@ -97,52 +142,93 @@ function operations.claim()
   return { claim.rows, next_in(claim) }
 end
 
-function operations.settle()
-  local queue = text()
-  read_named_jobs(queue, 8)
-  return each(function()
-    local job, claim, kind, ms, uncounted = load_job(queue, text()), text(), text(), number(), number()
-    local progress, checkpoint, outcome = text(), text(), text()
-    if not job or job.claim ~= claim then return false end
-    if job.state ~= 'running' then return kind ~= 'renew' end
-    set_text(job, 'progress', progress)
-    set_text(job, 'checkpoint', checkpoint)
-    set_text(job, 'outcome', outcome)
-    job.attempts = job.attempts - uncounted
-    release(job)
-    if kind == 'done' or kind == 'dead' then
-      finish(job, kind)
-      return true
-    end
-    if kind == 'retry' or now + ms < job.lease_until then announce('ready', queue) end
-    if kind == 'retry' then job.state, job.run_at = 'waiting', now + ms else lease(job, ms) end
+local function take_settlement(queue)
+  local job, claim, kind, ms, uncounted = load_job(queue, text()), text(), text(), number(), number()
+  local progress, checkpoint, outcome = text(), text(), text()
+  if not job or job.claim ~= claim then return false end
+  if job.state ~= 'running' then return kind ~= 'renew' end
+  local mode = cancel_mode_of(job)
+  if mode == 'dead' and kind == 'done' then job.outcome = nil end -- a success wins over this mark
+  local is_cancelled = cancel_mode_of(job)
+  set_text(job, 'progress', progress)
+  set_text(job, 'checkpoint', checkpoint)
+  if not is_cancelled then set_text(job, 'outcome', outcome) end
+  job.attempts = job.attempts - uncounted
+  if kind == 'renew' then
+    if now + ms < job.lease_until then announce('ready', queue) end
+    lease(job, ms)
     save_job(job)
-    return true
-  end)
+  elseif is_cancelled then
+    finish_cancelled(job, mode)
+  elseif kind == 'retry' then
+    release(job)
+    job.state, job.run_at = 'waiting', now + ms
+    save_job(job)
+    announce('ready', queue)
+  else
+    finish(job, kind)
+  end
+  return mode or true
+end
+
+function operations.exchange()
+  begin_writing() -- even if nothing changes: an idle worker must learn that its server has become a replica
+  local queue, size, answers = text(), number(), {}
+  read_named_jobs(queue, size, 8)
+  for at = 1, size do answers[at] = take_settlement(queue) end
+  return { answers, taken < #ARGV and take_claim(queue) }
 end
 
 function operations.retry()
-  local queue = text()
-  read_named_jobs(queue, 1)
-  return each(function()
-    local job = load_job(queue, text())
-    if not job or job.state ~= 'dead' then return false end
-    job.run_at, job.finished_at, job.has_started, job.free_since, job.claim = now, nil, nil, nil, nil
+  return each_job(text(), function(job)
+    if job.state ~= 'dead' then return false end
+    job.finished_at, job.has_started, job.free_since, job.claim = nil, nil, nil, nil
+    job.run_at = job.run_at and now -- a cancelled parent may still wait for children
     enter(job)
     return true
   end)
 end
 
-function operations.remove()
-  local queue = text()
-  read_named_jobs(queue, 1)
-  return each(function()
-    local job = load_job(queue, text())
-    if not job then return false end
-    if job.finished_at then delete_job(job) else finish(job, 'removed') end
-    announce('finished', queue)
+function operations.run_now()
+  return each_job(text(), function(job)
+    if job.state ~= 'waiting' then return false end
+    job.run_at = job.run_at and math.min(job.run_at, now)
+    save_job(job)
+    announce('ready', job.queue)
     return true
   end)
+end
+
+function operations.cancel()
+  local queue, mode = text(), text()
+  return each_job(queue, function(job)
+    if job.state == 'running' and (job.key or mode == 'dead') then
+      if cancel_mode_of(job) ~= 'removed' then set_text(job, 'outcome', mark_for(mode)) end
+      save_job(job)
+      announce('cancelled', queue)
+      return 'marked'
+    end
+    if mode == 'removed' then return remove(job) end
+    if job.finished_at then return false end
+    finish_cancelled(job, mode)
+    return true
+  end)
+end
+
+function operations.remove() return each_job(text(), remove) end
+
+-- Removes the oldest done jobs of all queues.
+function operations.make_room()
+  local limit, done = number(), {}
+  for _, queue in ipairs(operations.queues()) do
+    for _, member in ipairs(range(STATES, within(queue, 'done'), limit)) do
+      local rest = string.sub(member, #sized(digits(0)) + 1)
+      table.insert(done, { queue = queue, order = number_of_turn(rest), id = id_after_group(rest) })
+    end
+  end
+  table.sort(done, function(a, b) return a.order < b.order end)
+  for at = 1, math.min(limit, #done) do remove(load_job(done[at].queue, done[at].id)) end
+  return #done > 0
 end
 
 function operations.sweep()
@@ -165,50 +251,34 @@ function operations.set_paused()
   announce('ready', queue)
 end
 
-function operations.change_schedule()
-  local field, expected, new = within(text(), 'schedule' .. text()), text(), text()
-  if get(VALUES, field) ~= expected then return false end
-  operations.add()
-  set(VALUES, field, new)
-  replace(STATES, expected and field, new and field)
-  return true
-end
-
-function operations.schedules()
-  local prefix, only, found = within(text(), 'schedule'), text(), {}
-  for _, name in ipairs(only and { only } or range(STATES, prefix, -1)) do
-    local stored = get(VALUES, prefix .. name)
-    if stored then table.insert(found, { name, stored }) end
-  end
-  return { now, found }
-end
-
 function operations.get()
   local job = read_job(text(), text())
   return job and row_of(job) or false
 end
 
 function operations.states()
-  local queue = text()
-  read_named_jobs(queue, 1)
-  return each(function()
-    local job = read_job(queue, text())
-    return job and job.state
-  end)
+  return each_job(text(), function(job) return job.state end)
+end
+
+-- The rows of a page, and the next cursor. Takes the cursor and the limit from the arguments.
+local function take_page(queue, prefix, read, id_of)
+  local after, limit, rows = text(), number(), {}
+  for at, member in ipairs(read(STATES, prefix, limit + 1, after)) do
+    if at > limit or is_answer_full() then return rows, after or '' end
+    after, rows[at] = member, row_of(read_job(queue, id_of(member)))
+  end
+  return rows, false
 end
 
 function operations.list()
-  local queue, state, after, limit = text(), text(), text(), number()
-  local prefix, rows = within(queue, state), {}
-  local members = (state == 'done' or state == 'dead')
-    and query('ZREVRANGEBYLEX', STATES, '(' .. prefix .. (after or END), '[' .. prefix, 'LIMIT', 0, limit + 1)
-    or query('ZRANGEBYLEX', STATES, '(' .. prefix .. (after or ''), '(' .. prefix .. END, 'LIMIT', 0, limit + 1)
-  for at, member in ipairs(members) do
-    if at > limit or is_answer_full() then return { rows, after } end
-    after = string.sub(member, #prefix + 1)
-    rows[at] = row_of(read_job(queue, id_after_state(after)))
-  end
-  return { rows, false }
+  local queue, state = text(), text()
+  local read = (state == 'done' or state == 'dead') and range_before or range_after
+  return { take_page(queue, within(queue, state), read, id_after_state) }
+end
+
+function operations.list_key()
+  local queue, key = text(), text()
+  return { started_of(queue, key), take_page(queue, line_prefix(queue, key), range_after, id_after_group) }
 end
 
 function operations.child_outcomes()
@@ -231,6 +301,19 @@ function operations.counts()
   end
   local function size(name) return count(STATES, within(queue, name)) end
   return { size('waiting'), size('running'), size('done'), size('dead'), delayed, now - oldest, size('paused') }
+end
+
+function operations.stalls()
+  local queue, is_limited, blocked = text(), false, false
+  for _, turn in ipairs(range(TURNS, within(queue, 'bucket'), MAX_BATCH, digits(now + 1))) do
+    is_limited = is_limited or not string.find(turn, '+', 1, true) -- the bucket of a key has this sign
+  end
+  for _, id in ipairs(ids_of(queue, range(TURNS, within(queue, 'crowded'), MAX_BATCH))) do
+    local job = read_job(queue, id)
+    if job.run_at and job.run_at < (blocked and blocked[2] or now + 1) then blocked = { job.key, job.run_at } end
+  end
+  local lease_end = first_turn(queue, 'lease')
+  return { now, lease_end < math.huge and lease_end, is_limited, blocked }
 end
 
 function operations.queues()
@@ -265,4 +348,4 @@ return answer
 `;
 
 /** All that jobs do in Redis: one operation for each call, as an atomic step by the clock of the server. */
-export const SCRIPT = BUFFER + LAYOUT + FLOW + OPERATIONS + MAIN;
+export const SCRIPT = BUFFER + LAYOUT + FLOW + OPERATIONS + SCHEDULES + MAIN;

@@ -32,14 +32,14 @@ it.each([
   const { run, engine, sent } = open();
   run.mockResolvedValue([[], null]);
   await engine.claim('q', { id: 'c', isRepeat: false, maxJobs: 8, ttlMs: 9, limits });
-  expect(sent()).toBe(`claim,q,c,8,9,${text}`);
+  expect(sent()).toBe(`exchange,q,0,c,8,9,${text}`);
 });
 
 it('reads each field of claimed jobs', async () => {
   const { run, engine } = open();
   run.mockResolvedValue([
-    [0, 1].map((lost) => ['a', 'k', 2, 'running', 3, 4, 5, 6, 7, 8, lost, 'in', 'meta', 'p', 'c', 'o']),
-    40,
+    [],
+    [[0, 1].map((lost) => ['a', 'k', 2, 'running', 3, 4, 5, 6, 7, 8, lost, 'in', 'meta', 'p', 'c', 'o']), 40],
   ]);
   const job = { ...JOB, state: 'running', attempts: 3, token: 4, children: 5, addedAt: 6, runAt: 7, finishedAt: 8 };
   const jobs = [false, true].map((wasLost) => ({ ...job, progress: 'p', checkpoint: 'c', outcome: 'o', wasLost }));
@@ -50,13 +50,15 @@ it('reads each field of claimed jobs', async () => {
 });
 
 it('sends each settlement with its own time and texts', async () => {
-  const { engine, sent } = open();
-  await engine.settle('q', [
+  const { run, engine, sent } = open();
+  run.mockResolvedValue([[1, 'dead', null], null]);
+  const answers = await engine.settle('q', [
     { id: 'a', claim: 'x', type: 'renew', ttlMs: 30, progress: 'p' },
     { id: 'b', claim: 'y', type: 'retry', delayMs: 7, isUncounted: true, checkpoint: 'c' },
     { id: 'c', claim: 'z', type: 'done', outcome: 'o' },
   ]);
-  expect(sent()).toBe('settle,q,a,x,renew,30,0,p,,,b,y,retry,7,1,,c,,c,z,done,0,0,,,o');
+  expect(answers).toEqual([true, true, false]);
+  expect(sent()).toBe('exchange,q,3,a,x,renew,30,0,p,,,b,y,retry,7,1,,c,,c,z,done,0,0,,,o');
 });
 
 it.each([0, 1])('reads the counts, with the pause flag %i', async (paused) => {
@@ -82,8 +84,10 @@ it('sweeps by age and count', async () => {
 it.each([1, null])('says whether a schedule was changed, for the answer %s', async (answer) => {
   const { run, engine, sent } = open();
   run.mockResolvedValue(answer);
-  expect(await engine.changeSchedule('q', { name: 'n', expected: 'old', text: 'new', jobs: [] })).toBe(answer === 1);
-  expect(sent()).toBe('change_schedule,q,n,old,new');
+  expect(await engine.changeSchedule('q', { name: 'n', expected: 'old', text: 'new', dueAt: 5, jobs: [] })).toBe(
+    answer === 1,
+  );
+  expect(sent()).toBe('change_schedule,q,n,old,new,5');
 });
 
 it.each([
@@ -106,10 +110,34 @@ it.each([
   ['OTHERFORMAT k', 'wrong-server'],
 ])('reads the refusal %s as %s', async (words, code) => {
   const { run, engine } = open();
-  run.mockRejectedValue(new Error(words));
+  run.mockRejectedValueOnce(new Error(words));
   await expect(engine.add([])).rejects.toMatchObject({ code });
 });
 
+it('removes more and more done jobs while Redis is full', async () => {
+  const { run, engine } = open();
+  for (let round = 0; round < 7; round++) run.mockRejectedValueOnce(new Error('OOM command')).mockResolvedValueOnce(1);
+  await engine.add([]);
+  const rounds = [8, 16, 32, 64, 128, 256, 256].flatMap((count) => ['add', `make_room,${count}`]);
+  expect(run.mock.calls.map(([args]) => args.join())).toEqual([...rounds, 'add']);
+});
+
+it('removes no done jobs for a queue that has reached maxJobs', async () => {
+  const { run, engine } = open();
+  run.mockRejectedValueOnce(new Error('QUEUEFULL 2 q'));
+  await expect(engine.add([])).rejects.toThrow('2 unfinished');
+  expect(run).toHaveBeenCalledOnce();
+});
+
+it('wakes a worker for the cancellations of its queue', () => {
+  const { publish, engine } = open();
+  const wake = vi.fn();
+  engine.watchControl('q', 'cancelled', wake);
+  for (const message of ['cancelled q', 'schedules q', 'cancelled q', 'ready q']) publish(message);
+  expect(wake).toHaveBeenCalledTimes(2);
+});
+
+const UPSERTED = { ...JOB, delayMs: 3, runAt: 4, maxJobs: 5, children: null, ifWaiting: 'keep' } as const;
 const ROW = ['a', 'k', 2, 'dead', 3, 4, 5, 6, 7, 8, 0, 'in', 'meta'];
 const READ = expect.objectContaining(JOB);
 
@@ -127,6 +155,50 @@ it.each<[string, (engine: RedisJobEngine, options: { signal: AbortSignal }) => P
     (engine, options) => engine.childOutcomes('q', 'a', 3, options),
     [['dead', 'o']],
     [{ state: 'dead', outcome: 'o' }],
+  ],
+  [
+    'get,q,c',
+    (engine, options) => engine.get('q', 'c', options),
+    [...ROW, null, null, 'o', 'removed'],
+    expect.objectContaining({ cancelled: 'removed' }),
+  ],
+  ['upsert,keep,q,a,k,2,in,meta,3,4,5,,0', (engine, options) => engine.upsert('q', [UPSERTED], options), ['b'], ['b']],
+  [
+    'exchange,q,0',
+    (engine, options) => engine.exchange('q', [], null, options),
+    [[1, 'dead', null], null],
+    { answers: [true, 'dead', false], claimed: null },
+  ],
+  [
+    'cancel,q,dead,a,b,c',
+    (engine, options) => engine.cancel('q', ['a', 'b', 'c'], 'dead', options),
+    [1, 'marked', null],
+    [true, 'marked', false],
+  ],
+  ['run_now,q,b,a', (engine, options) => engine.runNow('q', ['b', 'a'], options), [null, 1], [false, true]],
+  [
+    'list_key,q,k,x,7',
+    (engine, options) => engine.listKey('q', { key: 'k', after: 'x', limit: 7 }, options),
+    [2, [ROW], 'y'],
+    { started: 2, jobs: [READ], next: 'y' },
+  ],
+  [
+    'stalls,q',
+    (engine, options) => engine.stalls('q', options),
+    [9, 8, 1, ['k', 7]],
+    { now: 9, firstLeaseEndsAt: 8, isRateLimited: true, blocked: { key: 'k', dueAt: 7 } },
+  ],
+  [
+    'list_schedules,q,m,7',
+    (engine, options) => engine.listSchedules('q', { after: 'm', limit: 7 }, options),
+    [9, [['n', 't']], 3],
+    { now: 9, schedules: [{ name: 'n', text: 't' }], count: 3 },
+  ],
+  [
+    'due_schedules,q,7',
+    (engine, options) => engine.dueSchedules('q', 7, options),
+    [9, [['n', 't']], 12],
+    { now: 9, schedules: [{ name: 'n', text: 't' }], nextAt: 12 },
   ],
   ['queues', (engine, options) => engine.queues(options), ['q'], ['q']],
   ['set_paused,q,1', (engine, options) => engine.setPaused('q', true, options), null, undefined],

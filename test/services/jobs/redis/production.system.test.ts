@@ -95,6 +95,31 @@ describe.runIf(isInstalled('redis'))('jobs on Redis', () => {
     expect(await queue.counts()).toMatchObject({ waiting: 1, running: 0, done: 0, dead: 0 });
   });
 
+  it('that are done give way on a full server, oldest first, and dead ones stay', async () => {
+    const { server, jobs, queue } = await start();
+    const ids = many(60, (at) => `${at}`);
+    await queue.add(0, { id: 'dead' });
+    await jobs.engine.cancel!('q', ['dead'], 'dead');
+    for (const id of ids) {
+      await queue.add('x'.repeat(100_000), { id });
+      await (await claim(jobs)).finish();
+    }
+    const used = Number(/used_memory:(\d+)/.exec(String(await server.call('INFO', 'memory')))![1]);
+    await server.call('CONFIG', 'SET', 'maxmemory', used - 1_500_000);
+    await jobs.queue('other').add(1);
+    expect(await jobs.engine.states('q', ids)).toEqual(many(60, (at) => (at < 24 ? null : 'done')));
+    expect(await queue.counts()).toMatchObject({ dead: 1 });
+  });
+
+  it('forget the due time of a schedule that version 0.2 has deleted', async () => {
+    const { server, jobs } = await start();
+    for (const [dueAt, name] of ['a', 'b', 'c'].entries())
+      await jobs.engine.changeSchedule('q', { name, expected: null, text: name, dueAt, jobs: [] });
+    await server.call('HDEL', 'quorate:jobs:values', 'q\0schedulea');
+    expect(await jobs.engine.dueSchedules!('q', 1)).toMatchObject({ schedules: [], nextAt: 1 });
+    expect(await jobs.engine.dueSchedules!('q', 1)).toMatchObject({ schedules: [{ name: 'b' }], nextAt: 2 });
+  });
+
   it.each(['zadd', 'zrem', 'hdel', 'publish'])('write nothing for a user without %s', async (command) => {
     const { url, sizes } = await start(`user app on >secret ~* &* +@all -${command}`);
     const jobs = await open(url, { username: 'app', password: 'secret' });
@@ -188,7 +213,7 @@ describe.runIf(isInstalled('redis'))('jobs on Redis', () => {
     await until(async () => {
       await (await claim(jobs, { limits })).finish();
       await jobs.engine.sweep('q', { state: 'done', maxAgeMs: 0, maxCount: 0 });
-      return String(await sizes()) === '1,1,2,1,1'; // the marks, and the counter
+      return String(await sizes()) === '1,1,3,1,1'; // the marks, and the two counters
     });
     expect(await jobs.queues()).toEqual([]);
   });
