@@ -57,15 +57,15 @@ describe('a script client', () => {
     const callFor = async (ms: number) => {
       script.mockImplementation(() => new Promise((resolve) => void clock.after(ms, () => resolve('done'))));
       const answer = client.run([]).catch((error: Error) => /\d+/.exec(error.message)![0]);
-      await clock.advanceAsync(ms);
+      await clock.run(ms);
       return answer;
     };
     const answers = [];
     for (const ms of [12_000, 1, 12_000, 1, 12_000]) answers.push(await callFor(ms));
     expect(answers).toEqual(['5000', 'done', '10000', 'done', 'done']);
-    await clock.advanceAsync(59_999);
+    await clock.run(59_999);
     expect(await callFor(30_000)).toBe('24000');
-    await clock.advanceAsync(54_000);
+    await clock.run(54_000);
     expect(await callFor(6000)).toBe('5000');
   });
 

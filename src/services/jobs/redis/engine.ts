@@ -212,7 +212,7 @@ export class RedisJobEngine implements Seam.JobEngine {
   async #flags<Word extends string = never>(
     options: CallOptions | undefined,
     args: readonly ScriptArgument[],
-  ): Promise<readonly (boolean | Word)[]> {
+  ): Promise<readonly (boolean | NoInfer<Word>)[]> {
     return (await this.#run<(Flag | Word)[]>(options, args)).map(answerOf);
   }
 
