@@ -1,5 +1,5 @@
-import { MAX_ANSWER_BYTES, MAX_BATCH, type Claim, type JobLimits, type JobRate } from '../engine.js';
-import { bytesOf, heads, sentJob, type SentJob } from './read.js';
+import { MAX_ANSWER_BYTES, MAX_BATCH, type Claim, type JobLimits, type JobRate, type JobStalls } from '../engine.js';
+import { bytesOf, heads, longestBlocked, sentJob, type SentJob } from './read.js';
 import { digits, firstRow, named, rowAt, tallyOf, TOP_PRIORITY, within, type Readable, type Row } from './rows.js';
 import type { Write } from './write.js';
 
@@ -50,6 +50,7 @@ function startJobs(write: Write, terms: Terms, hasRoom: () => boolean, start: (r
   const { queue, limits } = terms;
   const { concurrency = Infinity, keyConcurrency = 1 } = limits;
   const tally = write.tally(queue);
+  tally.windowMs = limits.rate?.windowMs;
   if (tally.keyConcurrency !== keyConcurrency) {
     tally.keyConcurrency = keyConcurrency;
     for (const line of state.started.keys(within(queue))) write.advance(queue, line.slice(queue.length + 1));
@@ -61,7 +62,8 @@ function startJobs(write: Write, terms: Terms, hasRoom: () => boolean, start: (r
   }
   for (let left = MAX_BATCH, row; left > 0 && (row = firstOverThrottled(state, terms)); left--)
     write.move(row, 'waiting', now);
-  let [priority, postponed] = [TOP_PRIORITY, 0];
+  let priority = TOP_PRIORITY;
+  let postponed = 0;
   while (tally.running < concurrency && postponed < MAX_BATCH && hasRoom()) {
     const row = firstDue(state, queue, priority);
     if (row === undefined) return;
@@ -107,6 +109,16 @@ export function nextInMs(state: Readable, terms: Terms): number | null {
   return soonest === Infinity ? null : Math.max(soonest, waitMs(state, queue, limits.rate));
 }
 
+export function stallsOf(state: Readable, queue: string): JobStalls {
+  const { windowMs } = tallyOf(state, queue);
+  return {
+    now: state.context.time,
+    firstLeaseEndsAt: firstRow(state, state.leases, within(queue))?.at ?? null,
+    isRateLimited: windowMs !== undefined && fillMs(state, bucketOf(queue, { windowMs })) > 0,
+    blocked: longestBlocked(state, queue),
+  };
+}
+
 /** When a job whose lease has ended can start again. */
 function lostInMs(state: Readable, terms: Terms, row: Row): number {
   const graceMs = row.at! <= terms.ledSince ? terms.ledSince + GRACE_MS - state.context.time : 0;
@@ -126,7 +138,7 @@ function waitMs(state: Readable, owner: string, rate: JobRate | undefined): numb
 }
 
 /** What a bucket lacks is a share of its window, and would mean something else in another one. */
-function bucketOf(owner: string, { windowMs }: JobRate): string {
+function bucketOf(owner: string, { windowMs }: Pick<JobRate, 'windowMs'>): string {
   return named(String(windowMs), owner);
 }
 

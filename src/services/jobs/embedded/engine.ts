@@ -8,11 +8,13 @@ import type { WithRoom } from '../../../replication/state/client.js';
 import type { Calls } from '../../../replication/state/define.js';
 import { withUnknownOutcome } from '../../engine-client/link.js';
 import type * as Seam from '../engine.js';
-import { receivedJob, type SentJob, type SweepRule } from './read.js';
-import type { JobsState } from './state.js';
+import { receivedJob, type SweepRule } from './read.js';
+import type { Topic } from './rows.js';
+import type { ClaimResult, JobsState } from './state.js';
 
-type Topic = 'ready' | 'finished';
-type Answer<Name extends Exclude<keyof Seam.JobEngine, 'name' | 'caps'>> = ReturnType<Required<Seam.JobEngine>[Name]>;
+type Methods = Required<Omit<Seam.JobEngine, 'name' | 'caps'>>;
+type Answer<Name extends keyof Methods> = ReturnType<Methods[Name]>;
+type Page<Name extends keyof Methods> = Parameters<Methods[Name]>[1];
 
 /** How an engine reaches its state: as a member, as a client, or in memory. */
 export interface JobsAccess extends WithRoom {
@@ -29,10 +31,13 @@ const OF_SESSIONS: readonly string[] = ['session-expired', 'already-answered', '
 /** The pause after a watch has failed, in milliseconds. */
 const REWATCH_MS = 1000;
 
+/** How long `exchange` is not tried after a leader of version 0.2 has refused it, in milliseconds. */
+const OLD_LEADER_MS = 1000;
+
 /** The engine whose queues are a replicated state. */
 export class EmbeddedEngine implements Seam.JobEngine {
   readonly name = 'the embedded engine';
-  readonly caps = { wakes: true, transactions: false, exactMaxJobs: true };
+  readonly caps = { wakes: true, transactions: false, exactMaxJobs: true, keyTokens: true };
   readonly roomBytes: number | undefined;
   readonly #answerBytes: number | undefined;
   readonly #access: JobsAccess;
@@ -40,6 +45,7 @@ export class EmbeddedEngine implements Seam.JobEngine {
   readonly #watches = new Set<AbortController>();
   /** The queues whose next claim will probably get a job. The claim of another asks first, which writes nothing. */
   readonly #promising = new Set<string>();
+  #exchangesFrom = -Infinity;
   #closing: Promise<void> | undefined;
 
   constructor(access: JobsAccess, clock: Clock) {
@@ -53,19 +59,53 @@ export class EmbeddedEngine implements Seam.JobEngine {
     return this.#call(options, (state) => state.add(jobs));
   }
 
+  upsert(_queue: string, jobs: readonly Seam.UpsertedJob[], options?: CallOptions): Answer<'upsert'> {
+    return this.#call(options, async (state) => {
+      const result = await state.upsert(jobs);
+      const ids = result.ids ?? (await fetchAll(result.numbers, state.ids));
+      return jobs.map(({ id }, at) => ids[at] ?? id);
+    });
+  }
+
   claim(queue: string, claim: Seam.Claim, options?: CallOptions): Promise<Seam.Claimed> {
     return this.#call(options, async (state) => {
       if (!this.#promising.delete(queue) && !claim.isRepeat) {
         const nextInMs = await state.nextInMs(queue, claim.limits);
         if (nextInMs !== 0) return { jobs: [], nextInMs };
       }
-      const result = await state.claim(queue, claim);
-      if (result.nextInMs === 0) this.#promising.add(queue);
-      const sent =
-        'jobs' in result ? result.jobs : await claimedJobs(state, claim.id, result.numbers).catch(afterCommand);
-      const jobs = sent.map(receivedJob).map(([job, wasLost]) => Object.assign(job, { wasLost }));
-      return { jobs, nextInMs: result.nextInMs };
+      return this.#received(state, queue, claim, await state.claim(queue, claim));
     });
+  }
+
+  async #received(state: Calls<JobsState>, queue: string, { id }: Seam.Claim, result: ClaimResult): Answer<'claim'> {
+    if (result.nextInMs === 0) this.#promising.add(queue);
+    const sent = 'jobs' in result ? result.jobs : await fetchAll(result.numbers, (some) => state.claimed(id, some));
+    const jobs = sent.map(receivedJob).map(([job, wasLost]) => Object.assign(job, { wasLost }));
+    return { jobs, nextInMs: result.nextInMs };
+  }
+
+  async exchange(
+    queue: string,
+    settlements: readonly Seam.Settlement[],
+    claim: Seam.Claim | null,
+    options?: CallOptions,
+  ): Answer<'exchange'> {
+    if (settlements.length === 0 && claim !== null)
+      return { answers: [], claimed: await this.claim(queue, claim, options) };
+    if (this.#clock.now() >= this.#exchangesFrom) {
+      try {
+        return await this.#call(options, async (state) => {
+          if (claim !== null) this.#promising.delete(queue);
+          const { answers, claimed } = await state.exchange(queue, settlements, claim);
+          return { answers, claimed: claimed && (await this.#received(state, queue, claim!, claimed)) };
+        });
+      } catch (error) {
+        if (!isQuorateError(error, 'not-supported')) throw error;
+        this.#exchangesFrom = this.#clock.now() + OLD_LEADER_MS;
+      }
+    }
+    const answers = await this.settle(queue, settlements, options);
+    return { answers, claimed: claim && (await this.claim(queue, claim, options).catch(afterCommand)) };
   }
 
   settle(queue: string, settlements: readonly Seam.Settlement[], options?: CallOptions): Answer<'settle'> {
@@ -81,7 +121,7 @@ export class EmbeddedEngine implements Seam.JobEngine {
     return this.#call(options, (state) => state.states(queue, ids));
   }
 
-  async list(queue: string, page: Parameters<Seam.JobEngine['list']>[1], options?: CallOptions): Answer<'list'> {
+  async list(queue: string, page: Page<'list'>, options?: CallOptions): Answer<'list'> {
     for (let { after } = page; ;) {
       const { jobs, next } = await this.#call(options, (state) =>
         state.page(queue, page.state, after, page.limit, this.#answerBytes),
@@ -91,12 +131,21 @@ export class EmbeddedEngine implements Seam.JobEngine {
     }
   }
 
+  async listKey(queue: string, { key, after, limit }: Page<'listKey'>, options?: CallOptions): Answer<'listKey'> {
+    const page = await this.#call(options, (state) => state.pageOfKey(queue, key, after, limit, this.#answerBytes));
+    return { ...page, jobs: page.jobs.map((sent) => receivedJob(sent)[0]) };
+  }
+
   childOutcomes(queue: string, id: string, from: number, options?: CallOptions): Answer<'childOutcomes'> {
     return this.#call(options, (state) => state.childOutcomes(queue, id, from, this.#answerBytes));
   }
 
   counts(queue: string, options?: CallOptions): Answer<'counts'> {
     return this.#call(options, (state) => state.counts(queue));
+  }
+
+  stalls(queue: string, options?: CallOptions): Answer<'stalls'> {
+    return this.#call(options, (state) => state.stalls(queue));
   }
 
   queues(options?: CallOptions): Answer<'queues'> {
@@ -109,6 +158,14 @@ export class EmbeddedEngine implements Seam.JobEngine {
 
   retry(queue: string, ids: readonly string[], options?: CallOptions): Answer<'retry'> {
     return this.#call(options, (state) => state.retry(queue, ids));
+  }
+
+  runNow(queue: string, ids: readonly string[], options?: CallOptions): Answer<'runNow'> {
+    return this.#call(options, (state) => state.runNow(queue, ids));
+  }
+
+  cancel(queue: string, ids: readonly string[], mode: Seam.CancelMode, options?: CallOptions): Answer<'cancel'> {
+    return this.#call(options, (state) => state.cancel(queue, ids, mode));
   }
 
   remove(queue: string, ids: readonly string[], options?: CallOptions): Answer<'remove'> {
@@ -125,8 +182,25 @@ export class EmbeddedEngine implements Seam.JobEngine {
     return this.#call(options, (state) => state.schedules(queue, name));
   }
 
+  listSchedules(
+    queue: string,
+    { after, limit }: Page<'listSchedules'>,
+    options?: CallOptions,
+  ): Answer<'listSchedules'> {
+    return this.#call(options, (state) => state.listSchedules(queue, after, limit, this.#answerBytes));
+  }
+
+  dueSchedules(queue: string, limit: number, options?: CallOptions): Answer<'dueSchedules'> {
+    return this.#call(options, (state) => state.dueSchedules(queue, limit, this.#answerBytes));
+  }
+
   changeSchedule(queue: string, change: Seam.ScheduleChange, options?: CallOptions): Answer<'changeSchedule'> {
-    return this.#call(options, (state) => state.changeSchedule(queue, change));
+    const command = change.dueAt === undefined ? 'changeSchedule' : 'changeDueSchedule';
+    return this.#call(options, (state) => state[command](queue, change));
+  }
+
+  watchControl(queue: string, topic: 'cancelled' | 'schedules', wake: () => void): Cancel {
+    return this.watch(queue, topic === 'schedules' ? 'due' : topic, wake);
   }
 
   watch(queue: string, topic: Topic, wake: () => void): Cancel {
@@ -165,25 +239,30 @@ export class EmbeddedEngine implements Seam.JobEngine {
       return await call(this.#access.with({ signal }));
     } catch (error) {
       if (!isQuorateError(error) || error === signal?.reason || error.code === 'timeout') throw error;
+      if (error.code === 'unknown-function') throw tooOld(error);
       const passes = OF_SESSIONS.includes(error.code) || isTemporary(error);
       throw passes ? new QuorateError('unavailable', error.message, { cause: error, outcome: error.outcome }) : error;
     }
   }
 }
 
-/** Fetches the jobs of a claim, in halves if they do not fit into one answer. */
-async function claimedJobs(
-  state: Calls<JobsState>,
-  claim: string,
-  numbers: readonly number[],
-): Promise<readonly SentJob[]> {
+/** Reads what did not fit into the result of a command, in halves if it does not fit into one answer either. */
+async function fetchAll<Key, Item>(
+  keys: readonly Key[],
+  query: (keys: readonly Key[]) => Promise<readonly Item[]>,
+): Promise<readonly Item[]> {
   try {
-    return await state.claimed(claim, numbers);
+    return await query(keys);
   } catch (error) {
-    if (numbers.length < 2 || !isQuorateError(error) || !isTooLarge(error)) throw error;
-    const halves = [numbers.slice(0, numbers.length >> 1), numbers.slice(numbers.length >> 1)];
-    return (await Promise.all(halves.map((half) => claimedJobs(state, claim, half)))).flat();
+    if (keys.length < 2 || !isQuorateError(error) || !isTooLarge(error)) afterCommand(error);
+    const halves = [keys.slice(0, keys.length >> 1), keys.slice(keys.length >> 1)];
+    return (await Promise.all(halves.map((half) => fetchAll(half, query)))).flat();
   }
+}
+
+function tooOld(cause: QuorateError): QuorateError {
+  const message = 'a member of the cluster runs a version of quorate that lacks this call; upgrade all members first';
+  return new QuorateError('not-supported', message, { cause, outcome: cause.outcome });
 }
 
 /** The error of a query that follows a command which was applied. */

@@ -1,15 +1,16 @@
 import { byteLength } from '../../engine-client/texts.js';
 import {
   MAX_ANSWER_BYTES,
+  MAX_BATCH,
   type ChildOutcome,
   type JobCounts,
-  type JobPage,
-  type JobState,
+  type JobStalls,
   type StoredJob,
 } from '../engine.js';
 import {
   digits,
   firstRow,
+  markIn,
   named,
   rank,
   rowAt,
@@ -25,9 +26,6 @@ type Text = string | null;
 
 /** A job as it is sent. */
 export type SentJob = readonly [number, row: string, input: string, meta: string, Text, Text, Text];
-
-/** How many jobs one query looks at for a list. */
-const MOST_SCANNED = 10_000;
 
 /** What a child takes in an answer besides its outcome. */
 const CHILD_BYTES = 32;
@@ -54,7 +52,9 @@ export function receivedJob([number, row, input, meta, progress, checkpoint, out
   const finishedAt = state === 'done' || state === 'dead' ? at : null;
   // prettier-ignore
   const job = { queue, id, key, priority, input, meta, state, attempts, token, children, addedAt, runAt, finishedAt, progress, checkpoint, outcome };
-  return [job, wasLost];
+  const cancelled = markIn(outcome);
+  if (cancelled === undefined) return [job, wasLost];
+  return [{ ...job, outcome: null, ...(state === 'running' && { cancelled }) }, wasLost];
 }
 
 /** How many bytes some values take in a message at most. */
@@ -77,51 +77,28 @@ export function* heads(state: Readable, queue: string, priority = TOP_PRIORITY):
 export function countsOf(state: Readable, queue: string): JobCounts {
   const { waiting, running, done, dead, isPaused, ...tally } = tallyOf(state, queue);
   const { time } = state.context;
-  let [delayed, oldestMs] = [tally.delayed, 0];
+  let { delayed } = tally;
+  let oldestMs = 0;
   for (const count of state.delays.values({ from: named(queue, ''), to: named(queue, digits(time + 1)) }))
     delayed -= count;
   for (const { at } of heads(state, queue)) oldestMs = Math.max(oldestMs, time - at!);
   return { waiting, running, done, dead, delayed, oldestMs, isPaused };
 }
 
-/** A page of jobs. It may be empty and have a next one, when the jobs that it looked at were in other states. */
-export function pageOf(
-  state: Readable,
-  queue: string,
-  wanted: JobState,
-  after: Text,
-  limit: number,
-  roomBytes = Infinity,
-): JobPage<SentJob> {
-  const jobs: SentJob[] = [];
-  let [bytes, scanned, next] = [0, 0, after];
-  for (const [place, number] of tallyOf(state, queue)[wanted] === 0 ? [] : candidates(state, queue, wanted, after)) {
-    if (++scanned > MOST_SCANNED) return { jobs, next };
-    if (rowAt(state, number).state === wanted) {
-      if (jobs.length === limit || bytes > MAX_ANSWER_BYTES) return { jobs, next };
-      const job = sentJob(state, number);
-      bytes += bytesOf(job);
-      if (jobs.length > 0 && bytes > roomBytes) return { jobs, next };
-      jobs.push(job);
+/** See `JobStalls.blocked`. */
+export function longestBlocked(state: Readable, queue: string): JobStalls['blocked'] {
+  let blocked: JobStalls['blocked'] = null;
+  let before = state.context.time + 1;
+  let left = MAX_BATCH;
+  for (const line of state.started.keys(within(queue))) {
+    const next = firstRow(state, state.lines, within(line));
+    if (next?.at === null && next.runAt !== null && next.runAt < before) {
+      before = next.runAt;
+      blocked = { key: next.key!, dueAt: next.runAt };
     }
-    next = place;
+    if (--left === 0) break;
   }
-  return { jobs, next: null };
-}
-
-/** The jobs that may be in a state, each with its place in a fixed order. */
-function* candidates(state: Readable, queue: string, wanted: JobState, after: Text): Generator<[string, number]> {
-  if (wanted === 'running') {
-    const numbers = [...state.leases.values(within(queue))].filter((number) => number > Number(after));
-    for (const number of numbers.sort((a, b) => a - b)) yield [String(number), number];
-  } else if (wanted === 'waiting') {
-    for (const [key, number] of state.numbers.entries(within(queue, after === null ? '' : `${after}\0`)))
-      yield [key.slice(queue.length + 1), number];
-  } else {
-    const list = named(queue, wanted);
-    const range = { ...within(list), ...(after !== null && { to: named(list, after) }), reverse: true };
-    for (const [key, number] of state.finished.entries(range)) yield [key.slice(list.length + 1), number];
-  }
+  return blocked;
 }
 
 export function outcomesOf(

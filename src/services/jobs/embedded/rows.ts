@@ -3,7 +3,7 @@ import type { Range } from '../../../replication/state/collections/keys.js';
 import { map } from '../../../replication/state/collections/map.js';
 import { orderedMap, type OrderedMapReader } from '../../../replication/state/collections/ordered-map.js';
 import type { CommandState, QueryState } from '../../../replication/state/define.js';
-import type { ChildOutcome, JobState } from '../engine.js';
+import type { CancelMode, ChildOutcome, JobState } from '../engine.js';
 
 /*
  * A job has a number that no other has had. Rows and the keys of indexes are texts, which take half the memory of tuples. Each key
@@ -39,6 +39,10 @@ export const collections = {
   buckets: map<string, readonly [at: number, fillMs: number]>(),
   children: orderedMap<[parent: number, index: number], ChildOutcome>(),
   schedules: orderedMap<string, string>(),
+  /** The `dueAt` of each schedule that has one, by name. */
+  dueTimes: orderedMap<string, number>(),
+  /** The names of these schedules, by that time. Version 0.2 leaves both entries behind when it deletes a schedule. */
+  due: orderedMap<string, string>(),
   /** Gives numbers and places in orders. */
   sequence: counter(),
   /** How many queues were forgotten since they were empty. */
@@ -50,23 +54,42 @@ export const collections = {
 export type Readable = QueryState<typeof collections>;
 export type Writable = CommandState<typeof collections>;
 
-/** What is known of a queue as a whole. */
-export interface Tally extends Record<JobState, number> {
+/** The kinds of change that can be watched. */
+export type Topic = 'ready' | 'finished' | 'cancelled' | 'due';
+
+/** The totals of a queue, and for each topic the index of the last command that woke its watchers. */
+export interface Tally extends Record<JobState, number>, Partial<Record<Topic, number>> {
   /** The sum of its `delays`. */
   delayed: number;
   schedules: number;
   isPaused: boolean;
-  /** That of the last claim. It decides which keys have a job in `ready`. */
+  /** The limit of the last claim. It decides which keys have a job in `ready`. */
   keyConcurrency: number;
-  /** The last command that gave a reason to wake those who watch this topic. */
-  ready: number;
-  finished: number;
+  /** The window of the last claim's `rate`, which names the queue's bucket. */
+  windowMs?: number | undefined;
 }
 
 const UNUSED: Readonly<Tally> = {
-  ...{ waiting: 0, running: 0, done: 0, dead: 0, delayed: 0, schedules: 0 },
-  ...{ isPaused: false, keyConcurrency: 1, ready: 0, finished: 0 },
+  waiting: 0,
+  running: 0,
+  done: 0,
+  dead: 0,
+  delayed: 0,
+  schedules: 0,
+  isPaused: false,
+  keyConcurrency: 1,
+  ready: 0,
+  finished: 0,
+  cancelled: 0,
+  due: 0,
 };
+
+/** The outcomes that mark a running job as cancelled. A leader of version 0.2 would drop a new field of the row. */
+export const MARKS = { dead: '{"cancelled":"dead"}', removed: '{"cancelled":"removed"}' } as const;
+
+export function markIn(outcome: string | null | undefined): CancelMode | undefined {
+  return outcome === MARKS.dead ? 'dead' : outcome === MARKS.removed ? 'removed' : undefined;
+}
 
 export const TEXTS = ['input', 'meta', 'progress', 'checkpoint', 'outcome'] as const;
 
@@ -95,6 +118,11 @@ export interface Row {
   readonly children: number;
   openChildren: number;
   readonly parent: readonly [parent: number, index: number] | null;
+}
+
+/** Whether an unfinished job has a key and has not started. */
+export function isInLine({ key, claim }: Row): boolean {
+  return key !== null && claim === null;
 }
 
 const STATES = ['waiting', 'running', 'done', 'dead'] as const;

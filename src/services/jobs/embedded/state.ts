@@ -1,21 +1,43 @@
-import { QuorateError } from '../../../base/core/errors.js';
 import { checkNumber } from '../../../base/core/options.js';
 import { defineState } from '../../../replication/state/define.js';
-import { MAX_BATCH, MAX_CALL_BYTES } from '../engine.js';
-import type { Claim, JobLimits, JobState, NewJob, ScheduleChange, Settlement, StoredSchedule } from '../engine.js';
-import type { Outcome } from '../values.js';
-import { claimJobs, nextInMs, type Terms } from './claim.js';
-import { countsOf, outcomesOf, outdated, pageOf, sentJob, type SentJob, type SweepRule } from './read.js';
-import { collections, named, rowAt, rowOf, within, type Readable, type Writable } from './rows.js';
-import { ENTRY_BYTES, Write } from './write.js';
+import { MAX_BATCH } from '../engine.js';
+import type {
+  CancelMode,
+  Claim,
+  JobLimits,
+  JobState,
+  NewJob,
+  ScheduleChange,
+  Settlement,
+  UpsertedJob,
+} from '../engine.js';
+import { claimJobs, nextInMs, stallsOf, type Terms } from './claim.js';
+import { pageOf, pageOfKey } from './lists.js';
+import { bytesOf, countsOf, outcomesOf, outdated, sentJob, type SentJob, type SweepRule } from './read.js';
+import { fitted, requireRoom } from './room.js';
+import {
+  collections,
+  firstRow,
+  named,
+  rowAt,
+  rowOf,
+  within,
+  type Readable,
+  type Row,
+  type Topic,
+  type Writable,
+} from './rows.js';
+import { dueSchedules, listSchedules, schedulesOf, setSchedule } from './schedules.js';
+import { Write } from './write.js';
 
 /** The size limit of an embedded job engine. */
 export interface JobsLimits {
   /**
    * The limit on the total size of all jobs, including finished ones, in bytes; at most 2 GiB. A job counts as the
-   * length of its strings plus about 300 bytes. Above the limit, `add` rejects with `queue-full`, but workers keep
-   * running. The leader's limit applies, so give all members the same value. Allow a heap of four times this size: a
-   * member has a second copy of the data while it receives a snapshot.
+   * length of its strings plus about 300 bytes. At the limit, the oldest done jobs are removed to make room. If none
+   * is left, `add` rejects with `queue-full`, but workers keep running. The leader's limit applies, so give all members
+   * the same value. Allow a heap of four times this size: a member has a second copy of the data while it receives a
+   * snapshot.
    *
    * @defaultValue 2 GiB. With `openJobs`: about a quarter of the Node.js heap limit, up to 2 GiB.
    */
@@ -33,11 +55,8 @@ const MAX_BYTES = 2 * 1024 ** 3;
 /** The result of a command may have 16 KiB. */
 const MOST_RESULT_BYTES = 16_000;
 
-/** A result of this length is kept however full the state is. */
-const SMALL_OUTCOME = 1024;
-
 /** What a claim returns: its jobs, or only their numbers if they are too large for a result. */
-type ClaimResult = { readonly nextInMs: number | null } & (
+export type ClaimResult = { readonly nextInMs: number | null } & (
   | { readonly jobs: readonly SentJob[] }
   | { readonly numbers: readonly number[] }
 );
@@ -52,26 +71,38 @@ export function jobsState({ maxBytes = MAX_BYTES, ledForMs = () => Infinity }: S
   const termsOf = ({ context }: Readable, queue: string, limits: JobLimits): Terms => {
     return { queue, limits, ledSince: context.time - Math.floor(ledForMs()) };
   };
+  const settle = (write: Write, queue: string, settlements: readonly Settlement[]) =>
+    settlements.map((settlement) => settleJob(write, queue, settlement, maxBytes));
+  const changeSchedule = writing((write, queue: string, change: ScheduleChange) => {
+    if ((write.state.schedules.get(named(queue, change.name)) ?? null) !== change.expected) return false;
+    addJobs(write, change.jobs, maxBytes);
+    setSchedule(write, queue, change);
+    return true;
+  });
   return defineState(
     collections,
     {
       ...commands,
       add: writing((write, jobs: readonly NewJob[]) => addJobs(write, jobs, maxBytes)),
-      settle: writing((write, queue: string, settlements: readonly Settlement[]) =>
-        settlements.map((settlement) => settleJob(write, queue, fitted(write, settlement, maxBytes))),
-      ),
-      changeSchedule: writing((write, queue: string, { name, expected, text, jobs }: ScheduleChange) => {
-        if ((write.state.schedules.get(named(queue, name)) ?? null) !== expected) return false;
-        addJobs(write, jobs, maxBytes);
-        write.setSchedule(queue, name, text);
-        return true;
+      upsert: writing((write, jobs: readonly UpsertedJob[]) => {
+        const found = jobs.map((job) => upsertJob(write, job));
+        requireRoom(write, maxBytes);
+        const ids = found.map((row) => row?.id ?? null);
+        return bytesOf(ids) <= MOST_RESULT_BYTES ? { ids } : { numbers: found.map((row) => row?.number ?? null) };
       }),
-      claim(state, queue: string, claim: Claim): ClaimResult {
-        const [write, terms] = [new Write(state), termsOf(state, queue, claim.limits)];
-        const { jobs, bytes } = claimJobs(write, terms, claim);
-        write.commit();
-        const given = bytes <= MOST_RESULT_BYTES ? { jobs } : { numbers: jobs.map(([number]) => number) };
-        return { ...given, nextInMs: nextInMs(state, terms) };
+      settle: writing((write, queue: string, settlements: readonly Settlement[]) =>
+        settle(write, queue, settlements).map(Boolean),
+      ),
+      changeSchedule,
+      /** A leader of version 0.2 refuses this name. Under the other name, it would ignore `dueAt`. */
+      changeDueSchedule: changeSchedule,
+      claim: (state, queue: string, claim: Claim) =>
+        runClaim(state, termsOf(state, queue, claim.limits), claim, MOST_RESULT_BYTES),
+      exchange(state, queue: string, settlements: readonly Settlement[], claim: Claim | null) {
+        const answers = writing(settle)(state, queue, settlements);
+        const bytes = answers.reduce((sum, answer) => sum + (typeof answer === 'string' ? 1 + answer.length : 1), 0);
+        const claimed = claim && runClaim(state, termsOf(state, queue, claim.limits), claim, MOST_RESULT_BYTES - bytes);
+        return { answers, claimed };
       },
     },
     {
@@ -91,32 +122,35 @@ function writing<Args extends unknown[], Result>(command: (write: Write, ...args
 }
 
 function addJobs(write: Write, jobs: readonly NewJob[], maxBytes: number): boolean[] {
-  const { numbers, bytes, buckets } = write.state;
-  const added = jobs.map((job) => !numbers.has(named(job.queue, job.id)) && (write.add(job), true));
-  const held = bytes.value + buckets.size * ENTRY_BYTES;
-  if (write.growth === 0 || held + write.growth <= maxBytes) return added;
-  const found = `all queues hold ${held} bytes, and ${write.growth} more exceed the limit of ${maxBytes}`;
-  const remedy = 'add workers, keep fewer finished jobs, or raise maxBytes and the heap of the members';
-  throw new QuorateError('queue-full', `${found}; ${remedy}`);
+  const added = jobs.map((job) => !write.state.numbers.has(named(job.queue, job.id)) && (write.add(job), true));
+  requireRoom(write, maxBytes);
+  return added;
 }
 
-function settleJob(write: Write, queue: string, settlement: Settlement): boolean {
+/** Returns the waiting job with another id that stands for this one, if there is one. */
+function upsertJob(write: Write, job: UpsertedJob): Row | null {
+  const { state } = write;
+  if (state.numbers.has(named(job.queue, job.id))) return null;
+  const last = firstRow(state, state.lines, { ...within(named(job.queue, job.key!)), reverse: true });
+  if (last?.parent !== null || last.children > 0) {
+    write.add(job);
+    return null;
+  }
+  if (job.ifWaiting === 'replace') write.replace(last, job);
+  return last;
+}
+
+function runClaim(state: Writable, terms: Terms, claim: Claim, roomBytes: number): ClaimResult {
+  const { jobs, bytes } = writing(claimJobs)(state, terms, claim);
+  const given = bytes <= roomBytes ? { jobs } : { numbers: jobs.map(([number]) => number) };
+  return { ...given, nextInMs: nextInMs(state, terms) };
+}
+
+function settleJob(write: Write, queue: string, settlement: Settlement, maxBytes: number): boolean | CancelMode {
   const row = rowOf(write.state, queue, settlement.id);
   if (row?.claim !== settlement.claim) return false;
   if (row.state !== 'running') return settlement.type !== 'renew';
-  write.settle(row, settlement);
-  return true;
-}
-
-/** Workers go on beyond `maxBytes`, but their results must not fill the heap: the member could then not even restart. */
-function fitted(write: Write, settlement: Settlement, maxBytes: number): Settlement {
-  const { type, outcome = '' } = settlement;
-  const held = write.state.bytes.value + write.growth;
-  if (type !== 'done' || outcome.length <= SMALL_OUTCOME || held + outcome.length <= 1.5 * maxBytes + MAX_CALL_BYTES)
-    return settlement;
-  const message = `the result was not kept, since all queues hold ${held} bytes; keep fewer finished jobs, or raise maxBytes (${maxBytes})`;
-  const error = { name: 'QuorateError', message, code: 'too-large' };
-  return { ...settlement, outcome: JSON.stringify({ error } satisfies Outcome) };
+  return write.settle(row, fitted(write, settlement, maxBytes));
 }
 
 const commands = {
@@ -128,6 +162,18 @@ const commands = {
     ids.map((id) => {
       const row = rowOf(write.state, queue, id);
       return row?.state === 'dead' && (write.revive(row), true);
+    }),
+  ),
+  runNow: writing((write, queue: string, ids: readonly string[]) =>
+    ids.map((id) => {
+      const row = rowOf(write.state, queue, id);
+      return row?.state === 'waiting' && (write.runNow(row), true);
+    }),
+  ),
+  cancel: writing((write, queue: string, ids: readonly string[], mode: CancelMode) =>
+    ids.map((id) => {
+      const row = rowOf(write.state, queue, id);
+      return row !== undefined && write.cancel(row, mode);
     }),
   ),
   remove: writing((write, queue: string, ids: readonly string[]) =>
@@ -149,6 +195,8 @@ const queries = {
     numbers
       .filter((number) => state.rows.has(number) && rowAt(state, number).claim === claim)
       .map((number) => sentJob(state, number)),
+  ids: (state: Readable, numbers: readonly (number | null)[]): (string | null)[] =>
+    numbers.map((number) => (number !== null && state.rows.has(number) ? rowAt(state, number).id : null)),
   get(state: Readable, queue: string, id: string): SentJob | null {
     const number = state.numbers.get(named(queue, id));
     return number === undefined ? null : sentJob(state, number);
@@ -156,6 +204,8 @@ const queries = {
   states: (state: Readable, queue: string, ids: readonly string[]): (JobState | null)[] =>
     ids.map((id) => rowOf(state, queue, id)?.state ?? null),
   page: pageOf,
+  pageOfKey,
+  stalls: stallsOf,
   childOutcomes: outcomesOf,
   counts: countsOf,
   hasOutdated: (state: Readable, queue: string, rule: SweepRule) => outdated(state, queue, rule, 1).length > 0,
@@ -164,12 +214,10 @@ const queries = {
     for (const name of queues.keys()) if (names.push(name) === MAX_BATCH) break;
     return names;
   },
-  schedules({ schedules, context }: Readable, queue: string, only: string | null) {
-    const range = only === null ? within(queue) : { from: named(queue, only), to: named(queue, `${only}\0`) };
-    const found = Array.from(schedules.entries(range), ([key, text]) => ({ name: key.slice(queue.length + 1), text }));
-    return { now: context.time, schedules: found as StoredSchedule[] };
-  },
+  schedules: schedulesOf,
+  listSchedules,
+  dueSchedules,
   /** Differs after each change that those who watch a topic must hear of, also if the queue has come and gone. */
-  news: ({ queues, forgotten }: Readable, queue: string, topic: 'ready' | 'finished'): number =>
+  news: ({ queues, forgotten }: Readable, queue: string, topic: Topic): number =>
     queues.get(queue)?.[topic] ?? -1 - forgotten.value,
 };

@@ -1,8 +1,12 @@
 import { RESTORED_FROM } from '../../../replication/log/restored-index.js';
-import { MAX_BATCH, queueFull, type ChildOutcome, type NewJob, type Settlement } from '../engine.js';
+import { CANCELLED_OUTCOME, MAX_BATCH, queueFull } from '../engine.js';
+import type { CancelMode, ChildOutcome, NewJob, Settlement } from '../engine.js';
 import {
   digits,
   firstRow,
+  isInLine,
+  markIn,
+  MARKS,
   named,
   pack,
   rank,
@@ -12,6 +16,7 @@ import {
   within,
   type Row,
   type Tally,
+  type Topic,
   type Writable,
 } from './rows.js';
 
@@ -25,10 +30,13 @@ export class Write {
   /** How many bytes it has added; below 0 if it has freed some. */
   growth = 0;
   readonly #tallies = new Map<string, Tally>();
+  /** The value of the counter `sequence`, which is stored once, at the end. */
+  #sequence: number;
 
   constructor(state: Writable) {
     this.state = state;
     this.now = state.context.time;
+    this.#sequence = state.sequence.value;
   }
 
   /** The tally of a queue, to be changed in place. */
@@ -39,13 +47,13 @@ export class Write {
   }
 
   /** Wakes those who watch a topic of a queue. */
-  wake(queue: string, topic: 'ready' | 'finished'): void {
+  wake(queue: string, topic: Topic): void {
     this.tally(queue)[topic] = this.state.context.index;
   }
 
   /** Ends the command. */
   commit(): void {
-    const { queues, forgotten, bytes } = this.state;
+    const { queues, forgotten, bytes, sequence } = this.state;
     for (const [queue, tally] of this.#tallies) {
       if (tally.delayed > 0) this.#forgetDelays(queue, tally);
       const { waiting, running, done, dead, delayed, schedules, isPaused } = tally;
@@ -53,6 +61,7 @@ export class Write {
       else if (queues.delete(queue)) forgotten.add();
     }
     if (this.growth !== 0) bytes.add(this.growth);
+    if (this.#sequence > sequence.value) sequence.add(this.#sequence - sequence.value);
   }
 
   #forgetDelays(queue: string, tally: Tally): void {
@@ -69,7 +78,7 @@ export class Write {
   add(job: NewJob, parent: Row['parent'] = null): void {
     const { queue, id, key, priority, maxJobs } = job;
     const { now, state } = this;
-    const number = state.sequence.add();
+    const number = ++this.#sequence;
     const children = job.children?.jobs ?? [];
     children.forEach((child, index) => this.add(child, [number, index]));
     const tally = this.tally(queue);
@@ -86,7 +95,7 @@ export class Write {
       priority,
       addedAt: now,
       state: 'waiting',
-      order: children.length === 0 ? number : state.sequence.add(),
+      order: children.length === 0 ? number : ++this.#sequence,
       runAt: children.length === 0 ? Math.max(now + job.delayMs, job.runAt) : null,
       at: null,
       claim: null,
@@ -97,6 +106,22 @@ export class Write {
       openChildren: children.length,
       parent,
     });
+  }
+
+  /** Gives an unstarted job the contents and the due time of another. It keeps its id and its place in its key. */
+  replace(row: Row, { input, meta, priority, delayMs, runAt }: NewJob): void {
+    this.#leaveIndex(row);
+    this.#setText('input', row.number, input);
+    this.#setText('meta', row.number, meta);
+    this.#deleteText('checkpoint', row.number);
+    this.#enqueue({ ...row, priority, runAt: Math.max(this.now + delayMs, runAt), at: null });
+  }
+
+  /** Makes a waiting job due now, if it is due later. */
+  runNow(row: Row): void {
+    if (row.runAt === null || row.runAt <= this.now) return;
+    this.#leaveIndex(row);
+    this.#enqueue({ ...row, runAt: this.now, at: null });
   }
 
   /** Stores a job that waits and is in no index. Its key may hold it up until it has started once. */
@@ -129,7 +154,7 @@ export class Write {
     tally[to]++;
     row.state = to;
     row.at = at;
-    if (!isOpen(row)) row.order = this.state.sequence.add();
+    if (!isOpen(row)) row.order = ++this.#sequence;
     this.state.rows.set(row.number, pack(row));
     if (at === null) return;
     this.#indexOf(row).set(placeInIndex(row), row.number);
@@ -162,13 +187,11 @@ export class Write {
   /** Gives a job to a claim. Returns the next job of its key, if that has become ready. */
   start(row: Row, claim: string, until: number): Row | undefined {
     const { queue, key } = row;
-    const { index } = this.state.context;
     const leavesLine = isInLine(row);
     row.wasLost = row.state === 'running';
     row.claim = claim;
     row.attempts++;
-    // A restored cluster does not know the tokens that were given after its backup.
-    row.token = Math.max(row.token + 1, index < RESTORED_FROM ? 0 : index);
+    row.token = this.#nextToken(row);
     this.move(row, 'running', until);
     if (!leavesLine) return undefined;
     this.state.lines.delete(placeInLine(row));
@@ -176,12 +199,30 @@ export class Write {
     return started < this.tally(queue).keyConcurrency ? this.advance(queue, key!) : undefined;
   }
 
-  /** Applies a settlement to a job that runs under its claim. */
-  settle(row: Row, settlement: Settlement): void {
-    const { now } = this;
-    for (const name of ['progress', 'checkpoint', 'outcome'] as const)
-      if (settlement[name] !== undefined) this.#setText(name, row.number, settlement[name]);
+  /** The log index covers the tokens that this state has not counted: those of version 0.2, and those after a backup. */
+  #nextToken({ key, token }: Row): number {
+    const { index } = this.state.context;
+    if (key !== null) return index + ++this.#sequence;
+    return Math.max(token + 1, index < RESTORED_FROM ? 0 : index);
+  }
+
+  /** Applies a settlement to a job that runs under its claim. Returns the job's mark if it was cancelled. */
+  settle(row: Row, settlement: Settlement): true | CancelMode {
+    const { type, progress, checkpoint, outcome } = settlement;
+    const mark = markIn(this.state.outcome.get(row.number));
+    if (progress !== undefined) this.#setText('progress', row.number, progress);
+    if (checkpoint !== undefined) this.#setText('checkpoint', row.number, checkpoint);
     if (settlement.isUncounted === true) row.attempts--;
+    if (mark === undefined || (mark === 'dead' && type === 'done')) {
+      if (outcome !== undefined) this.#setText('outcome', row.number, outcome);
+      this.#moveAsSettled(row, settlement);
+    } else if (type === 'renew') this.#moveAsSettled(row, settlement);
+    else this.#endCancelled(row, mark);
+    return mark ?? true;
+  }
+
+  #moveAsSettled(row: Row, settlement: Settlement): void {
+    const { now } = this;
     if (settlement.type === 'renew') {
       if (now + settlement.ttlMs < row.at!) this.wake(row.queue, 'ready');
       this.move(row, 'running', now + settlement.ttlMs);
@@ -192,6 +233,27 @@ export class Write {
       this.move(row, settlement.type, now);
       this.#ended(row, settlement.type);
     }
+  }
+
+  /** See `JobEngine.cancel`. */
+  cancel(row: Row, mode: CancelMode): boolean | 'marked' {
+    if (mode === 'dead' && !isOpen(row)) return false;
+    if (row.state !== 'running' || (mode === 'removed' && row.key === null)) {
+      this.#endCancelled(row, mode);
+      return true;
+    }
+    if (this.state.outcome.get(row.number) !== MARKS.removed) this.#setText('outcome', row.number, MARKS[mode]);
+    this.wake(row.queue, 'cancelled');
+    return 'marked';
+  }
+
+  #endCancelled(row: Row, mode: CancelMode): void {
+    this.wake(row.queue, 'finished');
+    if (mode === 'removed') return this.remove(row);
+    const before = { ...row }; // finishing changes the order, by which the job is found in its line
+    this.#setText('outcome', row.number, CANCELLED_OUTCOME);
+    this.move(row, 'dead', this.now);
+    this.#ended(before, 'dead');
   }
 
   /** A job is no longer open: its key and its parent go on. */
@@ -214,16 +276,16 @@ export class Write {
   }
 
   #childEnded(parent: Row): void {
-    if (--parent.openChildren > 0) return this.state.rows.set(parent.number, pack(parent));
+    if (--parent.openChildren > 0 || !isOpen(parent)) return this.state.rows.set(parent.number, pack(parent));
     parent.runAt = this.now;
     this.#enqueue(parent);
   }
 
   /** Makes a dead job wait again. */
   revive(row: Row): void {
-    Object.assign(row, { claim: null, attempts: 0, runAt: this.now });
+    Object.assign(row, { claim: null, attempts: 0, runAt: row.openChildren > 0 ? null : this.now });
     this.move(row, 'waiting', null);
-    row.order = this.state.sequence.add();
+    row.order = ++this.#sequence;
     this.#enqueue(row);
   }
 
@@ -235,27 +297,13 @@ export class Write {
     state.numbers.delete(named(queue, id));
     state.rows.delete(number);
     this.growth -= ENTRY_BYTES + id.length + 2 * (key?.length ?? 0);
-    for (const name of TEXTS) {
-      this.growth -= state[name].get(number)?.length ?? 0;
-      state[name].delete(number);
-    }
+    for (const name of TEXTS) this.#deleteText(name, number);
     for (const [place, child] of row.children === 0 ? [] : state.children.entries({ prefix: [number] })) {
       state.children.delete(place);
       this.growth -= bytesOfChild(child);
     }
+    if (row.state === 'running') this.wake(queue, 'cancelled');
     if (isOpen(row)) this.#ended(row, 'removed');
-  }
-
-  /** Sets or deletes a schedule. */
-  setSchedule(queue: string, name: string, text: string | null): void {
-    const { schedules } = this.state;
-    const key = named(queue, name);
-    const before = schedules.get(key) ?? null;
-    if (text === null) schedules.delete(key);
-    else schedules.set(key, text);
-    const change = Number(text !== null) - Number(before !== null);
-    this.tally(queue).schedules += change;
-    this.growth += change * ENTRY_BYTES + (text?.length ?? 0) - (before?.length ?? 0);
   }
 
   #setText(name: (typeof TEXTS)[number], number: number, text: string): void {
@@ -263,15 +311,17 @@ export class Write {
     this.growth += text.length - (texts.get(number)?.length ?? 0);
     texts.set(number, text);
   }
+
+  #deleteText(name: (typeof TEXTS)[number], number: number): void {
+    const text = this.state[name].get(number);
+    if (text === undefined) return;
+    this.growth -= text.length;
+    this.state[name].delete(number);
+  }
 }
 
 function isOpen({ state }: Row): boolean {
   return state === 'waiting' || state === 'running';
-}
-
-/** Of a job that is or just was open. */
-function isInLine({ key, claim }: Row): boolean {
-  return key !== null && claim === null;
 }
 
 function placeInLine({ queue, key, order }: Row): string {

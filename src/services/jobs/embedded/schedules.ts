@@ -1,0 +1,96 @@
+import { MAX_ANSWER_BYTES, type ScheduleChange, type StoredSchedule } from '../engine.js';
+import { bytesOf } from './read.js';
+import { digits, named, tallyOf, within, type Readable } from './rows.js';
+import { ENTRY_BYTES, type Write } from './write.js';
+
+/** Some schedules, and the engine's time. */
+export interface Schedules {
+  readonly now: number;
+  readonly schedules: readonly StoredSchedule[];
+}
+
+/** Sets or deletes a schedule. */
+export function setSchedule(write: Write, queue: string, { name, text, dueAt }: ScheduleChange): void {
+  const { schedules } = write.state;
+  const key = named(queue, name);
+  const before = schedules.get(key) ?? null;
+  if (text === null) schedules.delete(key);
+  else schedules.set(key, text);
+  const change = Number(text !== null) - Number(before !== null);
+  write.tally(queue).schedules += change;
+  write.growth += change * ENTRY_BYTES + (text?.length ?? 0) - (before?.length ?? 0);
+  setDueAt(write, queue, name, text === null ? undefined : dueAt);
+}
+
+/** The highest number that `digits` takes; as a time, it is in the year 10889. */
+const LATEST = 2 ** 48 - 1;
+
+function setDueAt(write: Write, queue: string, name: string, dueAt: number | undefined): void {
+  const { due, dueTimes } = write.state;
+  const key = named(queue, name);
+  const placeAt = (time: number): string => named(queue, digits(Math.min(time, LATEST)), name);
+  const before = dueTimes.get(key);
+  if (before !== undefined) due.delete(placeAt(before));
+  if (dueAt === undefined) return void dueTimes.delete(key);
+  dueTimes.set(key, dueAt);
+  due.set(placeAt(dueAt), name);
+  if (dueAt < (before ?? Infinity)) write.wake(queue, 'due');
+}
+
+/** The schedule with a name, or all schedules. */
+export function schedulesOf({ schedules, context }: Readable, queue: string, only: string | null): Schedules {
+  const range = only === null ? within(queue) : { from: named(queue, only), to: named(queue, `${only}\0`) };
+  const found = Array.from(schedules.entries(range), ([key, text]) => ({ name: key.slice(queue.length + 1), text }));
+  return { now: context.time, schedules: found };
+}
+
+export function listSchedules(
+  state: Readable,
+  queue: string,
+  after: string | null,
+  limit: number,
+  roomBytes?: number,
+): Schedules & { readonly count: number } {
+  const page = new SchedulePage(limit, roomBytes);
+  for (const [key, text] of state.schedules.entries(within(queue, after === null ? '' : `${after}\0`)))
+    if (!page.add(key.slice(queue.length + 1), text)) break;
+  return { now: state.context.time, schedules: page.schedules, count: tallyOf(state, queue).schedules };
+}
+
+export function dueSchedules(
+  state: Readable,
+  queue: string,
+  limit: number,
+  roomBytes?: number,
+): Schedules & { readonly nextAt: number | null } {
+  const now = state.context.time;
+  const page = new SchedulePage(limit, roomBytes);
+  for (const name of state.due.values(within(queue))) {
+    const text = state.schedules.get(named(queue, name));
+    if (text === undefined) continue;
+    const dueAt = state.dueTimes.get(named(queue, name))!;
+    if (dueAt > now || !page.add(name, text)) return { now, schedules: page.schedules, nextAt: dueAt };
+  }
+  return { now, schedules: page.schedules, nextAt: null };
+}
+
+/** Collects as many schedules as one answer may have. */
+class SchedulePage {
+  readonly schedules: StoredSchedule[] = [];
+  readonly #limit: number;
+  #freeBytes: number;
+
+  constructor(limit: number, roomBytes = MAX_ANSWER_BYTES) {
+    this.#limit = limit;
+    this.#freeBytes = roomBytes;
+  }
+
+  /** Returns whether there was room. */
+  add(name: string, text: string): boolean {
+    const { length } = this.schedules;
+    this.#freeBytes -= bytesOf(['name', name, 'text', text]);
+    if (length >= this.#limit || (length > 0 && this.#freeBytes < 0)) return false;
+    this.schedules.push({ name, text });
+    return true;
+  }
+}
