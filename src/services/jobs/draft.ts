@@ -1,3 +1,4 @@
+import type { Clock } from '../../base/core/clock.js';
 import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
 import { checkList, checkNumber } from '../../base/core/options.js';
 import type { StandardSchema } from '../../base/core/standard-schema.js';
@@ -29,11 +30,12 @@ export interface JobOptions {
   /** The delay before the job may start, in milliseconds. Later jobs of its key wait behind it. @defaultValue 0 */
   readonly delayMs?: number | undefined;
   /**
-   * When the job may start, by the clock of the engine: a `Date`, or milliseconds since the Unix epoch.
+   * When the job may start, by the clock of the engine: a `Date`, milliseconds since the Unix epoch, or an ISO 8601
+   * time with its offset, such as `2027-07-01T09:00:00Z`.
    *
    * @defaultValue at once
    */
-  readonly runAt?: Date | number | undefined;
+  readonly runAt?: Date | number | string | undefined;
   /**
    * Jobs that must finish before this job starts. Create them with `child` of any queue. They are added together with
    * this job, up to 999 in all.
@@ -77,7 +79,7 @@ export function checkAll(drafts: readonly JobDraft[]): Promise<unknown> {
 
 /** @throws QuorateError with code `not-encodable` or `too-large`; InvalidOptionError */
 export function draftOf(link: Link, rules: QueueRules, input: unknown, options: JobOptions, meta?: Meta): JobDraft {
-  const { id, key, priority = 0, delayMs = 0, runAt = 0 } = options;
+  const { id, key, priority = 0, delayMs = 0 } = options;
   const children = options.children === undefined ? [] : checkChildren(options.children);
   const job: NewJob = {
     queue: rules.name,
@@ -87,7 +89,7 @@ export function draftOf(link: Link, rules: QueueRules, input: unknown, options: 
     input: input === undefined ? '' : encode('the input', input, MAX_TEXT_BYTES),
     meta: meta === undefined ? '' : JSON.stringify(meta),
     delayMs: Math.ceil(checkNumber('delayMs', delayMs, { min: 0, max: MAX_MS, integer: false })),
-    runAt: Math.ceil(checkNumber('runAt', runAt?.valueOf(), { min: 0, max: 2 * MAX_MS, integer: false })),
+    runAt: runAtOf(options, link.clock),
     maxJobs: rules.maxJobs,
     children:
       children.length === 0 ? null : { group: link.newId(), jobs: children.map(({ job }) => renamed(link, job)) },
@@ -95,10 +97,41 @@ export function draftOf(link: Link, rules: QueueRules, input: unknown, options: 
   if (job.children !== null && job.delayMs + job.runAt > 0)
     throw new InvalidOptionError('children', children, 'left out with delayMs or runAt; delay the children instead');
   if (weightOfJob(job) > MAX_BATCH) {
-    const remedy = 'split the children among several parents';
+    const remedy = 'nested children count too, so add several separate parents, or give each child more work';
     throw new QuorateError('too-large', `a job and its children exceed ${MAX_BATCH} jobs or 4 MiB; ${remedy}`);
   }
   return new JobDraft(job, id !== undefined, rules.input, children);
+}
+
+/** How other queues name a delay. A job with such an option would start at once. */
+const FOREIGN_DELAYS = ['delay', 'delaySeconds', 'startAfter', 'run_at'];
+
+const ISO_TIME = /^\d{4}-\d\d-\d\dT\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:\d\d)$/;
+
+/** Unix times from 2001 to 2286 have ten digits in seconds. As milliseconds, they are in early 1970. */
+const isInSeconds = (time: number): boolean => time >= 1e9 && time < 1e10;
+
+/** Reads `runAt`, and refuses times that would start the job earlier than was meant. */
+function runAtOf(options: JobOptions, clock: Clock): number {
+  const { runAt, delayMs } = options;
+  if (runAt === undefined) {
+    const name = delayMs === undefined ? FOREIGN_DELAYS.find((name) => Reflect.get(options, name)) : undefined;
+    if (name === undefined) return 0;
+    throw new InvalidOptionError(name, Reflect.get(options, name), 'given as delayMs (in milliseconds) or as runAt');
+  }
+  const given = typeof runAt === 'string' ? parseTime(runAt) : runAt?.valueOf();
+  const ms = checkNumber('runAt', given, { min: 0, max: 2 * MAX_MS, integer: false });
+  const nowSeconds = clock.wall() / 1000;
+  if (isInSeconds(nowSeconds) && isInSeconds(ms) && ms > nowSeconds)
+    throw new InvalidOptionError('runAt', ms, 'in milliseconds since the Unix epoch; multiply seconds by 1000');
+  return Math.ceil(ms);
+}
+
+function parseTime(text: string): number {
+  const isRealDay = new Date(text.slice(0, 10)).getUTCDate() === Number(text.slice(8, 10)); // 30 February would roll over
+  const ms = Date.parse(text);
+  if (ISO_TIME.test(text) && isRealDay && !Number.isNaN(ms)) return ms;
+  throw new InvalidOptionError('runAt', text, 'an ISO 8601 time with its offset, such as 2027-07-01T09:00:00Z');
 }
 
 function checkChildren(given: Iterable<JobDraft>): readonly JobDraft[] {

@@ -6,6 +6,7 @@ import { Adder } from './adder.js';
 import type { JobEngine } from './engine.js';
 import { LINK_KEYS } from '../engine-client/link.js';
 import { Link, type JobsOptions } from './link.js';
+import { OptionConflicts } from './option-conflicts.js';
 import { Queue } from './queue.js';
 import { rulesOf, type QueueOptions } from './rules.js';
 
@@ -17,6 +18,7 @@ export class Jobs implements AsyncDisposable {
   readonly engine: JobEngine;
   readonly #link: Link;
   readonly #adder: Adder;
+  readonly #conflicts: OptionConflicts;
 
   /** @throws InvalidOptionError */
   constructor(engine: JobEngine, options: JobsOptions = {}) {
@@ -26,6 +28,7 @@ export class Jobs implements AsyncDisposable {
     this.engine = engine;
     this.#link = new Link('Jobs', engine, options);
     this.#adder = new Adder(this.#link);
+    this.#conflicts = new OptionConflicts(this.#link.reporting);
   }
 
   /**
@@ -41,7 +44,9 @@ export class Jobs implements AsyncDisposable {
   /** Returns a queue whose inputs are not validated at run time. */
   queue<Input = unknown, Result = unknown>(name: string, options?: QueueOptions): Queue<Input, Result>;
   queue(name: string, options: QueueOptions = {}): Queue {
-    return new Queue(this.#link, this.#adder, rulesOf(name, options));
+    const rules = rulesOf(name, options);
+    this.#conflicts.noteQueue(rules, options);
+    return new Queue(this.#link, this.#adder, rules, this.#conflicts);
   }
 
   /** The names of the queues that the engine knows, up to 1,000. */

@@ -4,15 +4,21 @@ import { checkSignal } from '../../base/waiting/index.js';
 import { checkCallOptions, type CallOptions } from '../../io/requests/call-options.js';
 import type { DriverQuery } from '../../io/sql/query.js';
 import { weightOfJob, type Adder } from './adder.js';
+import type { Answers } from './delivery.js';
 import { checkAll, draftOf, JOB_KEYS, type JobDraft, type JobOptions } from './draft.js';
 import { MAX_BATCH, type JobCounts, type JobEngine, type JobPage, type JobState, type NewJob } from './engine.js';
+import { healthOf, reasonsOf, type QueueHealth, type WaitReason } from './health.js';
 import type { Link } from './link.js';
+import { allIds, pageOf, pageOfKey } from './listing.js';
+import type { OptionConflicts } from './option-conflicts.js';
+import { removeJobs } from './removal.js';
 import { resultsOf } from './results.js';
 import type { QueueRules } from './rules.js';
 import type { Job } from './run.js';
 import type { ScheduleDefinition } from './schedules/definition.js';
 import { QueueSchedules, type Schedule } from './schedules/in-queue.js';
 import { scheduleInfoOf, type ScheduleInfo } from './schedules/record.js';
+import { freeIds } from './sweeper.js';
 import { traceAdd } from './traced.js';
 import { checkLabel } from '../engine-client/texts.js';
 import { infoOf, type JobInfo } from './values.js';
@@ -22,6 +28,14 @@ import { Worker, type WorkerOptions } from './worker.js';
 export interface SendOptions extends CallOptions {
   /** The `query` of your own transaction, on an SQL engine. The jobs exist if and only if it commits. @defaultValue none */
   readonly query?: DriverQuery;
+  /**
+   * What to do if the last job of the same `key` has not started yet. `replace` gives that job the new input, priority
+   * and time: with `delayMs`, this is a debounce. `keep` drops the new job. If all jobs of the key have started, the new
+   * job is added behind them. It needs `key`, and cannot be combined with `id`, `children` or `query`.
+   *
+   * @defaultValue none: every job is added
+   */
+  readonly ifWaiting?: 'replace' | 'keep' | undefined;
 }
 
 /** The result of `add` for one job. */
@@ -29,9 +43,12 @@ export interface AddedJob {
   readonly id: string;
   /**
    * `false` if the queue already had a job with the given id; that job is unchanged. Also `false` if this call added
-   * the job but had to retry because the answer was lost.
+   * the job but had to retry because the answer was lost. With `ifWaiting`: `false` if a waiting job was replaced or
+   * kept, and `id` is then the id of that job.
    */
   readonly isNew: boolean;
+  /** For a new parent: its descendants, each before its own children. The property is not enumerable. */
+  readonly children?: readonly { readonly queue: string; readonly id: string }[];
 }
 
 /** Options of {@link Queue.list}. */
@@ -40,6 +57,13 @@ export interface ListJobsOptions extends CallOptions {
   readonly after?: string | null;
   /** The page size, up to 1,000. Pages of large jobs are shorter. @defaultValue 100 */
   readonly limit?: number;
+  /**
+   * Lists only the jobs of this key. This scans all jobs in the state, except for the `waiting` jobs of a key that waits
+   * for no retry.
+   *
+   * @defaultValue none: all jobs
+   */
+  readonly key?: string | undefined;
 }
 
 const STATES: readonly unknown[] = ['waiting', 'running', 'done', 'dead'] satisfies JobState[];
@@ -59,13 +83,15 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
   readonly #link: Link;
   readonly #adder: Adder;
   readonly #rules: QueueRules;
+  readonly #conflicts: OptionConflicts;
 
   /** @internal */
-  constructor(link: Link, adder: Adder, rules: QueueRules) {
+  constructor(link: Link, adder: Adder, rules: QueueRules, conflicts: OptionConflicts) {
     this.name = rules.name;
     this.#link = link;
     this.#adder = adder;
     this.#rules = rules;
+    this.#conflicts = conflicts;
   }
 
   /**
@@ -76,9 +102,11 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
    * `queue-full`; InvalidOptionError; OverloadedError if too many jobs in this process are waiting to be sent
    */
   async add(input: Input, options: JobOptions & SendOptions = {}): Promise<AddedJob> {
-    checkOptionKeys('add', checkOptions('options', options), `${JOB_KEYS} signal query`);
+    checkOptionKeys('add', checkOptions('options', options), `${JOB_KEYS} signal query ifWaiting`);
+    const drafts = [draftOf(this.#link, this.#rules, input, options)];
+    this.#checkIfWaiting(drafts, options);
     // Not awaited: that would keep the input in memory beside its text.
-    return this.#send([draftOf(this.#link, this.#rules, input, options)], options).then(([added]) => added!);
+    return this.#send(drafts, options).then(([added]) => added!);
   }
 
   /**
@@ -92,11 +120,12 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
     jobs: Iterable<JobOptions & { readonly input: Input }>,
     options: SendOptions = {},
   ): Promise<AddedJob[]> {
-    checkOptionKeys('addMany', checkOptions('options', options), 'signal query');
+    checkOptionKeys('addMany', checkOptions('options', options), 'signal query ifWaiting');
     const drafts = checkList('jobs', jobs, 'objects with an input').map((job) => {
       checkOptionKeys('addMany', checkOptions('a job', job, 'an object with an input'), `${JOB_KEYS} input`);
       return draftOf(this.#link, this.#rules, job.input, job);
     });
+    this.#checkIfWaiting(drafts, options);
     const steps = inSteps(drafts);
     if (steps.length > 1) await checkAll(drafts);
     const added: AddedJob[] = [];
@@ -128,6 +157,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
    * @throws InvalidOptionError, ClosedError
    */
   work(handler: (job: Job<Parsed>) => Result | PromiseLike<Result>, options: WorkerOptions = {}): Worker {
+    this.#conflicts.noteWorker(this.#rules);
     return new Worker(this.#link, this.#rules, checkFunction('handler', handler) as (job: Job) => unknown, options);
   }
 
@@ -155,22 +185,43 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
     return job && infoOf(job);
   }
 
-  /** A page of the jobs in a state. `list('dead')` gives the dead letters. Finished jobs come newest first. */
+  /**
+   * A page of the jobs in a state. `list('dead')` gives the dead letters. Finished jobs come newest first, and the
+   * waiting jobs of a key come in the order in which they will run.
+   */
   async list(state: JobState, options: ListJobsOptions = {}): Promise<JobPage<JobInfo<Input, Result>>> {
-    checkOptionKeys('list', checkOptions('options', options), 'after limit signal');
-    const { after = null, limit = 100 } = options;
-    if (!STATES.includes(state)) throw new InvalidOptionError('state', state, 'waiting, running, done or dead');
+    checkOptionKeys('list', checkOptions('options', options), 'after limit key signal');
+    const { after = null, limit = 100, key, signal } = options;
+    const listing = { link: this.#link, queue: this.name, state: checkState(state), signal };
     if (after !== null && typeof after !== 'string')
       throw new InvalidOptionError('after', after, 'the value of `next` from the previous page');
-    const page = { state, after, limit: checkNumber('limit', limit, { min: 1, max: MAX_BATCH }) };
-    const { engine } = this.#link;
-    const { jobs, next } = await this.#link.call(options.signal, (signal) => engine.list(this.name, page, { signal }));
+    checkNumber('limit', limit, { min: 1, max: MAX_BATCH });
+    const { jobs, next } = await (key === undefined
+      ? pageOf(listing, after, limit)
+      : pageOfKey(listing, checkLabel('key', key), after, limit));
     return { jobs: jobs.map(infoOf<Input, Result>), next };
   }
 
   /** How many jobs are in each state, and how long the oldest has waited. */
   counts(options?: CallOptions): Promise<JobCounts> {
     return this.#call('counts', options, (engine, signal) => engine.counts(this.name, { signal }));
+  }
+
+  /** Says whether the queue's work advances: how long due jobs have waited, and whether a worker or a key is the cause. */
+  health(options?: CallOptions): Promise<QueueHealth> {
+    return this.#call('health', options, async (engine, signal) =>
+      healthOf(engine, this.name, await engine.counts(this.name, { signal }), signal),
+    );
+  }
+
+  /**
+   * Says what each of some jobs from `get` or `list` waits for; `null` for a job that is not waiting. It costs two
+   * requests, and one more for each key.
+   */
+  async whyWaiting(jobs: Iterable<JobInfo>, options?: CallOptions): Promise<(WaitReason | null)[]> {
+    const list = checkList('jobs', jobs, 'jobs from get or list');
+    for (const job of list) checkState(checkOptions('a job', job, 'a job from get or list').state);
+    return this.#call('whyWaiting', options, (_, signal) => reasonsOf(this.#link, this.#rules, list, signal));
   }
 
   /**
@@ -191,14 +242,60 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
    * the oldest first.
    */
   retry(ids: string | Iterable<string>, options?: CallOptions): Promise<number> {
-    return this.#change('retry', ids, options);
+    return countChanged(ids, (part) =>
+      this.#call('retry', options, (engine, signal) => engine.retry(this.name, part, { signal })),
+    );
   }
 
   /**
-   * Removes jobs in any state, and returns their number. A running handler is aborted when its lease is next renewed.
+   * Ends the delay of waiting jobs, or their pause before a retry, and returns how many of the jobs are waiting. Keys,
+   * children and limits still apply.
+   *
+   * @throws QuorateError with code `not-supported` if the engine cannot do it
    */
-  remove(ids: string | Iterable<string>, options?: CallOptions): Promise<number> {
-    return this.#change('remove', ids, options);
+  async runNow(ids: string | Iterable<string>, options?: CallOptions): Promise<number> {
+    this.#require('runNow');
+    return countChanged(ids, (part) =>
+      this.#call('runNow', options, (engine, signal) => engine.runNow!(this.name, part, { signal })),
+    );
+  }
+
+  /**
+   * Cancels unfinished jobs, and returns their number. They become dead jobs with the error code `cancelled`, which
+   * {@link Queue.retry} can bring back. The signal of a running job aborts, and the job keeps its key until its handler
+   * has ended. This call does not wait for that; {@link Queue.result} does. Children are not cancelled.
+   *
+   * @throws QuorateError with code `not-supported` if the engine cannot do it
+   */
+  async cancel(ids: string | Iterable<string>, options?: CallOptions): Promise<number> {
+    this.#require('cancel');
+    return countChanged(ids, (part) =>
+      this.#call('cancel', options, (engine, signal) => engine.cancel!(this.name, part, 'dead', { signal })),
+    );
+  }
+
+  /**
+   * Removes jobs in any state, but not their children, and returns their number. The signal of a running job aborts.
+   * If that job has a key, the call waits up to 15 s for its handler to end. Then it frees the key anyway, and warns.
+   */
+  async remove(ids: string | Iterable<string>, options?: CallOptions): Promise<number> {
+    checkCallOptions('remove', options);
+    return countChanged(ids, (part) => removeJobs(this.#link, this.name, part, options?.signal));
+  }
+
+  /**
+   * Removes all jobs in a state, as {@link Queue.remove} does, and returns their number. It takes several steps, so
+   * pause the queue first if no job may start meanwhile.
+   */
+  async clear(state: JobState = 'waiting', options?: CallOptions): Promise<number> {
+    checkCallOptions('clear', options);
+    const ids = await allIds({ link: this.#link, queue: this.name, state: checkState(state), signal: options?.signal });
+    // The last jobs of a key go first, so that a removal frees no job that is still to be removed.
+    return countChanged(ids.reverse(), async (part) => {
+      const states = await this.#call('clear', options, (engine, signal) => engine.states(this.name, part, { signal }));
+      const unchanged = part.filter((_, at) => states[at] === state);
+      return unchanged.length === 0 ? [] : removeJobs(this.#link, this.name, unchanged, options?.signal);
+    });
   }
 
   /**
@@ -228,16 +325,26 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
     return all.schedules.map(({ name, text }) => scheduleInfoOf(name, text));
   }
 
-  async #change(what: 'retry' | 'remove', given: string | Iterable<string>, options?: CallOptions): Promise<number> {
-    const list = typeof given === 'string' ? [given] : checkList('ids', given, 'ids of jobs');
-    const ids = [...new Set(list.map((id) => checkLabel('id', id)))];
-    let count = 0;
-    for (let at = 0; at < ids.length; at += MAX_BATCH) {
-      const part = ids.slice(at, at + MAX_BATCH);
-      const changed = await this.#call(what, options, (engine, signal) => engine[what](this.name, part, { signal }));
-      count += changed.filter(Boolean).length;
-    }
-    return count;
+  #require(method: 'cancel' | 'runNow' | 'upsert'): void {
+    const { engine } = this.#link;
+    if (engine[method] !== undefined) return;
+    const remedy = 'implement it, or use an engine of quorate';
+    throw new QuorateError(
+      'not-supported',
+      `this call needs JobEngine.${method}, which ${engine.name} lacks; ${remedy}`,
+    );
+  }
+
+  #checkIfWaiting(drafts: readonly JobDraft[], { ifWaiting, query }: SendOptions): void {
+    if (ifWaiting === undefined) return;
+    if (!['replace', 'keep'].includes(ifWaiting))
+      throw new InvalidOptionError('ifWaiting', ifWaiting, 'replace or keep');
+    if (
+      query !== undefined ||
+      drafts.some(({ job, hasOwnId }) => job.key === null || job.children !== null || hasOwnId)
+    )
+      throw new InvalidOptionError('ifWaiting', ifWaiting, 'given with a key, and without id, children and query');
+    this.#require('upsert');
   }
 
   async #call<Value>(
@@ -258,12 +365,15 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
   async #store(
     drafts: readonly JobDraft[],
     jobs: readonly NewJob[],
-    { signal, query }: SendOptions,
+    { signal, query, ifWaiting }: SendOptions,
   ): Promise<AddedJob[]> {
     const { engine } = this.#link;
-    let added: readonly boolean[];
-    if (query === undefined) added = await this.#adder.add(jobs, checkAll(drafts), signal);
-    else {
+    let added: Answers;
+    if (query === undefined) {
+      const ids = drafts.filter(({ hasOwnId }) => hasOwnId).map(({ job }) => job.id);
+      const checked = checkAll(drafts).then(() => freeIds(this.#link, this.#rules, ids, signal));
+      added = await this.#adder.add(jobs, checked, signal, ifWaiting);
+    } else {
       checkFunction('query', query);
       if (!engine.caps.transactions)
         throw new InvalidOptionError(
@@ -274,8 +384,38 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
       await checkAll(drafts);
       added = await engine.add(jobs, { signal: checkSignal(signal), query });
     }
-    return drafts.map(({ job, hasOwnId }, at) => ({ id: job.id, isNew: added[at]! || !hasOwnId }));
+    return drafts.map((draft, at) => addedOf(draft, added[at]!));
   }
+}
+
+function checkState(state: JobState): JobState {
+  if (!STATES.includes(state)) throw new InvalidOptionError('state', state, 'waiting, running, done or dead');
+  return state;
+}
+
+/** Changes jobs in batches, and counts those that the engine has changed. */
+async function countChanged(
+  given: string | Iterable<string>,
+  change: (ids: readonly string[]) => Promise<readonly unknown[]>,
+): Promise<number> {
+  const list = typeof given === 'string' ? [given] : checkList('ids', given, 'ids of jobs');
+  const ids = [...new Set(list.map((id) => checkLabel('id', id)))];
+  let count = 0;
+  for (let at = 0; at < ids.length; at += MAX_BATCH)
+    count += (await change(ids.slice(at, at + MAX_BATCH))).filter(Boolean).length;
+  return count;
+}
+
+function addedOf({ job, hasOwnId }: JobDraft, answer: Answers[number]): AddedJob {
+  if (typeof answer === 'string') return { id: answer, isNew: answer === job.id };
+  const added = { id: job.id, isNew: answer || !hasOwnId };
+  if (job.children === null || !added.isNew) return added;
+  // Programs send this object as a response, and compare it whole.
+  return Object.defineProperty(added, 'children', { value: descendantsOf(job) });
+}
+
+function descendantsOf({ children }: NewJob): NonNullable<AddedJob['children']> {
+  return children?.jobs.flatMap((child) => [{ queue: child.queue, id: child.id }, ...descendantsOf(child)]) ?? [];
 }
 
 function inSteps(drafts: readonly JobDraft[]): JobDraft[][] {

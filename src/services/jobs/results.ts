@@ -21,16 +21,16 @@ const MAX_WAITERS = 10_000;
 /** How many jobs are read at once. Each may have megabytes, and renewals share the connections. */
 const MAX_READS = 16;
 
-/** A look asks for the jobs of all callers, so the next one waits 10 ms for each full hundred that are left. */
+/** Each poll asks for the jobs of all callers, so polls are 10 ms apart for each full hundred callers. */
 const restMs = (waiters: number): number => 10 * Math.floor(waiters / 100);
 
-/** It does not hold its answer, or a look would keep all results in memory until it ends. */
+/** It does not hold its answer, or a poll would keep all results in memory until it ends. */
 interface Waiter {
   readonly id: string;
   readonly signal: AbortSignal;
 }
 
-/** Those whose loop runs, by queue. */
+/** The `Results` that are polling, by queue. */
 const looking = /* @__PURE__ */ new WeakMap<Link, Map<string, Results>>();
 
 /** What all `Queue` objects of one name share. */
@@ -53,12 +53,7 @@ class Results {
 
   /** @throws QuorateError with code `job-failed` or `not-found`; TimeoutError, OverloadedError, ClosedError; the reason of the signal */
   async of(id: string, timeoutMs: number, given: AbortSignal | undefined): Promise<unknown> {
-    const { clock, closed } = this.#link;
-    if (this.#waiters.size >= MAX_WAITERS)
-      throw new OverloadedError('the number of callers that wait for results', MAX_WAITERS);
-    const job = await withAnySignal([given, closed], (either) =>
-      withLimit({ clock, timeoutMs, signal: either, what: `the job ${id}` }, (signal) => this.#end(id, signal)),
-    );
+    const job = await this.ended(id, timeoutMs, given);
     if (job === null) {
       const message = `the queue ${this.#queue} has no job ${id}; it was never added, or has been removed`;
       throw new QuorateError('not-found', message);
@@ -66,6 +61,16 @@ class Results {
     const { result, error } = (decode(job.outcome) ?? {}) as Outcome;
     if (job.state === 'dead' || error !== undefined) throw failedError(id, error);
     return result;
+  }
+
+  /** The job once it has finished; `null` once it is removed. @throws TimeoutError, OverloadedError, ClosedError; the reason of the signal */
+  ended(id: string, timeoutMs: number, given: AbortSignal | undefined): Promise<StoredJob | null> {
+    const { clock, closed } = this.#link;
+    if (this.#waiters.size >= MAX_WAITERS)
+      throw new OverloadedError('the number of callers that wait for results', MAX_WAITERS);
+    return withAnySignal([given, closed], (either) =>
+      withLimit({ clock, timeoutMs, signal: either, what: `the job ${id}` }, (signal) => this.#end(id, signal)),
+    );
   }
 
   #end(id: string, signal: AbortSignal): Promise<StoredJob | null> {

@@ -45,7 +45,7 @@ export interface QueueOptions<Schema extends StandardSchema = StandardSchema> {
   /**
    * How long finished jobs are kept. Workers remove the jobs beyond these limits.
    *
-   * @defaultValue up to 10,000 done jobs for a day, and up to 10,000 dead jobs for 30 days
+   * @defaultValue up to 10,000 done jobs for a day, and all dead jobs for 30 days
    */
   readonly keep?: { readonly done?: Retention; readonly dead?: Retention };
 }
@@ -61,7 +61,9 @@ const DAY_MS = 86_400_000;
 
 /** Stands for "for ever", and can be added to a time in every engine. */
 export const MAX_MS = 36_500 * DAY_MS;
-const MAX_COUNT = 2 ** 31 - 1;
+
+/** Stands for "no limit". */
+export const MAX_COUNT = 2 ** 31 - 1;
 
 /** @throws InvalidOptionError */
 export function rulesOf(name: string, options: QueueOptions): QueueRules {
@@ -78,7 +80,10 @@ export function rulesOf(name: string, options: QueueOptions): QueueRules {
     timeoutMs: duration('timeoutMs', timeoutMs, 1),
     limits: limitsOf(options.limits ?? {}),
     maxJobs: count('maxJobs', maxJobs, 1),
-    keep: { done: retentionOf('keep.done', keep.done, DAY_MS), dead: retentionOf('keep.dead', keep.dead, 30 * DAY_MS) },
+    keep: {
+      done: retentionOf('keep.done', keep.done, DAY_MS, 10_000),
+      dead: retentionOf('keep.dead', keep.dead, 30 * DAY_MS, Infinity),
+    },
   };
 }
 
@@ -90,9 +95,14 @@ function duration(name: string, value: number, min: number): number {
   return Math.min(Math.ceil(checkNumber(name, value, { min, max: Infinity, integer: false })), MAX_MS);
 }
 
-function retentionOf(name: string, given: Retention = {}, defaultAgeMs: number): Required<Retention> {
+function retentionOf(
+  name: string,
+  given: Retention = {},
+  defaultAgeMs: number,
+  defaultCount: number,
+): Required<Retention> {
   checkOptionKeys(name, checkOptions(name, given), 'maxAgeMs maxCount');
-  const { maxAgeMs = defaultAgeMs, maxCount = 10_000 } = given;
+  const { maxAgeMs = defaultAgeMs, maxCount = defaultCount } = given;
   return { maxAgeMs: duration(`${name}.maxAgeMs`, maxAgeMs, 0), maxCount: count(`${name}.maxCount`, maxCount, 0) };
 }
 

@@ -3,10 +3,43 @@ import { reporter, type Report, type ReportOptions } from '../../base/core/repor
 import { pauseInBackground, WakeablePause } from '../../base/waiting/index.js';
 import { MAX_BATCH } from './engine.js';
 import type { Link } from './link.js';
-import type { QueueRules } from './rules.js';
+import { MAX_COUNT, type QueueRules } from './rules.js';
 
 /** The time between two sweeps: of a busy queue, and of an idle one. */
-const [BUSY_MS, IDLE_MS] = [1000, 60_000];
+const BUSY_MS = 1000;
+const IDLE_MS = 60_000;
+
+/**
+ * Sweeps before an `add`, if one of its ids belongs to a done job that `keep` may no longer cover. Only a very
+ * short retention needs this: the time until a worker's next sweep would lengthen it many times.
+ */
+export async function freeIds(
+  link: Link,
+  rules: QueueRules,
+  ids: readonly string[],
+  given?: AbortSignal,
+): Promise<void> {
+  const { name, keep } = rules;
+  if (ids.length === 0 || (keep.done.maxCount > 0 && keep.done.maxAgeMs >= IDLE_MS)) return;
+  const states = await link.call(given, (signal) => link.engine.states(name, [...new Set(ids)], { signal }));
+  if (states.includes('done')) await link.call(given, (signal) => sweepAll(link, rules, 'done', signal));
+}
+
+/** Removes the jobs that `keep` does not cover, and returns their number. */
+async function sweepAll(
+  link: Link,
+  { name, keep }: QueueRules,
+  state: 'done' | 'dead',
+  given: AbortSignal,
+): Promise<number> {
+  const { maxAgeMs, maxCount } = keep[state];
+  const rule = { state, maxAgeMs, maxCount: maxAgeMs === 0 ? 0 : maxCount }; // also jobs of this millisecond
+  for (let all = 0; ;) {
+    const count = await link.attempt(given, (signal) => link.engine.sweep(name, rule, { signal }));
+    all += count;
+    if (count < MAX_BATCH) return all;
+  }
+}
 
 /** Removes the finished jobs of a queue by age and count, until its signal aborts. */
 export class Sweeper {
@@ -15,6 +48,7 @@ export class Sweeper {
   readonly #report: Report;
   readonly #signal: AbortSignal;
   readonly #idle: WakeablePause;
+  #deadDueAt = -Infinity;
 
   constructor(link: Link, rules: QueueRules, reporting: ReportOptions, signal: AbortSignal) {
     this.#link = link;
@@ -42,21 +76,15 @@ export class Sweeper {
   }
 
   async #sweep(): Promise<void> {
-    await this.#remove('done');
-    const count = await this.#remove('dead');
+    const link = this.#link;
+    const { maxAgeMs, maxCount } = this.#rules.keep.dead;
+    await sweepAll(link, this.#rules, 'done', this.#signal);
+    if (link.clock.now() < this.#deadDueAt) return;
+    const count = await sweepAll(link, this.#rules, 'dead', this.#signal);
+    // Without a limit on their count, a busy queue has no more dead jobs to remove than an idle one.
+    if (maxCount === MAX_COUNT) this.#deadDueAt = link.clock.now() + Math.min(IDLE_MS, maxAgeMs);
     if (count === 0) return;
     const message = `${count} dead jobs were removed, since they exceeded the age or count in keep.dead; handle dead jobs sooner, or raise keep.dead`;
     this.#report(new QuorateError('job-failed', message));
-  }
-
-  async #remove(state: 'done' | 'dead'): Promise<number> {
-    const [link, { name, keep }] = [this.#link, this.#rules];
-    for (let all = 0; ;) {
-      const count = await link.attempt(this.#signal, (signal) =>
-        link.engine.sweep(name, { state, ...keep[state] }, { signal }),
-      );
-      all += count;
-      if (count < MAX_BATCH) return all;
-    }
   }
 }

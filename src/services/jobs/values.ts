@@ -34,6 +34,8 @@ export interface JobInfo<Input = unknown, Result = unknown> {
   readonly result?: Result;
   /** Why the last attempt failed. For a job that is done: why its result was not kept. */
   readonly error?: JobError;
+  /** Present if the job was cancelled or removed, and its handler has not stopped yet. */
+  readonly isCancelled?: true;
 }
 
 /** What `outcome` of a stored job holds, as JSON. */
@@ -106,6 +108,8 @@ export function infoOf<Input, Result>(job: StoredJob): JobInfo<Input, Result> {
   return {
     ...{ queue, id, state, input: decode(job.input) as Input, key, priority, attempts, addedAt, runAt, finishedAt },
     ...(job.progress !== null && { progress: decode(job.progress) }),
-    ...(decode(job.outcome) as Pick<JobInfo<Input, Result>, 'result' | 'error'> | undefined),
+    ...(job.cancelled === undefined
+      ? (decode(job.outcome) as Pick<JobInfo<Input, Result>, 'result' | 'error'> | undefined)
+      : { isCancelled: true }),
   };
 }

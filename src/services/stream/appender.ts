@@ -1,8 +1,9 @@
-import { ClosedError, InvalidOptionError, OverloadedError, QuorateError } from '../../base/core/errors.js';
-import { Batch, deferred, onAbort, unlessAborted, type Deferred } from '../../base/waiting/index.js';
+import { ClosedError, InvalidOptionError, QuorateError } from '../../base/core/errors.js';
+import { Batch, deferred, unlessAborted, type Deferred } from '../../base/waiting/index.js';
 import type { DriverQuery } from '../../io/sql/query.js';
 import type { WithRoom } from '../../replication/state/client.js';
 import { withUnknownOutcome } from '../engine-client/link.js';
+import { SendBuffer, whileAnyWaits } from '../engine-client/send-buffer.js';
 import {
   MAX_APPEND_BYTES,
   MAX_CALL_BYTES,
@@ -42,10 +43,12 @@ interface Waiting extends Request {
   readonly bytes: number;
   readonly since: number;
   readonly result: Deferred<AppendResult>;
+  /** What the caller awaits: the result, unless its signal aborts first. */
+  readonly awaited: Promise<AppendResult>;
 }
 
-/** How many records of one stream may wait in a process, and how large they may be together. */
-const [MAX_WAITING_RECORDS, MAX_WAITING_MIB] = [100 * MAX_RECORDS, 64];
+/** How large the records of one stream that wait in a process may be together. */
+const MAX_WAITING_MIB = 64;
 
 /** About what a call that waits takes beside its records. */
 const CALL_BYTES = 1024;
@@ -55,7 +58,7 @@ export class Appender {
   readonly log: Log;
   readonly #batch: Batch<Waiting>;
   readonly #unsent: Set<Promise<void>>;
-  readonly #waiting = { records: 0, bytes: 0 };
+  readonly #buffer = new SendBuffer('records', MAX_WAITING_MIB);
 
   /** @param unsent - has each append until its answer, so that `close` can wait */
   constructor(log: Log, unsent: Set<Promise<void>>) {
@@ -71,25 +74,16 @@ export class Appender {
   append(request: Request): Promise<AppendResult> {
     const { records, expected, checked, signal } = request;
     const bytes = checkSize(request);
-    const waiting = this.#waiting;
     if (this.log.link.closed.aborted) throw new ClosedError('Streams');
-    if (waiting.records >= MAX_WAITING_RECORDS || waiting.bytes >= MAX_WAITING_MIB * 1024 ** 2)
-      throw new OverloadedError(
-        'the buffer of unsent records',
-        `${MAX_WAITING_RECORDS} records or ${MAX_WAITING_MIB} MiB`,
-      );
+    this.#buffer.checkRoom();
     const result = deferred<AppendResult>();
     checked?.catch(result.reject);
-    waiting.records += records.length;
-    waiting.bytes += bytes + CALL_BYTES;
+    const awaited = unlessAborted(result.promise, signal);
     const since = this.log.link.clock.now();
-    const sent = this.#batch.add({ records, expected, checked, signal, bytes, since, result }).then(() => {
-      waiting.records -= records.length;
-      waiting.bytes -= bytes + CALL_BYTES;
-      this.#unsent.delete(sent);
-    });
+    const sent = this.#batch.add({ records, expected, checked, signal, bytes, since, result, awaited });
     this.#unsent.add(sent);
-    return unlessAborted(result.promise, signal);
+    void this.#buffer.hold(records.length, bytes + CALL_BYTES, sent).then(() => this.#unsent.delete(sent));
+    return awaited;
   }
 
   /** Appends as a part of the user's transaction: at once, and only once. */
@@ -113,18 +107,14 @@ export class Appender {
     const requests = await passed(all);
     if (requests.length === 0) return;
     const sent = new Set<Waiting>();
-    const left = new AbortController();
-    const abortIfAllLeft = (): void => void (requests.every(({ signal }) => signal?.aborted) && left.abort());
-    const unwatch = requests.map(({ signal }) => signal && onAbort(signal, abortIfAllLeft));
+    const waits = requests.map(({ awaited }) => awaited);
     try {
-      abortIfAllLeft();
       // The time limit counts from the newest call, so that those behind an outage do not wait for it in turn.
       const leftMs = Math.max(1, link.timeoutMs - (link.clock.now() - requests.at(-1)!.since));
-      await link.call(left.signal, (signal) => this.#attempt(requests, sent, signal), leftMs);
+      await whileAnyWaits(waits, (left) => link.call(left, (signal) => this.#attempt(requests, sent, signal), leftMs));
     } catch (error) {
       for (const { result } of requests) result.reject(error);
     }
-    for (const end of unwatch) end?.();
   }
 
   /** @param sent - those that an earlier attempt may have written */

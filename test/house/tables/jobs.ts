@@ -10,7 +10,9 @@ type Options = { readonly signal?: AbortSignal; readonly timeoutMs?: number };
 const DAILY = { cron: '@daily' };
 
 const SILENT = Object.fromEntries(
-  'add get states list counts queues setPaused retry remove schedules'.split(' ').map((name) => [name, never]),
+  'add get states list counts queues setPaused retry remove cancel runNow schedules'
+    .split(' ')
+    .map((name) => [name, never]),
 );
 
 /** A call to an engine that never answers. */
@@ -45,6 +47,13 @@ export default {
           'queue.resume': unanswered((queue, options) => queue.resume(options)),
           'queue.retry': unanswered((queue, options) => queue.retry('a', options)),
           'queue.remove': unanswered((queue, options) => queue.remove('a', options)),
+          'queue.cancel': unanswered((queue, options) => queue.cancel('a', options)),
+          'queue.runNow': unanswered((queue, options) => queue.runNow('a', options)),
+          'queue.clear': unanswered((queue, options) => queue.clear('dead', options)),
+          'queue.health': unanswered((queue, options) => queue.health(options)),
+          'queue.whyWaiting': unanswered((queue, options) =>
+            queue.whyWaiting([{ state: 'waiting' } as never], options),
+          ),
           'queue.schedule': unanswered((queue, options) => queue.schedule('s', { ...DAILY, ...options })),
           'queue.unschedule': unanswered((queue, options) => queue.unschedule('s', options)),
           'queue.schedules': unanswered((queue, options) => queue.schedules(options)),

@@ -272,7 +272,7 @@ it.each([
 ] as const)('leaves the other defaults when only keep.%s.%s is set', (state, limit) => {
   const expected = {
     done: { maxAgeMs: 86_400_000, maxCount: 10_000 },
-    dead: { maxAgeMs: 30 * 86_400_000, maxCount: 10_000 },
+    dead: { maxAgeMs: 30 * 86_400_000, maxCount: 2 ** 31 - 1 },
   };
   expected[state][limit] = 7;
   expect(rulesOf('q', { keep: { [state]: { [limit]: 7 } } }).keep).toEqual(expected);

@@ -177,7 +177,8 @@ function leases(test: JobTest): ConformanceCase[] {
       await b.add({ id: 'urgent', priority: 9 });
       await b.pass(SHORT_MS);
       const job = await b.next('k0', { limits: { concurrency: 1 } });
-      fits('the job', job, { wasLost: true, attempts: 2, token: 2, checkpoint: 'half' });
+      fits('the job', job, { wasLost: true, attempts: 2, checkpoint: 'half' });
+      holds(job.token > former.token, `a token above ${former.token}`, job.token);
       for (const what of [
         { type: 'renew', ttlMs: 1 },
         { type: 'retry', delayMs: 0 },

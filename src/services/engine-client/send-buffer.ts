@@ -1,0 +1,52 @@
+import { OverloadedError } from '../../base/core/errors.js';
+
+const MAX_ITEMS = 100_000;
+
+/** Limits the jobs or records that callers have handed over and that the engine has not answered yet. */
+export class SendBuffer {
+  readonly #noun: string;
+  readonly #maxMib: number;
+  #items = 0;
+  #bytes = 0;
+
+  constructor(noun: 'jobs' | 'records', maxMib: number) {
+    this.#noun = noun;
+    this.#maxMib = maxMib;
+  }
+
+  /** Throws at once, so that a burst of calls does not keep refused items in memory. @throws OverloadedError */
+  checkRoom(): void {
+    if (this.#items < MAX_ITEMS && this.#bytes < this.#maxMib * 1024 ** 2) return;
+    throw new OverloadedError(
+      `the buffer of unsent ${this.#noun}`,
+      `${MAX_ITEMS} ${this.#noun} or ${this.#maxMib} MiB`,
+    );
+  }
+
+  /** Takes room until `sent` resolves. */
+  async hold(items: number, bytes: number, sent: Promise<void>): Promise<void> {
+    this.#items += items;
+    this.#bytes += bytes;
+    await sent;
+    this.#items -= items;
+    this.#bytes -= bytes;
+  }
+}
+
+/**
+ * Makes one request for several callers, and aborts it when none of them waits any more.
+ *
+ * @param waits - what each caller awaits; it rejects when the caller gives up
+ */
+export function whileAnyWaits<Result>(
+  waits: readonly Promise<unknown>[],
+  request: (signal: AbortSignal) => Promise<Result>,
+): Promise<Result> {
+  const controller = new AbortController();
+  let waiting = waits.length;
+  const leave = (): void => {
+    if (--waiting === 0) controller.abort();
+  };
+  for (const wait of waits) wait.catch(leave);
+  return request(controller.signal);
+}

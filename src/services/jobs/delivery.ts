@@ -1,0 +1,116 @@
+import { isQuorateError } from '../../base/core/errors.js';
+import type { Deferred } from '../../base/waiting/index.js';
+import { withUnknownOutcome } from '../engine-client/link.js';
+import { whileAnyWaits } from '../engine-client/send-buffer.js';
+import type { NewJob, UpsertedJob } from './engine.js';
+import type { Link } from './link.js';
+
+/** For each job, whether it is new. With `ifWaiting`, the id of the job that stands for it. */
+export type Answers = readonly (boolean | string)[];
+
+/** The jobs of one call, all for one queue. All of them are added, or none. */
+export interface Request {
+  readonly jobs: readonly NewJob[];
+  readonly ifWaiting: UpsertedJob['ifWaiting'] | undefined;
+  readonly weight: number;
+  /** Resolves when the jobs have passed their check, or the caller has left. */
+  readonly ready: Deferred;
+  readonly result: Deferred<Answers>;
+  isSent: boolean;
+  mayHaveHappened: boolean;
+  hasFailed: boolean;
+}
+
+export function fail(request: Request, error: unknown): void {
+  request.hasFailed = true;
+  request.ready.resolve();
+  request.result.reject(error);
+}
+
+/** The keys of some jobs and of their children, each with its queue. */
+export function keysOf({ jobs }: Pick<Request, 'jobs'>): string[] {
+  return jobs.flatMap(({ queue, key, children }) => [
+    ...(key === null ? [] : [`${queue}/${key}`]),
+    ...(children === null ? [] : keysOf(children)),
+  ]);
+}
+
+/**
+ * Sends requests in few calls, and answers their callers. Never rejects.
+ *
+ * @param givesWay - whether to stop at an id that an open transaction holds
+ * @returns the requests that were not sent for that reason
+ */
+export async function deliver(link: Link, requests: readonly Request[], givesWay: boolean): Promise<Request[]> {
+  const groups = groupByCall(requests);
+  while (groups.length > 0) {
+    const group = groups.shift()!.filter(({ hasFailed }) => !hasFailed);
+    try {
+      if (group.length > 0) await send(link, group, givesWay);
+    } catch (error) {
+      for (const request of group) request.mayHaveHappened ||= isQuorateError(error) && error.outcome === 'unknown';
+      if (givesWay && isQuorateError(error, 'conflict')) return [group, ...groups].flat();
+      if (!isQuorateError(error, 'queue-full')) refuse(group, error);
+      // Bisect, so that one caller's full queue does not refuse the others.
+      else if (group.length > 1) groups.unshift(group.splice(0, group.length >> 1), group);
+      else refuse([...group, ...(await alsoWithoutRoom(link, group[0]!, groups.flat()))], error);
+    }
+  }
+  return [];
+}
+
+function refuse(requests: readonly Request[], error: unknown): void {
+  for (const request of requests) fail(request, request.mayHaveHappened ? withUnknownOutcome(error) : error);
+}
+
+/** Groups requests into calls of `add`, and of `upsert` for each queue. The jobs of each key stay in order. */
+function groupByCall(requests: readonly Request[]): (readonly Request[])[] {
+  if (requests.every(({ ifWaiting }) => ifWaiting === undefined)) return [requests];
+  const groups: Request[][] = [];
+  const lastOfCall = new Map<string | undefined, number>();
+  const lastOfKey = new Map<string, number>();
+  for (const request of requests) {
+    const call = request.ifWaiting && request.jobs[0]!.queue;
+    const keys = keysOf(request);
+    const last = lastOfCall.get(call) ?? groups.length;
+    const at = keys.some((key) => (lastOfKey.get(key) ?? 0) > last) ? groups.length : last;
+    (groups[at] ??= []).push(request);
+    lastOfCall.set(call, at);
+    for (const key of keys) lastOfKey.set(key, at);
+  }
+  return groups;
+}
+
+async function send(link: Link, group: readonly Request[], givesWay: boolean): Promise<void> {
+  const jobs = group.flatMap(({ jobs, ifWaiting }) => (ifWaiting ? jobs.map((job) => ({ ...job, ifWaiting })) : jobs));
+  const call = (signal: AbortSignal): Promise<Answers> =>
+    group[0]!.ifWaiting === undefined
+      ? link.engine.add(jobs, { signal, givesWay })
+      : link.engine.upsert!(jobs[0]!.queue, jobs as UpsertedJob[], { signal });
+  for (const request of group) request.isSent = true;
+  const waits = group.map(({ result }) => result.promise);
+  const answers = await whileAnyWaits(waits, (signal) => link.call(signal, call));
+  let at = 0;
+  for (const { jobs, result } of group) {
+    result.resolve(answers.slice(at, at + jobs.length));
+    at += jobs.length;
+  }
+}
+
+/** If one job found no room, neither will later new jobs of at least its size. Sending each would hold up all queues. */
+async function alsoWithoutRoom(link: Link, refused: Request, later: readonly Request[]): Promise<Request[]> {
+  const { queue, maxJobs } = refused.jobs[0]!;
+  const isAlike = ({ jobs, weight, ifWaiting }: Request): boolean =>
+    jobs.length === 1 &&
+    ifWaiting === undefined &&
+    weight >= refused.weight &&
+    jobs.every((job) => job.children === null && job.queue === queue && job.maxJobs === maxJobs);
+  const alike = isAlike(refused) ? later.filter(isAlike) : [];
+  if (alike.length === 0) return [];
+  const ids = [...new Set(alike.map(({ jobs }) => jobs[0]!.id))];
+  const states = await link
+    .attempt(link.closed, (signal) => link.engine.states(queue, ids, { signal }))
+    .catch(() => []); // then each is sent
+  const fresh = new Set(ids.filter((_, at) => states[at] === null));
+  return alike.filter(({ jobs }) => fresh.has(jobs[0]!.id));
+}

@@ -1,0 +1,76 @@
+import { MAX_BATCH, type JobPage, type JobState, type StoredJob } from './engine.js';
+import { ifSupported } from './health.js';
+import type { Link } from './link.js';
+
+interface Listing {
+  readonly link: Link;
+  readonly queue: string;
+  readonly state: JobState;
+  readonly signal: AbortSignal | undefined;
+}
+
+/** The first character of a cursor of {@link pageOfKey} says how the list is read. */
+const BY_INDEX = 'i';
+const BY_SCAN = 's';
+
+export function pageOf(listing: Listing, after: string | null, limit: number): Promise<JobPage<StoredJob>> {
+  const { link, queue, state } = listing;
+  return link.call(listing.signal, (signal) => link.engine.list(queue, { state, after, limit }, { signal }));
+}
+
+/** The ids of all jobs in a state. */
+export async function allIds(listing: Listing): Promise<string[]> {
+  const ids = new Set<string>();
+  let after: string | null = null;
+  do {
+    const page = await pageOf(listing, after, MAX_BATCH);
+    for (const { id } of page.jobs) ids.add(id);
+    after = page.next;
+  } while (after !== null);
+  return [...ids];
+}
+
+/** A page of one key's jobs. Engines index only the unstarted jobs by key, so any others need a scan. */
+export async function pageOfKey(
+  listing: Listing,
+  key: string,
+  cursor: string | null,
+  limit: number,
+): Promise<JobPage<StoredJob>> {
+  const { link, queue, state } = listing;
+  const after = cursor?.slice(1) ?? null;
+  if (state === 'waiting' && cursor?.[0] !== BY_SCAN) {
+    const page = await link.call(listing.signal, (signal) =>
+      ifSupported(link.engine.listKey?.(queue, { key, after, limit }, { signal })),
+    );
+    if (page && (cursor !== null || (await areAllRunning(listing, key, page.started)))) return tagged(BY_INDEX, page);
+  }
+  return tagged(BY_SCAN, await scan(listing, key, after, limit));
+}
+
+async function areAllRunning(listing: Listing, key: string, started: number): Promise<boolean> {
+  return started === 0 || (await scan({ ...listing, state: 'running' }, key, null, started)).jobs.length === started;
+}
+
+function tagged(tag: string, { jobs, next }: JobPage<StoredJob>): JobPage<StoredJob> {
+  return { jobs, next: next === null ? null : tag + next };
+}
+
+async function scan(listing: Listing, key: string, after: string | null, limit: number): Promise<JobPage<StoredJob>> {
+  const jobs: StoredJob[] = [];
+  let next = after;
+  let size = MAX_BATCH;
+  for (;;) {
+    const page = await pageOf(listing, next, size);
+    const found = page.jobs.filter((job) => job.key === key);
+    const surplus = found[limit - jobs.length];
+    if (surplus !== undefined) {
+      size = page.jobs.indexOf(surplus); // a shorter page has the cursor that ends before it
+      continue;
+    }
+    jobs.push(...found);
+    next = page.next;
+    const wasCut = page.jobs.length < size && jobs.length > 0; // large jobs make short pages here too
+    if (next === null || jobs.length === limit || wasCut) return { jobs, next };
+  }
+}

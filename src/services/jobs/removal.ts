@@ -1,0 +1,47 @@
+import { isQuorateError } from '../../base/core/errors.js';
+import { warn } from '../../base/core/report.js';
+import { ifSupported } from './health.js';
+import type { Link } from './link.js';
+import { resultsOf } from './results.js';
+
+/** How long `remove` waits for a handler to stop: as long as the default lease. */
+const STOP_MS = 15_000;
+
+/** Removes up to 1,000 jobs, and says of each whether it existed. A running job keeps its key until its handler stops. */
+export async function removeJobs(
+  link: Link,
+  queue: string,
+  ids: readonly string[],
+  given: AbortSignal | undefined,
+): Promise<readonly boolean[]> {
+  const { engine } = link;
+  const answers = await link.call(
+    given,
+    async (signal) =>
+      (await ifSupported(engine.cancel?.(queue, ids, 'removed', { signal }))) ?? engine.remove(queue, ids, { signal }),
+  );
+  await Promise.all(ids.filter((_, at) => answers[at] === 'marked').map((id) => awaitRemoval(link, queue, id, given)));
+  return answers.map(Boolean);
+}
+
+/** Removes a marked job that its worker does not end. The worker may be stuck, dead, or too old to know marks. */
+async function awaitRemoval(link: Link, queue: string, id: string, given: AbortSignal | undefined): Promise<void> {
+  const read = () => link.call(given, (signal) => link.engine.get(queue, id, { signal }));
+  const marked = await read();
+  if (marked === null || marked.token === 0) return; // it is gone, and its id may have been added again
+  try {
+    await resultsOf(link, queue).ended(id, STOP_MS, given);
+  } catch (error) {
+    if (!isQuorateError(error, 'timeout')) throw error;
+  }
+  const job = await read();
+  if (job?.addedAt !== marked.addedAt) return;
+  await link.call(given, (signal) => link.engine.remove(queue, [id], { signal }));
+  if (job.state !== 'running') return;
+  const found = `the job ${id} of the queue ${queue} was removed, but its handler did not stop within ${STOP_MS} ms`;
+  warn(
+    link.reporting,
+    'timeout',
+    `${found}, so the next job of its key may run beside it; obey job.signal, or use cancel`,
+  );
+}
