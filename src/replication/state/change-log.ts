@@ -148,6 +148,14 @@ export function visit(notes: Notes, visitor: ChangeVisitor, begin = 0, end = not
   }
 }
 
+/** The changes of some collections. */
+export function changesOf(notes: Notes, collections: readonly Collection[]): Notes {
+  const found: unknown[] = [];
+  for (let at = 0; at < notes.length; at += NOTE)
+    if (collections.includes(notes[at] as Collection)) found.push(...notes.slice(at, at + NOTE));
+  return found;
+}
+
 /** Makes a change. */
 export const redo: ChangeVisitor = (collection, key, value) => collection.redo!(key, value);
 

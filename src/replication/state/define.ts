@@ -73,6 +73,11 @@ export interface StateDefinition<
   restoredFromBackup?(this: void, state: CommandState<C>, index: number): void;
   /** Set if a part of this package keeps its data in the state. @internal */
   readonly part?: Part;
+  /**
+   * For queries that run after nearly every command: all collections that the query reads, which must be counters or
+   * ordered maps without expiries. A leader then hides its uncommitted changes only in these. @internal
+   */
+  readonly narrowQueries?: ReadonlyMap<string, readonly string[]>;
 }
 
 /** Any {@link StateDefinition}. */

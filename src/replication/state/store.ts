@@ -126,6 +126,11 @@ export class Store {
     );
   }
 
+  /** The collections that a query reads, if the definition lists them. */
+  readBy(query: string): Collection[] | undefined {
+    return this.#definition.narrowQueries?.get(query)?.map((name) => this.#declared[name]!);
+  }
+
   hasCommand(name: string): boolean {
     return Object.hasOwn(this.#definition.commands as object, name);
   }

@@ -64,8 +64,8 @@ export class SortedKeys<K extends StateKey> {
   }
 
   removeKey(at: number): void {
-    this.keys.splice(at, 1);
-    this.#abbreviations?.splice(at, 1);
+    remove(this.keys, at);
+    if (this.#abbreviations !== null) remove(this.#abbreviations, at);
   }
 
   /** Takes over the abbreviations of `other`, which has the same keys. Do not search or change `other` afterwards. */
@@ -79,6 +79,12 @@ export class SortedKeys<K extends StateKey> {
 export function insert<V>(values: V[], at: number, value: V): void {
   if (at === values.length) values.push(value);
   else values.splice(at, 0, value);
+}
+
+/** Takes a value out. Queues remove their first, for which `shift` is much faster than `splice`. */
+export function remove(values: unknown[], at: number): void {
+  if (at === 0) values.shift();
+  else values.splice(at, 1);
 }
 
 /** Where a key stands among ascending ones, or would stand. */

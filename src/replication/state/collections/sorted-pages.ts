@@ -1,5 +1,5 @@
 import { intervalOf, isBefore, isSameKey, isTuple, type Interval, type Range, type StateKey } from './keys.js';
-import { insert, placeOf, SortedKeys } from './sorted-keys.js';
+import { insert, placeOf, remove, SortedKeys } from './sorted-keys.js';
 
 /** How many entries a page has at most. A change copies its page once after each snapshot and each loop. */
 const PAGE_ENTRIES = 256;
@@ -111,7 +111,7 @@ export class SortedPages<K extends StateKey, V> {
     this.#sought = null;
     const page = this.#own(place);
     page.removeKey(at);
-    page.values.splice(at, 1);
+    remove(page.values, at);
     if (page.keys.length === 0) this.#removePage(place);
     else if (page.keys.length < PAGE_ENTRIES / 4) this.#merge(place);
     return before;

@@ -1,4 +1,5 @@
-import { redo, undo, visit, type ChangeLog, type Notes } from '../change-log.js';
+import { changesOf, redo, undo, visit, type ChangeLog, type Notes } from '../change-log.js';
+import type { Collection } from '../collections/collection.js';
 import type { Part, Update } from './update.js';
 
 /** An update that this member has made, and that is not committed yet. */
@@ -43,6 +44,17 @@ export class Speculation {
     if (!this.#isShown) return;
     this.#isShown = false;
     for (let at = this.#pending.length - 1; at >= 0; at--) undo(this.#pending[at]!.notes);
+  }
+
+  /** Runs `read` while some collections hold only what is committed. Cheaper than `hide` if they have few of the changes. */
+  hiding<Result>(collections: readonly Collection[], read: () => Result): Result {
+    const notes = this.#isShown ? this.#pending.flatMap((pending) => changesOf(pending.notes, collections)) : [];
+    undo(notes);
+    try {
+      return read();
+    } finally {
+      visit(notes, redo);
+    }
   }
 
   /** Adds an update whose changes were just made. */

@@ -79,7 +79,7 @@ export function jobsState({ maxBytes = MAX_BYTES, ledForMs = () => Infinity }: S
     setSchedule(write, queue, change);
     return true;
   });
-  return defineState(
+  const definition = defineState(
     collections,
     {
       ...commands,
@@ -110,6 +110,7 @@ export function jobsState({ maxBytes = MAX_BYTES, ledForMs = () => Infinity }: S
       nextInMs: (state, queue: string, limits: JobLimits) => nextInMs(state, termsOf(state, queue, limits)),
     },
   );
+  return { ...definition, narrowQueries: new Map([['news', ['queues', 'forgotten']]]) } as typeof definition;
 }
 
 function writing<Args extends unknown[], Result>(command: (write: Write, ...args: Args) => Result) {
