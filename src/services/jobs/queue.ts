@@ -17,7 +17,7 @@ import type { QueueRules } from './rules.js';
 import type { Job } from './run.js';
 import type { ScheduleDefinition } from './schedules/definition.js';
 import { QueueSchedules, type Schedule } from './schedules/in-queue.js';
-import { scheduleInfoOf, type ScheduleInfo } from './schedules/record.js';
+import type { ScheduleInfo } from './schedules/record.js';
 import { freeIds } from './sweeper.js';
 import { traceAdd } from './traced.js';
 import { checkLabel } from '../engine-client/texts.js';
@@ -304,6 +304,9 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
    * warning. This process takes part in running the schedule, and stays alive, until you close the returned `Schedule`
    * or `Jobs`.
    *
+   * With `runBy: 'workers'`, call it once: the queue's workers run the schedule until {@link Queue.unschedule}. The last
+   * call then holds, unless its `version` is lower than the stored one: such a call rejects with `conflict`.
+   *
    * @param name - up to 64 letters, digits and `_.-`
    * @throws InvalidOptionError; QuorateError with code `invalid-input`, `not-encodable` or `too-large`
    */
@@ -317,12 +320,16 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
     return new QueueSchedules(this.#link, this.#rules).remove(name, options?.signal);
   }
 
-  /** Lists the queue's stored schedules, sorted by name. */
-  async schedules(options?: CallOptions): Promise<ScheduleInfo<Input>[]> {
-    const all = await this.#call('schedules', options, (engine, signal) =>
-      engine.schedules(this.name, null, { signal }),
-    );
-    return all.schedules.map(({ name, text }) => scheduleInfoOf(name, text));
+  /**
+   * Lists the queue's stored schedules, sorted by name.
+   *
+   * @param options - for one page: up to `limit` schedules whose names come after the name `after`
+   */
+  async schedules(
+    options?: CallOptions & { readonly after?: string | null; readonly limit?: number },
+  ): Promise<ScheduleInfo<Input>[]> {
+    checkCallOptions('schedules', options, 'after limit signal');
+    return new QueueSchedules(this.#link, this.#rules).list(options ?? {});
   }
 
   #require(method: 'cancel' | 'runNow' | 'upsert'): void {

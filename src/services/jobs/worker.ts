@@ -19,6 +19,7 @@ import { BACK_OFF } from '../engine-client/link.js';
 import type { Link } from './link.js';
 import { MAX_MS, type QueueRules } from './rules.js';
 import { leaseLost, Run, type Ending, type Job } from './run.js';
+import { ScheduleDispatcher } from './schedules/dispatcher.js';
 import { Sweeper } from './sweeper.js';
 import { traceAttempt } from './traced.js';
 import { encode } from '../engine-client/texts.js';
@@ -131,6 +132,7 @@ export class Worker implements AsyncDisposable {
     this.#release = [link.own(this), holdProcess(clock), engine.watch(queue, 'ready', () => this.#pause.wake())];
     this.#leases = new Leases({ link, queue, ttlMs, report: this.#reportEngine, signal: this.#ended.signal });
     this.#sweeper = new Sweeper(link, rules, reporting, this.#draining.signal);
+    new ScheduleDispatcher(link, rules, reporting, this.#draining.signal).start();
     this.#claiming = this.#claimAll().catch((error: unknown) => {
       if (!this.#draining.signal.aborted) this.#reportEngine(error); // the engine was closed
       void this.close();

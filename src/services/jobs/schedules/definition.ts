@@ -1,10 +1,11 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkNumber } from '../../../base/core/options.js';
-import { MAX_BATCH } from '../engine.js';
+import type { LogOptions } from '../../../base/core/report.js';
+import { MAX_BATCH, MAX_TEXT_BYTES } from '../engine.js';
 import { MAX_MS } from '../rules.js';
 import { encode } from '../../engine-client/texts.js';
-import { MAX_TEXT_BYTES } from '../engine.js';
 import { decode } from '../values.js';
+import { aliasedZone, checkCronSpelling, checkZoneSpelling } from './spelling.js';
 import { timingOf, type When } from './timing.js';
 
 /** What a schedule does with its slots, the times at which it is due. */
@@ -39,6 +40,13 @@ export interface ScheduleRules<Input = unknown> {
    * @defaultValue 0
    */
   readonly version?: number;
+  /**
+   * Which processes add the jobs of a schedule in a queue. `definers`: those that have defined it, while they run.
+   * `workers`: any worker of the queue, until `unschedule`. Use `workers` for schedules that are made at run time.
+   *
+   * @defaultValue `'definers'`
+   */
+  readonly runBy?: 'definers' | 'workers';
 }
 
 /** When a schedule is due, and the rules for its runs. */
@@ -62,33 +70,43 @@ export type ScheduleDefinition<Input = unknown> = ScheduleRules<Input> &
       }
   );
 
-type Rules = Required<Omit<ScheduleRules, 'input'>> & { readonly input?: unknown };
+type Rules = Required<Omit<ScheduleRules, 'input' | 'runBy'>> & {
+  readonly input?: unknown;
+  readonly runBy?: 'workers';
+};
 
 /** A definition with its defaults, as it is stored. */
 export type Definition = When & Rules;
 
-export const DEFINITION_KEYS = 'cron zone everyMs input missed overlap maxBacklog version';
+export const DEFINITION_KEYS = 'cron zone everyMs input missed overlap maxBacklog version runBy';
 
 /** The same definition always gives the same JSON. @throws InvalidOptionError; QuorateError with code `not-encodable` or `too-large` */
-export function checkDefinition(given: ScheduleDefinition): Definition {
-  const when = whenOf(given);
-  timingOf(when);
+export function checkDefinition(given: ScheduleDefinition, logging: LogOptions = {}): Definition {
+  let when = whenOf(given);
+  if ('cron' in when) {
+    when = { cron: when.cron, zone: given.zone ?? aliasedZone(given, logging) ?? when.zone };
+    checkCronSpelling(when.cron, logging);
+    timingOf(when); // throws for a wrong expression or an unknown zone
+    checkZoneSpelling(when.zone, logging);
+  }
   return { ...when, ...checkRules(given) };
 }
 
 /** @throws as {@link checkDefinition} */
 export function checkRules(given: ScheduleRules): Rules {
-  const { input, missed = 'latest', overlap = 'wait', maxBacklog = 100, version = 0 } = given;
+  const { input, missed = 'latest', overlap = 'wait', maxBacklog = 100, version = 0, runBy = 'definers' } = given;
   if (!['skip', 'latest', 'all'].includes(missed))
     throw new InvalidOptionError('missed', missed, 'skip, latest or all');
   if (!['skip', 'wait', 'allow'].includes(overlap))
     throw new InvalidOptionError('overlap', overlap, 'skip, wait or allow');
+  if (!['definers', 'workers'].includes(runBy)) throw new InvalidOptionError('runBy', runBy, 'definers or workers');
   return {
     missed,
     overlap,
     maxBacklog: checkNumber('maxBacklog', maxBacklog, { min: 1, max: MAX_BATCH }),
     version: checkNumber('version', version, { min: 0 }),
     ...(input !== undefined && { input: decode(encode('the input', input, MAX_TEXT_BYTES)) }),
+    ...(runBy === 'workers' && { runBy }), // without the default, the JSON equals that of 0.2.0
   };
 }
 

@@ -1,21 +1,25 @@
+import { evictOldest } from '../../../base/collections/evict.js';
 import { QuorateError } from '../../../base/core/errors.js';
-import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { reporter, warn } from '../../../base/core/report.js';
-import { byteLength } from '../../../base/core/utf8.js';
-import { checkSignal, unlessAborted } from '../../../base/waiting/index.js';
+import { checkSignal } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
+import { checkName } from '../../engine-client/texts.js';
 import { draftOf } from '../draft.js';
-import type { NewJob } from '../engine.js';
+import { MAX_BATCH, type ScheduleChange } from '../engine.js';
 import type { Link } from '../link.js';
 import type { QueueRules } from '../rules.js';
-import { checkName } from '../../engine-client/texts.js';
 import { checkDefinition, DEFINITION_KEYS, type Definition, type ScheduleDefinition } from './definition.js';
 import { ScheduleLoop, type Reading } from './loop.js';
-import { MAX_REPLACED, redefine } from './plan.js';
-import type { Open, ScheduleRecord } from './record.js';
-import { isoOf } from './timing.js';
+import { checksumOf, redefine } from './plan.js';
+import type { ScheduleInfo } from './record.js';
+import { Room } from './room.js';
+import { changeOf, checkSize, readingOf, readPage } from './stored.js';
 
-/** A handle for a schedule that this process takes part in running. It keeps the process alive until it is closed. */
+/**
+ * A handle for a schedule that this process takes part in running. It keeps the process alive until it is closed. With
+ * `runBy: 'workers'` the handle holds nothing, and need not be closed.
+ */
 export interface Schedule extends AsyncDisposable {
   readonly name: string;
   /**
@@ -25,22 +29,16 @@ export interface Schedule extends AsyncDisposable {
   close(): Promise<void>;
 }
 
-/** The limits of `JobEngine.schedules`. */
-const [MAX_SCHEDULES, MAX_RECORD_BYTES] = [1000, 2048];
-
-/** A record has no room for each unfinished job. They end in order, so the last of a group stands for the group. */
-const MAX_GROUPS = 8;
-
-/** What a record may come to besides its definition: names and numbers, and pairs of numbers. */
-const RESERVED_BYTES = 180 + 30 * MAX_REPLACED + 24 * MAX_GROUPS;
+/** The limits of a queue. Definers poll each of their schedules, so they get fewer. */
+const MAX_SCHEDULES = 100_000;
+const MAX_POLLED = 1000;
 
 /** What the `Queue` objects of one name share. */
 interface Shared {
   readonly loops: Map<string, { readonly loop: ScheduleLoop; handles: number }>;
-  /** New schedules are made one by one, so that they can be counted. */
-  creating: Promise<unknown>;
-  /** How many more may be made, and until when, before all are read again to count them. */
-  room?: { left: number; readonly until: number };
+  /** The checksum of the definition that this process last gave for each name. */
+  readonly defined: Map<string, number>;
+  readonly rooms: Readonly<Record<'definers' | 'workers', Room>>;
 }
 
 const sharedByLink = /* @__PURE__ */ new WeakMap<Link, Map<string, Shared>>();
@@ -55,7 +53,11 @@ export class QueueSchedules {
     const all = sharedByLink.get(link) ?? new Map<string, Shared>();
     this.#link = link;
     this.#rules = rules;
-    this.#shared = all.get(rules.name) ?? { loops: new Map(), creating: Promise.resolve() };
+    this.#shared = all.get(rules.name) ?? {
+      loops: new Map(),
+      defined: new Map(),
+      rooms: { definers: new Room(link.clock), workers: new Room(link.clock) },
+    };
     sharedByLink.set(link, all.set(rules.name, this.#shared));
   }
 
@@ -64,18 +66,35 @@ export class QueueSchedules {
     checkName('the name of the schedule', name);
     checkOptions('definition', given, 'an object with cron or everyMs');
     const signal = checkSignal(checkOptionKeys('schedule', given, `${DEFINITION_KEYS} signal`).signal);
-    const definition = checkSize(checkDefinition(given));
-    await draftOf(this.#link, this.#rules, definition.input, {}).check();
-    for (;;) {
-      const { now, schedules } = await this.#list(name, signal);
-      const expected = schedules[0]?.text ?? null;
-      const { record, warning } = redefine(name, expected, definition, now);
-      if (warning !== undefined) warn(this.#link.reporting, warning.code, warning.message);
-      if (record === undefined) return this.#follow(name, now);
-      const text = JSON.stringify(record);
-      const stored = expected === null ? this.#create(name, text, signal) : this.#set(name, expected, text, signal);
-      if (await stored) return this.#follow(name, now);
+    const { engine, reporting } = this.#link;
+    const definition = checkSize(checkDefinition(given, reporting));
+    if (definition.runBy === 'workers' && engine.dueSchedules === undefined) {
+      const message = `runBy: 'workers' needs an engine with dueSchedules, which ${engine.name} lacks; leave runBy out`;
+      throw new QuorateError('not-supported', message);
     }
+    await draftOf(this.#link, this.#rules, definition.input, {}).check();
+    const now = await this.#store(name, definition, signal);
+    evictOldest(this.#shared.defined.set(name, checksumOf(definition)), MAX_POLLED);
+    const close = definition.runBy === 'workers' ? () => Promise.resolve() : this.#follow(name, now);
+    return { name, close, [Symbol.asyncDispose]: close };
+  }
+
+  /** See `Queue.schedules`. */
+  async list<Input>(options: CallOptions & { after?: string | null; limit?: number }): Promise<ScheduleInfo<Input>[]> {
+    const { after = null, limit = Number.MAX_SAFE_INTEGER } = options;
+    const { engine } = this.#link;
+    if (after !== null) checkName('after', after);
+    checkNumber('limit', limit, { min: 1 });
+    const all: ScheduleInfo<Input>[] = [];
+    while (all.length < limit) {
+      const page = { after: all.at(-1)?.name ?? after, limit: Math.min(limit - all.length, MAX_BATCH) };
+      const { infos } = await this.#link.call(options.signal, (signal) =>
+        readPage<Input>(engine, this.#rules.name, page, signal),
+      );
+      all.push(...infos);
+      if (infos.length === 0) break;
+    }
+    return all;
   }
 
   /** See `Queue.unschedule`. */
@@ -84,50 +103,68 @@ export class QueueSchedules {
     const followed = this.#shared.loops.get(name);
     let wasThere = false;
     for (;;) {
-      const [stored] = (await this.#list(name, signal)).schedules;
+      const [stored] = (await this.#get(name, signal)).schedules;
       wasThere ||= stored !== undefined;
-      if (stored === undefined || (await this.#set(name, stored.text, null, signal))) break;
+      if (stored === undefined || (await this.#change(changeOf(name, stored.text, null), signal))) break;
     }
     await followed?.loop.close();
     return wasThere;
   }
 
-  #list(name: string | null, given: AbortSignal | undefined): ReturnType<Link['engine']['schedules']> {
+  #get(name: string, given: AbortSignal | undefined): ReturnType<Link['engine']['schedules']> {
     return this.#link.call(given, (signal) => this.#link.engine.schedules(this.#rules.name, name, { signal }));
   }
 
-  #set(name: string, expected: string | null, text: string | null, given: AbortSignal | undefined): Promise<boolean> {
-    const change = { name, expected, text, jobs: [] };
+  #change(change: ScheduleChange, given: AbortSignal | undefined): Promise<boolean> {
     return this.#link.call(given, (signal) => this.#link.engine.changeSchedule(this.#rules.name, change, { signal }));
   }
 
-  #create(name: string, text: string, signal: AbortSignal | undefined): Promise<boolean> {
-    const created = this.#shared.creating.then(async () => {
-      if (await this.#takeRoom(name, signal)) return this.#set(name, null, text, signal);
-      const remedy = 'remove some with unschedule, or use another queue';
-      throw new QuorateError('too-large', `the queue ${this.#rules.name} has ${MAX_SCHEDULES} schedules; ${remedy}`);
-    });
-    this.#shared.creating = created.catch(() => {});
-    return unlessAborted(created, signal);
+  /** Stores a definition unless the stored one stays. Returns the engine's time. */
+  async #store(name: string, definition: Definition, signal: AbortSignal | undefined): Promise<number> {
+    const { defined, rooms } = this.#shared;
+    const runBy = definition.runBy ?? 'definers';
+    for (;;) {
+      const { now, schedules } = await this.#get(name, signal);
+      const expected = schedules[0]?.text ?? null;
+      const { record, warning } = redefine(name, expected, definition, now, defined.get(name));
+      if (warning !== undefined) {
+        if (record === undefined && runBy === 'workers') throw warning;
+        warn(this.#link.reporting, warning.code, warning.message);
+      }
+      if (record === undefined) return now;
+      const write = (): Promise<boolean> => this.#change(changeOf(name, expected, record), signal);
+      const countFree = (): Promise<number> => this.#countFree(name, definition, signal);
+      if (await (expected === null ? rooms[runBy].create(countFree, write, signal) : write())) return now;
+    }
   }
 
-  async #takeRoom(name: string, signal: AbortSignal | undefined): Promise<boolean> {
-    const [{ room }, { clock }] = [this.#shared, this.#link];
-    if (room !== undefined && clock.now() < room.until && room.left-- > 0) return true;
-    const others = (await this.#list(null, signal)).schedules.filter((other) => other.name !== name);
-    // A tenth, since other processes may be making some too.
-    this.#shared.room = { left: Math.floor((MAX_SCHEDULES - others.length) / 10), until: clock.now() + 1000 };
-    return others.length < MAX_SCHEDULES;
+  /** How many more schedules like this one the queue takes. @throws QuorateError with code `too-large` */
+  async #countFree(name: string, { runBy }: Definition, given: AbortSignal | undefined): Promise<number> {
+    const { engine } = this.#link;
+    const queue = this.#rules.name;
+    let free: number;
+    if (runBy === 'workers') {
+      const page = { after: null, limit: 0 };
+      const { count } = await this.#link.call(given, (signal) => engine.listSchedules!(queue, page, { signal }));
+      free = MAX_SCHEDULES - count;
+    } else {
+      const all = await this.list({ signal: given });
+      const polled = all.filter(({ definition }) => definition?.runBy !== 'workers');
+      free = Math.min(MAX_SCHEDULES - all.length, MAX_POLLED - polled.length);
+    }
+    // If another call has just made this schedule, it needs no room.
+    if (free > 0 || (await this.#get(name, given)).schedules.length > 0) return free;
+    const limits = `${MAX_POLLED} schedules, or ${MAX_SCHEDULES} with runBy: 'workers'`;
+    const remedy = 'remove some with unschedule, or use another queue';
+    throw new QuorateError('too-large', `the queue ${queue} has reached its limit of ${limits}; ${remedy}`);
   }
 
-  /** A name has one loop in a process, however often it is defined. */
-  #follow(name: string, now: number): Schedule {
+  /** A name has one loop in a process, however often it is defined. Returns the `close` of a handle. */
+  #follow(name: string, now: number): () => Promise<void> {
     const followed = this.#shared.loops.get(name) ?? this.#start(name, now);
     if (followed.handles++ > 0) followed.loop.wake();
     let closing: Promise<void> | undefined;
-    const close = (): Promise<void> =>
-      (closing ??= --followed.handles === 0 ? followed.loop.close() : Promise.resolve());
-    return { name, close, [Symbol.asyncDispose]: close };
+    return () => (closing ??= --followed.handles === 0 ? followed.loop.close() : Promise.resolve());
   }
 
   #start(name: string, startedAt: number): { readonly loop: ScheduleLoop; handles: number } {
@@ -142,52 +179,10 @@ export class QueueSchedules {
   }
 
   async #read(name: string, closed: AbortSignal): Promise<Reading> {
-    const [link, { engine }, queue] = [this.#link, this.#link, this.#rules.name];
-    const { now, schedules } = await link.attempt(closed, (signal) => engine.schedules(queue, name, { signal }));
-    const expected = schedules[0]?.text ?? null;
-    return {
-      now,
-      text: expected,
-      stillOpen: async ({ definition, open }) => {
-        if (open.length === 0 || definition.overlap === 'allow') return [];
-        const ids = open.map(([slot]) => idOf(name, slot));
-        const states = await link.attempt(closed, (signal) => engine.states(queue, ids, { signal }));
-        return open.filter((_, at) => states[at] === 'waiting' || states[at] === 'running');
-      },
-      replace: (record, slots) => {
-        const text = JSON.stringify({ ...record, open: grouped(record, slots) });
-        const change = { name, expected, text, jobs: slots.map((slot) => this.#jobOf(name, record.definition, slot)) };
-        return link.attempt(closed, (signal) => engine.changeSchedule(queue, change, { signal }));
-      },
-    };
+    const link = this.#link;
+    const { now, schedules } = await link.attempt(closed, (signal) =>
+      link.engine.schedules(this.#rules.name, name, { signal }),
+    );
+    return readingOf(link, this.#rules, { name, now, text: schedules[0]?.text ?? null }, closed);
   }
-
-  #jobOf(name: string, { input, overlap }: Definition, slot: number): NewJob {
-    const key = overlap === 'allow' ? undefined : `schedule:${name}`;
-    return draftOf(this.#link, this.#rules, input, { id: idOf(name, slot), key }, { slot }).job;
-  }
-}
-
-function idOf(name: string, slot: number): string {
-  return `${name}@${isoOf(slot)}`;
-}
-
-function grouped({ open, definition }: ScheduleRecord, slots: readonly number[]): Open[] {
-  const groups = [...open];
-  const size = Math.ceil(definition.maxBacklog / MAX_GROUPS);
-  for (const slot of slots) {
-    const joins = groups.length >= MAX_GROUPS || (groups.at(-1)?.[1] ?? size) < size;
-    groups.push([slot, joins ? groups.pop()![1] + 1 : 1]);
-  }
-  return groups;
-}
-
-function checkSize(definition: Definition): Definition {
-  const [bytes, room] = [byteLength(JSON.stringify(definition)), MAX_RECORD_BYTES - RESERVED_BYTES];
-  if (bytes <= room) return definition;
-  const remedy = 'store the input elsewhere, and pass its name';
-  throw new QuorateError(
-    'too-large',
-    `the schedule has ${bytes} bytes with its input, but the limit is ${room}; ${remedy}`,
-  );
 }

@@ -62,13 +62,16 @@ export async function openSchedule<Input = undefined>(
   checkOptions('definition', definition, 'an object with cron or everyMs');
   checkOptionKeys('a schedule', definition as ScheduleDefinition, DEFINITION_KEYS);
   const [{ clock }, key] = [store, keyOf(checkName('the name of the schedule', name))];
-  const checked = checkDefinition(definition);
+  const logging = { log: options.log ?? logOf(store) };
+  const checked = checkDefinition(definition, logging);
+  if (checked.runBy !== undefined)
+    throw new InvalidOptionError('runBy', checked.runBy, 'left out, since a store has no workers; use Queue.schedule');
   const runs = new SlotRuns(store, name, checkFunction('handler', handler) as SlotHandler, options);
   const define = async (signal: AbortSignal): Promise<void> => {
     for (;;) {
       const entry = await store.get(key, { signal });
       const { record, warning } = redefine(name, entry?.text ?? null, checked, Math.floor(clock.wall()));
-      if (warning !== undefined) warn({ log: options.log ?? logOf(store) }, warning.code, warning.message);
+      if (warning !== undefined) warn(logging, warning.code, warning.message);
       if (record === undefined || (await putRecord(store, key, record, { ifRevision: entry?.revision ?? 0n, signal })))
         return;
     }
@@ -77,7 +80,10 @@ export async function openSchedule<Input = undefined>(
   const limit = { clock, signal: checkSignal(options.signal), what: store.engine, timeoutMs: OPEN_MS };
   await withLimit(limit, (signal) => retryCall(store, signal, () => define(signal)));
   const loop = new ScheduleLoop({
-    ...{ name, startedAt, clock, random: randomOf(store) ?? systemRandom },
+    name,
+    startedAt,
+    clock,
+    random: randomOf(store) ?? systemRandom,
     report: reporterOf(store, options, `the schedule ${name} needs attention`),
     read: (signal) => read(store, key, runs, signal),
     onRecord: (record) => runs.follow(record),
@@ -88,7 +94,7 @@ export async function openSchedule<Input = undefined>(
     name,
     async info(given) {
       const entry = await store.get(key, { signal: signalOf('info', given) });
-      return entry && scheduleInfoOf(name, entry.text);
+      return entry && scheduleInfoOf(name, entry.text, Math.floor(clock.wall()));
     },
     async remove(given) {
       const wasThere = await store.delete(key, { signal: signalOf('remove', given) });

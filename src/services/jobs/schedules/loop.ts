@@ -2,9 +2,10 @@ import type { Clock } from '../../../base/core/clock.js';
 import { ClosedError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import type { Report } from '../../../base/core/report.js';
 import { backOffMs, doubled, holdProcess, WakeablePause } from '../../../base/waiting/index.js';
+import { BACK_OFF } from '../../engine-client/link.js';
 import { whenOf } from './definition.js';
-import { advance, GRACE_MS, type Step } from './plan.js';
-import { readRecord, type Open, type ScheduleRecord } from './record.js';
+import { advance, lossesOf, type Step } from './plan.js';
+import { GRACE_MS, readRecord, type Open, type ScheduleRecord } from './record.js';
 import { isoOf, timingOf, type Timing } from './timing.js';
 
 /** A schedule as it was just read. */
@@ -35,12 +36,10 @@ export interface LoopOptions {
 }
 
 /** The longest wait. Timers stand still while a machine is suspended, and others may change the schedule. */
-const LOOK_MS = 15_000;
+export const LOOK_MS = 15_000;
 
 /** How long a replica leaves a slot to the one that took the last. */
-const STAND_BY = { backoffMs: 250, maxBackoffMs: 250 };
-
-const AFTER_FAILURE = { backoffMs: 50, maxBackoffMs: 2000 };
+export const STAND_BY = { backoffMs: 250, maxBackoffMs: 250 };
 
 /** Gives each slot of a stored schedule its run, in turn with the loops of other replicas. Keeps the process alive until it ends. */
 export class ScheduleLoop {
@@ -94,7 +93,7 @@ export class ScheduleLoop {
       } catch (error) {
         if (signal.aborted || isQuorateError(error, 'closed')) return void this.close();
         report(error);
-        waitMs = backOffMs(AFTER_FAILURE, ++failures, random);
+        waitMs = backOffMs(BACK_OFF, ++failures, random);
       }
       await this.#pause.wait(waitMs, signal);
     }
@@ -104,7 +103,8 @@ export class ScheduleLoop {
   async #look(signal: AbortSignal): Promise<number> {
     const { clock, random, read } = this.#options;
     const reading = await read(signal);
-    const [{ now }, readAt] = [reading, clock.now()];
+    const { now } = reading;
+    const readAt = clock.now();
     const isFirst = !this.#hasLooked;
     this.#hasLooked = true;
     this.#startedAt = Math.min(this.#startedAt, now);
@@ -157,11 +157,11 @@ export class ScheduleLoop {
     const step = advance({ ...record, open: await reading.stillOpen(record) }, this.#timing.timing, moment);
     this.#unsure = step;
     const isStored = await reading.replace(step.record, step.slots).catch((cause: unknown) => {
-      if (!isQuorateError(cause, 'queue-full')) throw cause;
-      this.#unsure = undefined;
-      this.#isFull = true; // the queue may never have room for all at once
-      const message = `the slot ${isoOf(step.slots[0]!)} of the schedule ${this.#options.name} waits: ${cause.message}`;
-      throw new QuorateError('queue-full', message, { cause });
+      if (isQuorateError(cause, 'queue-full')) {
+        this.#unsure = undefined;
+        this.#isFull = true; // the queue may never have room for all at once
+      }
+      throw cause;
     });
     this.#unsure = undefined;
     if (!isStored) return null;
@@ -170,17 +170,8 @@ export class ScheduleLoop {
     return step;
   }
 
-  #reportLosses({ missed, skipped }: Step): void {
-    const { name, report } = this.#options;
-    const slots = (count: number): string => `${count} ${count === 1 ? 'slot' : 'slots'}`;
-    if (missed > 0) {
-      const why = "no replica could start them in time; set missed: 'all' to run up to maxBacklog of them";
-      report(new QuorateError('slot-missed', `the schedule ${name} missed ${slots(missed)}: ${why}`));
-    }
-    if (skipped > 0) {
-      const why = 'earlier runs have not finished; check that they run, make them faster, or change overlap';
-      report(new QuorateError('slot-skipped', `the schedule ${name} skipped ${slots(skipped)}: ${why}`));
-    }
+  #reportLosses(step: Step): void {
+    for (const loss of lossesOf(this.#options.name, step)) this.#options.report(loss);
   }
 
   #reportOnce(error: QuorateError): void {

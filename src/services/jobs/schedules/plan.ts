@@ -3,11 +3,8 @@ import { crc32 } from '../../../base/core/crc32.js';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { encoder } from '../../../base/core/utf8.js';
 import { whenOf, type Definition } from './definition.js';
-import { FORMAT, readRecord, type ScheduleRecord } from './record.js';
+import { FORMAT, GRACE_MS, readRecord, type ScheduleRecord } from './record.js';
 import { timingOf, type Timing } from './timing.js';
-
-/** A slot that is later than this is missed. Longer than a failover of an engine. */
-export const GRACE_MS = 30_000;
 
 /** For how long a replaced definition cannot come back, and how many are remembered. */
 const REMEMBER_MS = 86_400_000;
@@ -20,8 +17,19 @@ export interface Redefinition {
   readonly warning?: QuorateError;
 }
 
-/** @param text - what is stored now @throws InvalidOptionError for an expression that never fires */
-export function redefine(name: string, text: string | null, definition: Definition, now: number): Redefinition {
+/**
+ * @param text - what is stored now
+ * @param own - the checksum of the definition that the caller had before. If that is the stored one, the caller is not
+ * an outdated replica, and may go back to a replaced definition.
+ * @throws InvalidOptionError for an expression that never fires
+ */
+export function redefine(
+  name: string,
+  text: string | null,
+  definition: Definition,
+  now: number,
+  own?: number,
+): Redefinition {
   const old = text === null ? undefined : readRecord(name, text);
   if (old instanceof QuorateError && old.code === 'unknown-format') return { warning: old };
   if (old === undefined || old instanceof QuorateError) {
@@ -36,7 +44,8 @@ export function redefine(name: string, text: string | null, definition: Definiti
   if (JSON.stringify(definition) === JSON.stringify(old.definition)) return {};
   const recent = old.replaced.filter(([, at]) => now - at < REMEMBER_MS);
   const { version } = old.definition;
-  const wasReplaced = recent.some(([checksum]) => checksum === checksumOf(definition));
+  const mayGoBack = definition.runBy === 'workers' || own === checksumOf(old.definition);
+  const wasReplaced = !mayGoBack && recent.some(([checksum]) => checksum === checksumOf(definition));
   if (definition.version < version || (definition.version === version && wasReplaced)) {
     const why =
       definition.version < version
@@ -68,7 +77,7 @@ function dueAfter(slot: number, { definition, since }: ScheduleRecord, now: numb
   }
 }
 
-function checksumOf(definition: Definition): number {
+export function checksumOf(definition: Definition): number {
   return crc32(encoder.encode(JSON.stringify(definition)));
 }
 
@@ -119,4 +128,19 @@ export function advance(record: ScheduleRecord, timing: Timing, { now, startedAt
   const next = accepted[maxRuns] ?? timing.after(Math.max(now, since));
   const counts = { missed: record.missed + missed, skipped: record.skipped + skipped };
   return { record: { ...record, next, last: slots.at(-1) ?? record.last, ...counts }, slots, missed, skipped };
+}
+
+/** The errors to report for the slots of a step that got no run. */
+export function lossesOf(name: string, { missed, skipped }: Step): QuorateError[] {
+  const slots = (count: number): string => `${count} ${count === 1 ? 'slot' : 'slots'}`;
+  const losses: QuorateError[] = [];
+  if (missed > 0) {
+    const why = "no replica could start them in time; set missed: 'all' to run up to maxBacklog of them";
+    losses.push(new QuorateError('slot-missed', `the schedule ${name} missed ${slots(missed)}: ${why}`));
+  }
+  if (skipped > 0) {
+    const why = 'earlier runs have not finished; check that they run, make them faster, or change overlap';
+    losses.push(new QuorateError('slot-skipped', `the schedule ${name} skipped ${slots(skipped)}: ${why}`));
+  }
+  return losses;
 }

@@ -4,6 +4,9 @@ import { checkRules, whenOf, type Definition, type ScheduleDefinition } from './
 
 export const FORMAT = 1;
 
+/** A slot that is later than this is missed. Longer than a failover of an engine. */
+export const GRACE_MS = 30_000;
+
 /** Runs that may not have finished: the slot of the last, and how many. In a store each has its own, with its starts and who made the last. */
 export type Open = readonly [slot: number, count: number, attempts?: number, token?: string];
 
@@ -38,6 +41,11 @@ export interface ScheduleInfo<Input = unknown> {
   readonly missed: number;
   /** How many slots got no run because earlier runs had not finished. */
   readonly skipped: number;
+  /**
+   * How long `next` has been due, in milliseconds. Present only beyond 30 seconds: no process runs the schedule, its
+   * queue is full, or the workers are behind.
+   */
+  readonly overdueMs?: number;
   /** Why the stored schedule cannot be read: it is damaged, or a newer version wrote it. */
   readonly problem?: string;
 }
@@ -68,10 +76,11 @@ export function readRecord(name: string, text: string): ScheduleRecord | Quorate
   return new MalformedError(`the stored schedule ${name} is damaged; define it again to replace it`, { cause });
 }
 
-export function scheduleInfoOf<Input>(name: string, text: string): ScheduleInfo<Input> {
+export function scheduleInfoOf<Input>(name: string, text: string, now: number): ScheduleInfo<Input> {
   const record = readRecord(name, text);
   if (record instanceof QuorateError)
     return { name, definition: null, next: null, last: null, missed: 0, skipped: 0, problem: record.message };
   const { definition, next, last, missed, skipped } = record;
-  return { name, definition: definition as ScheduleDefinition<Input>, next, last, missed, skipped };
+  const info = { name, definition: definition as ScheduleDefinition<Input>, next, last, missed, skipped };
+  return next !== null && now - next > GRACE_MS ? { ...info, overdueMs: now - next } : info;
 }

@@ -75,9 +75,10 @@ function parse(cron: string, zone: string): Cron {
   // croner takes a text with a colon for a date.
   if (typeof cron !== 'string' || cron.includes(':')) throw new InvalidOptionError('cron', cron, EXPRESSION);
   try {
-    // An offset spares it the slow zone data. By its default rule, `30 2,14 * * *` would lose a slot when clocks go forward.
+    // An offset avoids the slow zone data. `sloppyRanges` allows `0/5`.
+    // With the default `fixedTimeRule`, `30 2,14 * * *` would lose a slot when clocks go forward.
     const place = zone === 'UTC' ? { utcOffset: 0 } : { timezone: zone };
-    return new Cron(cron, { ...place, paused: true, fixedTimeRule: 'no-wildcard' });
+    return new Cron(cron, { ...place, paused: true, sloppyRanges: true, fixedTimeRule: 'no-wildcard' });
   } catch (error) {
     throw new InvalidOptionError('cron', cron, `${EXPRESSION}: ${reasonOf(error).replace('CronPattern: ', '')}`);
   }

@@ -1,53 +1,10 @@
 import { describe, expect, it, vi } from 'vitest';
 import { z } from 'zod';
 import { QuorateError, seededRandom, type Clock } from '../../../../src/entries/core.js';
-import { Jobs, type QueueOptions, type ScheduleDefinition } from '../../../../src/entries/jobs.js';
-import { VirtualClock } from '../../../../src/entries/testing.js';
+import type { ScheduleDefinition } from '../../../../src/entries/jobs.js';
 import { budget, seedsFor } from '../../../budget.js';
 import { ModelEngine } from '../model-engine.js';
-
-const [SECOND, MINUTE, HOUR, DAY] = [1000, 60_000, 3_600_000, 86_400_000];
-const START = Date.parse('2027-01-01T00:00Z');
-
-/** One engine, whose clock can jump, and any number of replicas. */
-function world() {
-  const clock = new VirtualClock(0, START);
-  const like = (more: Partial<Clock>): Clock => ({
-    ...{ now: () => clock.now(), wall: () => clock.wall(), after: (ms, call) => clock.after(ms, call) },
-    ...more,
-  });
-  let offset = 0;
-  const engine = new ModelEngine(like({ wall: () => clock.wall() + offset }));
-  engine.close = async () => {};
-  const [errors, warnings, slots] = [[] as QuorateError[], [] as string[], [] as number[]];
-  const change = engine.changeSchedule.bind(engine);
-  const changes = vi.spyOn(engine, 'changeSchedule').mockImplementation(async (queue, given) => {
-    const isStored = await change(queue, given);
-    if (isStored) slots.push(...given.jobs.map(({ meta }) => JSON.parse(meta).slot - START));
-    return isStored;
-  });
-  const random = seededRandom(1);
-  const replica = (options: QueueOptions = {}, own: Partial<Clock> = {}) => {
-    const log = (_: string, message: string) => void warnings.push(message);
-    const jobs = new Jobs(engine, {
-      clock: like(own),
-      random,
-      log,
-      onError: (error) => errors.push(error as QuorateError),
-    });
-    return Object.assign(jobs.queue('q', options), { stop: () => jobs.close() });
-  };
-  return {
-    ...{ clock, engine, changes, errors, warnings, slots, replica },
-    jump: (ms: number) => void (offset += ms),
-    codes: () => [...new Set(errors.map(({ code }) => code))],
-    info: async () => (await replica().schedules())[0]!,
-    text: async () => (await engine.schedules('q', 's')).schedules[0]!.text,
-  };
-}
-
-const idOf = (slot: number) => `s@${new Date(START + slot).toISOString()}`;
-const seconds = (from: number, to: number) => Array.from({ length: to - from + 1 }, (_, at) => (from + at) * SECOND);
+import { DAY, HOUR, idOf, MINUTE, SECOND, seconds, START, world } from './world.js';
 
 describe('slots', () => {
   it('gives each one job with its id, slot and input, in one of three replicas', async () => {
@@ -346,6 +303,42 @@ describe('definitions', () => {
     expect(warnings.at(-1)).toContain('has the higher version 1');
   });
 
+  it('lets only a process that has defined the stored one go back', async () => {
+    const { replica, info } = world();
+    const old = replica();
+    const current = replica();
+    const define = async (queue: typeof old, input: string) => {
+      await queue.schedule('s', { cron: '@yearly', input });
+      return (await info()).definition!.input;
+    };
+    expect([await define(old, 'a'), await define(current, 'b'), await define(old, 'a')]).toEqual(['a', 'b', 'b']);
+    expect(await define(current, 'a')).toBe('a');
+  });
+
+  it.each([
+    [{ tz: 'America/New_York' }, 14, 'rename the option'],
+    [{ timezone: 'Europe/Berlin' }, 8, 'rename the option'],
+    [{ timeZone: 'Europe/Berlin' }, 8, 'rename the option'],
+    [{ tz: 'America/New_York', zone: 'UTC' }, 9, /^$/],
+    [{ tz: '' }, 9, /^$/],
+    [{ zone: 'EST' }, 14, 'no summer time'],
+    [{ zone: 'CST' }, 15, 'Chicago'],
+    [{ zone: 'IST' }, 3.5, 'Kolkata'],
+    [{ zone: 'Etc/GMT+2' }, 11, 'reversed sign'],
+    [{ zone: 'CET' }, 8, /^$/],
+    [{ cron: '0 0 9 ? * 5' }, 9, 'Sunday in Quartz'],
+    [{ cron: '0 0 9 ? * FRI' }, 9, /^$/],
+    [{ cron: '0 0 9 * * 5' }, 9, /^$/],
+    [{ cron: '0 9 * * ?' }, 9, /^$/],
+    [{ cron: '0 0/5 * * *' }, 5, /^$/],
+  ])('reads %j as hour %d', async (given, hour, warning) => {
+    using _ = vi.spyOn(process, 'emitWarning').mockReturnValue();
+    const { replica, info, warnings } = world();
+    await replica().schedule('s', { cron: '0 9 * * *', ...given });
+    expect((await info()).next).toBe(START + hour * HOUR);
+    expect(warnings.join()).toMatch(warning);
+  });
+
   it('does not bring a removed schedule back, and follows one that is defined again', async () => {
     const { clock, replica, slots } = world();
     await replica().schedule('s', { everyMs: 20_000 });
@@ -399,6 +392,10 @@ describe('bad input', () => {
     [{ everyMs: SECOND, zone: 'UTC' }, 'left out with everyMs'],
     [{}, 'unless everyMs is given'],
     ['0 3 * * *', 'an object with cron or everyMs'],
+    [{ cron: '@daily', zone: 'bst' }, 'Europe/London, since bst would be read as Asia/Dhaka'],
+    [{ cron: '0 12 * * ? *' }, 'five fields such as "0 12 * * ?"'],
+    [{ cron: ' 0  12 ? * 2 *' }, 'five fields such as "0 12 ? * 2"'],
+    [{ everyMs: SECOND, runBy: 'queue' }, 'definers or workers'],
     [{ everyMs: 9 }, 'everyMs is 9'],
     [{ everyMs: SECOND, missed: 'none' }, 'skip, latest or all'],
     [{ everyMs: SECOND, overlap: true }, 'skip, wait or allow'],
@@ -431,6 +428,7 @@ describe('bad input', () => {
 
   it('does not read all schedules again for each of many new ones', async () => {
     const { replica, engine } = world();
+    Object.assign(engine, { listSchedules: undefined });
     const [queue, schedules] = [replica(), vi.spyOn(engine, 'schedules')];
     for (let at = 0; at < 20; at++) await queue.schedule(`n${at}`, { everyMs: DAY });
     expect(schedules.mock.calls.filter(([, name]) => name === null)).toHaveLength(1);

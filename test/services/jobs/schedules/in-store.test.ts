@@ -238,3 +238,8 @@ describe('just before a write of the schedule', () => {
     expect(handler).not.toHaveBeenCalled();
   });
 });
+
+it('refuses to be run by workers', async () => {
+  await using store = memoryStore();
+  await expect(openSchedule(store, 's', { everyMs: 10, runBy: 'workers' }, () => {})).rejects.toThrow('no workers');
+});

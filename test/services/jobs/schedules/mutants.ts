@@ -2,6 +2,7 @@ import type { Mutant } from '../../../mutants.js';
 
 const inQueue = 'test/services/jobs/schedules/in-queue.test.ts';
 const inStore = 'test/services/jobs/schedules/in-store.test.ts';
+const workers = 'test/services/jobs/schedules/dispatcher.test.ts';
 const timing = 'test/services/jobs/schedules/timing.test.ts';
 
 const bug = (name: string, suite: string, file: string, find: string, replace: string): Mutant => ({
@@ -20,6 +21,9 @@ export const scheduleMutants: readonly Mutant[] = [
   bug('repeats slots after the clock went back', inQueue, 'plan', 'Math.max(now, old.last ?? 0)', 'now'),
   bug('makes up slots from before a change', inQueue, 'plan', 'Math.max(first, since)', 'first'),
   bug('lets an old replica undo a definition', inQueue, 'plan', '=== version && wasReplaced', '=== version && false'),
+  bug('lets all workers write for each slot', workers, 'dispatcher', 'taken.includes(false)', 'false'),
+  bug('patrols only the first page', workers, 'dispatcher', 'infos.at(-1)?.name ?? null', 'null'),
+  bug('lets a new worker call slots missed', workers, 'dispatcher', 'startedAt: 0', 'startedAt: now'),
   bug('lets runs pile up', inQueue, 'plan', 'maxBacklog) - backlog', 'maxBacklog)'),
   bug('counts the end of a former owner', inStore, 'slot-runs', '(open[3] === token ? end : open)', 'end'),
   bug('counts a start twice whose answer was lost', inStore, 'slot-runs', 'open[3] === token ? open : [', '['),

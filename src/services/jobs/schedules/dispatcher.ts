@@ -1,0 +1,175 @@
+import { evictOldest } from '../../../base/collections/evict.js';
+import { isTemporary } from '../../../base/core/error-meaning.js';
+import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
+import { reasonOf } from '../../../base/core/reason.js';
+import { reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
+import { backOffMs, doubled, pauseInBackground, WakeablePause } from '../../../base/waiting/index.js';
+import { BACK_OFF } from '../../engine-client/link.js';
+import { MAX_BATCH, type StoredSchedule } from '../engine.js';
+import type { Link } from '../link.js';
+import type { QueueRules } from '../rules.js';
+import { LOOK_MS, STAND_BY } from './loop.js';
+import { advance, lossesOf, type Step } from './plan.js';
+import { GRACE_MS, readRecord, type ScheduleInfo } from './record.js';
+import { readingOf, readPage } from './stored.js';
+import { isoOf, timingOf } from './timing.js';
+
+/** How many due schedules are advanced at once. */
+const BATCH = 32;
+
+/** A temporary error is reported after so many in a row. */
+const LASTING_FAILURES = 20;
+
+const MAX_REPORTED = 2000;
+
+/**
+ * A worker's part in the schedules of its queue: it adds the jobs of those with `runBy: 'workers'`, and reports the
+ * others when no process runs them.
+ */
+export class ScheduleDispatcher {
+  readonly #link: Link;
+  readonly #rules: QueueRules;
+  readonly #report: Report;
+  readonly #signal: AbortSignal;
+  /** The problem that was last reported for each schedule. */
+  readonly #reported = new Map<string, string>();
+  /** Whether another worker won the last race for a slot. This one then looks later, and at one schedule only. */
+  #standsBy = false;
+  /** The engine's time at the last look that found nothing due, and how often it was read again. */
+  #seen = { now: -1, times: 0 };
+
+  constructor(link: Link, rules: QueueRules, reporting: ReportOptions, signal: AbortSignal) {
+    this.#link = link;
+    this.#rules = rules;
+    this.#report = reporter(reporting, `a schedule of the queue ${rules.name} needs attention`);
+    this.#signal = signal;
+  }
+
+  /** Works in the background until the signal aborts. */
+  start(): void {
+    if (this.#link.engine.dueSchedules !== undefined) void this.#dispatchForever();
+    void this.#patrolForever();
+  }
+
+  async #dispatchForever(): Promise<void> {
+    const { clock, engine, pollMs, random } = this.#link;
+    const pause = new WakeablePause(clock);
+    const unwatch = engine.watchControl?.(this.#rules.name, 'schedules', () => pause.wake());
+    for (let failures = 0; !this.#signal.aborted;) {
+      try {
+        const waitMs = await this.#dispatch();
+        failures = 0;
+        await pause.wait(Math.min(waitMs, 4 * pollMs, LOOK_MS), this.#signal);
+      } catch (error) {
+        this.#fail(error, ++failures === LASTING_FAILURES);
+        const isPassing = isTemporary(error) || isQuorateError(error, 'queue-full');
+        await pause.wait(isPassing ? backOffMs(BACK_OFF, failures, random) : LOOK_MS, this.#signal);
+      }
+    }
+    unwatch?.();
+  }
+
+  /** Advances some due schedules, and says how long to wait. */
+  async #dispatch(): Promise<number> {
+    const { engine, random } = this.#link;
+    const { now, schedules, nextAt } = await this.#link.attempt(this.#signal, (signal) =>
+      engine.dueSchedules!(this.#rules.name, this.#standsBy ? 1 : BATCH, { signal }),
+    );
+    let waitMs = 0;
+    if (schedules.length > 0) {
+      const taken = await Promise.all(schedules.map((stored) => this.#take(stored, now)));
+      this.#standsBy = taken.includes(false);
+    } else {
+      this.#seen = { now, times: now === this.#seen.now ? this.#seen.times + 1 : 0 };
+      const leastMs = doubled(1, this.#seen.times, 1000); // for a clock that stands still
+      waitMs = Math.max((nextAt ?? Infinity) - now, leastMs);
+    }
+    return waitMs + (this.#standsBy ? backOffMs(STAND_BY, 1, random) : 0);
+  }
+
+  /** Adds the due jobs of a schedule. Returns `false` if another process changed the schedule first. */
+  async #take(stored: StoredSchedule, now: number, maxRuns = Infinity): Promise<boolean> {
+    const record = readRecord(stored.name, stored.text);
+    if (record instanceof QuorateError) return this.#postpone(stored, now, record);
+    const reading = readingOf(this.#link, this.#rules, { ...stored, now }, this.#signal);
+    // Version 0.2.0 changes a schedule without its entry in the index. Storing it again corrects the entry.
+    if (record.definition.runBy !== 'workers' || (record.next ?? Infinity) > now) return reading.replace(record, []);
+    const open = await reading.stillOpen(record);
+    let step: Step;
+    try {
+      step = advance({ ...record, open }, timingOf(record.definition), { now, startedAt: 0, maxRuns });
+    } catch (cause) {
+      const message = `this worker cannot compute the times of the schedule ${stored.name}: ${reasonOf(cause)}`;
+      return this.#postpone(stored, now, new QuorateError('not-supported', message, { cause }));
+    }
+    try {
+      if (!(await reading.replace(step.record, step.slots))) return false;
+    } catch (error) {
+      // The queue may never have room for all at once.
+      if (isQuorateError(error, 'queue-full') && step.slots.length > 1) return this.#take(stored, now, 1);
+      throw error;
+    }
+    for (const loss of lossesOf(stored.name, step)) this.#report(loss);
+    return true;
+  }
+
+  /** Moves a schedule that this worker cannot run back in the index, so that it does not block the others. */
+  #postpone({ name, text }: StoredSchedule, now: number, problem: QuorateError): Promise<boolean> {
+    const link = this.#link;
+    const change = { name, expected: text, text, jobs: [], dueAt: now + LOOK_MS };
+    this.#reportOnce(name, problem);
+    return link.attempt(this.#signal, (signal) => link.engine.changeSchedule(this.#rules.name, change, { signal }));
+  }
+
+  /** Looks for overdue schedules, one page at a time. The first pause lets a starting process define its own. */
+  async #patrolForever(): Promise<void> {
+    const { clock, engine } = this.#link;
+    const page = { after: null as string | null, limit: MAX_BATCH };
+    for (let waitMs = GRACE_MS; ;) {
+      await pauseInBackground(clock, waitMs, this.#signal);
+      if (this.#signal.aborted) return;
+      waitMs = GRACE_MS;
+      try {
+        const { now, infos } = await this.#link.attempt(this.#signal, (signal) =>
+          readPage(engine, this.#rules.name, page, signal),
+        );
+        if (infos.length === 0 && page.after !== null) waitMs = 0; // begins again with the first page
+        page.after = infos.at(-1)?.name ?? null;
+        for (const info of infos) {
+          if (info.overdueMs !== undefined) await this.#attend(info);
+          // Looks again a second after a late slot becomes overdue.
+          else waitMs = Math.min(waitMs, (info.next ?? Infinity) + GRACE_MS + 1000 - now);
+        }
+      } catch (error) {
+        this.#fail(error);
+      }
+    }
+  }
+
+  /** Runs an overdue schedule of the workers, which may be missing from the index. Reports any other. */
+  async #attend({ name, definition, next }: ScheduleInfo): Promise<void> {
+    const link = this.#link;
+    if (definition?.runBy === 'workers') {
+      const { now, schedules } = await link.attempt(this.#signal, (signal) =>
+        link.engine.schedules(this.#rules.name, name, { signal }),
+      );
+      for (const stored of schedules) await this.#take(stored, now);
+    } else {
+      const why = 'no running process has defined it, or the queue is full';
+      const remedy = "define it at each start, or once with runBy: 'workers', or remove it with unschedule";
+      const message = `the schedule ${name} has been due since ${isoOf(next!)}: ${why}; ${remedy}`;
+      this.#reportOnce(name, new QuorateError('slot-missed', message));
+    }
+  }
+
+  #reportOnce(name: string, problem: QuorateError): void {
+    if (this.#reported.get(name) !== problem.message) this.#report(problem);
+    evictOldest(this.#reported.set(name, problem.message), MAX_REPORTED);
+  }
+
+  /** The worker itself reports short outages and a closed engine. A server that is too old has no index to run. */
+  #fail(error: unknown, isLasting = false): void {
+    if (this.#signal.aborted || isQuorateError(error, 'closed') || isQuorateError(error, 'not-supported')) return;
+    if (isLasting || !isTemporary(error)) this.#report(error);
+  }
+}

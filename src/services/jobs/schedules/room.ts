@@ -1,0 +1,39 @@
+import type { Clock } from '../../../base/core/clock.js';
+import { KeyTurns } from '../../../base/waiting/index.js';
+
+/** How long a count is trusted. */
+const COUNT_MS = 1000;
+
+/** Keeps the number of schedules within a limit, without counting them for each new one. */
+export class Room {
+  readonly #clock: Clock;
+  readonly #turns = new KeyTurns<null>('new schedules', 100_000);
+  /** The writes since the last count, which the next count must see. */
+  readonly #writes: Promise<unknown>[] = [];
+  #maxWrites = 0;
+  #trustedUntil = 0;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** @param countFree - gives the number of free places, and throws if the write must not happen */
+  async create(
+    countFree: () => Promise<number>,
+    write: () => Promise<boolean>,
+    signal: AbortSignal | undefined,
+  ): Promise<boolean> {
+    const { written } = await this.#turns.run(null, signal, async () => {
+      if (this.#writes.length >= this.#maxWrites || this.#clock.now() >= this.#trustedUntil) {
+        this.#maxWrites = 0;
+        await Promise.all(this.#writes.splice(0));
+        this.#maxWrites = (await countFree()) / 10; // other processes may be making some too
+        this.#trustedUntil = this.#clock.now() + COUNT_MS;
+      }
+      const begun = write();
+      this.#writes.push(begun.catch(() => {})); // the caller gets the error
+      return { written: begun }; // wrapped, so that the next write need not wait
+    });
+    return written;
+  }
+}

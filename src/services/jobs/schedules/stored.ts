@@ -1,0 +1,103 @@
+/** How schedules are kept in a job engine. */
+import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
+import { byteLength } from '../../../base/core/utf8.js';
+import { draftOf } from '../draft.js';
+import type { JobEngine, NewJob, ScheduleChange } from '../engine.js';
+import type { Link } from '../link.js';
+import type { QueueRules } from '../rules.js';
+import type { Definition } from './definition.js';
+import type { Reading } from './loop.js';
+import { MAX_REPLACED } from './plan.js';
+import { scheduleInfoOf, type Open, type ScheduleInfo, type ScheduleRecord } from './record.js';
+import { isoOf } from './timing.js';
+
+/** The limit of `JobEngine.schedules`. */
+const MAX_RECORD_BYTES = 2048;
+
+/** A record has no room for each unfinished job. They end in order, so the last of a group stands for the group. */
+const MAX_GROUPS = 8;
+
+/** What a record may come to besides its definition: names and numbers, and pairs of numbers. */
+const RESERVED_BYTES = 180 + 30 * MAX_REPLACED + 24 * MAX_GROUPS;
+
+/** Reads a page of schedules by name, also from an engine or a server that has no pages. An empty page is the end. */
+export async function readPage<Input>(
+  engine: JobEngine,
+  queue: string,
+  page: { readonly after: string | null; readonly limit: number },
+  signal: AbortSignal,
+): Promise<{ readonly now: number; readonly infos: ScheduleInfo<Input>[] }> {
+  const paged = await engine.listSchedules?.(queue, page, { signal }).catch((error: unknown) => {
+    if (!isQuorateError(error, 'not-supported')) throw error;
+  });
+  const { now, schedules } = paged ?? (await engine.schedules(queue, null, { signal }));
+  const later = schedules.filter(({ name }) => name > (page.after ?? '')).sort((a, b) => (a.name < b.name ? -1 : 1));
+  return { now, infos: later.slice(0, page.limit).map(({ name, text }) => scheduleInfoOf(name, text, now)) };
+}
+
+/** The change that stores a record, or removes it. Only schedules that workers run enter the index of due times. */
+export function changeOf(name: string, expected: string | null, record: ScheduleRecord | null): ScheduleChange {
+  const change = { name, expected, text: record && JSON.stringify(record), jobs: [] };
+  return record?.definition.runBy === 'workers' && record.next !== null ? { ...change, dueAt: record.next } : change;
+}
+
+/** The means to take a step from a schedule that was just read. */
+export function readingOf(
+  link: Link,
+  rules: QueueRules,
+  { name, text, now }: Pick<Reading, 'text' | 'now'> & { readonly name: string },
+  closed: AbortSignal,
+): Reading {
+  const { engine } = link;
+  const jobOf = ({ input, overlap }: Definition, slot: number): NewJob => {
+    const key = overlap === 'allow' ? undefined : `schedule:${name}`;
+    return draftOf(link, rules, input, { id: idOf(name, slot), key }, { slot }).job;
+  };
+  return {
+    now,
+    text,
+    async stillOpen({ definition, open }) {
+      if (open.length === 0 || definition.overlap === 'allow') return [];
+      const ids = open.map(([slot]) => idOf(name, slot));
+      const states = await link.attempt(closed, (signal) => engine.states(rules.name, ids, { signal }));
+      return open.filter((_, at) => states[at] === 'waiting' || states[at] === 'running');
+    },
+    async replace(record, slots) {
+      const jobs = slots.map((slot) => jobOf(record.definition, slot));
+      const change = { ...changeOf(name, text, { ...record, open: grouped(record, slots) }), jobs };
+      try {
+        return await link.attempt(closed, (signal) => engine.changeSchedule(rules.name, change, { signal }));
+      } catch (cause) {
+        if (!isQuorateError(cause, 'queue-full')) throw cause;
+        const message = `the slot ${isoOf(slots[0] ?? now)} of the schedule ${name} waits: ${cause.message}`;
+        throw new QuorateError('queue-full', message, { cause });
+      }
+    },
+  };
+}
+
+function idOf(name: string, slot: number): string {
+  return `${name}@${isoOf(slot)}`;
+}
+
+function grouped({ open, definition }: ScheduleRecord, slots: readonly number[]): Open[] {
+  const groups = [...open];
+  const size = Math.ceil(definition.maxBacklog / MAX_GROUPS);
+  for (const slot of slots) {
+    const joins = groups.length >= MAX_GROUPS || (groups.at(-1)?.[1] ?? size) < size;
+    groups.push([slot, joins ? groups.pop()![1] + 1 : 1]);
+  }
+  return groups;
+}
+
+/** @throws QuorateError with code `too-large` */
+export function checkSize(definition: Definition): Definition {
+  const bytes = byteLength(JSON.stringify(definition));
+  const room = MAX_RECORD_BYTES - RESERVED_BYTES;
+  if (bytes <= room) return definition;
+  const remedy = 'store the input elsewhere, and pass its name';
+  throw new QuorateError(
+    'too-large',
+    `the schedule has ${bytes} bytes with its input, but the limit is ${room}; ${remedy}`,
+  );
+}

@@ -1,0 +1,182 @@
+import { describe, expect, it, vi } from 'vitest';
+import { QuorateError, type Clock } from '../../../../src/entries/core.js';
+import { memoryJobs } from '../../../../src/entries/jobs/embedded.js';
+import { DAY, HOUR, MINUTE, SECOND, seconds, START, world } from './world.js';
+
+const inMemory = (clock: Clock) => memoryJobs({ clock }).engine;
+
+const EACH_SECOND = { everyMs: SECOND, runBy: 'workers' } as const;
+const DAILY = { everyMs: DAY, runBy: 'workers' } as const;
+
+/** A world with so many daily schedules of the workers, from n1000 on, and one named s. */
+async function crowded(count: number) {
+  const made = world(inMemory);
+  await made.replica().schedule('s', DAILY);
+  const change = { expected: null, text: await made.text(), jobs: [], dueAt: START + DAY };
+  for (let at = 0; at < count; at++) await made.engine.changeSchedule('q', { ...change, name: `n${1000 + at}` });
+  return made;
+}
+
+describe('a schedule of the workers', () => {
+  it('runs once for each slot while any worker is left, with one write', async () => {
+    const { clock, replica, slots, changes, errors } = world(inMemory);
+    const workers = [1, 2, 3].map(() => replica().work(() => {}));
+    await clock.run(100);
+    await replica().schedule('s', EACH_SECOND);
+    await clock.run(900);
+    expect(slots).toEqual([SECOND]);
+    await clock.run(500);
+    changes.mockClear();
+    await clock.run(3000);
+    expect(changes).toHaveBeenCalledTimes(3);
+    for (const worker of workers) await Promise.all([worker.close(), clock.run(SECOND)]);
+    expect([slots, errors]).toEqual([seconds(1, 6), []]);
+  });
+
+  it('costs a few reads, however many are due or waiting', async () => {
+    const { clock, replica, slots, engine, jump } = await crowded(69);
+    const reads = vi.spyOn(engine, 'dueSchedules');
+    await replica().pause();
+    jump(DAY);
+    replica().work(() => {});
+    await clock.run(100);
+    expect(slots).toEqual(Array(70).fill(DAY));
+    expect(reads.mock.calls.length).toBeLessThan(7);
+  });
+
+  it.each([
+    [3500, seconds(1, 3), []],
+    [MINUTE, [MINUTE], ['slot-missed']],
+  ])('catches up after %d ms without a worker', async (ms, expected, reported) => {
+    const { clock, replica, slots, codes } = world(inMemory);
+    await replica().schedule('s', EACH_SECOND);
+    await clock.run(ms);
+    replica().work(() => {});
+    await clock.run(100);
+    expect([slots, codes()]).toEqual([expected, reported]);
+  });
+
+  it('reports a full queue, and catches up one slot at a time', async () => {
+    const { clock, replica, slots, codes } = world(inMemory);
+    const queue = replica({ maxJobs: 1 });
+    await queue.schedule('s', EACH_SECOND);
+    await queue.pause();
+    queue.work(() => {});
+    await clock.run(4500);
+    expect([slots, codes()]).toEqual([[SECOND], ['queue-full']]);
+    await queue.resume();
+    await clock.run(5000);
+    expect(slots).toEqual(seconds(1, 9));
+  });
+
+  it('takes the last definition of any process, and rejects a lower version', async () => {
+    const { replica, info } = world(inMemory);
+    for (const input of 'aba') await replica().schedule('s', { ...DAILY, input, version: 1 });
+    await expect(replica().schedule('s', DAILY)).rejects.toMatchObject({ code: 'conflict' });
+    expect((await info()).definition).toMatchObject({ input: 'a', runBy: 'workers' });
+  });
+
+  it.each([
+    ['damaged', '{', '', ['malformed']],
+    ['in an unknown zone', '"everyMs":1000', '"cron":"@daily","zone":"Mars/Olympus"', ['not-supported']],
+    ['no longer theirs', ',"runBy":"workers"', '', []],
+    ['not due yet', `${START + SECOND}`, `${START + DAY}`, []],
+  ])('is not held up by one that is %s', async (_, from, to, reported) => {
+    const { clock, replica, slots, engine, text, errors, changes } = world(inMemory);
+    await replica().schedule('s', { ...EACH_SECOND, overlap: 'skip' });
+    const change = { name: 'a', expected: null, text: (await text()).replace(from, to), jobs: [] };
+    await engine.changeSchedule('q', { ...change, dueAt: START + SECOND });
+    replica().work(() => {});
+    await clock.run(20_500);
+    expect([slots, errors.map(({ code }) => code)]).toEqual([seconds(1, 20), reported]);
+    expect(changes.mock.calls.filter(([, { name }]) => name === 'a')).toHaveLength(2 + reported.length);
+  });
+
+  it('goes on after it has dropped out of the index', async () => {
+    const { clock, replica, slots, engine, text } = world(inMemory);
+    await replica().schedule('s', { ...DAILY, everyMs: MINUTE });
+    await engine.changeSchedule('q', { name: 's', expected: await text(), text: await text(), jobs: [] });
+    replica().work(() => {});
+    await clock.run(2 * MINUTE);
+    expect(slots).toEqual([MINUTE, 2 * MINUTE]);
+  });
+
+  it.each([
+    ['unavailable', []],
+    ['not-supported', []],
+    ['unauthorized', ['unauthorized']],
+  ])('goes on after the error %s', async (code, reported) => {
+    const { clock, replica, slots, engine, codes } = world(inMemory);
+    await replica().schedule('s', EACH_SECOND);
+    vi.spyOn(engine, 'dueSchedules').mockRejectedValueOnce(new QuorateError(code, ''));
+    replica().work(() => {});
+    await clock.run(16_500);
+    expect([slots, codes()]).toEqual([seconds(1, 16), reported]);
+  });
+
+  it('reports once that its writes keep timing out', async () => {
+    const { clock, replica, changes, errors } = world(inMemory);
+    await replica().schedule('s', EACH_SECOND);
+    changes.mockRejectedValue(new QuorateError('timeout', ''));
+    replica().work(() => {});
+    await clock.run(MINUTE);
+    expect(errors).toMatchObject([{ code: 'timeout' }]);
+  });
+
+  it('does not spin on a clock that stands still', async () => {
+    const { clock, replica, engine } = world(inMemory);
+    const read = vi.spyOn(engine, 'dueSchedules').mockResolvedValue({ now: 0, schedules: [], nextAt: 1 });
+    replica().work(() => {});
+    await clock.run(5000);
+    expect(read.mock.calls.length).toBeLessThan(20);
+  });
+
+  it('is refused as number 100,001, and by an engine without an index', async () => {
+    const { replica, engine } = world(inMemory);
+    const queue = replica();
+    vi.spyOn(engine, 'listSchedules').mockImplementation(async () => {
+      return { now: 0, schedules: [], count: 99_975 + (await engine.schedules('q', null)).schedules.length };
+    });
+    const results = await Promise.allSettled(seconds(1, 27).map((at) => queue.schedule(`n${at}`, DAILY)));
+    const refused = { reason: { code: 'too-large' } };
+    expect(results.slice(24)).toMatchObject([{ status: 'fulfilled' }, refused, refused]);
+    Object.assign(engine, { dueSchedules: undefined });
+    await expect(queue.schedule('s', DAILY)).rejects.toMatchObject({ code: 'not-supported' });
+  });
+});
+
+describe('a schedule whose definers have left', () => {
+  it('is overdue after 30 seconds, and a worker reports that once', async () => {
+    const { clock, replica, errors, info, changes } = world(inMemory);
+    replica().work(() => {});
+    await (await replica().schedule('s', { everyMs: 5000 })).close();
+    await replica().schedule('t', { everyMs: 20_000 });
+    await clock.run(35_000);
+    expect([errors, (await info()).overdueMs]).toEqual([[], undefined]);
+    await clock.run(SECOND);
+    expect([errors.length, (await info()).overdueMs]).toEqual([1, 31_000]);
+    await clock.run(2 * MINUTE);
+    expect(errors).toMatchObject([{ code: 'slot-missed', message: expect.stringContaining('schedule s has been') }]);
+    expect(changes.mock.calls.filter(([, change]) => 'dueAt' in change)).toEqual([]);
+  });
+
+  it('is found behind a thousand others', async () => {
+    const { clock, replica, codes, jump } = await crowded(1000);
+    await (await replica().schedule('z', { everyMs: HOUR })).close();
+    jump(2 * HOUR);
+    replica().work(() => {});
+    await clock.run(MINUTE);
+    expect(codes()).toEqual(['slot-missed']);
+  });
+});
+
+it.each([
+  ['has pages', {}],
+  ['has none', { listSchedules: undefined }],
+  ['has an old server', { listSchedules: () => Promise.reject(new QuorateError('not-supported', '')) }],
+])('lists schedules whole and in pages, if the engine %s', async (_, methods) => {
+  const { replica, engine } = await crowded(1002);
+  Object.assign(engine, methods);
+  expect(await replica().schedules()).toHaveLength(1003);
+  expect(await replica().schedules({ after: 'n1003', limit: 2 })).toMatchObject([{ name: 'n1004' }, { name: 'n1005' }]);
+});

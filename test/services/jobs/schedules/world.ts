@@ -1,0 +1,49 @@
+import { vi } from 'vitest';
+import { seededRandom, type Clock, type QuorateError } from '../../../../src/entries/core.js';
+import { Jobs, type JobEngine, type QueueOptions } from '../../../../src/entries/jobs.js';
+import { VirtualClock } from '../../../../src/entries/testing.js';
+import { ModelEngine } from '../model-engine.js';
+
+export const [SECOND, MINUTE, HOUR, DAY] = [1000, 60_000, 3_600_000, 86_400_000];
+export const START = Date.parse('2027-01-01T00:00Z');
+
+/** One engine, whose clock can jump, and any number of replicas. */
+export function world(engineOf = (clock: Clock): JobEngine => new ModelEngine(clock)) {
+  const clock = new VirtualClock(0, START);
+  const like = (more: Partial<Clock>): Clock => ({
+    ...{ now: () => clock.now(), wall: () => clock.wall(), after: (ms, call) => clock.after(ms, call) },
+    ...more,
+  });
+  let offset = 0;
+  const engine = engineOf(like({ wall: () => clock.wall() + offset })) as Required<JobEngine>;
+  engine.close = async () => {};
+  const [errors, warnings, slots] = [[] as QuorateError[], [] as string[], [] as number[]];
+  const change = engine.changeSchedule.bind(engine);
+  const changes = vi.spyOn(engine, 'changeSchedule').mockImplementation(async (queue, given) => {
+    const isStored = await change(queue, given);
+    if (isStored) slots.push(...given.jobs.map(({ meta }) => JSON.parse(meta).slot - START));
+    return isStored;
+  });
+  const random = seededRandom(1);
+  const replica = (options: QueueOptions = {}, own: Partial<Clock> = {}) => {
+    const log = (_: string, message: string) => void warnings.push(message);
+    const jobs = new Jobs(engine, {
+      clock: like(own),
+      random,
+      log,
+      onError: (error) => errors.push(error as QuorateError),
+    });
+    return Object.assign(jobs.queue('q', options), { stop: () => jobs.close() });
+  };
+  return {
+    ...{ clock, engine, changes, errors, warnings, slots, replica },
+    jump: (ms: number) => void (offset += ms),
+    codes: () => [...new Set(errors.map(({ code }) => code))],
+    info: async () => (await replica().schedules())[0]!,
+    text: async () => (await engine.schedules('q', 's')).schedules[0]!.text,
+  };
+}
+
+export const idOf = (slot: number) => `s@${new Date(START + slot).toISOString()}`;
+export const seconds = (from: number, to: number) =>
+  Array.from({ length: to - from + 1 }, (_, at) => (from + at) * SECOND);
