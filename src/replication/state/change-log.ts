@@ -148,11 +148,11 @@ export function visit(notes: Notes, visitor: ChangeVisitor, begin = 0, end = not
   }
 }
 
-/** The changes of some collections. */
-export function changesOf(notes: Notes, collections: readonly Collection[]): Notes {
+/** The changes of one collection. */
+export function changesOf(notes: Notes, collection: Collection): Notes {
   const found: unknown[] = [];
   for (let at = 0; at < notes.length; at += NOTE)
-    if (collections.includes(notes[at] as Collection)) found.push(...notes.slice(at, at + NOTE));
+    if (notes[at] === collection) found.push(...notes.slice(at, at + NOTE));
   return found;
 }
 

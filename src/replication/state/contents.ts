@@ -1,4 +1,5 @@
 import { QuorateError } from '../../base/core/errors.js';
+import type { Collection } from './collections/collection.js';
 import type { AnyState } from './define.js';
 import { Programs } from './programs.js';
 import { encodeSnapshot, readSnapshot } from './snapshot.js';
@@ -40,8 +41,9 @@ export class Contents {
   }
 
   /** Hides what a primary has run ahead, unless one of its commands is running: that may ask its own member. */
-  showCommitted(): void {
+  showCommitted(only?: readonly Collection[]): void {
     if (this.store.changes.isOpen) return;
+    if (only !== undefined) return this.speculation.hideOnly(only);
     this.speculation.hide();
     this.store.agenda.hideExpired(this.time);
   }

@@ -231,14 +231,8 @@ export class CollectionMachine implements StateMachine<Answer> {
   /** Runs a query on what is committed. @param reads - is told what it reads */
   query(call: StateCall, reads: QueryReads | null = null): CallResult {
     if (!Object.hasOwn(this.#definition.queries as object, call.name)) throw unknownFunction(call.name);
-    const few = this.contents.store.readBy(call.name);
-    if (few !== undefined) return this.contents.speculation.hiding(few, () => this.#query(call, reads));
-    this.contents.showCommitted();
-    return this.#query(call, reads);
-  }
-
-  #query(call: StateCall, reads: QueryReads | null): CallResult {
     const { store } = this.contents;
+    this.contents.showCommitted(store.readBy(call.name));
     const outer = store.changes.reads;
     store.changes.reads = reads ?? outer;
     const result = store.query(call, new QueryTime(this, reads));

@@ -19,6 +19,8 @@ export class Speculation {
   readonly #changes: ChangeLog;
   /** The oldest first. */
   readonly #pending: Pending[] = [];
+  /** The changes that `hideOnly` has taken back, while all others are shown. */
+  readonly #hiddenParts = new Map<Collection, Notes>();
   #isShown = false;
 
   constructor(changes: ChangeLog) {
@@ -31,6 +33,7 @@ export class Speculation {
 
   /** From here on the collections hold all changes. */
   show(): void {
+    this.#showParts();
     if (this.#isShown) return;
     this.#isShown = true;
     for (const pending of this.#pending) {
@@ -41,20 +44,26 @@ export class Speculation {
 
   /** From here on the collections hold only what is committed. */
   hide(): void {
+    this.#showParts();
     if (!this.#isShown) return;
     this.#isShown = false;
     for (let at = this.#pending.length - 1; at >= 0; at--) undo(this.#pending[at]!.notes);
   }
 
-  /** Runs `read` while some collections hold only what is committed. Cheaper than `hide` if they have few of the changes. */
-  hiding<Result>(collections: readonly Collection[], read: () => Result): Result {
-    const notes = this.#isShown ? this.#pending.flatMap((pending) => changesOf(pending.notes, collections)) : [];
-    undo(notes);
-    try {
-      return read();
-    } finally {
-      visit(notes, redo);
+  /** From here on these collections hold only what is committed. Cheaper than `hide` if they have few of the changes. */
+  hideOnly(collections: readonly Collection[]): void {
+    for (const collection of this.#isShown ? collections : []) {
+      if (this.#hiddenParts.has(collection)) continue;
+      const notes = this.#pending.flatMap((pending) => changesOf(pending.notes, collection));
+      undo(notes);
+      this.#hiddenParts.set(collection, notes);
     }
+  }
+
+  #showParts(): void {
+    if (this.#hiddenParts.size === 0) return;
+    for (const notes of this.#hiddenParts.values()) visit(notes, redo);
+    this.#hiddenParts.clear();
   }
 
   /** Adds an update whose changes were just made. */
@@ -66,6 +75,7 @@ export class Speculation {
   confirm({ epoch, sequence }: Part): Pending | null {
     const [first] = this.#pending;
     if (first?.epoch !== epoch || first.sequence !== sequence) return null;
+    this.#showParts();
     this.#pending.shift();
     if (!this.#isShown) visit(first.notes, redo);
     return first;

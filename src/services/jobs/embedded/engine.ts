@@ -43,7 +43,7 @@ export class EmbeddedEngine implements Seam.JobEngine {
   readonly #access: JobsAccess;
   readonly #clock: Clock;
   readonly #watches = new Set<AbortController>();
-  /** The queues whose next claim will probably get a job. The claim of another asks first, which writes nothing. */
+  /** The queues whose next claim will probably get a job. Other claims first run a query, which writes nothing. */
   readonly #promising = new Set<string>();
   #exchangesFrom = -Infinity;
   #closing: Promise<void> | undefined;
@@ -221,7 +221,7 @@ export class EmbeddedEngine implements Seam.JobEngine {
           if (!signal.aborted) wake();
         }
       } catch {
-        // Whoever watches also asks now and then, and learns of the trouble there.
+        // Watchers also poll, and get the error there.
       }
       await pauseInBackground(this.#clock, REWATCH_MS, signal);
     }

@@ -199,9 +199,9 @@ export function tallyOf({ queues }: Readable, queue: string): Readonly<Tally> {
   return queues.get(queue) ?? UNUSED;
 }
 
-/** The key of something in a queue. A text that `+` has made would keep its parts in memory. */
-export function named(queue: string, ...names: string[]): string {
-  return [queue, ...names].join('\0');
+/** The key of something in a queue. It uses `join`, because a string built with `+` keeps its parts in memory. */
+export function named(...names: [queue: string, ...string[]]): string {
+  return names.join('\0');
 }
 
 /** The keys of a queue or of a line, from a name on. */

@@ -3,6 +3,7 @@ import { pause } from '../../../../src/base/waiting/index.js';
 import { QuorateError } from '../../../../src/entries/core.js';
 import { Jobs } from '../../../../src/entries/jobs.js';
 import { openJobsClient, openJobsReplica } from '../../../../src/entries/jobs/embedded.js';
+import { openReplica } from '../../../../src/entries/state.js';
 import { openTestCluster, openTestState } from '../../../../src/entries/state/testing.js';
 import { MemoryJournal } from '../../../../src/entries/storage/memory.js';
 import { VirtualClock } from '../../../../src/entries/testing.js';
@@ -24,6 +25,51 @@ it.each(['log', 'snapshot'])('goes on with leases, keys and delays after a resta
   expect((await engine.claim('q', claimOf('d'))).jobs).toEqual([]);
   expect(await engine.settle('q', [{ id: 'j0', claim: 'c', type: 'done' }])).toEqual([true]);
   expect((await engine.claim('q', claimOf('e'))).jobs).toMatchObject([{ id: 'j1' }]);
+});
+
+it('answers upserts and exchanges that do not fit into the result of a command', async () => {
+  await using member = await openTestState(jobsState());
+  const engine = new EmbeddedEngine(member, member.clock);
+  const id = 'x'.repeat(255);
+  const jobs = [newJob(id, { input: 'x'.repeat(15_600) }), ...newJobs(70)];
+  const ids = await engine.upsert(
+    'q',
+    jobs.map((job) => ({ ...job, key: 'k', ifWaiting: 'keep' })),
+  );
+  expect(ids).toEqual(jobs.map(() => id));
+  const late = newJobs(600).map(({ id }) => ({ id, claim: 'old', type: 'done' as const }));
+  expect((await engine.exchange('q', late, claimOf('c'))).claimed!.jobs).toMatchObject([{ id }]);
+});
+
+it('shows watchers no uncommitted change, and keeps that change for the next command', async () => {
+  const clock = new VirtualClock();
+  const network = new MemoryNetwork({ clock });
+  const options = { members: { a: null, b: null }, state: jobsState(), clock };
+  const open = (id: string) =>
+    openReplica({ ...options, transport: network.transport(id), journal: new MemoryJournal() });
+  const all = await drive(clock, Promise.all([open('a'), open('b')]), 10);
+  for (const member of all) await drive(clock, member.state.add([newJob('first')]), 10);
+  const leader = all.find(({ node }) => node.status().role === 'leader')!;
+  const before = leader.local.news('q', 'ready');
+  network.disconnect('a', 'b');
+  const adds = [];
+  for (const job of newJobs(3)) {
+    adds.push(leader.state.add([job]));
+    await clock.run(1);
+    expect(leader.local.news('q', 'ready')).toBe(before);
+  }
+  for (let round = 0; round < 2; round++) {
+    expect(leader.local.counts('q').waiting).toBe(1);
+    expect(leader.local.news('q', 'ready')).toBe(before);
+  }
+  adds.push(leader.state.add([newJob('last')]));
+  await clock.run(1);
+  expect(leader.local.news('q', 'ready')).toBe(before);
+  network.connect('a', 'b');
+  await drive(clock, Promise.all(adds), 10);
+  expect(leader.local.news('q', 'ready')).toBeGreaterThan(before);
+  expect(leader.local.counts('q').waiting).toBe(5);
+  for (const member of all) await drive(clock, member.close(), 100);
 });
 
 it.each([

@@ -1,6 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import { QuorateError } from '../../../../src/entries/core.js';
 import { VirtualClock } from '../../../../src/entries/testing.js';
+import { unknownFunction } from '../../../../src/replication/state/command.js';
 import { EmbeddedEngine } from '../../../../src/services/jobs/embedded/engine.js';
 import { MemoryAccess } from '../../../../src/services/jobs/embedded/memory.js';
 import { outcomesOf } from '../../../../src/services/jobs/embedded/read.js';
@@ -77,4 +78,34 @@ it('a page has the outcomes of children that fit into a message, and one at leas
   const state = { numbers: { get: () => 1 }, children: { values: () => children } };
   const pages = [1, 231, 232, undefined].map((roomBytes) => outcomesOf(state as never, 'q', 'j', 0, roomBytes));
   expect(pages.map(({ length }) => length)).toEqual([1, 1, 2, 3]);
+});
+
+it('a page has the schedules that fit into a message, and one at least', async () => {
+  const { engine, calls } = await open();
+  for (const name of 'abc') await engine.changeSchedule('q', { name, expected: null, text: 'x'.repeat(78), jobs: [] });
+  const pages = await Promise.all([1, 199, 200, undefined].map((bytes) => calls.listSchedules('q', null, 9, bytes)));
+  expect(pages.map(({ schedules }) => schedules.length)).toEqual([1, 1, 2, 3]);
+});
+
+it('settles and claims apart while the leader is too old to exchange, and asks it again after a second', async () => {
+  const { engine, calls, clock } = await open();
+  const exchange = vi.spyOn(calls, 'exchange').mockRejectedValueOnce(unknownFunction('exchange'));
+  const end = (at: number) =>
+    engine.exchange('q', [{ id: `j${at}`, claim: `c${at}`, type: 'done' }], claimOf(`c${at + 1}`));
+  await engine.claim('q', claimOf('c0'));
+  expect(await end(0)).toMatchObject({ answers: [true], claimed: { jobs: [{ id: 'j1' }] } });
+  clock.advance(999);
+  await end(1);
+  expect(exchange).toHaveBeenCalledTimes(1);
+  clock.advance(1);
+  exchange.mockRejectedValueOnce(away('unknown'));
+  await expect(end(2)).rejects.toMatchObject({ outcome: 'unknown' });
+});
+
+it('refuses only a schedule with a due time while the leader is too old to index it', async () => {
+  const { engine, calls } = await open();
+  vi.spyOn(calls, 'changeDueSchedule').mockRejectedValue(unknownFunction('changeDueSchedule'));
+  const change = { name: 's', expected: null, text: 't', jobs: [] };
+  await expect(engine.changeSchedule('q', { ...change, dueAt: 1 })).rejects.toMatchObject({ code: 'not-supported' });
+  expect(await engine.changeSchedule('q', change)).toBe(true);
 });

@@ -35,6 +35,27 @@ export const embeddedJobsMutants: readonly Mutant[] = [
     replace: 'MOST_RESULT_BYTES = 17_000',
   },
   {
+    name: 'removes the newest done job to make room',
+    suite: state,
+    file: 'services/jobs/embedded/room.ts',
+    find: 'a.order < b.order',
+    replace: 'a.order > b.order',
+  },
+  {
+    name: 'puts a cancelled parent back into its line when its last child ends',
+    suite: state,
+    file: 'services/jobs/embedded/write.ts',
+    find: ' || !isOpen(parent)',
+    replace: '',
+  },
+  {
+    name: 'wakes workers before a change is committed',
+    suite: cluster,
+    file: 'services/jobs/embedded/state.ts',
+    find: "['queues', 'forgotten']",
+    replace: "['forgotten']",
+  },
+  {
     name: 'gives jobs away as soon as an outage is over',
     suite: cluster,
     file: 'services/jobs/embedded/claim.ts',

@@ -7,7 +7,7 @@ import { indexAfterRestore } from '../../../../src/replication/log/restored-inde
 import { isEmpty } from '../../../../src/replication/state/store.js';
 import { budget, seedsFor } from '../../../budget.js';
 import { ModelEngine } from '../model-engine.js';
-import { claimOf, newJob } from './drafts.js';
+import { claimOf, newJob, newJobs } from './drafts.js';
 import { open } from './open.js';
 
 it('runs a delayed job of memoryJobs on a virtual clock', async () => {
@@ -31,7 +31,25 @@ it('gives higher tokens after a restore than the old cluster gave since the back
   expect(await engine.get('q', 'a')).toMatchObject({ token: index, attempts: 1 });
 });
 
+it('gives a key higher tokens after a restore, each job its own', async () => {
+  const { engine, store, clock } = open();
+  await engine.add(newJobs(2, () => ({ key: 'k' })));
+  const index = indexAfterRestore(1, clock.wall());
+  const claim = claimOf('c', { maxJobs: 2, limits: { keyConcurrency: 2 } });
+  store.run({ name: 'claim', args: ['q', claim] }, index, clock.wall());
+  store.changes.keep();
+  const { token } = (await engine.get('q', 'j0'))!;
+  expect(token).toBeGreaterThan(index);
+  expect((await engine.get('q', 'j1'))!.token).toBeGreaterThan(token);
+});
+
 describe('maxBytes', () => {
+  async function finish(engine: JobEngine, queue: string, id: string, type: 'done' | 'dead' = 'done', outcome = '') {
+    await engine.add([newJob(id, { queue })]);
+    await engine.claim(queue, claimOf('c'));
+    await engine.settle(queue, [{ id, claim: 'c', type, outcome }]);
+  }
+
   const full = { code: 'queue-full', outcome: 'failed', message: expect.stringContaining('maxBytes') };
 
   it('takes jobs up to the limit, and none of a call that passes it', async () => {
@@ -40,6 +58,42 @@ describe('maxBytes', () => {
     expect(await engine.add([newJob('a'), newJob('b', { input: 'x'.repeat(398) })])).toEqual([true, true]);
     const change = { name: 's', expected: null, text: 't', jobs: [newJob('c')] };
     await expect(engine.changeSchedule('q', change)).rejects.toMatchObject(full);
+  });
+
+  it('removes as few done jobs as it must, the oldest of all queues first, and none for a refused call', async () => {
+    const { engine } = open(5 * 301);
+    await finish(engine, 'p', 'x', 'dead');
+    for (const [queue, id] of ['ra', 'pb', 'rc', 'pd']) await finish(engine, queue!, id!);
+    const states = async () => [...(await engine.states('r', [...'ac'])), ...(await engine.states('p', [...'bdx']))];
+    await expect(engine.add([...'12345'].map((id) => newJob(id)))).rejects.toMatchObject(full);
+    await engine.add([newJob('1')]);
+    expect(await states()).toEqual([null, 'done', 'done', 'done', 'dead']);
+    await engine.add([newJob('2'), newJob('3')]);
+    expect(await states()).toEqual([null, null, null, 'done', 'dead']);
+  });
+
+  it('frees only the room of the new jobs when results have passed it', async () => {
+    const { engine } = open(602);
+    await finish(engine, 'q', 'a');
+    await finish(engine, 'q', 'b', 'done', 'x'.repeat(999));
+    await engine.add([newJob('c')]);
+    expect(await engine.states('q', [...'abc'])).toEqual([null, 'done', 'waiting']);
+  });
+
+  it('removes one done job for each 16 queues at once', async () => {
+    const { engine } = open(48 * 301);
+    for (let at = 0; at < 48; at++) await finish(engine, `q${at}`, 'a');
+    await engine.add([newJob('a')]);
+    expect(await engine.queues()).toHaveLength(48 - 3 + 1);
+  });
+
+  it('counts by how much a replaced input grows', async () => {
+    const { engine } = open(400);
+    const put = (length: number) =>
+      engine.upsert('q', [{ ...newJob(`${length}`, { key: 'k', input: 'x'.repeat(length) }), ifWaiting: 'replace' }]);
+    await put(50);
+    expect(await put(96)).toEqual(['50']);
+    await expect(put(97)).rejects.toMatchObject(full);
   });
 
   it('lets workers go on beyond it, drops repeats, and has room again after a removal', async () => {
@@ -79,14 +133,69 @@ describe('maxBytes', () => {
   });
 });
 
+it.each([1, 2, 99])('lists waiting jobs once and in the order of their key, in pages of %i', async (limit) => {
+  const { engine } = open();
+  await engine.add([...'zyx'].map((id) => newJob(id, { key: 'k' })));
+  await engine.claim('q', claimOf('c'));
+  await engine.settle('q', [{ id: 'z', claim: 'c', type: 'retry', delayMs: 9 }]);
+  await engine.add([...'cba'].map((id) => newJob(id, { key: 'k~\n' })));
+  await engine.add(['~', '~1~z', '~~'].map((id) => newJob(id)));
+  const ids: string[] = [];
+  let after: string | null = null;
+  do {
+    const page = await engine.list('q', { state: 'waiting', after, limit });
+    ids.push(...page.jobs.map(({ id }) => id));
+    after = page.next;
+  } while (after !== null && ids.length < 99);
+  expect(ids).toEqual(['z', '~', '~1~z', '~~', ...'yxcba']);
+});
+
+it('keeps a cancelled parent dead when its children end, and lets a retried one wait for them', async () => {
+  const { engine } = open();
+  await engine.add([newJob('parent', { key: 'k', children: { group: 'g', jobs: newJobs(2) } })]);
+  await engine.cancel('q', ['parent', 'j0'], 'dead');
+  await engine.retry('q', ['parent']);
+  expect(await engine.get('q', 'parent')).toMatchObject({ state: 'waiting', runAt: null });
+  await engine.cancel('q', ['parent', 'j1'], 'dead');
+  expect((await engine.listKey('q', { key: 'k', after: null, limit: 9 })).jobs).toEqual([]);
+  await engine.retry('q', ['parent']);
+  expect((await engine.claim('q', claimOf('c'))).jobs).toMatchObject([{ id: 'parent' }]);
+});
+
+it('skips a due schedule that version 0.2 has deleted, and keeps nothing of deleted schedules', async () => {
+  const { engine, store } = open();
+  for (const name of 'abc') await engine.changeSchedule('q', { name, expected: null, text: 't', jobs: [], dueAt: 1 });
+  store.collection('schedules', 'orderedMap').redo!('q\0a', undefined);
+  expect(await engine.dueSchedules('q', 1)).toMatchObject({ schedules: [{ name: 'b' }], nextAt: 1 });
+  for (const name of 'bc') await engine.changeSchedule('q', { name, expected: 't', text: null, jobs: [], dueAt: 1 });
+  for (const name of ['due', 'dueTimes']) expect([...store.collection(name, 'orderedMap').records()]).toHaveLength(1);
+});
+
+it('reports a queue as rate limited until its bucket is full', async () => {
+  const { engine, clock } = open();
+  await engine.add(newJobs(3));
+  await engine.claim('q', claimOf('c', { limits: { rate: { limit: 2, windowMs: 100 } } }));
+  clock.advance(49);
+  expect((await engine.stalls('q')).isRateLimited).toBe(true);
+  clock.advance(1);
+  expect((await engine.stalls('q')).isRateLimited).toBe(false);
+});
+
 it('runs no command for the claims and sweeps of an idle worker', async () => {
   const { engine, store } = open();
   await engine.add([newJob('later', { delayMs: 500 })]);
   const run = vi.spyOn(store, 'run');
   expect(await engine.claim('q', claimOf('c'))).toEqual({ jobs: [], nextInMs: 500 });
   expect(await engine.sweep('q', { state: 'done', maxAgeMs: 0, maxCount: 0 })).toBe(0);
+  expect((await engine.exchange('q', [], claimOf('d'))).claimed).toEqual({ jobs: [], nextInMs: 500 });
   expect(run).not.toHaveBeenCalled();
 });
+
+/** Each engine chooses its own tokens for jobs with a key. */
+function withoutKeyTokens(answer: unknown): unknown {
+  if (Array.isArray(answer)) return answer.map(withoutKeyTokens);
+  return typeof Object(answer).key === 'string' ? { ...Object(answer), token: 0 } : answer;
+}
 
 it.each(seedsFor(1, 30))(
   'answers random calls as the model does, and keeps nothing afterwards: seed %d',
@@ -100,7 +209,7 @@ it.each(seedsFor(1, 30))(
     const held: { id: string; claim: string }[] = [];
     const both = async <Answer>(call: (engine: JobEngine) => Promise<Answer>): Promise<Answer> => {
       const answer = await call(engine);
-      expect(answer).toEqual(await call(model));
+      expect(withoutKeyTokens(answer)).toEqual(withoutKeyTokens(await call(model)));
       return answer;
     };
     const draft = (id: string) =>
