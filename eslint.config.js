@@ -34,14 +34,13 @@ const packages = {
   'src/base/quorum/analysis/load-yalps.ts': ['yalps'],
   'src/io/client/https.ts': ['node:.*'], // types only
   'src/io/driver/emitter.ts': ['eventemitter3'],
+  'src/io/sql/postgres-client.ts': ['postgres'],
   'src/io/transport/stream/*.ts': ['p-retry'],
   'src/io/transport/websocket/node/*.ts': ['ws', 'node:.*'],
   'src/io/redis/*.ts': ['ioredis', 'node:.*'],
   'src/services/coordination/requests/tls-fetch.ts': ['node:.*'], // types only
-  'src/services/coordination/postgres/*.ts': ['postgres'],
   'src/services/coordination/nats/*.ts': ['@nats-io/[a-z-]+', 'node:.*'],
   'src/services/coordination/zookeeper/*.ts': ['node-zookeeper-client', 'node:.*'],
-  'src/services/engine-client/postgres.ts': ['postgres'],
   'src/services/jobs/schedules/timing.ts': ['croner'],
   'src/services/stream/nats/*.ts': ['@nats-io/[a-z-]+'], // types only
   'src/tools/cli/transactions/load.ts': ['mysql2/promise', 'pg', 'postgres', 'node:.*'], // types only

@@ -22,6 +22,8 @@ export function asUpkeep(signal: AbortSignal): AbortSignal {
   return signal;
 }
 
+export const isUpkeep = (signal: AbortSignal | undefined): boolean => signal !== undefined && upkeep.has(signal);
+
 /** The calls of an engine that are under way. Each ends when it has its answer, when its time is over or its signal aborts, and on closing. */
 export class EngineCalls {
   readonly #options: EngineCallsOptions;
@@ -45,9 +47,10 @@ export class EngineCalls {
   ): Promise<Result> {
     const { engine, clock } = this.#options;
     if (this.#isClosed) throw this.#closedError();
-    const isFull = this.#open.size >= MOST_OPEN && (given === undefined || !upkeep.has(given));
+    const isFull = this.#open.size >= MOST_OPEN && !isUpkeep(given);
     if (isFull) throw new OverloadedError(`the number of open calls to ${engine}`, MOST_OPEN);
     const call = new AbortController();
+    if (isUpkeep(given)) asUpkeep(call.signal);
     const { promise, resolve, reject } = deferred<Result>();
     const giveUp = (reason: unknown): void => {
       reject(reason);

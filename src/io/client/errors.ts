@@ -35,3 +35,10 @@ export function whenLasting(clock: Clock, report: Report, quietMs = QUIET_MS): R
     report(error);
   };
 }
+
+/** A write that the server has kept, but not replicated. A retry would find it there, and wrongly report success. */
+export class UnconfirmedError extends QuorateError {
+  constructor(message: string) {
+    super('unavailable', message, { outcome: 'unknown' });
+  }
+}

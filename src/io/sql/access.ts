@@ -1,13 +1,16 @@
-import type { Cancel } from '../../base/core/clock.js';
+import { isTemporary } from '../../base/core/error-meaning.js';
 import { ClosedError, isQuorateError, QuorateError, type Outcome } from '../../base/core/errors.js';
 import { unlessAborted, waitAtMost } from '../../base/waiting/index.js';
 import { hasTable } from './create.js';
 import type { Database, SqlDialect, TransactionBounds } from './database.js';
-import { poolOf } from './drivers.js';
 import { faultOf, fullReasonOf, isForbidden, isPermanent, isRefusedLogin } from './errors.js';
 import { checkFormatIn, prepareTables } from './format.js';
 import { listenerOf, type Listen } from './listen.js';
+import { AS_NAMED, locate, qualified, qualifierOf, type Location } from './locate.js';
+import { poolOf } from './pools.js';
+import { postgresError } from './postgres-errors.js';
 import { rowsOf, type DriverQuery, type Query } from './query.js';
+import { forCall } from './share.js';
 
 /** The server ends a transaction whose process says nothing for this long, and so frees its locks. */
 const MAX_SILENCE_S = 3;
@@ -63,8 +66,8 @@ type Work<Session, Result> = (session: Session) => Promise<Result>;
 export interface Connections {
   readonly database: Database;
   readonly listen: Listen | undefined;
-  /** Gets the signal of each call while it runs, to learn of a server that has fallen silent. */
-  readonly follow?: (signal: AbortSignal) => Cancel;
+  /** The schema of the tables, if their prefix has none. @defaultValue what `locate` finds */
+  readonly schema?: string | undefined;
   readonly close?: () => Promise<void>;
 }
 
@@ -84,24 +87,30 @@ interface Tables<Session> {
   readonly isDurable?: boolean;
   /** Wraps the creation of missing tables in the engine's own checks. */
   readonly aroundCreation?: ((create: () => Promise<void>) => Promise<void>) | undefined;
-  readonly sessionOf: (query: DriverQuery) => Session;
+  readonly sessionOf: (query: DriverQuery, qualifier: string) => Session;
 }
+
+/** Where the tables were found. Engines on the same connections share it, as streams and their store do. */
+const locations = new WeakMap<Connections, Location>();
 
 /** Lends sessions on tables that are there, and gives errors the meaning that they have for an engine. */
 export class Access<Session> {
   readonly database: Database;
   readonly schema: readonly string[];
   readonly #tables: Tables<Session>;
-  readonly #follow: Connections['follow'];
+  readonly #connections: Connections;
   readonly #bounds: TransactionBounds | undefined;
   #prepared: Promise<void> | undefined;
-  #hasTables = false;
+  #location = AS_NAMED;
+  /** Where transactions of the user find the tables, once they are known to exist. */
+  #found: Location | undefined;
   /** Whether a statement needs no transaction around it. Above READ COMMITTED it would fail after each wait for a row. */
   #mayRunAlone = false;
   #isClosed = false;
 
-  constructor({ database, follow }: Connections, tables: Tables<Session>) {
-    this.#follow = follow;
+  constructor(connections: Connections, tables: Tables<Session>) {
+    const { database } = connections;
+    this.#connections = connections;
     this.database = database;
     this.schema = tables.schema;
     this.#tables = tables;
@@ -110,6 +119,11 @@ export class Access<Session> {
 
   /** Creates the tables that are missing. */
   createTables(): Promise<void> {
+    locations.delete(this.#connections);
+    return this.#prepareAgain();
+  }
+
+  #prepareAgain(): Promise<void> {
     this.#prepared = undefined;
     return this.#guard(
       undefined,
@@ -124,7 +138,7 @@ export class Access<Session> {
     work: Work<Session, Result>,
     ifLost: Outcome = 'failed',
   ): Promise<Result> {
-    const { database } = this;
+    const database = forCall(this.database, signal);
     return this.#guard(
       signal,
       () => ifLost,
@@ -134,7 +148,7 @@ export class Access<Session> {
 
   /** Runs statements of PostgreSQL that each commit by themselves, so that a frozen process holds no lock. */
   alone<Result>(signal: AbortSignal | undefined, work: Work<Session, Result>): Promise<Result> {
-    const { database } = this;
+    const database = forCall(this.database, signal);
     let outcome: Outcome = 'failed';
     const run = this.#on(signal, (session) => ((outcome = 'unknown'), work(session)));
     return this.#guard(
@@ -153,7 +167,7 @@ export class Access<Session> {
     work: Work<Session, Result>,
     ifLost: Outcome = 'failed',
   ): Promise<Result> {
-    const { database } = this;
+    const database = forCall(this.database, signal);
     return this.#guard(
       signal,
       () => ifLost,
@@ -169,14 +183,14 @@ export class Access<Session> {
   ): Promise<Result> {
     const { dialect, clock } = this.database;
     this.#checkOpen();
-    const plain: Query = async (text, values = []) => rowsOf(await query(text, [...values]));
-    // In MySQL, reading a row would begin the snapshot of the user's transaction.
-    if (!this.#hasTables && dialect !== 'mysql') await checkFormatIn(dialect, plain, this.schema);
-    this.#hasTables ||= await hasTable(dialect, plain, this.#tables.lastTable);
+    if (this.#found === undefined)
+      await this.#findIn(async (text, values = []) => rowsOf(await query(text, [...values])));
     // SQLite has one writer, and that is the user. In a pool, the user may have the last connection.
-    if (!this.#hasTables && dialect !== 'sqlite')
-      await waitAtMost({ clock, signal, timeoutMs: CREATE_MS }, this.createTables());
-    if (this.#hasTables) return this.#on(signal, work)(query);
+    if (this.#found === undefined && dialect !== 'sqlite')
+      await waitAtMost({ clock, signal, timeoutMs: CREATE_MS }, this.#prepareAgain());
+    signal?.throwIfAborted();
+    const found = this.#found;
+    if (found !== undefined) return work(this.#tables.sessionOf(query, found.mayVary ? '' : found.qualifier));
     const message = `the tables of the ${this.#tables.what} are missing, and cannot be created during your transaction`;
     throw new QuorateError('missing-table', `${message}; call createTables() first, or run the statements in schema`);
   }
@@ -192,26 +206,50 @@ export class Access<Session> {
   #on<Result>(signal: AbortSignal | undefined, work: Work<Session, Result>): (query: DriverQuery) => Promise<Result> {
     return (query) => {
       signal?.throwIfAborted(); // it may have waited for its connection
-      return work(this.#tables.sessionOf(query));
+      return work(this.#tables.sessionOf(query, this.#location.qualifier));
     };
   }
 
+  async #locate(query: Query): Promise<Location> {
+    const { schema } = this.#connections;
+    const { lastTable } = this.#tables;
+    if (schema !== undefined && !lastTable.includes('.'))
+      return { qualifier: qualifierOf(schema, '"'), mayVary: false };
+    return locations.get(this.#connections) ?? locate(this.database.dialect, query, lastTable);
+  }
+
+  /** Looks for the tables in a transaction of the user. */
+  async #findIn(query: Query): Promise<void> {
+    const { dialect } = this.database;
+    const location = await this.#locate(query);
+    // In MySQL, reading a row would begin the snapshot of the user's transaction.
+    if (dialect !== 'mysql') await checkFormatIn(dialect, query, qualified(this.schema, location));
+    if (await hasTable(dialect, query, location.qualifier + this.#tables.lastTable)) this.#found ??= location;
+  }
+
   async #prepare(): Promise<void> {
-    const { database } = this;
+    const database = forCall(this.database);
     const { what, isDurable = false, aroundCreation = (create) => create() } = this.#tables;
-    await database.connection((query) => checkServer(database.dialect, query, what));
-    await aroundCreation(() => prepareTables(database, this.schema)).catch((cause: unknown) => {
-      if (!isForbidden(cause)) throw cause;
-      const message = `the tables of the ${what} cannot be created: ${fullReasonOf(cause)}`;
-      throw new QuorateError(
-        'no-permission',
-        `${message}; as a user who may create tables, run the statements in ${what}.schema`,
-        {
-          cause,
-        },
-      );
+    await database.connection(async (query) => {
+      await checkServer(database.dialect, query, what);
+      const found = await this.#locate(query);
+      this.#location = locations.get(this.#connections) ?? found;
+      locations.set(this.#connections, this.#location);
     });
-    this.#hasTables = true;
+    await aroundCreation(() => prepareTables(database, qualified(this.schema, this.#location))).catch(
+      (cause: unknown) => {
+        if (!isForbidden(cause)) throw cause;
+        const message = `the tables of the ${what} cannot be created: ${fullReasonOf(cause)}`;
+        throw new QuorateError(
+          'no-permission',
+          `${message}; as a user who may create tables, run the statements in ${what}.schema`,
+          {
+            cause,
+          },
+        );
+      },
+    );
+    this.#found = this.#location;
     if (database.dialect !== 'postgres') return;
     const fits = `current_setting('transaction_isolation') = 'read committed' AND NOT (${isDurable} AND ${IS_HASTY})`;
     this.#mayRunAlone = (await database.connection((query) => valueOf(query, `(${fits})::text`))) === 'true';
@@ -225,17 +263,17 @@ export class Access<Session> {
   ): Promise<Result> {
     this.#checkOpen();
     signal?.throwIfAborted();
-    const unfollow = signal && this.#follow?.(signal);
     let hasBegun = false;
     try {
       await unlessAborted((this.#prepared ??= this.#prepare()), signal);
       hasBegun = true;
       return await unlessAborted(call(), signal);
     } catch (error) {
-      if (!hasBegun || isQuorateError(error, 'missing-table')) [this.#prepared, this.#hasTables] = [undefined, false];
+      if (!hasBegun || isQuorateError(error, 'missing-table')) {
+        this.#prepared = undefined;
+        this.#found = undefined;
+      }
       throw error === signal?.reason ? error : engineError(error, hasBegun ? ifLost() : 'failed');
-    } finally {
-      unfollow?.();
     }
   }
 }
@@ -275,6 +313,8 @@ function engineError(error: unknown, ifLost: Outcome): unknown {
     const { cause, message } = error;
     if (isRefusedLogin(cause)) return new QuorateError('unauthorized', message, { cause });
     if (isPermanent(cause)) return new QuorateError('wrong-server', message, { cause });
+    const refusal = postgresError(cause);
+    if (ifLost === 'failed' && !isTemporary(refusal)) return refusal;
     return passing(ifLost, message);
   }
   if (faultOf(error) === 'conflict') return passing(ifLost);

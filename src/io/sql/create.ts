@@ -26,7 +26,7 @@ const LOOKUPS: Readonly<Record<SqlDialect, { readonly table: string; readonly in
   postgres: {
     // A table further down the search path counts only if none can be created in front of it.
     table: `SELECT 1 FROM pg_class JOIN pg_namespace n ON n.oid = relnamespace
-      WHERE relname = lower($2)::name AND (nspname = COALESCE(lower($1), current_schema())
+      WHERE relname = lower($2)::name AND (nspname = COALESCE((parse_ident($1))[1], current_schema())
         OR $1 IS NULL AND pg_table_is_visible(pg_class.oid) AND NOT has_schema_privilege(current_schema(), 'CREATE'))`,
     index: `SELECT 1 FROM pg_index JOIN pg_class ON oid = indexrelid
       WHERE indrelid = to_regclass(concat_ws('.', $1::text, $2::text)) AND relname = lower($3)::name`,
@@ -118,7 +118,7 @@ async function isThere(dialect: SqlDialect, query: Query, { kind, table, name }:
       (error: unknown) => (faultOf(error) === 'missing' ? false : Promise.reject(error as Error)),
     );
   }
-  const [bare, schema = null] = table.split('.').reverse();
+  const [bare, schema = null] = table.replaceAll('`', '').split('.').reverse();
   const values = kind === 'index' ? [schema, bare, name] : [schema, bare];
   return (await statement(dialect, LOOKUPS[dialect][kind]!)(query, ...values)).length > 0;
 }

@@ -183,6 +183,12 @@ export class Database {
     return this.#lend((connection) => work(connection.query, () => void (connection.isBroken = true)));
   }
 
+  /** The same database and settings, with another source of connections. @internal */
+  through(connect: DatabaseOptions['connect']): Database {
+    const { dialect, clock } = this;
+    return new Database({ dialect, connect, clock, maxRetries: this.#maxRetries, random: this.#random });
+  }
+
   /** Its own connection may be in a transaction of others by now. */
   #runLate(...statement: Parameters<Query>): ReturnType<Query> {
     const message = 'a query was made after its connection was released, so it runs on another connection';

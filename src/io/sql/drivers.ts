@@ -3,6 +3,8 @@ import { checkOptionKeys, pickOptions } from '../../base/core/options.js';
 import { deferred } from '../../base/waiting/index.js';
 import { Database, SETTINGS, type DatabaseOptions, type SqlConnection, type SqlDialect } from './database.js';
 import { escaperOf, warnOfOldPostgres } from './old-drivers.js';
+import { closeConnectionOf, connectOnce, copyMysqlPool, copyPgPool, ofPool, sharedPool } from './pools.js';
+import type { Connect, DriverPool } from './pools.js';
 import type { DriverQuery } from './query.js';
 
 /** Options that all databases share. */
@@ -48,38 +50,50 @@ const ignore = (): void => {};
  * @throws InvalidOptionError
  */
 export function postgresDatabase(pool: PgPool | PostgresPool, settings: DatabaseSettings = {}): Database {
-  let connect: () => Promise<SqlConnection>;
-  const { reserve } = Object(pool) as Partial<PostgresPool>;
-  if (typeof reserve === 'function') {
-    warnOfOldPostgres(pool);
-    connect = async () => {
-      const connection = await (pool as PostgresPool).reserve();
-      return {
-        driver: connection,
-        query: (text, values) => connection.unsafe(text, values as never[]),
-        release: () => connection.release(),
-      };
-    };
-  } else {
-    checkMethod(pool, 'connect', 'a pool of pg, or what the package postgres returns');
-    const pgPool = pool as PgPool;
-    // Without a listener the process would end with a connection that does nothing. The next statement gets another one, or fails.
-    pgPool.off?.('error', ignore); // it may have it from another call
-    pgPool.on?.('error', ignore);
-    connect = async () => {
-      const client = await pgPool.connect();
-      client.on?.('error', ignore);
-      return {
-        driver: client,
-        query: (text, values) => client.query(text, values),
-        release(isBroken) {
-          client.off?.('error', ignore);
-          client.release(isBroken);
-        },
-      };
-    };
+  const inner = Object(pool) as DriverPool & Partial<PostgresPool>;
+  const size = inner.options?.max;
+  if (typeof inner.reserve === 'function') {
+    const connect = postgresConnector(pool as PostgresPool);
+    const isOld = warnOfOldPostgres(pool);
+    return ofPool(pool, databaseOf('postgres', connect, settings), isOld ? undefined : sharedPool(size, connect));
   }
-  return ofPool(pool, databaseOf('postgres', connect, settings));
+  checkMethod(pool, 'connect', 'a pool of pg, or what the package postgres returns');
+  const connect = pgConnector(pool as PgPool);
+  const connectExtra: Connect = async () => connectOnce(copyPgPool(inner), pgConnector);
+  return ofPool(pool, databaseOf('postgres', connect, settings), sharedPool(size, connect, connectExtra));
+}
+
+function postgresConnector(pool: PostgresPool): Connect {
+  return async () => {
+    const connection = await pool.reserve();
+    let last: unknown;
+    return {
+      driver: connection,
+      query: (text, values) => (last = connection.unsafe(text, values as never[])),
+      release(isBroken) {
+        if (isBroken) closeConnectionOf(last);
+        connection.release();
+      },
+    };
+  };
+}
+
+function pgConnector(pool: PgPool): Connect {
+  // Without a listener, the loss of an idle connection would end the process. The next statement gets another one, or fails.
+  pool.off?.('error', ignore); // it may have it from another call
+  pool.on?.('error', ignore);
+  return async () => {
+    const client = await pool.connect();
+    client.on?.('error', ignore);
+    return {
+      driver: client,
+      query: (text, values) => client.query(text, values),
+      release(isBroken) {
+        client.off?.('error', ignore);
+        client.release(isBroken);
+      },
+    };
+  };
 }
 
 /** A pool of `mysql2/promise` or `mariadb`. */
@@ -106,7 +120,15 @@ const withPlainEnd = (text: string): string =>
  */
 export function mysqlDatabase(pool: MysqlPool, settings: DatabaseSettings = {}): Database {
   checkMethod(pool, 'getConnection', 'a pool of mysql2/promise or mariadb');
-  const connect = async (): Promise<SqlConnection> => {
+  const connect = mysqlConnector(pool);
+  const inner = (pool as { readonly pool?: Partial<DriverPool> }).pool;
+  const connectExtra: Connect = async () => connectOnce(copyMysqlPool(inner as DriverPool), mysqlConnector);
+  const known = sharedPool(inner?.config?.connectionLimit, connect, connectExtra);
+  return ofPool(pool, databaseOf('mysql', connect, settings), known);
+}
+
+function mysqlConnector(pool: MysqlPool): Connect {
+  return async () => {
     const connection = await pool.getConnection();
     const escape = await escaperOf(connection).catch((error: unknown) => {
       connection.destroy();
@@ -118,7 +140,6 @@ export function mysqlDatabase(pool: MysqlPool, settings: DatabaseSettings = {}):
       release: (isBroken) => (isBroken ? connection.destroy() : connection.release()),
     };
   };
-  return ofPool(pool, databaseOf('mysql', connect, settings));
 }
 
 /** How many statements without rows SQLite keeps prepared: to prepare one takes longer than to run it. */
@@ -174,18 +195,6 @@ export function sqliteDatabase(handle: SqliteHandle, settings: DatabaseSettings 
 function databaseOf(dialect: SqlDialect, connect: DatabaseOptions['connect'], settings: DatabaseSettings): Database {
   checkOptionKeys(`${dialect}Database`, settings, SETTINGS);
   return new Database({ ...pickOptions({ ...settings }, SETTINGS), dialect, connect });
-}
-
-const pools = new WeakMap<Database, object>();
-
-function ofPool(pool: object, database: Database): Database {
-  pools.set(database, pool);
-  return database;
-}
-
-/** What is the same for all databases that were made of one pool. */
-export function poolOf(database: Database): object {
-  return pools.get(database) ?? database;
 }
 
 function checkMethod(value: unknown, method: string, allowed: string): void {

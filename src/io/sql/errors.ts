@@ -1,5 +1,6 @@
 import { isQuorateError } from '../../base/core/errors.js';
 import { causesOf, reasonOf } from '../../base/core/reason.js';
+import { isRefusedByPooler } from './postgres-errors.js';
 
 /**
  * What an error of a database means for a transaction. `conflict`: it was rolled back for the sake of another one, and can be run again.
@@ -188,6 +189,7 @@ export function hasCode(error: unknown, ...codes: readonly unknown[]): boolean {
 
 /** Whether the server refused the login. Another one may succeed: passwords are changed while transactions are open. */
 export function isRefusedLogin(error: unknown): boolean {
+  if (isRefusedByPooler(error)) return true;
   // Without TLS, mysql2 may give up with the second code before MySQL has refused an unknown user or a wrong password.
   return layersOf(error).some(({ code, sqlState }) =>
     /^(28...|PUBLIC_KEY_RETRIEVAL_NOT_ALLOWED)$/.test(String(sqlState ?? code)),

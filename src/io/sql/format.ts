@@ -3,6 +3,7 @@ import { writeAlone } from './autocommit.js';
 import { createMissing, hasTable, tablesOf } from './create.js';
 import type { Database, SqlDialect } from './database.js';
 import { isForbidden } from './errors.js';
+import { locate, qualified, type Location } from './locate.js';
 import type { Query, Row } from './query.js';
 import { statement } from './statement.js';
 import { textOf } from './template.js';
@@ -27,6 +28,13 @@ export async function prepareTables(database: Database, schema: readonly string[
   const created = await createMissing(database, schema);
   // A user who may create tables may lack the right to insert. No row means the same format.
   if (created.length > 0) await recordFormat(database, created).catch(() => {});
+}
+
+/** As {@link prepareTables}, in the schema that {@link locate} finds for the first table. */
+export async function prepareLocated(database: Database, schema: readonly string[]): Promise<Location> {
+  const location = await database.connection((query) => locate(database.dialect, query, tablesOf(schema)[0]!));
+  await prepareTables(database, qualified(schema, location));
+  return location;
 }
 
 /** Refuses tables of a later version. @throws QuorateError with code `unknown-format` */

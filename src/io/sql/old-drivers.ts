@@ -1,11 +1,12 @@
 import { warn } from '../../base/core/report.js';
 import { rowsOf, type DriverQuery } from './query.js';
 
-/** Warns of version 3 of the package `postgres`, which throws where nobody can catch it. */
-export function warnOfOldPostgres(sql: object): void {
-  if (!('file' in sql) || 'identifier' in sql) return;
+/** Warns of version 3 of the package `postgres`, which throws where nobody can catch it. Returns whether it is that version. */
+export function warnOfOldPostgres(sql: object): boolean {
+  if (!('file' in sql) || 'identifier' in sql) return false;
   const message = 'this version of the package postgres can end the process when the server closes a connection';
   warn({}, 'old-driver', `${message}; use postgres 4.3 or later, or pg`);
+  return true;
 }
 
 type Escaper = (values: unknown[]) => unknown[];

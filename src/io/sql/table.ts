@@ -2,7 +2,7 @@ import { InvalidOptionError } from '../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { writeAlone } from './autocommit.js';
 import type { Database, SqlDialect } from './database.js';
-import { checkFormat, prepareTables } from './format.js';
+import { checkFormat, prepareLocated } from './format.js';
 import { changedRows } from './query.js';
 import { statement } from './statement.js';
 
@@ -119,7 +119,7 @@ export class SqlTable {
 
   /** Creates it unless it is there. @param schema - its statements, and those of the tables and indexes that belong to it */
   async create(schema = this.schema): Promise<void> {
-    await prepareTables(this.database, schema);
+    await prepareLocated(this.database, schema);
     this.#isChecked = true;
   }
 

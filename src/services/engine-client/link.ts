@@ -4,7 +4,15 @@ import { ClosedError, isQuorateError, QuorateError } from '../../base/core/error
 import { checkFunction, checkNumber, pickOptions } from '../../base/core/options.js';
 import type { ReportOptions } from '../../base/core/report.js';
 import { checkClock, systemLabel, systemRandom } from '../../base/core/system.js';
-import { checkSignal, retryTemporary, waitAtMost, withAnySignal, withLimit } from '../../base/waiting/index.js';
+import {
+  checkSignal,
+  doubled,
+  retryTemporary,
+  waitAtMost,
+  withAnySignal,
+  withLimit,
+} from '../../base/waiting/index.js';
+import { UnconfirmedError } from '../../io/client/errors.js';
 
 /** What a {@link Link} needs of an engine. */
 interface LinkedEngine {
@@ -34,8 +42,14 @@ export const LINK_KEYS = 'timeoutMs pollMs clock random onError log';
 /** The pauses between the attempts to reach an engine. */
 export const BACK_OFF = { backoffMs: 50, maxBackoffMs: 2000 };
 
-/** A request that hangs for this long is made again. */
+/** A request that hangs for this long is made again, with twice the time: the link may be slow. */
 export const ATTEMPT_MS = 10_000;
+
+/** The longest limit of a background request, whatever `timeoutMs` is. */
+const MAX_ATTEMPT_MS = 320_000;
+
+/** How long background requests keep a raised limit after the last slow one. */
+const SLOW_FOR_MS = 60_000;
 
 /** A component that must be closed before the engine closes. */
 export interface Part {
@@ -61,6 +75,7 @@ export class Link<Engine extends LinkedEngine> {
   readonly #closed = new AbortController();
   readonly #idPrefix: string;
   #ids = 0;
+  #raised = { timeoutMs: ATTEMPT_MS, until: -Infinity };
   #closing: Promise<void> | undefined;
 
   /**
@@ -105,10 +120,27 @@ export class Link<Engine extends LinkedEngine> {
   attempt<Result>(
     signal: AbortSignal,
     request: (signal: AbortSignal) => Promise<Result>,
-    timeoutMs = ATTEMPT_MS,
+    timeoutMs?: number,
   ): Promise<Result> {
+    if (timeoutMs === undefined) return this.#attemptAdaptively(signal, request);
     const { clock, engine } = this;
     return withLimit({ clock, signal, what: engine.name, timeoutMs, letsProcessEnd: true }, request);
+  }
+
+  /** After a slow request, the next ones get twice the time that it took, up to the option `timeoutMs`. */
+  async #attemptAdaptively<Result>(
+    signal: AbortSignal,
+    request: (signal: AbortSignal) => Promise<Result>,
+  ): Promise<Result> {
+    const start = this.clock.now();
+    const limitMs = start < this.#raised.until ? this.#raised.timeoutMs : ATTEMPT_MS;
+    try {
+      return await this.attempt(signal, request, limitMs);
+    } finally {
+      const now = this.clock.now();
+      const timeoutMs = Math.min(2 * (now - start), this.timeoutMs, MAX_ATTEMPT_MS);
+      if (timeoutMs > ATTEMPT_MS) this.#raised = { timeoutMs: Math.max(timeoutMs, limitMs), until: now + SLOW_FOR_MS };
+    }
   }
 
   /**
@@ -126,14 +158,20 @@ export class Link<Engine extends LinkedEngine> {
     checkSignal(given);
     if (this.closed.aborted) throw new ClosedError(this.#owner);
     let mayHaveHappened = false;
+    let timeouts = 0;
     const mayRetry = (error: unknown): boolean => {
       mayHaveHappened ||= meaningOf(error).outcome === 'unknown';
-      return isTemporary(error);
+      if (isQuorateError(error, 'timeout')) timeouts++;
+      return isTemporary(error) && !(error instanceof UnconfirmedError);
     };
     try {
       return await withAnySignal([given, this.closed], (either) =>
         withLimit({ clock, signal: either, what: engine.name, timeoutMs }, (signal) =>
-          retryTemporary({ ...BACK_OFF, clock, random, signal }, () => this.attempt(signal, request), mayRetry),
+          retryTemporary(
+            { ...BACK_OFF, clock, random, signal },
+            () => this.attempt(signal, request, doubled(ATTEMPT_MS, timeouts)),
+            mayRetry,
+          ),
         ),
       );
     } catch (error) {

@@ -1,16 +1,19 @@
-import type postgres from 'postgres';
-import { isQuorateError } from '../../base/core/errors.js';
-import { notLoaded } from '../../base/core/optional-package.js';
+import type { Clock } from '../../base/core/clock.js';
 import { checkNumber, pickOptions } from '../../base/core/options.js';
-import { onAbort, withLimit } from '../../base/waiting/index.js';
-import { checkServerOptions, type ServerSettings } from '../../io/client/settings.js';
+import { waitAtMost, withLimit } from '../../base/waiting/index.js';
+import { checkServerOptions } from '../../io/client/settings.js';
 import type { EngineTlsOptions } from '../../io/client/tls.js';
 import { checkUrl } from '../../io/client/url.js';
 import type { Connections } from '../../io/sql/access.js';
-import { Database, type SqlConnection } from '../../io/sql/database.js';
-import { listenerOf } from '../../io/sql/listen.js';
-import { openPool, TEXT } from '../coordination/postgres/connections.js';
+import { Database } from '../../io/sql/database.js';
+import { ofPool, type Connect } from '../../io/sql/pools.js';
+import { loadPostgres, PostgresClient } from '../../io/sql/postgres-client.js';
+import { readPostgresUrl } from '../../io/sql/postgres-url.js';
+import { untilEnded } from '../../io/sql/share.js';
 import type { LinkOptions } from './link.js';
+
+/** How long closing waits for the server to end the statements that were given up. */
+const CLOSE_MS = 1000;
 
 interface PoolOptions extends LinkOptions {
   readonly url: string;
@@ -28,10 +31,12 @@ export async function onOwnPool<Made extends { createTables(): Promise<void> }>(
   options: PoolOptions,
   make: (connections: Connections) => Made,
 ): Promise<Made> {
-  const url = checkUrl(options.url, ['postgres', 'postgresql']);
+  const { url, schema } = readPostgresUrl(checkUrl(options.url, ['postgres', 'postgresql']));
   const max = checkNumber('maxConnections', options.maxConnections ?? 4, { min: 1 });
   const settings = checkServerOptions(pickOptions(options, 'clock tls onError log random'));
-  const connections = ownConnections(await loadPostgres(call), { ...settings, url }, max);
+  const driver = await loadPostgres(call);
+  const open = (size: number): PostgresClient => new PostgresClient(driver, { ...settings, url }, size);
+  const connections = { ...ownConnections(open, max, settings.clock), schema };
   try {
     const made = make(connections);
     await withLimit({ clock: settings.clock, timeoutMs: options.timeoutMs ?? 30_000, what: 'postgres' }, () =>
@@ -44,56 +49,23 @@ export async function onOwnPool<Made extends { createTables(): Promise<void> }>(
   }
 }
 
-async function loadPostgres(call: string): Promise<typeof postgres> {
-  try {
-    return (await import('postgres')).default;
-  } catch (cause) {
-    throw notLoaded('postgres', call, cause);
-  }
-}
-
-/** A pool that is replaced when its server stops answering or becomes a standby. */
-function ownConnections(
-  driver: typeof postgres,
-  settings: ServerSettings & { readonly url: string },
-  max: number,
-): Connections {
-  const { clock, callTimeoutMs, report } = settings;
-  let [replacements, isOpen] = [0, true];
-  const open = (): postgres.Sql => openPool(driver, settings, replacements++, { max, onnotice: () => {} });
-  let pool = open();
-  let endListening = (): void => {};
-  const replace = (old: postgres.Sql): void => {
-    if (old !== pool || !isOpen) return;
-    pool = open();
-    endListening();
-    old.end({ timeout: callTimeoutMs / 1000 }).catch(report);
-  };
-  const connect = async (): Promise<SqlConnection> => {
-    const from = pool;
-    const connection = await from.reserve();
-    return {
-      query: (text, values) =>
-        connection.unsafe(
-          text,
-          values.map((value) => from.typed(value as string, TEXT)),
-        ),
-      release(isBroken) {
-        connection.release();
-        if (isBroken) replace(from);
-      },
-    };
-  };
+function ownConnections(open: (size: number) => PostgresClient, max: number, clock: Clock): Connections {
+  const client = open(max);
+  const connect: Connect = () => client.reserve();
+  const database = ofPool(client, new Database({ dialect: 'postgres', connect, clock }), { share: max, connect });
+  let listener: PostgresClient | undefined;
   return {
-    database: new Database({ dialect: 'postgres', connect, clock }),
-    listen: (channel, onMessage, onEnd) => listenerOf(pool)!(channel, onMessage, (endListening = onEnd)),
-    follow(signal) {
-      const used = pool;
-      return onAbort(signal, () => isQuorateError(signal.reason, 'timeout') && replace(used));
+    database,
+    async listen(...given) {
+      void listener?.close(); // its connection may be silent
+      const own = open(1);
+      listener = own;
+      await own.listen(...given);
+      return () => own.close();
     },
     async close() {
-      isOpen = false;
-      await pool.end({ timeout: 0 }).catch(report);
+      await waitAtMost({ clock, timeoutMs: CLOSE_MS }, untilEnded(database));
+      await Promise.all([client.close(), listener?.close()]);
     },
   };
 }

@@ -1,4 +1,4 @@
-import { expect, it, vi } from 'vitest';
+import { expect, it } from 'vitest';
 import { Access } from '../../../src/io/sql/access.js';
 import { Database, type SqlDialect } from '../../../src/io/sql/database.js';
 import type { DriverQuery } from '../../../src/io/sql/query.js';
@@ -24,11 +24,9 @@ function setUp(changes: Record<string, () => unknown> = {}, dialect: SqlDialect 
     ...changes,
   };
   const mock = mockDatabase(dialect, (text) => Object.entries(answers).find(([part]) => text.includes(part))?.[1]());
-  const unfollow = vi.fn();
   return {
     ...mock,
-    unfollow,
-    access: new Access({ database: mock.database, listen: undefined, follow: () => unfollow }, tables),
+    access: new Access({ database: mock.database, listen: undefined }, tables),
   };
 }
 
@@ -114,11 +112,11 @@ it('refuses PostgreSQL with another encoding', async () => {
   });
 });
 
-it('does no work that was aborted while its transaction began, and lets go of the signal', async () => {
+it('does no work that was aborted while its transaction began', async () => {
   const stop = new AbortController();
-  const { access, sent, settle, unfollow } = setUp({ 'BEGIN ISOLATION': () => stop.abort() });
+  const { access, sent, settle } = setUp({ 'BEGIN ISOLATION': () => stop.abort() });
   expect(await settle(access.transaction(stop.signal, work))).toBe(stop.signal.reason);
-  expect([sent(/UPDATE/), unfollow.mock.calls.length]).toEqual([[], 1]);
+  expect(sent(/UPDATE/)).toEqual([]);
 });
 
 it('creates tables outside the transaction of the user, and works inside it', async () => {
@@ -171,4 +169,15 @@ it('reads no format in a MySQL transaction of the user, which would begin its sn
   const { access, query, sent } = setUp({}, 'mysql');
   await access.within(query, undefined, work);
   expect(sent(/quorate_formats/)).toEqual([]);
+});
+
+it.each([
+  ['password authentication failed', 'unauthorized'],
+  ['no such database', 'wrong-server'],
+  ['no more connections allowed', 'unavailable'],
+])('reports "%s" of a pooler as %s', async (message, code) => {
+  const { access } = setUp({
+    server_encoding: () => Promise.reject(Object.assign(new Error(message), { code: '08P01' })),
+  });
+  await expect(access.createTables()).rejects.toMatchObject({ code });
 });

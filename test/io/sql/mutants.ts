@@ -5,6 +5,27 @@ const [statements, orm] = ['test/io/sql/statements.test.ts', 'test/io/sql/orm-co
 /** Bugs of transactions that go on after their end. */
 export const sqlMutants: readonly Mutant[] = [
   {
+    name: 'a connection returns to the pool during a statement',
+    suite: 'test/io/sql/share.test.ts',
+    file: 'io/sql/share.ts',
+    find: 'loan.release(true);',
+    replace: 'loan.release(false);',
+  },
+  {
+    name: 'other calls take the slot of renewals',
+    suite: 'test/io/sql/share.test.ts',
+    file: 'io/sql/slots.ts',
+    find: 'this.#size - 1',
+    replace: 'this.#size',
+  },
+  {
+    name: 'a tenant gets tables in front of the visible ones',
+    suite: 'test/io/sql/locate.test.ts',
+    file: 'io/sql/locate.ts',
+    find: 'switched === true || ',
+    replace: '',
+  },
+  {
     name: 'tables of a later format are prepared for use',
     suite: 'test/io/sql/on-sqlite.test.ts',
     file: 'io/sql/format.ts',

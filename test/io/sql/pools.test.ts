@@ -61,6 +61,16 @@ describe('a pool of postgres', () => {
     expect([connection.unsafe.mock.calls, connection.release.mock.calls]).toEqual([[['SELECT', [1, 2]]], [[]]]);
   });
 
+  it.each([
+    ['25006', 1],
+    ['22003', 0],
+  ])('closes a connection after the error %s: %i times', async (code, times) => {
+    const connection = { destroy: vi.fn() };
+    const reserve = async () => ({ unsafe: () => Object.assign(fail(code), { connection }), release() {} });
+    await expect(postgresDatabase({ reserve }).connection((query) => query('UPDATE'))).rejects.toThrow(code);
+    expect(connection.destroy).toHaveBeenCalledTimes(times);
+  });
+
   it('reports the end of a listener when it connects for the second time', async () => {
     const onEnd = vi.fn();
     const unlisten = vi.fn();

@@ -280,7 +280,7 @@ export const coordinationMutants: readonly Mutant[] = [
   {
     name: 'cancels a commit that waits for a standby',
     suite: 'test/services/coordination/postgres/standby.system.test.ts',
-    file: 'services/coordination/postgres/connections.ts',
+    file: 'io/sql/postgres-client.ts',
     find: 'if (isQueued) void query.cancel();',
     replace: 'void query.cancel();',
   },

@@ -2,6 +2,7 @@ import { expect, it, vi } from 'vitest';
 import { pause } from '../../../src/base/waiting/index.js';
 import { QuorateError } from '../../../src/entries/core.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
+import { UnconfirmedError } from '../../../src/io/client/errors.js';
 import { ATTEMPT_MS, Link } from '../../../src/services/engine-client/link.js';
 import { drive } from '../jobs/drive.js';
 import { away, never } from '../jobs/world.js';
@@ -27,7 +28,7 @@ it.each([
 it('each attempt without an answer is aborted, and the call ends at its own limit', async () => {
   const { clock, link } = open();
   const request = vi.fn<(signal: AbortSignal) => Promise<never>>(never);
-  const call = link.call(undefined, request, 3.5 * ATTEMPT_MS);
+  const call = link.call(undefined, request, 7.5 * ATTEMPT_MS);
   await expect(drive(clock, call, 1000)).rejects.toMatchObject({ code: 'timeout', outcome: 'unknown' });
   expect(request.mock.calls.map(([signal]) => signal.aborted)).toEqual([true, true, true, true]);
 });
@@ -65,3 +66,26 @@ it.each(['an error of the program', 'the reason of the signal'])(
     await expect(drive(clock, link.call(caller.signal, request), 100)).rejects.toBe(error);
   },
 );
+
+it('does not repeat a write that no standby has confirmed', async () => {
+  const { clock, link } = open();
+  const request = vi.fn().mockRejectedValueOnce(new UnconfirmedError('cancelled'));
+  await expect(drive(clock, link.call(undefined, request), 100)).rejects.toMatchObject({ outcome: 'unknown' });
+});
+
+it('background requests get more time after slow ones, up to timeoutMs, and for a minute', async () => {
+  const { clock, link } = open();
+  const taking = (seconds: number) =>
+    drive(
+      clock,
+      link.attempt(link.closed, () => pause(clock, seconds * 1000)),
+      1000,
+    ).then(
+      () => 'ok',
+      () => 'late',
+    );
+  const results: string[] = [];
+  for (const seconds of [25, 1, 25, 25, 6, 25, 31, 31]) results.push(await taking(seconds));
+  await clock.run(60_000);
+  expect([...results, await taking(11)].join(' ')).toBe('late ok late ok ok ok late late late');
+});

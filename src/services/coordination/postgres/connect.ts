@@ -1,10 +1,11 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
-import { notLoaded } from '../../../base/core/optional-package.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { warn } from '../../../base/core/report.js';
 import { checkServerOptions } from '../../../io/client/settings.js';
 import { checkUrl } from '../../../io/client/url.js';
 import type { Database } from '../../../io/sql/database.js';
+import { loadPostgres } from '../../../io/sql/postgres-client.js';
+import { readPostgresUrl } from '../../../io/sql/postgres-url.js';
 import { SERVER_KEYS, startStore, type ServerStoreOptions } from '../server.js';
 import type { CoordinationStore } from '../store.js';
 import { createPool, type PoolOptions } from './connections.js';
@@ -76,7 +77,8 @@ export async function connectPostgres(options: PostgresOptions): Promise<Coordin
   return startStore(engine, options, () => engine.prepare());
 }
 
-async function poolOf({ url, database, query }: PostgresOptions, settings: Omit<PoolOptions, 'url'>): Promise<Pool> {
+async function poolOf(options: PostgresOptions, settings: Omit<PoolOptions, 'url'>): Promise<Pool> {
+  const { url, database, query } = options;
   if (database !== undefined && (url ?? query) !== undefined)
     throw new InvalidOptionError('database', typeof database, 'left out when url or query is given');
   const own = database === undefined ? query : queryOf(database);
@@ -84,15 +86,13 @@ async function poolOf({ url, database, query }: PostgresOptions, settings: Omit<
     if (settings.tls === null) return ownPool(own);
     throw new InvalidOptionError('tls', 'given', 'left out with a pool of your own: set up TLS in that pool');
   }
-  return createPool(await loadPostgres(), { ...settings, url: checkUrl(url, ['postgres', 'postgresql']) });
-}
-
-async function loadPostgres(): Promise<Parameters<typeof createPool>[0]> {
-  try {
-    return (await import('postgres')).default;
-  } catch (cause) {
-    throw notLoaded('postgres', 'connectPostgres with the option url', cause);
+  const driver = await loadPostgres('connectPostgres with the option url');
+  const address = readPostgresUrl(checkUrl(url, ['postgres', 'postgresql']));
+  if (address.schema !== undefined && options.schema === undefined) {
+    const found = `the url names the schema ${address.schema}, but the store is in the schema quorate`;
+    warn(options, 'unsafe-setting', `${found}; set the option schema to choose where it is`);
   }
+  return createPool(driver, { ...settings, url: address.url });
 }
 
 function checkSchema(schema: string): string {

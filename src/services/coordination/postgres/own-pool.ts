@@ -1,7 +1,8 @@
 import { InvalidOptionError, isQuorateError } from '../../../base/core/errors.js';
 import type { Database } from '../../../io/sql/database.js';
 import { withWrittenNames } from '../../../io/sql/query.js';
-import { isReadOnly } from './errors.js';
+import { isReadOnly } from '../../../io/sql/postgres-errors.js';
+import { forCall } from '../../../io/sql/share.js';
 import type { Pool, PostgresQuery } from './statements.js';
 
 /** A pool of the application. It gives no hints, and stays open. */
@@ -15,7 +16,7 @@ export function queryOf(database: Database): PostgresQuery {
   if (dialect !== 'postgres')
     throw new InvalidOptionError('database', dialect ?? typeof database, 'what postgresDatabase(pool) returns');
   return (text, values, signal) =>
-    database
+    forCall(database, signal)
       .connection(async (query, discard) => {
         signal.throwIfAborted(); // it may have waited long for the connection
         try {

@@ -3,7 +3,7 @@ import { onAbort, retryTemporary } from '../../../base/waiting/index.js';
 import { EngineCalls } from '../../../io/client/engine-calls.js';
 import { unlessRefused } from '../../../io/client/errors.js';
 import type { ServerSettings } from '../../../io/client/settings.js';
-import { isCollision, storeError } from './errors.js';
+import { isCollision, postgresError } from '../../../io/sql/postgres-errors.js';
 
 /** A parameter of a statement: bytes, `null`, or a string for every other type. */
 export type PostgresValue = string | Uint8Array | null;
@@ -103,7 +103,7 @@ export class Statements {
         if (kind !== 'read' && this.#mayBeStuck) await this.#requireFlowing(send);
         return await work(send);
       } catch (error) {
-        throw storeError(error);
+        throw postgresError(error);
       } finally {
         unwatch();
       }
@@ -135,6 +135,6 @@ export class Statements {
 
 /** The first row of a view that operators may hide. */
 export async function ifAllowed(asking: Promise<readonly PostgresRow[]>): Promise<PostgresRow | undefined> {
-  const sorted = asking.catch((error: unknown) => Promise.reject(storeError(error)));
+  const sorted = asking.catch((error: unknown) => Promise.reject(postgresError(error)));
   return (await unlessRefused('unauthorized', sorted))?.[0];
 }

@@ -1,6 +1,6 @@
 import { QuorateError } from '../../../base/core/errors.js';
 import { createUnlessOtherStore } from '../other-store.js';
-import { isUnprepared } from './errors.js';
+import { isUnprepared } from '../../../io/sql/postgres-errors.js';
 import { creation, FORMAT, upgrade } from './schema.js';
 import {
   ifAllowed,

@@ -47,7 +47,7 @@ export class SqlStoreEngine implements StoreEngine {
       lastTable: `${prefix}_entries`,
       isDurable: true,
       aroundCreation,
-      sessionOf: (query) => new StoreTables(dialect, prefix, query),
+      sessionOf: (query, qualifier) => new StoreTables(dialect, prefix, query, qualifier),
     });
     this.#calls = new EngineCalls({ engine: dialect, clock, timeoutMs: callTimeoutMs });
     this.#lookout = new Lookout({ clock, pollMs, look: async () => (await this.#list(['', ''], 0)).revision });

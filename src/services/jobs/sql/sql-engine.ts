@@ -51,7 +51,7 @@ export class SqlEngine implements Seam.JobEngine {
       what: 'jobs',
       schema: schemaOf(dialect, prefix),
       lastTable: `${prefix}_jobs`,
-      sessionOf: (query) => new Session(dialect, prefix, query),
+      sessionOf: (query, qualifier) => new Session(dialect, prefix, query, qualifier),
     });
     this.#connections = connections;
     this.#isPostgres = dialect === 'postgres';

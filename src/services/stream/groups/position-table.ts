@@ -1,7 +1,7 @@
 import { QuorateError } from '../../../base/core/errors.js';
 import { END_IF_SILENT } from '../../../io/sql/access.js';
 import { writeAlone } from '../../../io/sql/autocommit.js';
-import { prepareTables } from '../../../io/sql/format.js';
+import { prepareLocated } from '../../../io/sql/format.js';
 import type { Database, SqlDialect } from '../../../io/sql/database.js';
 import type { Query, Row } from '../../../io/sql/query.js';
 import { creationOf } from '../../../io/sql/schema.js';
@@ -34,7 +34,8 @@ export function positionSchemaOf(dialect: SqlDialect, table: string): readonly s
 /** The positions of groups in the database that their handlers write to. */
 export class PositionTable {
   readonly database: Database;
-  readonly #table: string;
+  /** With its schema, once that is found. */
+  #table: string;
   #isThere = false;
 
   /** @throws InvalidOptionError */
@@ -57,8 +58,8 @@ export class PositionTable {
     const { database } = this;
     const { seek } = assignment;
     const handled = assignment.isCopy ? null : assignment.offset;
+    if (!this.#isThere) await this.#prepare();
     const table = this.#table;
-    if (!this.#isThere) await prepareTables(database, positionSchemaOf(database.dialect, table));
     this.#isThere = false; // until the statements show it
     const take = async (query: Query): Promise<Row | undefined> => {
       await this.#run(query, `UPDATE ${table} SET owner = $2 WHERE name = $1`, claim);
@@ -92,6 +93,12 @@ export class PositionTable {
     let rows = await this.#run(query, isMysql ? update : `${update} RETURNING ${held} AS held`, claim, offset, death);
     if (isMysql) rows = await this.#run(query, `SELECT 1 AS held FROM ${table} ${where} FOR UPDATE`, claim);
     if (rows.length === 0) throw taken(claim);
+  }
+
+  async #prepare(): Promise<void> {
+    const name = this.#table;
+    const { qualifier } = await prepareLocated(this.database, positionSchemaOf(this.database.dialect, name));
+    if (this.#table === name) this.#table = qualifier + name;
   }
 
   #run(query: Query, text: string, { name, owner }: Claim, ...values: readonly unknown[]): Promise<readonly Row[]> {

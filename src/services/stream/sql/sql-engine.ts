@@ -61,7 +61,7 @@ export class SqlStreamEngine implements Seam.StreamEngine {
       ],
       lastTable: `${prefix}_records`,
       isDurable: true,
-      sessionOf: (query) => new SqlSession(dialect, prefix, query),
+      sessionOf: (query, qualifier) => new SqlSession(dialect, prefix, query, qualifier),
     });
     this.#connections = connections;
     this.#ownStore = isOwn ? store : undefined;

@@ -6,6 +6,7 @@ import { fullReasonOf, isLockedByBranch } from '../../../io/sql/errors.js';
 import type { Query } from '../../../io/sql/query.js';
 import { statement } from '../../../io/sql/statement.js';
 import { statementsOf } from '../../../io/sql/statements.js';
+import { prepareTables } from '../../../io/sql/format.js';
 import { SqlTable } from '../../../io/sql/table.js';
 import { branchKinds, type Branch, type BranchContext, type BranchWork } from '../branch.js';
 import { BranchFence } from '../fence.js';
@@ -84,7 +85,8 @@ export class AtBranches {
   /** Creates the tables that all branches share, if they are missing. `install` also creates them. */
   async createTables(): Promise<void> {
     await this.#fence.createTable();
-    for (const table of this.#tables) await table.create();
+    // The triggers' helper tables are created in the current schema, and these must be beside them.
+    for (const table of this.#tables) await prepareTables(this.#database, table.schema);
   }
 
   /**

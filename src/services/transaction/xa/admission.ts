@@ -8,7 +8,7 @@ import {
   type Deferred,
 } from '../../../base/waiting/index.js';
 import type { Database } from '../../../io/sql/database.js';
-import { poolOf } from '../../../io/sql/drivers.js';
+import { poolOf } from '../../../io/sql/pools.js';
 import type { BranchContext } from '../branch.js';
 import type { BranchBounds } from './kept-connections.js';
 

@@ -6,6 +6,7 @@ import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { notLoaded } from '../../../base/core/optional-package.js';
 import type { Database } from '../../../io/sql/database.js';
 import { mysqlDatabase, postgresDatabase, sqliteDatabase, type SqliteHandle } from '../../../io/sql/drivers.js';
+import { readPostgresUrl } from '../../../io/sql/postgres-url.js';
 import { wrong } from '../shell.js';
 import { shownScheme } from '../store/url.js';
 
@@ -33,15 +34,22 @@ async function load<Module>(name: string, path = name): Promise<Module> {
   }
 }
 
+/** Turns Prisma's `?schema=` into a search path. */
+function driverUrl(address: string): string {
+  const { url, schema } = readPostgresUrl(address);
+  if (schema === undefined) return url;
+  return `${url}${url.includes('?') ? '&' : '?'}options=${encodeURIComponent(`-c search_path="${schema}",public`)}`;
+}
+
 const postgresDrivers: Drivers = {
   async postgres(address) {
     const { default: postgres } = await load<{ default: typeof Postgres }>('postgres');
-    const sql = postgres(address, { max: 1, connect_timeout: CONNECT_MS / 1000, onnotice: () => {} });
+    const sql = postgres(driverUrl(address), { max: 1, connect_timeout: CONNECT_MS / 1000, onnotice: () => {} });
     return { database: postgresDatabase(sql), close: () => sql.end({ timeout: 1 }) };
   },
   async pg(address) {
     const { default: pg } = await load<{ default: typeof Pg }>('pg');
-    const pool = new pg.Pool({ connectionString: address, max: 1, connectionTimeoutMillis: CONNECT_MS });
+    const pool = new pg.Pool({ connectionString: driverUrl(address), max: 1, connectionTimeoutMillis: CONNECT_MS });
     pool.on('error', () => {}); // the next statement reports it
     return { database: postgresDatabase(pool), close: () => pool.end() };
   },

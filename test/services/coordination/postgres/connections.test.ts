@@ -3,7 +3,7 @@ import { QuorateError, TimeoutError } from '../../../../src/base/core/errors.js'
 import { deferred } from '../../../../src/base/waiting/index.js';
 import { VirtualClock } from '../../../../src/entries/testing.js';
 import { createPool, type PoolOptions } from '../../../../src/services/coordination/postgres/connections.js';
-import { storeError, isCollision, isUnprepared } from '../../../../src/services/coordination/postgres/errors.js';
+import { postgresError, isCollision, isUnprepared } from '../../../../src/io/sql/postgres-errors.js';
 import { queryOf } from '../../../../src/services/coordination/postgres/own-pool.js';
 import { Statements } from '../../../../src/services/coordination/postgres/statements.js';
 
@@ -85,7 +85,11 @@ describe('a pool', () => {
     pool.listen();
     pool.listen();
     await demote(0);
-    expect(pools.map(({ listen }) => listen.mock.calls)).toEqual([[['shop', hint]], [], [['shop', hint]]]);
+    expect(pools.map(({ listen }) => listen.mock.calls)).toEqual([
+      [['shop', hint, expect.anything()]],
+      [],
+      [['shop', hint, expect.anything()]],
+    ]);
   });
 
   it('reports a failure to listen, and tries again', async () => {
@@ -178,7 +182,7 @@ describe('a connection of the program', () => {
   it('leaves the outcome unknown when it breaks', async () => {
     const broken = new QuorateError('database-unavailable', 'cut', { cause: failure('ECONNRESET') });
     const query = queryOf({ dialect: 'postgres', connection: () => Promise.reject(broken) } as never);
-    expect(await query('', [], signal).then(null, storeError)).toMatchObject({
+    expect(await query('', [], signal).then(null, postgresError)).toMatchObject({
       code: 'unavailable',
       outcome: 'unknown',
     });
@@ -203,11 +207,17 @@ it.each([
   ['08P01', 'server conn crashed', 'unavailable', 'unknown'],
   ['ECONNRESET', '', 'unavailable', 'unknown'],
 ])('the error %s "%s" is %s with outcome %s', (state, message, code, outcome) => {
-  expect(storeError(new Error('wrapped', { cause: failure(state, message) }))).toMatchObject({ code, outcome });
+  expect(postgresError(new Error('wrapped', { cause: failure(state, message) }))).toMatchObject({ code, outcome });
 });
 
 it('a statement is repeated only after a collision, or when the schema is missing', () => {
   const codes = ['40001', '40003', '40P01', '23505', '57P01', '3F000', '42P01', '42883', '55000'];
   expect(codes.filter((code) => isCollision(failure(code)))).toEqual(['40001', '40P01', '23505']);
   expect(codes.filter((code) => isUnprepared(failure(code)))).toEqual(['3F000', '42P01', '42883']);
+});
+
+it('a name that stays taken is no collision, but the wrong schema', () => {
+  const taken = failure('42P07', 'relation "sessions" already exists');
+  expect([isCollision(taken, 5), isCollision(taken, 6), isCollision(failure('40001'), 6)]).toEqual([true, false, true]);
+  expect(postgresError(taken).message).toMatch(/"sessions".*choose another schema/);
 });

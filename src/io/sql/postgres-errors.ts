@@ -1,8 +1,9 @@
-import { wasNotSent } from '../../../base/core/error-meaning.js';
-import { isQuorateError, QuorateError, type Outcome } from '../../../base/core/errors.js';
-import { causesOf, reasonOf } from '../../../base/core/reason.js';
+import { wasNotSent } from '../../base/core/error-meaning.js';
+import { isQuorateError, QuorateError, type Outcome } from '../../base/core/errors.js';
+import { causesOf, reasonOf } from '../../base/core/reason.js';
+import { UnconfirmedError } from '../client/errors.js';
 
-/** What an error of PostgreSQL, or of what connects to it, is for a store. */
+/** What an error of PostgreSQL, or of what connects to it, means for its caller. */
 interface Kind {
   /** Codes of PostgreSQL (SQLSTATE) or of its driver. */
   readonly codes: RegExp;
@@ -24,15 +25,17 @@ const NO_IDENTITY: Kind = {
 /** Poolers have one code for all that they refuse. */
 const POOLER = /^08P01/;
 
+const POOLER_LOGIN: Kind = {
+  codes: POOLER,
+  words: /authentication failed|no such user|login rejected|SSL required/i,
+  code: 'unauthorized',
+  outcome: 'failed',
+  remedy: 'check user, password and tls',
+};
+
 const KINDS: readonly Kind[] = [
   NO_IDENTITY,
-  {
-    codes: POOLER,
-    words: /authentication failed|no such user|login rejected|SSL required/i,
-    code: 'unauthorized',
-    outcome: 'failed',
-    remedy: 'check user, password and tls',
-  },
+  POOLER_LOGIN,
   {
     codes: POOLER,
     words: /no such database/,
@@ -49,6 +52,13 @@ const KINDS: readonly Kind[] = [
   },
   { codes: /^SSL_NOT_SUPPORTED/, code: 'not-supported', outcome: 'failed', remedy: 'set ssl = on on the server' },
   { codes: /^(28|42501)/, code: 'unauthorized', outcome: 'failed', remedy: 'check user, password and privileges' },
+  {
+    codes: /^(42P07|42710|42723|42703)/,
+    code: 'wrong-server',
+    outcome: 'failed',
+    remedy:
+      'the schema has a table or function of another program with a name that quorate needs, so choose another schema',
+  },
   {
     codes: /^(3D|3F|42|PROTOCOL_ERROR)/,
     code: 'wrong-server',
@@ -84,9 +94,13 @@ function codeOf(error: unknown): string {
   return codes.find((code) => typeof code === 'string') ?? '';
 }
 
+const MAX_NAME_RACES = 5;
+
 /** Whether the server gave up a statement because of others at the same time: it can be sent again. */
-export function isCollision(error: unknown): boolean {
-  return /^(40001|40P01|23505|42P06|42P07|42710)$/.test(codeOf(error));
+export function isCollision(error: unknown, failures = 1): boolean {
+  // A name that stays taken was not created by a process that started at the same time.
+  if (/^(42P06|42P07|42710)$/.test(codeOf(error))) return failures <= MAX_NAME_RACES;
+  return /^(40001|40P01|23505)$/.test(codeOf(error));
 }
 
 /** Whether a standby has answered, or a primary that takes no writes. */
@@ -105,10 +119,19 @@ function isOfKind(error: unknown, { codes, words }: Kind): boolean {
   );
 }
 
-/** An error as stores have it. */
-export function storeError(cause: unknown): QuorateError {
+/** Gives an error of PostgreSQL, its driver or a pooler its code, outcome and remedy. */
+export function postgresError(cause: unknown): QuorateError {
   if (isQuorateError(cause)) return cause;
   const kind = KINDS.find((each) => isOfKind(cause, each));
   const { code, outcome, remedy } = kind ?? (wasNotSent(cause) ? NOT_SENT : UNKNOWN);
   return new QuorateError(code, `PostgreSQL: ${reasonOf(cause)}; ${remedy}`, { cause, outcome });
 }
+
+export const isRefusedByPooler = (error: unknown): boolean => isOfKind(error, POOLER_LOGIN);
+
+/** Whether a notice says that the server answers a commit which no standby has confirmed. */
+export const isUnconfirmedNotice = ({ routine }: { readonly routine?: unknown }): boolean =>
+  routine === 'SyncRepWaitForLSN';
+
+export const unconfirmedError = (): QuorateError =>
+  new UnconfirmedError('PostgreSQL: the wait for the synchronous standby was cancelled; read before you write again');

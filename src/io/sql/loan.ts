@@ -1,0 +1,69 @@
+import { deferred } from '../../base/waiting/index.js';
+import type { SqlConnection, SqlDialect } from './database.js';
+import { unavailable } from './lent-connection.js';
+import { isUnconfirmedNotice, unconfirmedError } from './postgres-errors.js';
+
+/** A client of `pg` emits the notices of the server. */
+type NoticeSource = Partial<Record<'on' | 'off', (event: 'notice', listener: (notice: object) => void) => unknown>>;
+
+/** The first word of a statement that gets a tag. In MySQL, a commit that waits for a replica must not be found and killed. */
+const FIRST_WORD = { postgres: /^\s*\w+/, mysql: /^\s*(?!COMMIT|ROLLBACK)\w+/ };
+
+/** A connection that can be taken away from its borrower. Its statements carry a tag, by which the server finds them. */
+export class Loan implements SqlConnection {
+  /** Whether it creates a table or an index, which may take any time. */
+  isCreating = false;
+  readonly #connection: SqlConnection;
+  readonly #notices: NoticeSource | undefined;
+  readonly #firstWord: RegExp;
+  readonly #tag: string;
+  readonly #ended = deferred<true>();
+  readonly #rejections = new Set<(reason: unknown) => void>();
+  #isOver = false;
+  #isUnconfirmed = false;
+
+  constructor(connection: SqlConnection, dialect: SqlDialect, tag: string) {
+    this.#connection = connection;
+    this.#firstWord = dialect === 'mysql' ? FIRST_WORD.mysql : FIRST_WORD.postgres;
+    this.#tag = tag;
+    this.#notices = dialect === 'postgres' ? (connection.driver as NoticeSource | undefined) : undefined;
+    this.#notices?.on?.('notice', this.#onNotice);
+  }
+
+  /** Resolves when the connection is released. */
+  get ended(): Promise<true> {
+    return this.#ended.promise;
+  }
+
+  async query(text: string, values: unknown[]): Promise<unknown> {
+    if (this.#isOver) throw givenUp();
+    this.isCreating ||= /^(CREATE|ALTER) /.test(text);
+    const tagged = text.replace(this.#firstWord, `$& /* ${this.#tag} */`);
+    const { promise, resolve, reject } = deferred<unknown>();
+    Promise.resolve(this.#connection.query(tagged, values)).then(resolve, reject);
+    this.#rejections.add(reject);
+    try {
+      const result = await promise;
+      if (this.#isUnconfirmed) throw unconfirmedError();
+      return result;
+    } finally {
+      this.#rejections.delete(reject);
+    }
+  }
+
+  /** Only the first call counts. Rejects running statements, which some drivers would never answer. */
+  release(isBroken: boolean): void {
+    if (this.#isOver) return;
+    this.#isOver = true;
+    this.#notices?.off?.('notice', this.#onNotice);
+    this.#ended.resolve(true);
+    for (const reject of this.#rejections) reject(givenUp());
+    this.#connection.release(isBroken);
+  }
+
+  readonly #onNotice = (notice: object): void => {
+    this.#isUnconfirmed ||= isUnconfirmedNotice(notice);
+  };
+}
+
+const givenUp = (): Error => unavailable(new Error('a statement had no answer in time'));

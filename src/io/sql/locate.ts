@@ -1,0 +1,59 @@
+import { warn } from '../../base/core/report.js';
+import type { SqlDialect } from './database.js';
+import { isForbidden } from './errors.js';
+import type { Query, Row } from './query.js';
+
+/** Where tables are, or will be created. */
+export interface Location {
+  /** What stands before their names: a quoted schema and a dot, or nothing. */
+  readonly qualifier: string;
+  /** Whether each tenant may have its own tables, so that a transaction of the user must find them by itself. */
+  readonly mayVary: boolean;
+}
+
+export const AS_NAMED: Location = { qualifier: '', mayVary: false };
+
+const IN_POSTGRES = `SELECT current_schema()::text AS first, has_schema_privilege(current_schema(), 'CREATE') AS writable,
+    (SELECT source = 'session' FROM pg_settings WHERE name = 'search_path') AS switched,
+    min(nspname::text) FILTER (WHERE pg_table_is_visible(c.oid)) AS visible,
+    min(nspname::text) FILTER (WHERE nspname <> current_schema()) AS other
+  FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE relname = lower($1)::name`;
+
+/**
+ * Finds the schema of a table whose name has none. An application may switch a connection to a tenant with
+ * `SET search_path`: a table that is visible then is used, and no second one is created in front of it. A path in the
+ * settings of the pool or the role is the user's choice of where tables belong.
+ */
+export async function locate(dialect: SqlDialect, query: Query, table: string): Promise<Location> {
+  if (dialect === 'sqlite' || table.includes('.')) return AS_NAMED;
+  if (dialect === 'mysql') {
+    const [row] = await query('SELECT DATABASE() AS name');
+    return { qualifier: qualifierOf(row?.['name'], '`'), mayVary: true };
+  }
+  const [row = {}] = await query(IN_POSTGRES, [table]).catch((error: unknown): Row[] => {
+    if (isForbidden(error)) return [];
+    throw error;
+  });
+  const { first, writable, switched, visible, other } = row;
+  const schema = switched === true || writable !== true ? (visible ?? first) : first;
+  const hasTwin = typeof other === 'string' && other !== schema;
+  const isNew = schema !== visible;
+  const isInDoubt = switched === true ? isNew || hasTwin || schema !== first : isNew && hasTwin;
+  if (isInDoubt) {
+    const twin = hasTwin ? `, and the schema ${other} has a separate one` : ', because of SET search_path';
+    const remedy = 'so that all processes use the same table, name the schema in the option prefix or table';
+    warn({}, 'unsafe-setting', `the table ${table} in the schema ${String(schema)} is used${twin}; ${remedy}`);
+  }
+  return { qualifier: qualifierOf(schema, '"'), mayVary: hasTwin || (switched === true && schema === first) };
+}
+
+/** A name that would need escaping is left to the connection. */
+export function qualifierOf(schema: unknown, quote: string): string {
+  return typeof schema === 'string' && /^[\p{L}\w-]+$/u.test(schema) ? `${quote}${schema}${quote}.` : '';
+}
+
+/** The statements of `createMissing`, with the schema before the name of each table. */
+export function qualified(statements: readonly string[], { qualifier }: Location): readonly string[] {
+  const beforeTable = /^(CREATE TABLE IF NOT EXISTS|CREATE .*? ON|ALTER TABLE) /;
+  return statements.map((text) => text.replace(beforeTable, `$&${qualifier}`));
+}

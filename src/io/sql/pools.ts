@@ -1,0 +1,91 @@
+import type { Database, SqlConnection } from './database.js';
+
+/** Takes a connection. */
+export type Connect = () => Promise<SqlConnection>;
+
+/** A pool whose driver is known to close a broken connection at once, even during a statement. */
+export interface KnownPool {
+  /** How many of its connections the engines may hold together. */
+  readonly share: number;
+  readonly connect: Connect;
+  /** Opens a connection beside the pool, which is closed when it is released. */
+  readonly connectExtra?: Connect | undefined;
+}
+
+const pools = new WeakMap<Database, object>();
+const known = new WeakMap<object, KnownPool>();
+
+/** Records which pool a database was made of. */
+export function ofPool(pool: object, database: Database, facts: KnownPool | undefined): Database {
+  pools.set(database, pool);
+  if (facts !== undefined && !known.has(pool)) known.set(pool, facts);
+  return database;
+}
+
+/** The same object for all databases that were made of one pool. */
+export function poolOf(database: Database): object {
+  return pools.get(database) ?? database;
+}
+
+export const knownPoolOf = (database: Database): KnownPool | undefined => known.get(poolOf(database));
+
+/** A pool of the application, which keeps a fifth of it. A pool that does not tell its size is unknown. */
+export function sharedPool(size: unknown, connect: Connect, connectExtra?: Connect): KnownPool | undefined {
+  if (size === undefined) return undefined;
+  const share = Number(size) > 0 ? Math.max(1, Math.floor(Number(size) * 0.8)) : Infinity; // 0 is no limit in mysql2
+  return { share, connect, connectExtra };
+}
+
+/** What the pools of `pg` and `mysql2` have beyond the methods that users' own pools must have. */
+export interface DriverPool {
+  readonly constructor: new (options: object) => DriverPool;
+  readonly options?: { readonly max?: number };
+  readonly config: { readonly connectionLimit: number; readonly connectionConfig: object };
+  listeners(event: string): unknown[];
+  on(event: string, listener: unknown): unknown;
+  promise(): DriverPool;
+  end(): Promise<unknown>;
+}
+
+/** An empty pool of `pg` with the same settings. */
+export const copyPgPool = (pool: DriverPool): DriverPool => copyPool(pool, pool.options!, 'connect');
+
+/** An empty pool of `mysql2/promise` with the settings of an inner pool. */
+export function copyMysqlPool(pool: DriverPool): DriverPool {
+  const original = pool.config.connectionConfig;
+  // The new pool writes to these settings.
+  const connectionConfig = Object.create(original, Object.getOwnPropertyDescriptors(original)) as object;
+  return copyPool(pool, { config: { ...pool.config, connectionConfig } }, 'connection').promise();
+}
+
+/** @param event - of a new connection: its listeners may set a role */
+function copyPool(pool: DriverPool, options: object, event: string): DriverPool {
+  const copy = new pool.constructor(options);
+  for (const listener of pool.listeners(event)) copy.on(event, listener);
+  return copy;
+}
+
+/** Takes one connection of a new pool, and ends the pool with it. */
+export async function connectOnce(pool: DriverPool, connectorOf: (pool: never) => Connect): Promise<SqlConnection> {
+  const end = (): void => void pool.end().catch(() => {}); // the connection may be gone
+  try {
+    const connection = await connectorOf(pool as never)();
+    return {
+      ...connection,
+      release(isBroken) {
+        connection.release(isBroken);
+        end();
+      },
+    };
+  } catch (error) {
+    end();
+    throw error;
+  }
+}
+
+/** Closes the connection of a query of the package `postgres`, which has no public way. Version 3 cannot: `false`. */
+export function closeConnectionOf(query: unknown): boolean {
+  const { connection } = Object(query) as { readonly connection?: { readonly destroy?: () => void } | null };
+  connection?.destroy?.();
+  return connection?.destroy !== undefined;
+}

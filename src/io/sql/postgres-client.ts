@@ -1,0 +1,149 @@
+import type postgres from 'postgres';
+import { isQuorateError } from '../../base/core/errors.js';
+import { notLoaded } from '../../base/core/optional-package.js';
+import { backOffMs, onAbort } from '../../base/waiting/index.js';
+import type { ServerSettings } from '../client/settings.js';
+import type { SqlConnection } from './database.js';
+import { listenerOf, type Listen } from './listen.js';
+import { closeConnectionOf } from './pools.js';
+import { isReadOnly, isUnconfirmedNotice, unconfirmedError } from './postgres-errors.js';
+import type { Row } from './query.js';
+
+/** The package `postgres`. */
+export type Postgres = typeof postgres;
+
+/** The pauses of the package before it connects again: short, since sessions are lost meanwhile. */
+const RECONNECTS = { backoffMs: 50, maxBackoffMs: 1000 };
+
+/** Types of PostgreSQL, by their numbers: without them each statement would be described first, which takes a round trip. */
+const TEXT = 25;
+const BYTEA = 17;
+
+/** What comes before the hosts of a url, the hosts, and the rest. */
+const URL_PARTS = /^([a-z]+:\/\/(?:[^/?]*@)?)([^/?]*)(.*)$/s;
+
+/** How a {@link PostgresClient} connects. */
+export interface PostgresClientOptions extends ServerSettings {
+  readonly url: string;
+}
+
+/** @param call - the public function, for the message */
+export async function loadPostgres(call: string): Promise<Postgres> {
+  try {
+    return (await import('postgres')).default;
+  } catch (cause) {
+    throw notLoaded('postgres', call, cause);
+  }
+}
+
+/** Connections to the primary among the hosts of a url. They are replaced when their server is silent or becomes a standby. */
+export class PostgresClient {
+  /** Whether a statement was answered since a connection was last closed. */
+  isConnected = false;
+  /** Called after all connections were replaced, including the one that listens. */
+  onReplaced = (): void => {};
+  readonly #postgres: Postgres;
+  readonly #options: PostgresClientOptions;
+  readonly #max: number;
+  #sql: postgres.Sql;
+  #replacements = 0;
+  /** How often the server has said that it answers a commit which no standby has confirmed. */
+  #unconfirmed = 0;
+  #isOpen = true;
+
+  constructor(postgres: Postgres, options: PostgresClientOptions, max: number) {
+    this.#postgres = postgres;
+    this.#options = options;
+    this.#max = max;
+    this.#sql = this.#connect();
+  }
+
+  /** Runs one statement on any connection. */
+  async query(text: string, values: readonly unknown[], signal: AbortSignal): Promise<readonly Row[]> {
+    signal.throwIfAborted();
+    const sql = this.#sql;
+    const query = sql.unsafe(text, typed(sql, values));
+    const unwatch = onAbort(signal, () => {
+      const isQueued = (query as { readonly state?: unknown }).state === null; // it has no connection yet
+      if (isQueued) void query.cancel();
+      if (isQuorateError(signal.reason, 'timeout')) this.#replace(sql); // it may be cut off without notice
+    });
+    try {
+      return await this.#answerTo(sql, query);
+    } finally {
+      unwatch();
+    }
+  }
+
+  /** Takes a connection for several statements. */
+  async reserve(): Promise<SqlConnection> {
+    const sql = this.#sql;
+    const connection = await sql.reserve();
+    let last: PromiseLike<readonly Row[]> | undefined;
+    return {
+      query: (text, values) => {
+        last = connection.unsafe(text, typed(sql, values));
+        return this.#answerTo(sql, last);
+      },
+      release: (isBroken) => {
+        if (isBroken && !closeConnectionOf(last)) this.#replace(sql);
+        connection.release();
+      },
+    };
+  }
+
+  /** Listens on one further connection, until the connections are replaced. */
+  readonly listen: Listen = (...given) => listenerOf(this.#sql)!(...given);
+
+  async close(): Promise<void> {
+    this.#isOpen = false;
+    await this.#sql.end({ timeout: 0 }).catch(this.#options.report);
+  }
+
+  async #answerTo(sql: postgres.Sql, query: PromiseLike<readonly Row[]>): Promise<readonly Row[]> {
+    const unconfirmed = this.#unconfirmed;
+    try {
+      const rows = await query;
+      if (sql === this.#sql) this.isConnected = true;
+      if (this.#unconfirmed === unconfirmed) return rows;
+      throw unconfirmedError();
+    } catch (error) {
+      if (isReadOnly(error)) this.#replace(sql); // the url may lead to a new primary by now
+      throw error;
+    }
+  }
+
+  #connect(): postgres.Sql {
+    const { url, tls, callTimeoutMs, random } = this.#options;
+    const [, before, list, after] = URL_PARTS.exec(url)!;
+    const hosts = list!.split(',');
+    hosts.push(...hosts.splice(0, this.#replacements % hosts.length)); // a silent host must not be the first each time
+    return this.#postgres(`${before}${hosts.join()}${after}`, {
+      max: this.#max,
+      onclose: () => void (this.isConnected = false),
+      onnotice: (notice) => void (isUnconfirmedNotice(notice) && this.#unconfirmed++),
+      connect_timeout: callTimeoutMs / hosts.length / 1000,
+      backoff: (retries) => backOffMs(RECONNECTS, retries + 1, random) / 1000,
+      prepare: false, // transaction poolers may not know prepared statements
+      fetch_types: false,
+      ...(hosts.length > 1 && { target_session_attrs: 'primary' }),
+      ...(tls !== null && { ssl: { ...tls, rejectUnauthorized: true } }),
+    });
+  }
+
+  /** Opens a new connection, unless another call has done so. Calls on the old one may still end. */
+  #replace(old: postgres.Sql): void {
+    if (this.#sql !== old || !this.#isOpen) return;
+    this.#replacements++;
+    this.isConnected = false;
+    this.#sql = this.#connect();
+    void old.end({ timeout: this.#options.callTimeoutMs / 1000 }).catch(this.#options.report);
+    this.onReplaced();
+  }
+}
+
+function typed(sql: postgres.Sql, values: readonly unknown[]): (postgres.Parameter<string> | null)[] {
+  return values.map((value) =>
+    value === null ? null : sql.typed(value as string, typeof value === 'string' ? TEXT : BYTEA),
+  );
+}

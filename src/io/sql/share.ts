@@ -1,0 +1,165 @@
+import { isQuorateError } from '../../base/core/errors.js';
+import {
+  backOffMs,
+  pauseInBackground,
+  unlessAborted,
+  waitAtMost,
+  withAnySignal,
+  withLimit,
+  type Limit,
+} from '../../base/waiting/index.js';
+import { isUpkeep } from '../client/engine-calls.js';
+import type { Database, SqlConnection } from './database.js';
+import { endStatement } from './end-statement.js';
+import { Loan } from './loan.js';
+import { knownPoolOf, type Connect, type KnownPool } from './pools.js';
+import { Slots } from './slots.js';
+
+/** How long a call that was given up may take to finish, before it loses its connection. A late renewal is still of use. */
+const GRACE_MS = 250;
+const RENEWAL_GRACE_MS = 2000;
+
+/** How long a call without a signal may hold a connection. */
+const UNWATCHED_MS = 30_000;
+
+/** How long a renewal waits for the pool, before it also opens a connection beside it. */
+const STARVED_MS = 100;
+
+/** The limits for ending a statement. After a failover each idle connection of the pool may be silent. */
+const CONNECT_MS = 5000;
+const SILENT_MS = 1000;
+const MAX_SILENT = 20;
+
+/** The pauses between the checks whether a statement has left the server. */
+const CHECKS = { backoffMs: 50, maxBackoffMs: 1000 };
+
+const shares = new WeakMap<KnownPool, { readonly inPool: Share; readonly extra: Share | undefined }>();
+
+/**
+ * The database for one call of an engine. The calls of all engines together keep to a share of the pool. When the signal
+ * aborts, the call loses its connection, and its statement is ended on the server. A pool of an unknown driver is used as it is.
+ *
+ * @param signal - marked by `asUpkeep` for a renewal, which load must not starve
+ */
+export function forCall(database: Database, signal?: AbortSignal): Database {
+  const pool = knownPoolOf(database);
+  if (pool === undefined) return database;
+  if (!shares.has(pool)) {
+    const extra = pool.connectExtra && new Share(database, 1, pool.connectExtra);
+    shares.set(pool, { inPool: new Share(database, pool.share, pool.connect), extra });
+  }
+  const { inPool, extra } = shares.get(pool)!;
+  if (extra === undefined || !isUpkeep(signal)) return database.through(() => inPool.lend(signal));
+  return database.through(() => inPool.lendOr(extra, signal));
+}
+
+/** Resolves when the statements that were given up so far have left the server. */
+export async function untilEnded(database: Database): Promise<void> {
+  const pool = knownPoolOf(database);
+  await Promise.all((pool && shares.get(pool)?.inPool.watches) ?? []);
+}
+
+/** A limited number of connections. One whose call was given up counts until its statement has left the server. */
+class Share {
+  /** One for each slot that has had a connection, until the slot is free. */
+  readonly watches = new Set<Promise<unknown>>();
+  readonly #database: Database;
+  readonly #slots: Slots;
+  readonly #connect: Connect;
+
+  constructor(database: Database, size: number, connect: Connect) {
+    this.#database = database;
+    this.#slots = new Slots(size);
+    this.#connect = connect;
+  }
+
+  /** @param waiting - ends only the wait for the connection */
+  async lend(signal: AbortSignal | undefined, waiting = signal): Promise<Loan> {
+    const tag = await this.#slots.take(waiting, isUpkeep(signal));
+    const connecting = waiting === undefined ? this.#connectWithin(UNWATCHED_MS) : this.#connectUnless(waiting);
+    const connection = await connecting.catch((error: unknown) => {
+      this.#slots.free(tag);
+      throw error;
+    });
+    const loan = new Loan(connection, this.#database.dialect, tag);
+    const watch: Promise<unknown> = this.#watch(loan, tag, signal).then(() => this.watches.delete(watch));
+    this.watches.add(watch);
+    return loan;
+  }
+
+  /** As `lend`, but soon asks another share too, and takes the connection that comes first. */
+  lendOr(other: Share, signal: AbortSignal | undefined): Promise<Loan> {
+    const served = new AbortController();
+    return withAnySignal([signal, served.signal], async (waiting) => {
+      const own = this.lend(signal, waiting);
+      const prompt = await waitAtMost(this.#limit(STARVED_MS), own);
+      if (prompt !== undefined) return prompt;
+      const both = [own, other.lend(signal, waiting)];
+      const first = await Promise.any(both).catch(() => own);
+      served.abort();
+      for (const lending of both) lending.then((loan) => loan === first || loan.release(false)).catch(() => {}); // it was withdrawn
+      return first;
+    });
+  }
+
+  /** Frees the slot when the loan has ended, by itself or by force. Never rejects. */
+  async #watch(loan: Loan, tag: string, signal: AbortSignal | undefined): Promise<void> {
+    if (await this.#endsInTime(loan, signal)) return this.#slots.free(tag);
+    const taking = this.#takeAway(loan, tag, isUpkeep(signal) ? RENEWAL_GRACE_MS : GRACE_MS);
+    // The repeat of a call must not overtake its first attempt, nor get the next silent connection.
+    const isRepeated = isQuorateError(signal?.reason, 'timeout') && !isUpkeep(signal);
+    try {
+      let isThere = await (isRepeated ? this.#slots.pauseFor(taking) : taking);
+      for (let checks = 1; isThere; checks++) {
+        await pauseInBackground(this.#database.clock, backOffMs(CHECKS, checks));
+        isThere = await this.#endOnServer(tag);
+      }
+    } catch {
+      // The server is away, which the calls report, or it hides its sessions.
+    }
+    this.#slots.free();
+  }
+
+  async #endsInTime(loan: Loan, signal: AbortSignal | undefined): Promise<boolean> {
+    if (signal !== undefined) return unlessAborted(loan.ended, signal).catch(() => false);
+    return (await waitAtMost(this.#limit(UNWATCHED_MS), loan.ended)) ?? (loan.isCreating && loan.ended);
+  }
+
+  /** Resolves with whether the statement may still be on the server. */
+  async #takeAway(loan: Loan, tag: string, graceMs: number): Promise<boolean> {
+    if (await waitAtMost(this.#limit(graceMs), loan.ended)) return false;
+    loan.release(true);
+    return this.#endOnServer(tag);
+  }
+
+  /** Also closes the silent connections that it meets. */
+  async #endOnServer(tag: string): Promise<boolean> {
+    for (let silent = 0; silent < MAX_SILENT; silent++) {
+      const connection = await this.#connectWithin(CONNECT_MS);
+      let isThere: boolean | undefined;
+      try {
+        isThere = await waitAtMost(this.#limit(SILENT_MS), endStatement(this.#database.dialect, connection, tag));
+      } finally {
+        connection.release(isThere === undefined);
+      }
+      if (isThere !== undefined) return isThere;
+    }
+    return false;
+  }
+
+  #connectWithin(timeoutMs: number): Promise<SqlConnection> {
+    return withLimit({ ...this.#limit(timeoutMs), what: 'the pool' }, (signal) => this.#connectUnless(signal));
+  }
+
+  #connectUnless(signal: AbortSignal): Promise<SqlConnection> {
+    const connecting = this.#connect();
+    return unlessAborted(connecting, signal).catch((error: unknown) => {
+      connecting.then((late) => late.release(false)).catch(() => {}); // the caller has its error
+      throw error;
+    });
+  }
+
+  #limit(timeoutMs: number): Limit {
+    return { clock: this.#database.clock, timeoutMs, letsProcessEnd: true };
+  }
+}

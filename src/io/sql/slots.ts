@@ -1,0 +1,68 @@
+import { systemLabel } from '../../base/core/system.js';
+import { deferred, onAbort } from '../../base/waiting/index.js';
+
+/** Limits how many connections are in use. Renewals go first, and from three slots on, the last one is theirs. */
+export class Slots {
+  readonly #size: number;
+  readonly #renewals = new Set<() => void>();
+  readonly #others = new Set<() => void>();
+  /** Tags are reused, so that the texts of statements repeat. */
+  readonly #freeTags: string[] = [];
+  #used = 0;
+  #pauses = 0;
+
+  constructor(size: number) {
+    this.#size = size;
+  }
+
+  /** Waits for a slot, and resolves with a tag that no other slot has, in any process. @throws the reason of the signal */
+  take(signal: AbortSignal | undefined, isRenewal: boolean): Promise<string> {
+    signal?.throwIfAborted();
+    const queue = isRenewal ? this.#renewals : this.#others;
+    const { promise, resolve, reject } = deferred<string>();
+    const admit = (): void => {
+      unwatch?.();
+      this.#used++;
+      resolve(this.#freeTags.pop() ?? `quorate ${systemLabel()}`);
+    };
+    const leave = (): void => {
+      queue.delete(admit);
+      reject(signal?.reason);
+    };
+    const unwatch = signal && onAbort(signal, leave);
+    queue.add(admit);
+    this.#admitAll();
+    return promise;
+  }
+
+  /** @param tag - left out if a statement on the server may still have it */
+  free(tag?: string): void {
+    if (tag !== undefined) this.#freeTags.push(tag);
+    this.#used--;
+    this.#admitAll();
+  }
+
+  /** Admits only renewals until `work` has ended. */
+  async pauseFor<Result>(work: Promise<Result>): Promise<Result> {
+    this.#pauses++;
+    try {
+      return await work;
+    } finally {
+      this.#pauses--;
+      this.#admitAll();
+    }
+  }
+
+  #admitAll(): void {
+    this.#admit(this.#renewals, this.#size);
+    if (this.#pauses === 0) this.#admit(this.#others, this.#size > 2 ? this.#size - 1 : this.#size);
+  }
+
+  #admit(queue: Set<() => void>, limit: number): void {
+    for (const admit of queue) {
+      if (this.#used >= limit) return;
+      queue.delete(admit);
+      admit();
+    }
+  }
+}

@@ -1,0 +1,74 @@
+import { expect, it } from 'vitest';
+import { forgetWarnings } from '../../../src/base/core/report.js';
+import { Access } from '../../../src/io/sql/access.js';
+import { locate, qualified } from '../../../src/io/sql/locate.js';
+import { readPostgresUrl } from '../../../src/io/sql/postgres-url.js';
+import { SqlSession } from '../../../src/io/sql/session.js';
+import { catchWarnings } from '../../warnings.js';
+import { mockDatabase } from './mock-database.js';
+
+it.each([
+  [{}, 'own', false, 0],
+  [{ visible: 'own' }, 'own', false, 0],
+  [{ visible: 'own', other: 'public' }, 'own', true, 0],
+  [{ visible: 'public', other: 'public' }, 'own', true, 1],
+  [{ visible: 'public', other: 'public', writable: false }, 'public', false, 0],
+  [{ visible: 'public', other: 'public', switched: true }, 'public', false, 1],
+  [{ visible: 'own', switched: true }, 'own', true, 0],
+  [{ visible: 'own', other: 'public', switched: true }, 'own', true, 1],
+  [{ switched: true }, 'own', true, 1],
+])('%j leads to the schema %s', async (row, schema, mayVary, warned) => {
+  forgetWarnings();
+  const warnings = catchWarnings();
+  const location = await locate('postgres', async () => [{ first: 'own', writable: true, ...row }], 'jobs');
+  expect([location, warnings.length]).toEqual([{ qualifier: `"${schema}".`, mayVary }, warned]);
+});
+
+it.each([
+  ['jobs', 'my-shop', '`my-shop`.'],
+  ['jobs', 'a`b', ''],
+  ['work.jobs', 'shop', ''],
+])('in MySQL, %s in the database %s gets the qualifier "%s"', async (table, name, qualifier) => {
+  expect(await locate('mysql', async () => [{ name }], table)).toMatchObject({ qualifier });
+});
+
+it('names the schema of tables, indexes and columns', () => {
+  const on = (table: string) =>
+    ['CREATE TABLE IF NOT EXISTS', 'CREATE INDEX IF NOT EXISTS i ON', 'ALTER TABLE'].map(
+      (start) => `${start} ${table}`,
+    );
+  expect(qualified(on('a'), { qualifier: 's.', mayVary: false })).toEqual(on('s.a'));
+});
+
+it.each([
+  [{}, undefined, ['"one".q_a', '"one".q_a', '"one".q_a']],
+  [{ other: 'tenant' }, undefined, ['"one".q_a', '"one".q_a', 'q_a']],
+  [{}, 'url', ['"url".q_a', '"url".q_a', '"url".q_a']],
+])('two engines and a transaction of the user, with %j and the schema %s, use %j', async (more, schema, names) => {
+  const paths = ['one', 'two'].map((first) => ({ first, visible: first, ...more }));
+  const { database, query, sent } = mockDatabase('postgres', (text) => {
+    if (text.includes('search_path')) return [paths.shift()];
+    return text.includes('format >') ? [] : [{ value: 'UTF8' }];
+  });
+  const connections = { database, listen: undefined, schema };
+  const tables = { what: 'queue', schema: ['CREATE TABLE IF NOT EXISTS q_a (id)'], lastTable: 'q_a' };
+  const open = () =>
+    new Access(connections, { ...tables, sessionOf: (...given) => new SqlSession('postgres', 'q', ...given) });
+  const work = (session: SqlSession<string>) => session.run`${session.table('a')}`;
+  await open().read(undefined, work);
+  await open().read(undefined, work);
+  await open().within(query, undefined, work);
+  expect(sent(/q_a$/)).toEqual(names);
+});
+
+it.each([
+  ['', '', undefined],
+  ['?schema=public', '', undefined],
+  ['?sslmode=require&schema=Shop&pgbouncer=true&a=%20&connection_limit=5', '?sslmode=require&a=%20', 'Shop'],
+])('reads the url with "%s"', (given, kept, schema) => {
+  expect(readPostgresUrl(`postgres://a,b/db${given}`)).toEqual({ url: `postgres://a,b/db${kept}`, schema });
+});
+
+it('refuses a schema in the url that would need escaping', () => {
+  expect(() => readPostgresUrl('postgres://a/db?schema=a"b')).toThrow(/schema in the url/);
+});

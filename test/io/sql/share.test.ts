@@ -1,0 +1,178 @@
+import { EventEmitter } from 'node:events';
+import { expect, it } from 'vitest';
+import { TimeoutError } from '../../../src/base/core/errors.js';
+import { deferred, type Deferred } from '../../../src/base/waiting/index.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { asUpkeep } from '../../../src/io/client/engine-calls.js';
+import { postgresDatabase } from '../../../src/io/sql/drivers.js';
+import { endStatement } from '../../../src/io/sql/end-statement.js';
+import { Loan } from '../../../src/io/sql/loan.js';
+import { forCall } from '../../../src/io/sql/share.js';
+
+/** A mock of a pool of `pg`. Statements wait until the test answers them. */
+function setUp(max: number) {
+  const clock = new VirtualClock();
+  const log: string[] = [];
+  const running = new Map<string, Deferred<object[]> & { tag: string; client: EventEmitter }>();
+  const server = { keeps: false, silent: 0, ended: [] as string[] };
+  class Pool extends EventEmitter {
+    readonly options = { max };
+    free = Promise.resolve();
+    async connect() {
+      await this.free;
+      const release = (isBroken: boolean) => void log.push(isBroken ? 'closed' : 'kept');
+      const client = Object.assign(new EventEmitter(), { release, query });
+      async function query(text: string): Promise<object[]> {
+        const tag = /quorate \w+/.exec(text)![0];
+        const answer = deferred<object[]>();
+        if (!text.includes('pg_terminate_backend')) running.set(text.split(' ')[0]!, { ...answer, tag, client });
+        else if (server.silent-- <= 0) {
+          server.ended.push(tag);
+          return server.keeps ? [{}] : [];
+        }
+        return answer.promise;
+      }
+      this.emit('connect');
+      return client;
+    }
+    end = async () => void log.push('ended');
+  }
+  const pool = new Pool();
+  const send = (name: string, signal?: AbortSignal) =>
+    forCall(postgresDatabase(pool, { clock }), signal)
+      .connection((query) => query(`${name} 1`))
+      .catch((error: unknown) => error);
+  const call = (name: string) => {
+    const caller = new AbortController();
+    const result = send(name, name === name.toUpperCase() ? asUpkeep(caller.signal) : caller.signal);
+    return { result, giveUp: () => caller.abort(new TimeoutError('it', 1)) };
+  };
+  /** The statements that were sent. Capitals are renewals. */
+  const after = async (ms: number) => {
+    await clock.run(ms);
+    return [...running.keys()].join('');
+  };
+  return { pool, log, running, server, send, call, after, answer: (name: string) => running.get(name)!.resolve([]) };
+}
+
+it.each([
+  [1, 'a'],
+  [2, 'a'],
+  [3, 'ab'],
+  [4, 'abX'],
+  [10, 'abcdefgX'],
+  [0, 'abcdefghijXY'],
+])('a pool of %i runs %s at once, each with its own tag', async (max, names) => {
+  const { call, after, running } = setUp(max);
+  for (const name of 'abcdefghijXY') call(name);
+  expect(await after(1)).toBe(names);
+  expect(new Set([...running.values()].map(({ tag }) => tag)).size).toBe(names.length);
+});
+
+it('serves renewals first, then the others in order, except those that have left', async () => {
+  const { call, after, answer } = setUp(1);
+  [...'abcdX'].map(call)[2]!.giveUp();
+  for (const name of 'aXb') await after(1).then(() => answer(name));
+  expect(await after(1)).toBe('aXbd');
+});
+
+it.each([
+  ['a', 240, ['kept']],
+  ['a', 260, ['closed', 'kept']],
+  ['X', 1990, ['kept']],
+  ['X', 2010, ['closed', 'kept']],
+])('the call %s, answered %i ms after it was given up, leaves connections %j', async (name, ms, expected) => {
+  const { call, after, answer, log } = setUp(4);
+  await after(1).then(call(name).giveUp);
+  await after(ms).then(() => answer(name));
+  await after(1);
+  expect(log).toEqual(expected);
+});
+
+it('a statement keeps its slot until it has left the server, and its tag is not used again', async () => {
+  const { call, after, server, running } = setUp(1);
+  const [first] = [...'ab'].map(call);
+  server.keeps = true;
+  await after(1).then(first!.giveUp);
+  expect(await after(5000)).toBe('a');
+  expect(await first!.result).toMatchObject({ code: 'database-unavailable' });
+  server.keeps = false;
+  expect(await after(1000)).toBe('ab');
+  expect([...running.values()].map(({ tag }) => server.ended.includes(tag))).toEqual([true, false]);
+});
+
+it.each([
+  [3, 3],
+  [Infinity, 20],
+])('after a timeout with %d silent connections, only renewals pass until %i are closed', async (silent, closed) => {
+  const { call, after, server, log } = setUp(10);
+  server.silent = silent;
+  await after(1).then(call('a').giveUp);
+  await after(1);
+  for (const name of 'bX') call(name);
+  expect([await after(closed * 1000), await after(300)]).toEqual(['aX', 'aXb']);
+  expect(log.filter((entry) => entry === 'closed')).toHaveLength(1 + closed);
+});
+
+it.each([
+  ['SELECT', ['closed', 'kept']],
+  ['CREATE', []],
+])('%s without a signal leaves connections %j after half a minute', async (name, expected) => {
+  const { send, after, log } = setUp(4);
+  void send(name);
+  await after(29_000);
+  expect(log).toEqual([]);
+  await after(2000);
+  expect(log).toEqual(expected);
+});
+
+it('only renewals go beside a full pool, one at a time, and late connections are given back', async () => {
+  const { pool, call, after, answer, log } = setUp(10);
+  const free = deferred();
+  pool.free = free.promise;
+  pool.on('connect', () => log.push('set up'));
+  const [other] = [...'aXY'].map(call);
+  expect([await after(90), await after(20)]).toEqual(['', 'X']);
+  answer('X');
+  expect([await after(1), log.splice(0)]).toEqual(['XY', ['set up', 'kept', 'ended', 'set up']]);
+  other!.giveUp();
+  free.resolve();
+  await after(1);
+  expect(log.filter((entry) => entry === 'kept')).toHaveLength(3);
+});
+
+it('a failure to connect frees the slot', async () => {
+  const { pool, call } = setUp(1);
+  pool.free = Promise.reject(new Error('refused'));
+  for (const name of 'aXb') expect(await call(name).result).toMatchObject({ code: 'database-unavailable' });
+});
+
+it.each([
+  ['SyncRepWaitForLSN', { code: 'unavailable', outcome: 'unknown' }],
+  ['exec_stmt_raise', []],
+])('a statement with a notice of %s gives %j', async (routine, expected) => {
+  const { call, after, answer, running } = setUp(1);
+  const { result } = call('a');
+  await after(1);
+  const { client } = running.get('a')!;
+  client.emit('notice', { routine });
+  answer('a');
+  expect([await result, client.listenerCount('notice')]).toMatchObject([expected, 0]);
+});
+
+it('tags no commit of MySQL, and sends nothing after the release', async () => {
+  const loan = new Loan({ query: (text) => text, release() {} }, 'mysql', 'tag');
+  expect([await loan.query('COMMIT', []), await loan.query('UPDATE a', [])]).toEqual(['COMMIT', 'UPDATE /* tag */ a']);
+  loan.release(true);
+  await expect(loan.query('COMMIT', [])).rejects.toMatchObject({ code: 'database-unavailable' });
+});
+
+it.each([
+  ['mysql', /'tag'.*,KILL 7$/],
+  ['postgres', /SyncRep.* THEN false.*state <> 'idle' AND .*'tag'/s],
+] as const)('ends only the tagged session in %s', async (dialect, pattern) => {
+  const sent: string[] = [];
+  const query = (text: string) => sent.push(text) && [{ id: 7 }];
+  expect(await endStatement(dialect, { query, release() {} }, 'tag')).toBe(true);
+  expect(sent.join()).toMatch(pattern);
+});
