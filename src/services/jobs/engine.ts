@@ -334,7 +334,7 @@ export interface JobEngine {
   setPaused(queue: string, isPaused: boolean, options?: CallOptions): Promise<void>;
   /**
    * Requeues dead jobs with their attempts reset. Each job goes behind the other jobs of its key, in the order of
-   * `ids`. Returns for each id whether the job was dead.
+   * `ids`. Returns for each id whether the job was dead. A cancelled parent still waits for its unfinished children.
    */
   retry(queue: string, ids: readonly string[], options?: CallOptions): Promise<readonly boolean[]>;
   /**

@@ -6,6 +6,9 @@ import { bounded, type ConformanceCase } from './case.js';
 import { JobBench, type JobEnginePlace, type JobTest } from './job-bench.js';
 import { claimCases } from './job-claims.js';
 import { dataCases } from './job-data.js';
+import { featureCases } from './job-features.js';
+import { handlerCases } from './job-handlers.js';
+import { modelCases } from './job-model.js';
 import { operatingCases } from './job-operating.js';
 import { raceCases } from './job-races.js';
 import { repeatCases } from './job-repeats.js';
@@ -25,7 +28,7 @@ export interface JobEngineSetup {
 
 /**
  * Returns the conformance cases that every `JobEngine` must pass, for any test runner. They need a healthy server, and
- * do not delete their queues.
+ * do not delete their queues. The cases of an optional method pass if the engine lacks that method.
  *
  * @throws InvalidOptionError
  */
@@ -48,5 +51,14 @@ export function jobEngineCases(setup: JobEngineSetup): readonly ConformanceCase[
         }
       }),
   });
-  return [dataCases, claimCases, operatingCases, raceCases, repeatCases].flatMap((cases) => cases(test));
+  return [
+    dataCases,
+    claimCases,
+    operatingCases,
+    raceCases,
+    repeatCases,
+    featureCases,
+    modelCases,
+    handlerCases,
+  ].flatMap((cases) => cases(test, waiting.clock));
 }

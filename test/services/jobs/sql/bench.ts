@@ -61,4 +61,6 @@ export function sqliteAt(clock: Clock): Database {
 
 /** Whether a case of a kit has many records or many callers. On SQLite those are left to the gate. */
 export const isHeavy = ({ name }: ConformanceCase): boolean =>
-  /1,000|MiB|long history|same time|strands|several producers|two writers/.test(name);
+  /1,000|MiB|long history|same time|strands|several producers|two writers|under handlers|random calls, with (limits|rates)/.test(
+    name,
+  );

@@ -1,0 +1,57 @@
+import type { Clock } from '../../../base/core/clock.js';
+import { systemClock } from '../../../base/core/system.js';
+import { pause } from '../../../base/waiting/index.js';
+import { Jobs } from '../../../services/jobs/jobs.js';
+import type { Job } from '../../../services/jobs/run.js';
+import { same, type ConformanceCase } from './case.js';
+import { HOUR, SHORT_MS, type JobTest } from './job-bench.js';
+
+/** Handlers that outlast their time limit. Each has its own key. */
+const MISBEHAVIOURS: Readonly<Record<string, (clock: Clock, signal: AbortSignal) => unknown>> = {
+  hangs: (clock, signal) => pause(clock, HOUR, signal),
+  // For longer than the second that a worker gives an aborted handler.
+  'ignores its signal': (clock) => pause(clock, 1200),
+  blocks() {
+    const until = systemClock.now() + 2 * SHORT_MS;
+    while (systemClock.now() < until);
+  },
+};
+
+/** Runs real workers on both engines. */
+export function handlerCases(test: JobTest, clock: Clock): ConformanceCase[] {
+  return [
+    test('keeps the order of keys under handlers that hang, block and ignore their signal', async (b) => {
+      const events = new Map(Object.keys(MISBEHAVIOURS).map((key) => [key, [] as string[]]));
+      const handler = async ({ key, input, signal }: Job<number>): Promise<void> => {
+        events.get(key!)!.push(`start ${input}`);
+        try {
+          if (input === 1) await MISBEHAVIOURS[key!]!(clock, signal);
+        } finally {
+          events.get(key!)!.push(`end ${input}`);
+        }
+      };
+      await b.add(
+        ...[...events.keys()].flatMap((key) => ['1', '2', '3'].map((input) => ({ id: key + input, key, input }))),
+      );
+      const workers = [b.engine, b.other].map((engine) =>
+        new Jobs(engine, { clock, pollMs: SHORT_MS, onError() {} })
+          .queue<number>(b.queue, { timeoutMs: SHORT_MS, maxAttempts: 1 })
+          .work(handler, { concurrency: 2 }),
+      );
+      try {
+        await b.until('all handlers to end', () => [...events.values()].every(({ length }) => length >= 6));
+      } finally {
+        await Promise.all(workers.map((worker) => worker.close()));
+      }
+      for (const [key, seen] of events)
+        same(`the runs after a handler that ${key}`, seen, [
+          'start 1',
+          'end 1',
+          'start 2',
+          'end 2',
+          'start 3',
+          'end 3',
+        ]);
+    }),
+  ];
+}

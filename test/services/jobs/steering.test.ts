@@ -1,0 +1,286 @@
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { pauseInBackground } from '../../../src/base/waiting/index.js';
+import { QuorateError } from '../../../src/entries/core.js';
+import { Jobs, type JobEngine, type JobState, type QueueOptions } from '../../../src/entries/jobs.js';
+import { memoryJobs } from '../../../src/entries/jobs/embedded.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { drive } from './drive.js';
+import { overlay } from './model-engine.js';
+import { range, World } from './world.js';
+
+const NOW = Date.UTC(2027, 6, 1);
+
+/** A queue in memory, with the means to play its workers by hand. */
+function open(options: QueueOptions = {}) {
+  const clock = new VirtualClock(0, NOW);
+  const { engine } = memoryJobs({ clock });
+  const changes: Partial<JobEngine> = {};
+  const log = vi.fn();
+  const jobs = new Jobs(overlay(engine, changes), { clock, log, onError() {} });
+  onTestFinished(() => drive(clock, jobs.close(), 5000));
+  const queue = jobs.queue('q', options);
+  const start = (maxJobs = 1, ttlMs = 60_000) =>
+    engine.claim('q', { id: 'c', isRepeat: false, maxJobs, ttlMs, limits: options.limits ?? {} });
+  const end = (id: string, type: 'done' | 'dead' | 'retry') =>
+    engine.settle('q', [{ id, claim: 'c', type, delayMs: 9000 }]);
+  const add = (ids: string, key?: string) => queue.addMany([...ids].map((id) => ({ id, input: id, key })));
+  const inputs = async (state: JobState = 'waiting') => (await queue.list(state)).jobs.map(({ input }) => input);
+  return { clock, engine, changes, log, jobs, queue, start, end, add, inputs };
+}
+
+describe('ifWaiting', () => {
+  it.each([
+    ['replace', 2, 1200],
+    ['keep', 0, 1000],
+  ] as const)('%s leaves one job, and names it to each caller', async (ifWaiting, input, dueMs) => {
+    const { queue, clock } = open();
+    const added = [];
+    for (const version of range(3)) {
+      added.push(await queue.add(version, { key: 'k', delayMs: 1000, ifWaiting }));
+      await clock.run(100);
+    }
+    const { jobs } = await queue.list('waiting');
+    expect(jobs).toMatchObject([{ input, runAt: NOW + dueMs }]);
+    expect(added).toEqual([true, false, false].map((isNew) => ({ id: jobs[0]!.id, isNew })));
+  });
+
+  it('keeps its order with plain adds of the same key', async () => {
+    const { queue, inputs } = open();
+    await Promise.all(range(6).map((n) => queue.add(n, { key: 'k', ifWaiting: n % 2 ? 'replace' : undefined })));
+    expect(await inputs()).toEqual([1, 3, 5]);
+  });
+
+  it('takes one request for each queue, between plain adds of other keys', async () => {
+    const { jobs, engine } = open();
+    const upsert = vi.spyOn(engine, 'upsert');
+    await Promise.all(
+      range(9).map((n) => jobs.queue(`q${n % 3}`).add(n, { key: 'k', ifWaiting: n % 3 ? 'keep' : undefined })),
+    );
+    expect(upsert.mock.calls.map(([queue, { length }]) => `${queue}: ${length}`)).toEqual(['q1: 3', 'q2: 3']);
+  });
+
+  it('replaces in a full queue that refuses the add before it', async () => {
+    const { queue, add } = open({ maxJobs: 1 });
+    await add('a', 'k');
+    const ends = await Promise.allSettled([queue.add(1), queue.add(2, { key: 'k', ifWaiting: 'replace' })]);
+    expect(ends).toMatchObject([{ reason: { code: 'queue-full' } }, { value: { id: 'a' } }]);
+  });
+
+  it('is refused where it cannot hold', async () => {
+    const { queue } = open();
+    for (const wrong of [
+      { key: undefined },
+      { id: 'a' },
+      { children: [queue.child(1)] },
+      { query: vi.fn() },
+      { ifWaiting: true as never },
+    ])
+      await expect(queue.add(1, { key: 'k', ifWaiting: 'keep', ...wrong })).rejects.toThrow('ifWaiting');
+    await expect(queue.addMany([{ input: 1, key: 'k' }, { input: 2 }], { ifWaiting: 'keep' })).rejects.toThrow(
+      'ifWaiting',
+    );
+  });
+});
+
+it('refuses the calls whose method an engine lacks', async () => {
+  const queue = new World().open().queue('q');
+  for (const call of [
+    () => queue.cancel('a'),
+    () => queue.runNow('a'),
+    () => queue.add(1, { key: 'k', ifWaiting: 'keep' }),
+  ])
+    await expect(call()).rejects.toMatchObject({ code: 'not-supported' });
+});
+
+describe('cancel and remove', () => {
+  it.each(['cancel', 'remove'] as const)(
+    '%s aborts a handler at once, and its key waits for its cleanup',
+    async (call) => {
+      const { queue, clock, add, log } = open();
+      const starts: number[] = [];
+      await add('ab', 'k');
+      queue.work(
+        async ({ id, signal }) => {
+          starts.push(clock.now());
+          if (id === 'b') return;
+          await pauseInBackground(clock, 60_000, signal);
+          await pauseInBackground(clock, 3000);
+          signal.throwIfAborted();
+        },
+        { concurrency: 3 },
+      );
+      await clock.run(100);
+      const changed = queue[call](['a', 'nobody']);
+      await clock.run(100);
+      expect(await queue.get('a')).toMatchObject({ state: 'running', isCancelled: true });
+      await clock.run(4000);
+      expect([await changed, starts, log.mock.calls]).toEqual([1, [0, 3100], []]);
+      expect((await queue.get('a'))?.error?.code).toBe(call === 'cancel' ? 'cancelled' : undefined);
+    },
+  );
+
+  it('remove frees the key of a silent worker after 15 s, and warns', async () => {
+    const { queue, clock, add, start, inputs, log } = open();
+    await add('a', 'k');
+    await start();
+    const removed = queue.remove('a');
+    await clock.run(14_999);
+    expect(await inputs('running')).toEqual(['a']);
+    await clock.run(10);
+    expect([await removed, await inputs('running')]).toEqual([1, []]);
+    expect(String(log.mock.calls)).toContain('did not stop');
+  });
+
+  it('remove spares a new job that took the id meanwhile', async () => {
+    const { queue, clock, add, start, end, inputs, changes } = open();
+    changes.watch = () => () => {};
+    await add('a', 'k');
+    await start();
+    const removed = queue.remove('a');
+    await clock.run(100);
+    await end('a', 'done');
+    await add('a', 'k');
+    await drive(clock, removed, 5000);
+    expect(await inputs()).toEqual(['a']);
+  });
+
+  it('remove works on a server that is too old to cancel', async () => {
+    const { queue, add, changes } = open();
+    await add('a');
+    changes.cancel = () => Promise.reject(new QuorateError('unauthorized', 'no'));
+    await expect(queue.remove('a')).rejects.toMatchObject({ code: 'unauthorized' });
+    changes.cancel = () => Promise.reject(new QuorateError('not-supported', 'too old'));
+    expect(await queue.remove('a')).toBe(1);
+  });
+
+  it('clear reads all pages, and spares a job that starts meanwhile', async () => {
+    const { queue, engine, add, start, changes, inputs } = open();
+    await add('abcde');
+    changes.list = (name, page) => engine.list(name, { ...page, limit: 2 });
+    changes.states = (name, ids) => start().then(() => engine.states(name, ids));
+    expect([await queue.clear(), await inputs(), await inputs('running')]).toEqual([4, [], ['a']]);
+  });
+});
+
+it('lists a key in pages, and scans the backlog only while the key waits for a retry', async () => {
+  const { queue, engine, add, start, end } = open();
+  const list = vi.spyOn(engine, 'list');
+  const pages = async (state: JobState, after: string | null = null): Promise<string> => {
+    const { jobs, next } = await queue.list(state, { key: 'k', limit: 2, after });
+    return jobs.map(({ id }) => id).join('') + (next === null ? '' : ` ${await pages(state, next)}`);
+  };
+  await add('edcba', 'k');
+  await add('xyz', 'j');
+  await start(2);
+  expect([await pages('running'), await pages('waiting')]).toEqual(['e', 'dc ba']);
+  expect(list.mock.calls.map(([, { state }]) => state)).not.toContain('waiting');
+  await end('e', 'retry');
+  expect(await pages('waiting')).toBe('ed cb a');
+});
+
+describe('waits', () => {
+  it('each have their reason', async () => {
+    const { queue, add, start, end } = open();
+    const why = async (ids: string) =>
+      queue.whyWaiting(await Promise.all([...ids].map(async (id) => (await queue.get(id))!)));
+    await add('ab', 'k');
+    await add('c');
+    await start(2);
+    await end('a', 'retry');
+    await add('de', 'j');
+    await queue.add(0, { id: 'f', delayMs: 1 });
+    await queue.add(0, { id: 'g', children: [queue.child(0)] });
+    expect(await why('abcdefg')).toEqual(['retry', 'key', null, 'worker', 'key', 'delay', 'children']);
+    expect(await queue.runNow(['a', 'c', 'f'])).toBe(2);
+    await queue.pause();
+    expect(await why('abf')).toEqual(['paused', 'key', 'paused']);
+  });
+
+  it('are blamed on a missing worker, a key, or an expired lease', async () => {
+    const { queue, clock, add, start, end } = open();
+    const after = (ms: number) => clock.run(ms).then(() => queue.health());
+    await add('abc', 'k');
+    expect(await after(70)).toEqual({ oldestDueMs: 70, unattendedMs: 70, blockedKey: null });
+    await start(1, 100);
+    await add('d');
+    expect(await after(30)).toEqual({ oldestDueMs: 100, unattendedMs: 0, blockedKey: { key: 'k', waitMs: 100 } });
+    expect(await after(90)).toMatchObject({ unattendedMs: 20 });
+    await end('a', 'done');
+    expect(await after(5)).toMatchObject({ oldestDueMs: 125, unattendedMs: 5 });
+    await queue.cancel('c');
+    expect(await after(2)).toMatchObject({ unattendedMs: 7 });
+    await queue.pause();
+    expect(await after(5)).toMatchObject({ unattendedMs: 0 });
+  });
+
+  it('for the rate are not blamed on workers', async () => {
+    const { queue, clock, add, start, end } = open({ limits: { rate: { limit: 1, windowMs: 9000 } } });
+    await add('ab');
+    await start();
+    await end('a', 'done');
+    await clock.run(100);
+    expect(await queue.health()).toMatchObject({ oldestDueMs: 100, unattendedMs: 0 });
+    expect(await queue.whyWaiting((await queue.list('waiting')).jobs)).toEqual(['rate']);
+  });
+});
+
+describe('times', () => {
+  it.each([
+    [{ runAt: '2027-07-01T03:00+02:00' }, 3_600_000],
+    [{ runAt: '2027-07-01T00:00:01.5Z' }, 1500],
+    [{ runAt: NOW / 1000 }, 0],
+    [{ runAt: 1e10 }, 0],
+  ])('%j is due in %i ms', async (options, ms) => {
+    const { queue } = open();
+    expect(await queue.get((await queue.add(0, options)).id)).toMatchObject({ runAt: NOW + ms });
+  });
+
+  it.each([
+    { runAt: NOW / 1000 + 1 },
+    { runAt: new Date(NOW / 1000 + 1) },
+    { runAt: '2027-07-01T03:00' },
+    { runAt: '2028-02-30T03:00Z' },
+    { delay: 5 },
+    { startAfter: 5 },
+  ])('%j is refused', async (options) => {
+    const warning = vi.spyOn(process, 'emitWarning').mockReturnValue();
+    onTestFinished(() => warning.mockRestore());
+    await expect(open().queue.add(0, options as never)).rejects.toThrow(Object.keys(options)[0]);
+  });
+});
+
+it.each([
+  [{ maxCount: 0 }, 0, true],
+  [{ maxAgeMs: 0 }, 0, true],
+  [{ maxAgeMs: 50 }, 50, false],
+  [{ maxAgeMs: 50 }, 51, true],
+])('with keep.done %j, an id is free %i ms after its job: %s', async (done, ms, isNew) => {
+  const { clock, add, start, end } = open({ keep: { done } });
+  await add('a');
+  await start();
+  await end('a', 'done');
+  await clock.run(ms);
+  expect(await add('a')).toEqual([{ id: 'a', isNew }]);
+});
+
+it('names the descendants of a new parent', async () => {
+  const { jobs, queue } = open();
+  const options = { id: 'p', children: [queue.child(1, { children: [jobs.queue('r').child(2)] }), queue.child(3)] };
+  const { children, ...rest } = await queue.add(0, options);
+  const found = await Promise.all(children!.map(({ queue, id }) => jobs.queue(queue).get(id)));
+  expect([rest, found.map((job) => job!.input)]).toEqual([{ id: 'p', isNew: true }, [1, 2, 3]]);
+  expect((await queue.add(0, options)).children).toBeUndefined();
+});
+
+it('warns once for each queue whose worker lacks an option that was given elsewhere', () => {
+  const { jobs, log } = open({ maxAttempts: 1 });
+  jobs.queue('r', { timeoutMs: 7 }).work(() => {});
+  jobs.queue('r', { maxAttempts: 5, maxJobs: 3 });
+  expect(log).not.toHaveBeenCalled();
+  jobs.queue('q').work(() => {});
+  for (const timeoutMs of [8, 9]) jobs.queue('r', { timeoutMs });
+  expect(log.mock.calls.map(String)).toEqual([
+    expect.stringContaining('maxAttempts 5 instead of 1'),
+    expect.stringContaining('timeoutMs 7 instead of 8'),
+  ]);
+});
