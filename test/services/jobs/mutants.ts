@@ -154,6 +154,20 @@ export const jobsMutants: readonly Mutant[] = [
     replace: 'if (this.#slowKeys.has(key)) this',
   },
   {
+    name: 'remove deletes a new job that took the id',
+    suite: 'test/services/jobs/steering.test.ts',
+    file: 'services/jobs/removal.ts',
+    find: 'job?.addedAt !== marked.addedAt',
+    replace: 'job === null',
+  },
+  {
+    name: 'a plain add overtakes a replacement of its key',
+    suite: 'test/services/jobs/steering.test.ts',
+    file: 'services/jobs/delivery.ts',
+    find: '(lastOfKey.get(key) ?? 0) > last',
+    replace: 'false',
+  },
+  {
     name: 'dead jobs are kept only as long as done ones',
     suite: 'test/services/jobs/queue.test.ts',
     file: 'services/jobs/rules.ts',

@@ -259,8 +259,21 @@ describe('finished jobs', () => {
       done,
       done,
       done,
-      { ...done, state: 'dead', maxAgeMs: 30 * 86_400_000 },
+      { state: 'dead', maxAgeMs: 30 * 86_400_000, maxCount: 2 ** 31 - 1 },
     ]);
+  });
+
+  it.each([
+    [{}, 1],
+    [{ maxCount: 9 }, 3],
+  ])('that are dead, with the limits %j, are swept %i times in three busy seconds', async (dead, times) => {
+    const world = new World();
+    const sweep = vi.fn<JobEngine['sweep']>().mockResolvedValue(0);
+    const queue = world.open({ sweep }).queue('q', { keep: { dead } });
+    await queue.addMany(Array.from({ length: 9 }, (_, input) => ({ input })));
+    queue.work(() => world.sleep(400));
+    await world.run(3500);
+    expect(sweep.mock.calls.filter(([, { state }]) => state === 'dead')).toHaveLength(times);
   });
 });
 

@@ -114,7 +114,7 @@ describe('cancel and remove', () => {
       await clock.run(100);
       expect(await queue.get('a')).toMatchObject({ state: 'running', isCancelled: true });
       await clock.run(4000);
-      expect([await changed, starts, log.mock.calls]).toEqual([1, [0, 3100], []]);
+      expect([await drive(clock, changed, 5000), starts, log.mock.calls]).toEqual([1, [0, 3100], []]);
       expect((await queue.get('a'))?.error?.code).toBe(call === 'cancel' ? 'cancelled' : undefined);
     },
   );

@@ -12,10 +12,12 @@ it('gives a shared request up only when its last caller has left', async () => {
   const callers = range(3).map(() => new AbortController());
   void Promise.allSettled(callers.map(({ signal }) => stream.append({ data: 1 }, { signal })));
   await world.run(5);
-  const aborted = callers.map((caller) => {
+  const aborted = [];
+  for (const caller of callers) {
     caller.abort();
-    return append.mock.lastCall![2]!.signal!.aborted;
-  });
+    await world.run(0);
+    aborted.push(append.mock.lastCall![2]!.signal!.aborted);
+  }
   expect(aborted).toEqual([false, false, true]);
 });
 
