@@ -5,6 +5,7 @@ import { Database, SETTINGS, type DatabaseOptions, type SqlConnection, type SqlD
 import { escaperOf, warnOfOldPostgres } from './old-drivers.js';
 import { closeConnectionOf, connectOnce, copyMysqlPool, copyPgPool, ofPool, sharedPool } from './pools.js';
 import type { Connect, DriverPool } from './pools.js';
+import { queryPg } from './prepared.js';
 import type { DriverQuery } from './query.js';
 
 /** Options that all databases share. */
@@ -87,7 +88,7 @@ function pgConnector(pool: PgPool): Connect {
     client.on?.('error', ignore);
     return {
       driver: client,
-      query: (text, values) => client.query(text, values),
+      query: (text, values) => queryPg(pool, client, text, values),
       release(isBroken) {
         client.off?.('error', ignore);
         client.release(isBroken);

@@ -68,6 +68,20 @@ for i, key in ipairs(KEYS) do
 end
 return #debts > 0 and debts or least`;
 
+/** The same for a limiter with a name, whose keys have no marks or copies. Redis reads and hashes a script on each call. */
+const SHORT_SCRIPT = `local call, floor, min, max = redis.call, math.floor, math.min, math.max
+local time, capacity, debts = call('TIME'), ARGV[1] + 0, {}
+local now = time[1] * 1e6 + time[2]
+for i = 1, #KEYS do
+  local cost, times = ARGV[3 * i + 1] + 0, ARGV[3 * i + 2]
+  local stored = max(0, (tonumber(call('GET', KEYS[i])) or 0) - now)
+  debts[i] = min(stored, floor(capacity))
+  if cost > 0 then times = min(times, floor((capacity - debts[i]) / cost)) end
+  local after = max(0, floor(debts[i] + cost * times))
+  if after ~= stored then call('SET', KEYS[i], ('%.0f'):format(now + after), 'PX', floor(after / 1000) + 1) end
+end
+return debts`;
+
 /** A charge of one key in Redis. */
 interface KeyCharge extends Charge {
   readonly role: typeof UNMARKED | typeof COUNT | typeof COPY;
@@ -81,6 +95,7 @@ export class RedisStore implements LimitStore {
   readonly prefix: string;
   batchSize: number;
   readonly #redis: RedisRateLimiterOptions['redis'];
+  readonly #script: string;
   readonly #checksum: number;
   /** Whether keys are stored as they come, as servers of all releases do under a `keyPrefix`. */
   readonly #isVerbatim: boolean;
@@ -98,6 +113,7 @@ export class RedisStore implements LimitStore {
       throw new InvalidOptionError('redis', redis, 'a Redis client with eval, such as an ioredis client');
     if (typeof keyPrefix !== 'string') throw new InvalidOptionError('keyPrefix', keyPrefix, 'a string');
     this.#redis = redis;
+    this.#script = name === undefined ? SCRIPT : SHORT_SCRIPT;
     this.#checksum = crc32(encoder.encode(prefixOf(rule)));
     this.#isVerbatim = options.keyPrefix !== undefined && name === undefined;
     this.#layout = options.keyPrefix === undefined && name === undefined ? 'both' : 'own';
@@ -165,9 +181,9 @@ export class RedisStore implements LimitStore {
     const values = [capacity, this.#checksum, leastDebt].map(String);
     for (const { cost, times, role } of charges) values.push(String(cost), String(times), role);
     const answer = await ('evalSha' in redis
-      ? redis.eval(SCRIPT, { keys, arguments: values })
-      : redis.eval(SCRIPT, keys.length, ...keys, ...values));
-    return [answer].flat();
+      ? redis.eval(this.#script, { keys, arguments: values })
+      : redis.eval(this.#script, keys.length, ...keys, ...values));
+    return Array.isArray(answer) ? (answer as unknown[]) : [answer];
   }
 }
 

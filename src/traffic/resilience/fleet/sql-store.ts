@@ -5,6 +5,7 @@ import { checkClock, sha256 } from '../../../base/core/system.js';
 import { writeAlone } from '../../../io/sql/autocommit.js';
 import type { Database, SqlDialect } from '../../../io/sql/database.js';
 import { faultOf } from '../../../io/sql/errors.js';
+import { prepared } from '../../../io/sql/prepared.js';
 import type { Query, Row } from '../../../io/sql/query.js';
 import { statement, type Statement } from '../../../io/sql/statement.js';
 import { MAX_NAME_LENGTH, SqlTable } from '../../../io/sql/table.js';
@@ -45,7 +46,7 @@ export class SqlStore implements LimitStore {
   readonly isPooled = true;
   readonly prefix: string;
   readonly #table: SqlTable;
-  readonly #upserts: Readonly<Record<'one' | 'many', Statement>>;
+  readonly #upserts: Readonly<Record<'single' | 'oneEach' | 'manyEach', Upsert>>;
   readonly #clock: Clock;
   readonly #report: Report;
   /** Whether PostgreSQL has shown that its default isolation is stricter than READ COMMITTED. */
@@ -57,7 +58,11 @@ export class SqlStore implements LimitStore {
   constructor(table: SqlTable, prefix: string, options: ReportOptions & { readonly clock?: Clock }) {
     this.prefix = prefix;
     this.#table = table;
-    this.#upserts = { one: upsertOf(table.name, afterOne), many: upsertOf(table.name, afterMany) };
+    this.#upserts = {
+      single: singleUpsertOf(table.name),
+      oneEach: batchUpsertOf(table.name, afterOne),
+      manyEach: batchUpsertOf(table.name, afterMany),
+    };
     this.#clock = checkClock(options.clock);
     this.#report = reporter(options, `could not delete expired rows from ${table.name}`);
   }
@@ -92,28 +97,33 @@ export class SqlStore implements LimitStore {
     const { database } = this.#table;
     if (database.dialect !== 'postgres')
       return database.transaction((query) => this.#readAndWrite(query, charges, capacity));
+    const [id, [first, second]] = charges.entries().next().value!;
+    if (charges.size === 1 && second === undefined) {
+      const newDebt = Math.floor(debtAfter(0, first!, capacity));
+      return this.#readCommitted(this.#upserts.single, [id, capacity, first!.cost, first!.times, newDebt]);
+    }
     const lists = [...charges].map(
       ([id, list]) => `${JSON.stringify(id)}:[${list.map(({ cost, times }) => `${cost},${times}`).join()}]`,
     );
-    const upsert = this.#upserts[[...charges.values()].some((list) => list.length > 1) ? 'many' : 'one'];
-    return this.#readCommitted((query) => upsert(query, `{${lists.join()}}`, capacity));
+    const upsert = this.#upserts[[...charges.values()].some((list) => list.length > 1) ? 'manyEach' : 'oneEach'];
+    return this.#readCommitted(upsert, [`{${lists.join()}}`, capacity]);
   }
 
   /**
    * Runs one statement of PostgreSQL. At a stricter level it fails whenever it has waited for a row, and a busy key would make the
    * database seem away. Only a transaction can choose its level, also behind a pooler.
    */
-  async #readCommitted(work: (query: Query) => Promise<readonly Row[]>): Promise<readonly Row[]> {
+  async #readCommitted(upsert: Upsert, values: readonly unknown[]): Promise<readonly Row[]> {
     const { database } = this.#table;
     try {
-      if (!this.#isStrict) return await database.connection(work);
+      if (!this.#isStrict) return await database.connection((query) => upsert.alone(query, ...values));
     } catch (error) {
       if (faultOf(error) !== 'conflict') throw error;
       this.#isStrict = true;
     }
     return database.transaction(async (query) => {
       await query('SET TRANSACTION ISOLATION LEVEL READ COMMITTED');
-      return work(query);
+      return upsert.inTransaction(query, ...values);
     });
   }
 
@@ -180,11 +190,15 @@ const ON_CONFLICT = {
   sqlite: ['ON CONFLICT DO NOTHING', 'ON CONFLICT (id) DO UPDATE SET full_at = excluded.full_at'],
 } as const;
 
-/** {@link debtAfter} in PostgreSQL, for the charge that begins at a place of a list. `$2` is the capacity. */
-function afterOne(debt: string, list: string, at = '0'): string {
-  const [cost, times] = [`(${list} -> ${at})::float8`, `(${list} -> (${at} + 1))::float8`];
+/** {@link debtAfter} in PostgreSQL. `$2` is the capacity. */
+function afterCharge(debt: string, cost: string, times: string): string {
   const fitting = `floor(($2::float8 - ${debt}) / nullif(greatest(${cost}, 0), 0))`; // `least` ignores null
   return `greatest(0, floor(${debt} + ${cost} * least(${times}, ${fitting})))::bigint`;
+}
+
+/** The same for the charge that begins at an index of a list. */
+function afterOne(debt: string, list: string, at = '0'): string {
+  return afterCharge(debt, `(${list} -> ${at})::float8`, `(${list} -> (${at} + 1))::float8`);
 }
 
 /** The same for all charges of a list. It takes longer to plan. */
@@ -195,14 +209,36 @@ function afterMany(debt: string, list: string): string {
     SELECT total FROM steps ORDER BY place DESC LIMIT 1)`;
 }
 
-/** {@link LimitStore.charge} in one statement of PostgreSQL. `$1` is JSON with a list for each id: cost and times of each charge. */
-function upsertOf(table: string, after: (debt: string, list: string) => string): Statement {
-  const text = `INSERT INTO ${table} AS stored (id, full_at)
-    SELECT key, ${NOW.postgres} + ${after('0', 'value')} FROM jsonb_each($1::text::jsonb) ORDER BY key COLLATE "C"
+/** {@link LimitStore.charge} in one statement of PostgreSQL. */
+interface Upsert {
+  /** Prepared, since planning it takes several times as long as running it. */
+  readonly alone: Statement;
+  readonly inTransaction: Statement;
+}
+
+/** @param newDebt - of a row that exists, and has the debt `owed` */
+function upsertOf(table: string, newRows: string, newDebt: string): Upsert {
+  const text = `INSERT INTO ${table} AS stored (id, full_at) ${newRows}
     ON CONFLICT (id) DO UPDATE SET (debt, full_at) = (
-      SELECT owed, moment + ${after('owed', '$1::text::jsonb -> stored.id')}
+      SELECT owed, moment + ${newDebt}
       FROM (SELECT ${NOW.postgres} AS moment) clock,
         LATERAL (SELECT least(greatest(0, stored.full_at - moment), floor($2::float8)::bigint) AS owed) debts)
     RETURNING id, debt`;
-  return statement('postgres', text);
+  return { alone: statement('postgres', prepared(text)), inTransaction: statement('postgres', text) };
+}
+
+/** For one charge. The parameters are id, capacity, cost, times, and the debt of a new row. */
+function singleUpsertOf(table: string): Upsert {
+  return upsertOf(
+    table,
+    `VALUES ($1, ${NOW.postgres} + $5::float8::bigint)`,
+    afterCharge('owed', '$3::float8', '$4::float8'),
+  );
+}
+
+/** `$1` is JSON with a list for each id: cost and times of each charge. */
+function batchUpsertOf(table: string, afterList: (debt: string, list: string) => string): Upsert {
+  const newRows = `SELECT key, ${NOW.postgres} + ${afterList('0', 'value')}
+    FROM jsonb_each($1::text::jsonb) ORDER BY key COLLATE "C"`;
+  return upsertOf(table, newRows, afterList('owed', '$1::text::jsonb -> stored.id'));
 }

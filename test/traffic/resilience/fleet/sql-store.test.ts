@@ -41,12 +41,23 @@ describe('limits on PostgreSQL', () => {
     expect(valuesOf('WITH RECURSIVE')).toEqual([['{"p:b":[7,2,7,2,7,2],"p:a":[7,2]}', 100]]);
   });
 
+  it('send a single charge without JSON, and prepare each kind of statement', async () => {
+    const { charge, valuesOf } = setUp('postgres');
+    for (const keys of ['a', 'aa', 'ab']) await charge(...keys);
+    expect(valuesOf('/* quorate_')).toEqual([
+      ['p:a', 100, 7, 2, 14],
+      ['{"p:a":[7,2,7,2]}', 100],
+      ['{"p:a":[7,2],"p:b":[7,2]}', 100],
+    ]);
+  });
+
   it('stay with READ COMMITTED after a conflict', async () => {
     const { charge, valuesOf } = setUp('postgres', {
       INSERT: [Object.assign(new Error('conflict'), { code: '40001' })],
     });
     for (const key of ['a', 'b', 'c']) await charge(key);
     expect(valuesOf('READ COMMITTED')).toHaveLength(3);
+    expect(valuesOf('/* quorate_')).toHaveLength(1);
   });
 
   it('do not charge again after another error', async () => {

@@ -1,0 +1,40 @@
+import { expect, it, vi } from 'vitest';
+import { postgresDatabase } from '../../../src/io/sql/drivers.js';
+import { prepared } from '../../../src/io/sql/prepared.js';
+
+function open(traits: object = { connectionParameters: {} }) {
+  const query = vi.fn(async (_statement: string | { name: string }, _values: unknown[]) => ({ rows: [] }));
+  const database = postgresDatabase({ connect: async () => ({ ...traits, query, release() {} }) });
+  const run = (text: string) => database.connection((send) => send(text, [7]));
+  const names = () => query.mock.calls.map(([statement]) => (typeof statement === 'string' ? null : statement.name));
+  return { query, run, names };
+}
+
+it('names each marked statement by its text', async () => {
+  const { query, run, names } = open();
+  for (const text of [prepared('A'), prepared('B'), prepared('A'), 'A']) await run(text);
+  expect(names()).toEqual(['quorate_3554254475', 'quorate_1255198513', 'quorate_3554254475', null]);
+  expect(query.mock.calls[0]).toMatchObject([{ text: prepared('A') }, [7]]);
+});
+
+it('gives only texts to a pool that is not of pg', async () => {
+  const { run, names } = open({});
+  await run(prepared('A'));
+  expect(names()).toEqual([null]);
+});
+
+it.each(['26000', '42P05'])(
+  'repeats a statement after the error %s of a pooler, and prepares no more',
+  async (code) => {
+    const { query, run, names } = open();
+    query.mockRejectedValueOnce(Object.assign(new Error('refused'), { code }));
+    for (const text of ['A', 'B']) await run(prepared(text));
+    expect(names()).toEqual([expect.any(String), null, null]);
+  },
+);
+
+it('repeats no statement after another error', async () => {
+  const { query, run } = open();
+  query.mockRejectedValueOnce(new Error('refused'));
+  await expect(run(prepared('A'))).rejects.toThrow('refused');
+});
