@@ -64,11 +64,11 @@ export class RedisJobEngine implements Seam.JobEngine {
   }
 
   add(jobs: readonly Seam.NewJob[], options?: CallOptions): Promise<readonly boolean[]> {
-    return this.#flags(options, ['add', ...jobs.flatMap(argumentsOfJob)]);
+    return this.#flags(options, withJobs(['add'], jobs));
   }
 
   upsert(_queue: string, jobs: readonly Seam.UpsertedJob[], options?: CallOptions): Promise<readonly string[]> {
-    return this.#run(options, ['upsert', ...jobs.flatMap((job) => [job.ifWaiting, ...argumentsOfJob(job)])]);
+    return this.#run(options, ['upsert', ...jobs.flatMap((job) => withJobs([job.ifWaiting], [job]))]);
   }
 
   async claim(queue: string, claim: Seam.Claim, options?: CallOptions): Promise<Seam.Claimed> {
@@ -192,7 +192,7 @@ export class RedisJobEngine implements Seam.JobEngine {
 
   async changeSchedule(queue: string, change: Seam.ScheduleChange, options?: CallOptions): Promise<boolean> {
     const { name, expected, text, dueAt, jobs } = change;
-    const args = ['change_schedule', queue, name, expected, text, dueAt, ...jobs.flatMap(argumentsOfJob)];
+    const args = withJobs(['change_schedule', queue, name, expected, text, dueAt], jobs);
     return (await this.#run<Flag>(options, args)) === 1;
   }
 
@@ -251,22 +251,14 @@ function refusalOf(words: string, keys: readonly string[]): QuorateError | undef
   );
 }
 
-function argumentsOfJob(job: Seam.NewJob): ScriptArgument[] {
-  const { queue, id, key, priority, input, meta, delayMs, runAt, maxJobs, children } = job;
-  const own = [
-    queue,
-    id,
-    key,
-    priority,
-    input,
-    meta,
-    delayMs,
-    runAt,
-    maxJobs,
-    children?.group,
-    children?.jobs.length ?? 0,
-  ];
-  return children === null ? own : own.concat(children.jobs.flatMap(argumentsOfJob));
+/** Appends each job, and then its children. */
+function withJobs(args: ScriptArgument[], jobs: readonly Seam.NewJob[]): ScriptArgument[] {
+  for (const { queue, id, key, priority, input, meta, delayMs, runAt, maxJobs, children } of jobs) {
+    args.push(queue, id, key, priority, input, meta, delayMs, runAt, maxJobs);
+    args.push(children?.group, children?.jobs.length ?? 0);
+    if (children !== null) withJobs(args, children.jobs);
+  }
+  return args;
 }
 
 function argumentsOfSettlement(settlement: Seam.Settlement): ScriptArgument[] {

@@ -1,8 +1,9 @@
 /** Lua, after `LAYOUT`: how jobs enter, move up in their keys, start and finish. */
 export const FLOW = String.raw`
 local function next_order()
-  set(VALUES, 'order', (get(VALUES, 'order') or 0) + 1)
-  return digits(get(VALUES, 'order'))
+  local order = (get(VALUES, 'order') or 0) + 1
+  set(VALUES, 'order', order)
+  return string.format('%08d%08d', order / 1e8, order % 1e8) -- equals digits(order), and is quicker
 end
 
 -- Jobs with a key share one counter, so the tokens of a key grow although nothing of the key is kept.

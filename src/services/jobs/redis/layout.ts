@@ -32,14 +32,17 @@ local END = '\255' -- in no UTF-8
 local time = call('TIME')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)
 
-local formatted = {} -- the jobs of a call share most of their times
-
-local function digits(number)
-  formatted[number] = formatted[number] or string.format('%016.0f', number)
-  return formatted[number]
+-- Formatting a number is slow, and the jobs of a call share most of their times, ranks and groups.
+local function cached(make)
+  local made = {}
+  return function(value)
+    made[value] = made[value] or make(value)
+    return made[value]
+  end
 end
 
-local function sized(text) return #text .. ':' .. text end
+local digits = cached(function(number) return string.format('%016.0f', number) end)
+local sized = cached(function(text) return #text .. ':' .. text end)
 local function within(queue, name) return queue .. '\0' .. name end
 
 local function count(index, prefix)
@@ -89,7 +92,7 @@ end
 --   bucket               the same time, for the bucket itself
 --   due                  the time at which a schedule is due
 local function rank_of(job) return 1000 - job.priority end
-local function ready(rank) return string.format('ready%04d', rank) end
+local ready = cached(function(rank) return string.format('ready%04d', rank) end)
 
 local function turn_of(job)
   if job.hold then return job.hold .. digits(job.hold_level) end
@@ -114,10 +117,11 @@ local function read_jobs_ahead(queue, ids)
 end
 
 local function read_job(queue, id)
-  local record = get(RECORDS, within(queue, id))
+  local field = within(queue, id)
+  local record = get(RECORDS, field)
   if not record then return nil end
   local ${FIELDS.join()} = cmsgpack.unpack(record)
-  return { queue = queue, id = id, ${FIELDS.map((name) => `${name} = ${name}`).join()} }
+  return { queue = queue, id = id, field = field, ${FIELDS.map((name) => `${name} = ${name}`).join()} }
 end
 
 -- Reads a job in order to change it. Save it before it is loaded again.
@@ -129,7 +133,7 @@ end
 
 -- Writes a job, and moves it to where its fields say that it belongs.
 local function save_job(job)
-  set(RECORDS, within(job.queue, job.id), cmsgpack.pack(${FIELDS.map((name) => `job.${name}`).join()}))
+  set(RECORDS, job.field, cmsgpack.pack(${FIELDS.map((name) => `job.${name}`).join()}))
   local in_states, in_turns = members_of(job)
   replace(STATES, job.in_states, in_states)
   replace(TURNS, job.in_turns, in_turns)
@@ -151,7 +155,7 @@ local function set_text(job, name, text)
 end
 
 local function clear_text(job, name)
-  set_text(job, name, '')
+  if job[name] == true then set(TEXTS, text_field(job, name), nil) end
   job[name] = nil
 end
 
@@ -161,8 +165,8 @@ local function text_of(job, name)
 end
 
 local function delete_job(job)
-  set(RECORDS, within(job.queue, job.id), nil)
-  for _, name in ipairs(TEXT_NAMES) do clear_text(job, name) end
+  set(RECORDS, job.field, nil)
+  for at = 1, #TEXT_NAMES do clear_text(job, TEXT_NAMES[at]) end
   for index = 0, job.children - 1 do set(TEXTS, text_field(job, index), nil) end
   replace(STATES, job.in_states, nil)
   replace(TURNS, job.in_turns, nil)

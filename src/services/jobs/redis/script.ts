@@ -5,14 +5,18 @@ import { SCHEDULES } from './schedules.js';
 
 /** Lua: the calls of `JobEngine`. Each takes its arguments in the order in which `RedisJobEngine` sends them. */
 const OPERATIONS = String.raw`
-local taken = 1
+local ARGV, taken = ARGV, 1
 
 local function text()
   taken = taken + 1
-  return ARGV[taken] ~= '\0' and ARGV[taken] or nil
+  local argument = ARGV[taken]
+  return argument ~= '\0' and argument or nil
 end
 
-local function number() return tonumber(text()) end
+local function number()
+  taken = taken + 1
+  return tonumber(ARGV[taken])
+end
 
 -- Calls a function until it has taken all arguments, and lists what it returns.
 local function each(take)
@@ -40,15 +44,19 @@ end
 local operations = {}
 
 local function take_job()
-  local job = { queue = text(), id = text(), key = text(), priority = number(), input = text(), meta = text() }
-  job.run_at = math.max(now + number(), number())
-  job.max_jobs, job.group, job.children = number(), text(), number()
+  local queue, id = text(), text()
+  local job = {
+    queue = queue, id = id, field = within(queue, id), key = text(), priority = number(), input = text(), meta = text(),
+    run_at = math.max(now + number(), number()), max_jobs = number(), group = text(), children = number(),
+    -- Naming the remaining fields here spares the table from growing.
+    added_at = now, token = 0, state = nil, order = nil, attempts = nil, free_since = nil,
+  }
   for at = 1, job.children do job[at] = take_job() end
   return job
 end
 
 local function require_room(job, sizes)
-  for _, child in ipairs(job) do require_room(child, sizes) end
+  for at = 1, #job do require_room(job[at], sizes) end
   local queue = job.queue
   sizes[queue] = (sizes[queue] or count(STATES, within(queue, 'waiting')) + count(STATES, within(queue, 'running'))) + 1
   if sizes[queue] > job.max_jobs then error(redis.error_reply('QUEUEFULL ' .. job.max_jobs .. ' ' .. queue)) end
@@ -60,7 +68,6 @@ local function insert(job)
     insert(child)
   end
   if job.children > 0 then job.open_children, job.run_at = job.children, nil end
-  job.added_at, job.token = now, 0
   set_text(job, 'input', job.input)
   set_text(job, 'meta', job.meta)
   enter(job)
@@ -68,7 +75,7 @@ end
 
 function operations.add()
   local jobs, fields, answers, new, seen, sizes = each(take_job), {}, {}, {}, {}, {}
-  for at, job in ipairs(jobs) do fields[at] = within(job.queue, job.id) end
+  for at, job in ipairs(jobs) do fields[at] = job.field end
   read_ahead(RECORDS, fields)
   for at, field in ipairs(fields) do
     answers[at] = not (seen[field] or get(RECORDS, field))
@@ -102,7 +109,7 @@ function operations.upsert()
   local steps, standing, seen, sizes = {}, {}, {}, {} -- nothing is written until all jobs are known to have room
   local ids = each(function()
     local if_waiting, job = text(), take_job()
-    if seen[job.id] or get(RECORDS, within(job.queue, job.id)) then return job.id end
+    if seen[job.id] or get(RECORDS, job.field) then return job.id end
     local id = standing[job.key] or replaceable_of(job.queue, job.key)
     if not id then
       require_room(job, sizes)

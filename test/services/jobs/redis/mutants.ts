@@ -5,6 +5,20 @@ const suite = 'test/services/jobs/redis/production.system.test.ts';
 /** Bugs by which Redis loses jobs, or workers stop. */
 export const redisJobsMutants: readonly Mutant[] = [
   {
+    name: 'a full Redis removes dead jobs',
+    suite,
+    file: 'services/jobs/redis/script.ts',
+    find: "within(queue, 'done'), limit",
+    replace: "within(queue, 'dead'), limit",
+  },
+  {
+    name: 'a large request never gets through a slow link to Redis',
+    suite: 'test/io/redis/connection.test.ts',
+    file: 'io/redis/script-client.ts',
+    find: '2 * Math.min(',
+    replace: 'Math.min(',
+  },
+  {
     name: 'a full Redis refuses claims',
     suite,
     file: 'services/jobs/redis/buffer.ts',
