@@ -1,10 +1,11 @@
 import { Cluster, Redis } from 'ioredis';
+import pg from 'pg';
 import postgres from 'postgres';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { RedisRateLimiter, SqlRateLimiter } from 'quorate/resilience';
 import { postgresDatabase } from 'quorate/sql';
 import { isInstalled } from '../../../engines/installed.js';
-import { postgresUrl } from '../../../engines/postgres.js';
+import { postgresUrl, startPgbouncer } from '../../../engines/postgres.js';
 import { startRedis, startRedisCluster, type RedisServer } from '../../../engines/redis.js';
 import { until } from '../../../engines/until.js';
 import { onEachDatabase } from '../../../services/transaction/databases.js';
@@ -56,6 +57,8 @@ describe.runIf(isInstalled('redis'))('a limit on Redis', () => {
   });
 
   sharesLimits((more) => new RedisRateLimiter({ ...RULE, redis: open(), ...more }));
+  describe('with a name', () =>
+    sharesLimits((more) => new RedisRateLimiter({ ...RULE, redis: open(), name: 'n', keyPrefix: 'named:', ...more })));
   sharesDefaultKeys(open);
 
   it.each([
@@ -140,6 +143,16 @@ onEachDatabase('a limit', (here) => {
       return count;
     });
     expect((await Promise.all(counts)).reduce((sum, count) => sum + count)).toBe(100);
+  });
+
+  it.runIf(isInstalled('pgbouncer'))('is exact behind a pooler that loses prepared statements', async () => {
+    const pooler = await startPgbouncer(here.server!.port);
+    const pools = times(3, () => new pg.Pool({ connectionString: postgresUrl(pooler.port) }));
+    onTestFinished(() => Promise.all(pools.map((pool) => pool.end())).then(() => pooler.stop()));
+    const limiters = pools.map(
+      (pool) => new SqlRateLimiter({ ...RULE, database: postgresDatabase(pool), name: 'pooler' }),
+    );
+    for (let i = 0; i < 12; i++) expect(await limiters[i % 3]!.allow()).toBe(i < 10);
   });
 
   it('needs no right to create, and reports that it may not delete; with the package postgres', async () => {

@@ -31,6 +31,15 @@ describe('limits on Redis', () => {
     expect(scripts).toEqual([{ keys: ['p:n:3/900/3:a', 'p:n:3/900/3:%0025'], values: '100,0,7,1,0,7,2,0' }]);
   });
 
+  it.each([
+    [{}, true],
+    [{ name: 'n' }, false],
+  ])('with %j send a script that reads marks: %s', async (options, reads) => {
+    const redis = { eval: async (script: string) => Number(script.includes('storedRole')) };
+    const store = new RedisStore({ ...RULE, ...options, redis }, RULE);
+    expect(await store.charge([{ key: 'a', cost: 1, times: 1 }], 100)).toEqual([Number(reads)]);
+  });
+
   it('pass the debt of the copy on to the count', async () => {
     const { scripts, charge } = setUp({ batchSize: 1 }, [0, [0], 31, [45]]);
     expect(await charge('a')).toEqual([45]);
