@@ -93,9 +93,11 @@ export function entering(
   return { stage, tier, moment, line: job.key === null ? null : within(queue, job.key), run_at: job.runAt };
 }
 
+export const dueAtOf = (job: NewJob, now: number): number => Math.max(now + job.delayMs, job.runAt);
+
 function rowOf({ job, path, parent }: Addition, now: number): Columns {
   const { queue, key, priority, input, meta, children } = job;
-  const runAt = children === null ? Math.max(now + job.delayMs, job.runAt) : null;
+  const runAt = children === null ? dueAtOf(job, now) : null;
   return Object.assign(entering(queue, { key, priority, runAt }, now), {
     queue,
     path,
@@ -118,12 +120,12 @@ async function insert(session: Session, additions: readonly Addition[], now: num
     return new Set((await insertInPostgres(session, rows, isForeign)).map((row) => textOf(row['path'])));
   const inserted = session.dialect === 'mysql' ? await reserve(session, rows) : rows;
   await session.insert('jobs', inserted);
-  const queues = new Map(inserted.map(({ line, queue }) => [line, queue]));
-  queues.delete(null);
-  await session.insert(
-    'notes',
-    Array.from(queues, ([line, queue]) => ({ queue, line, moment: 0 })),
+  // Of the jobs of one key, the first is the one that can start.
+  const notes = new Map(
+    [...inserted].reverse().map(({ line, queue, priority }) => [line, { queue, line, moment: -Number(priority) }]),
   );
+  notes.delete(null);
+  await session.insert('notes', [...notes.values()].reverse());
   await resize(
     session,
     inserted.map(({ queue }) => queue as string),

@@ -1,6 +1,6 @@
 import { MAX_BATCH, type JobLimits, type JobRate } from '../engine.js';
 import type { Session } from './session.js';
-import { sql, textOf } from '../../../io/sql/template.js';
+import { sql, textOf, type Sql } from '../../../io/sql/template.js';
 
 /** What rounding may add to a debt, in milliseconds. */
 const SLACK_MS = 0.001;
@@ -81,10 +81,18 @@ export class Buckets {
   }
 }
 
+/** A query for the first full buckets of a queue, and the expired receipts of its claims. */
+export function fullBuckets(session: Session, queue: string, limit: number): Sql {
+  const rates = session.table('rates', 'by_order');
+  return session.first(
+    limit,
+    sql`SELECT line FROM ${rates} WHERE queue = ${queue} AND full_at <= ${session.now} ORDER BY full_at`,
+  );
+}
+
 /** Removes as many full buckets as one claim can make. Needs the lock of the queue. */
 export async function removeFullBuckets(session: Session, queue: string): Promise<void> {
-  const full = sql`SELECT line FROM ${session.table('rates', 'by_order')} WHERE queue = ${queue} AND full_at <= ${session.now} ORDER BY full_at`;
-  const rows = await session.run`${session.first(MAX_BATCH, full)}`;
+  const rows = await session.run`${fullBuckets(session, queue, MAX_BATCH)}`;
   await session.delete(
     'rates',
     'line',

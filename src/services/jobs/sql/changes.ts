@@ -1,67 +1,97 @@
-/** What changes jobs that are there. Each function runs in a transaction. */
-import { MAX_BATCH, type ChildOutcome, type JobEngine, type Settlement } from '../engine.js';
+/** Changes of existing jobs. Each function runs in a transaction, except `renew`. */
+import type { Columns } from '../../../io/sql/session.js';
+import { joined, raw, sql, textOrNull } from '../../../io/sql/template.js';
+import { CANCELLED_OUTCOME, type CancelMode, type ChildOutcome, type Settlement } from '../engine.js';
 import { entering, resize } from './add.js';
-import { removeFullBuckets } from './buckets.js';
-import { readNotes } from './notes.js';
-import { ENTRY, type Entry } from './rows.js';
-import type { Session } from './session.js';
-import { joined, raw, sql, textOrNull, type Sql } from '../../../io/sql/template.js';
-import { DEAD, LATER, movementOf, READY, RUNNING, STAGES, within } from './tables.js';
+import { IS_MARKED, type Entry } from './rows.js';
+import type { JobChange, Session } from './session.js';
+import { DEAD, DONE, HELD, LATER, MARKS, movementOf, placeOf, READY, RUNNING, STAGES, within } from './tables.js';
 
 /** The answer for each job, and the queues whose parents may be due now. */
-export interface Changed {
-  readonly answers: readonly boolean[];
+export interface Changed<Answer = boolean> {
+  readonly answers: readonly Answer[];
   readonly parentQueues: ReadonlySet<string>;
 }
 
 const ONE_ATTEMPT_LESS = raw('attempts - 1');
 
-async function timeOf(session: Session): Promise<number> {
-  return Number((await session.run`SELECT ${session.now} AS now`)[0]!['now']);
+/** Locks jobs, and gives one for each id; `undefined` for a job that is missing. */
+async function lockJobs(session: Session, queue: string, ids: readonly string[]): Promise<(Entry | undefined)[]> {
+  const paths = ids.map((id) => within(queue, id));
+  const found = await session.find(paths, 'wait');
+  return paths.map((path) => found.get(path));
 }
 
-export async function settle(session: Session, queue: string, settlements: readonly Settlement[]): Promise<Changed> {
-  const found = await session.find(
-    settlements.map(({ id }) => within(queue, id)),
-    'wait',
+/** Renews leases without reading first. Says whether all jobs were running under their claims, with no mark. */
+export async function renew(
+  session: Session,
+  renewals: readonly (Settlement & { readonly seq: number })[],
+): Promise<boolean> {
+  const changes = renewals.map((renewal) => {
+    const { seq, progress, checkpoint, outcome } = renewal;
+    return { seq, progress, checkpoint, outcome, moment: sql`${session.now} + ${movementOf(renewal).ms}` };
+  });
+  const claims = renewals.map(({ seq, claim }) => sql`WHEN ${seq} THEN ${claim}`);
+  const isHeld = sql`AND stage = ${RUNNING} AND claim = CASE seq ${joined(claims, ' ')} END AND NOT ${IS_MARKED}`;
+  return (await session.update(changes, isHeld)) === renewals.length;
+}
+
+export async function settle(
+  session: Session,
+  queue: string,
+  settlements: readonly Settlement[],
+): Promise<Changed<boolean | CancelMode>> {
+  const entries = await lockJobs(
+    session,
+    queue,
+    settlements.map(({ id }) => id),
   );
-  const newest = (stage: number) => sql`(${session.first(1, finished(session, raw('moment'), queue, stage))})`;
-  const [row] =
-    await session.run`SELECT ${session.now} AS now, ${newest(STAGES.done)} AS done, ${newest(DEAD)} AS dead`;
-  const now = Number(row!['now']);
-  let micros = Math.max(now * 1000, Number(row!['done']), Number(row!['dead'])); // several may finish in a millisecond
-  const changes: Parameters<Session['update']>[0][number][] = [];
+  const changes: JobChange[] = [];
   const ended: Ended[] = [];
-  const answers = settlements.map((settlement) => {
-    const { id, claim, type, progress, checkpoint, outcome, isUncounted } = settlement;
-    const entry = found.get(within(queue, id));
+  const answers = settlements.map((settlement, at) => {
+    const { claim, type, progress, checkpoint, outcome, isUncounted } = settlement;
+    const entry = entries[at];
     if (entry?.claim !== claim) return false;
     if (entry.stage !== RUNNING) return type !== 'renew';
+    const { seq, mark } = entry;
     const { stage, ms } = movementOf(settlement);
-    const common = {
-      seq: entry.seq,
-      stage,
-      progress,
-      checkpoint,
-      outcome,
-      attempts: isUncounted === true ? ONE_ATTEMPT_LESS : undefined,
-    };
-    if (type === 'renew') changes.push({ ...common, moment: now + ms });
-    else if (type === 'retry')
-      changes.push({ ...common, tier: stage === READY ? -entry.priority : 0, moment: now + ms, run_at: now + ms });
-    else {
-      changes.push({ ...common, moment: ++micros, finished_at: now, line: null });
-      ended.push({ entry, state: type });
-    }
-    return true;
+    const moment = sql`${session.now} + ${ms}`;
+    const columns = { progress, checkpoint, outcome, attempts: isUncounted === true ? ONE_ATTEMPT_LESS : undefined };
+    if (type === 'renew') changes.push({ ...columns, seq, moment, outcome: mark === undefined ? outcome : undefined });
+    else if (mark === 'dead' && type === 'done')
+      ended.push({ entry, state: type, columns: { ...columns, outcome: outcome ?? null } });
+    else if (mark !== undefined)
+      ended.push({ entry, state: mark, columns: { ...columns, outcome: CANCELLED_OUTCOME } });
+    else if (type !== 'retry') ended.push({ entry, state: type, columns });
+    else changes.push({ ...columns, seq, stage, tier: stage === READY ? -entry.priority : 0, moment, run_at: moment });
+    return mark ?? true;
   });
   await session.update(changes);
-  return { answers, parentQueues: await leave(session, queue, ended, now) };
+  return { answers, parentQueues: await end(session, queue, ended) };
 }
 
 interface Ended {
   readonly entry: Entry;
   readonly state: ChildOutcome['state'];
+  readonly columns?: Columns;
+}
+
+/** Finishes or removes locked jobs. Gives the queues of their parents. */
+async function end(session: Session, queue: string, ended: readonly Ended[]): Promise<Set<string>> {
+  if (ended.length === 0) return new Set();
+  const newest = (stage: number) => sql`(${session.first(1, session.finished(raw('moment'), queue, stage))})`;
+  const [row] = await session.run`SELECT ${session.now} AS now, ${newest(DONE)} AS done, ${newest(DEAD)} AS dead`;
+  const now = Number(row!['now']);
+  let micros = Math.max(now * 1000, Number(row!['done']), Number(row!['dead'])); // several may finish in a millisecond
+  const changes = ended.flatMap(({ entry: { seq }, state, columns }) =>
+    state === 'removed'
+      ? []
+      : { ...columns, seq, stage: STAGES[state], tier: 0, moment: ++micros, finished_at: now, line: null },
+  );
+  await session.update(changes);
+  await session.erase(ended.filter(({ state }) => state === 'removed').map(({ entry }) => entry));
+  const unfinished = ended.filter(({ entry }) => entry.stage <= RUNNING);
+  return leave(session, queue, unfinished, now);
 }
 
 /** Tells keys, parents and the size of the queue that jobs have ended. Gives the queues of the parents. */
@@ -97,16 +127,15 @@ const KEPT =
 /** Only an inserted row gets a new `seq`, which puts it last in its key. So each job is copied, and the old row makes way for its path. */
 export async function retry(session: Session, queue: string, ids: readonly string[]): Promise<Changed> {
   await session.lockQueue(queue, 'wait');
-  const found = await session.find(
-    ids.map((id) => within(queue, id)),
-    'wait',
-  );
-  const answers = ids.map((id) => found.get(within(queue, id))?.stage === DEAD);
-  const dead = ids.filter((_, at) => answers[at]).map((id) => found.get(within(queue, id))!);
-  const [now, keys] = [await timeOf(session), await session.reread(dead, raw('seq, job_key'))];
-  const changes = dead.map(({ seq, path, priority }, at) => {
-    const key = textOrNull(keys[at]!['job_key']);
-    return { seq, path: `/${path}`, standing: LATER, ...entering(queue, { key, priority, runAt: now }, now) };
+  const entries = await lockJobs(session, queue, ids);
+  const isDead = (entry: Entry | undefined): entry is Entry => entry?.stage === DEAD;
+  const dead = entries.filter(isDead);
+  const now = await session.time();
+  const keys = await session.reread(dead, raw('seq, job_key'));
+  const changes = dead.map(({ seq, path, priority, runAt }, at) => {
+    // A cancelled parent may still have unfinished children.
+    const job = { key: textOrNull(keys[at]!['job_key']), priority, runAt: runAt === null ? null : now };
+    return { seq, path: `/${path}`, standing: LATER, ...entering(queue, job, now) };
   });
   const seqs = dead.map(({ seq }) => seq);
   await session.update(changes);
@@ -128,65 +157,69 @@ export async function retry(session: Session, queue: string, ids: readonly strin
     seqs.map(() => queue),
     1,
   );
-  return { answers, parentQueues: new Set() };
+  return { answers: entries.map(isDead), parentQueues: new Set() };
 }
 
 export async function remove(session: Session, queue: string, ids: readonly string[]): Promise<Changed> {
   await session.lockQueue(queue, 'wait');
-  const found = await session.find(
-    ids.map((id) => within(queue, id)),
-    'wait',
-  );
-  const open = [...found.values()].filter(({ stage }) => stage <= RUNNING);
-  const parentQueues = await leave(
+  const entries = await lockJobs(session, queue, ids);
+  const ended = entries.flatMap((entry): Ended[] => (entry === undefined ? [] : [{ entry, state: 'removed' }]));
+  return { answers: entries.map((entry) => entry !== undefined), parentQueues: await end(session, queue, ended) };
+}
+
+export async function cancel(
+  session: Session,
+  queue: string,
+  ids: readonly string[],
+  mode: CancelMode,
+): Promise<Changed<boolean | 'marked'>> {
+  await session.lockQueue(queue, 'wait');
+  const marks: JobChange[] = [];
+  const ended: Ended[] = [];
+  const answers = (await lockJobs(session, queue, ids)).map((entry) => {
+    if (entry === undefined || (mode === 'dead' && entry.stage > RUNNING)) return false;
+    if (entry.stage === RUNNING && (mode === 'dead' || entry.line !== null)) {
+      if (entry.mark !== 'removed') marks.push({ seq: entry.seq, outcome: MARKS[mode] });
+      return 'marked';
+    }
+    ended.push({ entry, state: mode, columns: { outcome: CANCELLED_OUTCOME } });
+    return true;
+  });
+  await session.update(marks);
+  return { answers, parentQueues: await end(session, queue, ended) };
+}
+
+export async function runNow(session: Session, queue: string, ids: readonly string[]): Promise<Changed> {
+  await session.lockQueue(queue, 'wait');
+  const entries = await lockJobs(session, queue, ids);
+  const now = await session.time();
+  const isWaiting = (entry: Entry | undefined): entry is Entry => entry !== undefined && entry.stage < RUNNING;
+  const early = entries.filter(isWaiting).filter(({ runAt }) => runAt !== null && runAt > now);
+  await reschedule(
     session,
     queue,
-    open.map((entry) => ({ entry, state: 'removed' })),
-    await timeOf(session),
+    early.map((entry) => ({ entry: { ...entry, runAt: now } })),
+    now,
   );
-  await session.erase([...found.values()]);
-  return { answers: ids.map((id) => found.has(within(queue, id))), parentQueues };
+  return { answers: entries.map(isWaiting), parentQueues: new Set() };
 }
 
-/** A query for finished jobs, the newest first. */
-export function finished(session: Session, columns: Sql, queue: string, stage: number, condition = raw('')): Sql {
-  return sql`SELECT ${columns} FROM ${session.table('jobs', 'by_order')}
-    WHERE queue = ${queue} AND stage = ${stage} AND tier = 0 ${condition} ORDER BY moment DESC, seq DESC`;
-}
-
-/** What `maxCount` is when there is no limit. */
-const ANY_COUNT = 2 ** 31 - 1;
-
-export async function sweep(session: Session, queue: string, rule: Parameters<JobEngine['sweep']>[1]): Promise<number> {
-  const stage = STAGES[rule.state];
-  let last = { moment: ((await timeOf(session)) - rule.maxAgeMs) * 1000, seq: 0 };
-  if (rule.maxCount < ANY_COUNT) {
-    const newest = session.first(rule.maxCount + 1, finished(session, raw('moment, seq'), queue, stage));
-    const [row] =
-      await session.run`SELECT * FROM (${newest}) newest ORDER BY moment DESC, seq DESC LIMIT 1 OFFSET ${rule.maxCount}`;
-    if (row !== undefined && Number(row['moment']) >= last.moment)
-      last = { moment: Number(row['moment']), seq: Number(row['seq']) };
-  }
-  const isOld = sql`AND tier = 0 AND moment <= ${last.moment} AND (moment < ${last.moment} OR seq <= ${last.seq})`;
-  const old = await session.entries(session.first(MAX_BATCH, session.inStage(ENTRY, queue, stage, isOld), 'skip'));
-  await session.erase(old);
-  return old.length;
-}
-
-/** Reads notes, forgets full buckets, and joins the sizes of a queue into one, which it gives; unless another transaction has its lock. */
-export async function tidy(session: Session, queue: string): Promise<number | undefined> {
-  if (!(await session.lockQueue(queue, 'skip'))) return undefined;
-  await readNotes(session, queue, 1, await timeOf(session));
-  await removeFullBuckets(session, queue);
-  const sizes =
-    await session.run`SELECT seq, amount FROM ${session.table('sizes', 'by_order')} WHERE queue = ${queue} LIMIT ${10 * MAX_BATCH}`;
-  const amount = sizes.reduce((sum, row) => sum + Number(row['amount']), 0);
-  if (sizes.length < 2) return amount;
-  await session.delete(
-    'sizes',
-    'seq',
-    sizes.map((row) => Number(row['seq'])),
+/** Stores the `priority` and `runAt` of locked waiting jobs, and moves those that their keys do not hold back. */
+export async function reschedule(
+  session: Session,
+  queue: string,
+  jobs: readonly { readonly entry: Entry; readonly columns?: Columns }[],
+  now: number,
+): Promise<void> {
+  const changes = jobs.map(({ entry, columns }) => {
+    const { seq, stage, priority, runAt } = entry;
+    return { ...columns, seq, priority, run_at: runAt, ...(stage > HELD && placeOf(entry, now, now)) };
+  });
+  await session.update(changes);
+  // A claim of one statement passes over a job that changes under it, and counts on a new note.
+  const held = jobs.filter(({ entry }) => entry.stage <= HELD);
+  await session.insert(
+    'notes',
+    held.map(({ entry }) => ({ queue, line: entry.line, moment: -entry.priority })),
   );
-  await session.insert('sizes', [{ queue, amount }]);
-  return amount;
 }

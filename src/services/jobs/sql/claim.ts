@@ -1,23 +1,35 @@
 import { MAX_ANSWER_BYTES, MAX_BATCH, type Claim, type JobLimits } from '../engine.js';
 import { Buckets } from './buckets.js';
 import { firstHeld, firstNotes, frontsOf, laterOf, readNotes } from './notes.js';
-import { LOCKED_MS } from './postgres.js';
 import { ENTRY, type Entry } from './rows.js';
-import type { Session } from './session.js';
-import type { Columns } from '../../../io/sql/session.js';
+import type { JobChange, Session } from './session.js';
 import { numberOrNull, raw, sql, type Sql } from '../../../io/sql/template.js';
-import { DELAYED, HELD, placeOf, READY, RUNNING, STARTED, THROTTLED } from './tables.js';
+import { DELAYED, HELD, placeOf, READY, RUNNING, STARTED, THROTTLED, within } from './tables.js';
+import { drawNumbers, nextToken } from './tokens.js';
 
 /** What a claim has started, as the jobs were before. */
 interface Started {
   readonly entries: readonly Entry[];
+  /** The `seq` of the jobs whose lease had expired. */
+  readonly lost: ReadonlySet<number>;
+  /** The numbers for the tokens of jobs with a key, by `seq`. */
+  readonly drawn: ReadonlyMap<number, number>;
   readonly nextInMs: number | null;
 }
+
+const NONE: Started = { entries: [], lost: new Set(), drawn: new Map(), nextInMs: null };
+
+/** How long a worker waits whose jobs others have locked. */
+export const LOCKED_MS = 10;
+
+/** How long the receipt of a repeated claim keeps its first request from starting jobs. */
+const RECEIPT_MS = 86_400_000;
 
 /** How often a claim looks for further jobs, when the limits of their keys have put off those that it found. */
 const MAX_ROUNDS = 8;
 
-const [ONE_MORE_ATTEMPT, NEXT_TOKEN] = [raw('attempts + 1'), raw('token + 1')];
+const ONE_MORE_ATTEMPT = raw('attempts + 1');
+const NEXT_TOKEN = raw('token + 1');
 
 /** Whether claims must take turns. */
 export function hasLimits({ concurrency, rate, keyConcurrency = 1, keyRate }: JobLimits): boolean {
@@ -51,15 +63,13 @@ interface Outlook {
 /** Looks at a queue, without a lock. */
 export async function look(session: Session, queue: string, limits: JobLimits, leasesAfter = -1): Promise<Outlook> {
   const { concurrency, keyConcurrency = 1 } = limits;
-  const any = (query: Sql): Sql => sql`(SELECT count(*) FROM (${query}) found)`;
-  const firstIn = (stage: number, condition?: Sql): Sql =>
-    sql`(${session.first(1, session.inStage(raw('moment'), queue, stage, condition))})`;
+  const firstIn = (stage: number, condition?: Sql): Sql => session.firstMoment(queue, stage, condition);
   const [row] = await session.run`SELECT ${session.now} AS now,
     (SELECT paused FROM ${session.table('queues')} WHERE queue = ${queue}) AS paused,
-    ${any(firstNotes(session, queue, 1))} + ${keyConcurrency > 1 ? any(firstHeld(session, queue, keyConcurrency, 1)) : 0} AS notes,
+    ${session.count(firstNotes(session, queue, 1))} + ${keyConcurrency > 1 ? session.count(firstHeld(session, queue, keyConcurrency, 1)) : 0} AS notes,
     ${firstIn(DELAYED, sql`AND tier = ${THROTTLED}`)} AS throttled, ${firstIn(DELAYED, isOverThrottled(session, limits))} AS over_throttled,
     ${firstIn(READY)} AS ready, ${firstIn(DELAYED, raw('AND tier = 0'))} AS due, ${firstIn(RUNNING, sql`AND tier = 0 AND moment > ${leasesAfter}`)} AS lease,
-    ${concurrency === undefined ? 0 : any(session.first(concurrency, session.inStage(raw('seq'), queue, RUNNING)))} AS running`;
+    ${concurrency === undefined ? 0 : session.count(session.first(concurrency, session.inStage(raw('seq'), queue, RUNNING)))} AS running`;
   return {
     now: Number(row!['now']),
     isPaused: Number(row!['paused']) === 1,
@@ -82,6 +92,28 @@ export function waitOf(outlook: Outlook, { concurrency = Infinity }: JobLimits):
   return Math.max(0, Math.min(waitingAt, leaseEndsAt) - now);
 }
 
+/** The name of the row in `rates` that each request of a claim writes before it starts jobs. */
+export const receiptOf = (queue: string, claim: Claim): string => `claim:${within(queue, claim.id)}`;
+
+/**
+ * Serves a claim in a transaction, so that it takes effect once. The requests of a claim take turns by its receipt: a
+ * repeat sees the jobs of an earlier request, and a first request that arrives after its repeat starts nothing.
+ */
+export async function startOnce(session: Session, queue: string, claim: Claim): Promise<Started> {
+  const line = receiptOf(queue, claim);
+  if (claim.isRepeat) {
+    await session.upsert('rates', 'line', 'full_at', [{ line, queue, full_at: sql`${session.now} + ${RECEIPT_MS}` }]);
+    const entries = await reclaim(session, queue, claim);
+    if (entries.length > 0) return { ...NONE, entries, drawn: await drawNumbers(session, queue, entries), nextInMs: 0 };
+  } else {
+    await session.upsert('rates', 'line', 'queue', [{ line, queue, full_at: 0 }]);
+    const repeats =
+      await session.run`SELECT line FROM ${session.table('rates', 'PRIMARY')} WHERE line = ${line} AND full_at > 0`;
+    if (repeats.length > 0) return NONE;
+  }
+  return start(session, queue, claim);
+}
+
 /** Gives the jobs that are running under a claim a new lease. */
 export async function reclaim(session: Session, queue: string, claim: Claim): Promise<readonly Entry[]> {
   const running = await session.entries(session.inStage(session.sized, queue, RUNNING, sql`AND claim = ${claim.id}`));
@@ -101,7 +133,7 @@ export async function start(session: Session, queue: string, claim: Claim): Prom
   const isLocked = hasLimits(limits) && (await session.lockQueue(queue, 'wait'));
   const outlook = await look(session, queue, limits);
   const { now } = outlook;
-  if (outlook.isPaused) return { entries: [], nextInMs: null };
+  if (outlook.isPaused) return NONE;
   if (outlook.hasNotes && (isLocked || (await session.lockQueue(queue, 'skip'))))
     await readNotes(session, queue, limits.keyConcurrency ?? 1, now);
   const hasEnded = (tier: number): Sql => sql`AND tier = ${tier} AND moment <= ${now}`;
@@ -130,8 +162,11 @@ class Turn {
   readonly #now: number;
   readonly #buckets: Buckets;
   readonly #taken: Entry[] = [];
-  readonly #changes: (Columns & { readonly seq: number })[] = [];
-  /** The keys whose next job has started or was held. */
+  readonly #changes: JobChange[] = [];
+  /** The taken jobs that are not written yet. */
+  readonly #starts: Entry[] = [];
+  readonly #drawn = new Map<number, number>();
+  /** The keys whose next job was held. */
   readonly #noted = new Set<string>();
   /** How many more may run. */
   #places: number;
@@ -168,7 +203,7 @@ class Turn {
     const [session, { keyConcurrency = 1 }] = [this.#session, this.#claim.limits];
     const limit = Math.min(this.#room, this.#places);
     if (limit <= 0) return false;
-    await session.update(this.#changes.splice(0));
+    await this.#write();
     const ready = await session.entries(
       session.first(limit, session.inStage(session.sized, this.#queue, READY), 'skip'),
     );
@@ -204,7 +239,6 @@ class Turn {
       this.#places--;
       if (front === undefined) continue;
       front.started++;
-      this.#noted.add(line!);
       this.#offer(later.get(line!)?.shift(), ready);
     }
     return isAnyPutOff;
@@ -220,27 +254,34 @@ class Turn {
   }
 
   #take(entry: Entry): void {
-    const { id: claim, ttlMs } = this.#claim;
-    const [seq, moment] = [entry.seq, this.#now + Math.ceil(ttlMs)];
-    this.#changes.push({
-      seq,
-      stage: RUNNING,
-      tier: 0,
-      moment,
-      standing: STARTED,
-      claim,
-      attempts: ONE_MORE_ATTEMPT,
-      token: NEXT_TOKEN,
-    });
+    this.#starts.push(entry);
     this.#buckets.charge(entry.line);
     this.#taken.push(entry);
     this.#bytes += entry.bytes;
   }
 
+  async #write(): Promise<void> {
+    const { id: claim, ttlMs } = this.#claim;
+    const entries = this.#starts.splice(0);
+    for (const [seq, number] of await drawNumbers(this.#session, this.#queue, entries)) this.#drawn.set(seq, number);
+    const starts = entries.map(({ seq, line }) => ({
+      seq,
+      stage: RUNNING,
+      tier: 0,
+      moment: this.#now + Math.ceil(ttlMs),
+      standing: STARTED,
+      claim,
+      attempts: ONE_MORE_ATTEMPT,
+      token: line === null ? NEXT_TOKEN : nextToken(this.#session, this.#drawn.get(seq)!),
+    }));
+    await this.#session.update([...this.#changes.splice(0), ...starts]);
+  }
+
   /** Writes what is left. */
   async end(): Promise<Started> {
     const [session, queue, { limits }] = [this.#session, this.#queue, this.#claim];
-    await session.update(this.#changes);
+    const hasWorked = this.#taken.length + this.#changes.length > 0;
+    await this.#write();
     await session.insert(
       'notes',
       Array.from(this.#noted, (line) => ({ queue, line, moment: this.#now })),
@@ -248,8 +289,13 @@ class Turn {
     await this.#buckets.write();
     const outlook = await look(session, queue, limits, this.#lostWaitMs === Infinity ? -1 : this.#now);
     const waitMs = Math.max(Math.min(waitOf(outlook, limits), this.#lostWaitMs), this.#buckets.waitMs);
-    const hasWorked = this.#taken.length + this.#changes.length > 0;
-    return { entries: this.#taken, nextInMs: waitMs === Infinity ? null : waitMs || (hasWorked ? 0 : LOCKED_MS) };
+    const lost = new Set(this.#taken.filter(({ stage }) => stage === RUNNING).map(({ seq }) => seq));
+    return {
+      entries: this.#taken,
+      lost,
+      drawn: this.#drawn,
+      nextInMs: waitMs === Infinity ? null : waitMs || (hasWorked ? 0 : LOCKED_MS),
+    };
   }
 }
 

@@ -2,18 +2,22 @@
  * Whatever adds, starts, finishes or removes a job with a key or a parent leaves a note in the same commit. Notes are read under the lock of
  * their queue, before the jobs that they are about, and only those that were read are deleted. So no order of commits can strand a job.
  */
+import { NOTHING } from '../../../io/sql/session.js';
 import { MAX_BATCH } from '../engine.js';
 import { ENTRY, entryOf, type Entry } from './rows.js';
 import type { Session } from './session.js';
 import { joined, raw, sql, textOf, textOrNull, type Sql } from '../../../io/sql/template.js';
-import { HELD, LATER, NEXT, PARENT, placeOf, STARTED } from './tables.js';
+import { DELAYED, HELD, LATER, NEXT, PARENT, placeOf, READY, STARTED } from './tables.js';
 
-/** A query for the first notes of a queue. */
-export function firstNotes(session: Session, queue: string, limit: number): Sql {
+/**
+ * A query for the first notes of a queue. The `moment` of a note is when a job left its key. For a job that joins it is
+ * minus the priority, so an urgent job does not wait behind the notes of a bulk add.
+ */
+export function firstNotes(session: Session, queue: string, limit: number, moreColumns = NOTHING): Sql {
   const notes = session.table('notes', 'by_order');
   return session.first(
     limit,
-    sql`SELECT seq, line, path, moment FROM ${notes} WHERE queue = ${queue} ORDER BY moment, seq`,
+    sql`SELECT seq, line, path, moment ${moreColumns} FROM ${notes} WHERE queue = ${queue} ORDER BY moment, seq`,
   );
 }
 
@@ -22,8 +26,16 @@ export function firstHeld(session: Session, queue: string, keyConcurrency: numbe
   return session.first(limit, session.inStage(ENTRY, queue, HELD, sql`AND tier < ${keyConcurrency}`));
 }
 
-/** Frees the parents and the next jobs of the keys that the first notes name. Needs the lock of the queue. */
-export async function readNotes(session: Session, queue: string, keyConcurrency: number, now: number): Promise<void> {
+/**
+ * Frees the parents and the next jobs of the keys that the first notes name. Says whether any job became ready or
+ * delayed. Needs the lock of the queue.
+ */
+export async function readNotes(
+  session: Session,
+  queue: string,
+  keyConcurrency: number,
+  now: number,
+): Promise<boolean> {
   const notes = await session.run`${firstNotes(session, queue, MAX_BATCH)}`;
   const [lines, parents] = [new Map<string, number>(), new Map<string, number>()];
   if (keyConcurrency > 1)
@@ -33,17 +45,20 @@ export async function readNotes(session: Session, queue: string, keyConcurrency:
     const line = textOrNull(note['line']);
     (line === null ? parents : lines).set(line ?? textOf(note['path']), Math.min(Number(note['moment']), now));
   }
-  await freeParents(session, parents, now);
-  await freeLines(session, lines, keyConcurrency, now);
+  const changes = [
+    ...(await freeParents(session, parents, now)),
+    ...(await freeLines(session, lines, keyConcurrency, now)),
+  ];
   await session.delete(
     'notes',
     'seq',
     notes.map((note) => Number(note['seq'])),
   );
+  return changes.some(({ stage }) => stage === READY || stage === DELAYED);
 }
 
 /** @param parents - when a child of each ended last */
-async function freeParents(session: Session, parents: ReadonlyMap<string, number>, now: number): Promise<void> {
+async function freeParents(session: Session, parents: ReadonlyMap<string, number>, now: number) {
   const waiting = [...(await session.find([...parents.keys()])).values()].filter(({ runAt }) => runAt === null);
   const open = await session.each(
     waiting.map(({ family }) => family),
@@ -57,6 +72,7 @@ async function freeParents(session: Session, parents: ReadonlyMap<string, number
       return { seq, run_at: runAt, ...(stage === PARENT && placeOf({ priority, runAt }, moment, now)) };
     });
   await session.update(changes);
+  return changes;
 }
 
 /** @param lines - when a job of each key left it last */
@@ -73,6 +89,7 @@ async function freeLines(session: Session, lines: ReadonlyMap<string, number>, k
     return { seq, standing: NEXT, ...place };
   });
   await session.update(changes);
+  return changes;
 }
 
 /** How many jobs of each key have started and not finished, and its next one if that was chosen. */
@@ -80,7 +97,9 @@ export async function frontsOf(
   session: Session,
   lines: readonly string[],
 ): Promise<Map<string, { started: number; next?: Entry }>> {
-  const found = await inLines(session, lines, sql`standing > ${LATER}`, ENTRY, 2 ** 31 - 1);
+  const found = await inLines(session, lines, 2 ** 31 - 1, (line) =>
+    session.inLine(ENTRY, line, sql`standing > ${LATER}`),
+  );
   const fronts = new Map<string, { started: number; next?: Entry }>(lines.map((line) => [line, { started: 0 }]));
   for (const entry of found) {
     const front = fronts.get(entry.line!)!;
@@ -98,21 +117,20 @@ export async function laterOf(
   columns = ENTRY,
 ): Promise<Map<string, Entry[]>> {
   const later = new Map<string, Entry[]>(lines.map((line) => [line, []]));
-  // With `=`, PostgreSQL might read the whole table in the order of `seq`.
-  const found = await inLines(session, lines, sql`standing <= ${LATER}`, columns, limit);
+  const found = await inLines(session, lines, limit, (line) =>
+    session.inLine(columns, line, sql`standing <= ${LATER}`),
+  );
   for (const entry of found.sort((a, b) => a.seq - b.seq)) later.get(entry.line!)!.push(entry);
   return later;
 }
 
-async function inLines(
+/** The first jobs of the query `of` each key. */
+export async function inLines(
   session: Session,
   lines: readonly string[],
-  condition: Sql,
-  columns: Sql,
   limit: number,
+  of: (line: Sql | string) => Sql,
 ): Promise<Entry[]> {
-  const of = (line: Sql | string): Sql =>
-    sql`SELECT ${columns} FROM ${session.table('jobs', 'by_line')} WHERE line = ${line} AND ${condition} ORDER BY standing, seq`;
   const rows = await session.each(lines, (part) => {
     if (session.dialect !== 'postgres')
       return joined(

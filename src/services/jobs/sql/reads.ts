@@ -5,13 +5,14 @@ import {
   type JobCounts,
   type JobEngine,
   type JobPage,
+  type JobState,
   type StoredJob,
 } from '../engine.js';
-import { finished } from './changes.js';
-import { bytesOf, fitting, JOB, jobOf } from './rows.js';
+import { frontsOf } from './notes.js';
+import { bytesOf, fitting, JOB, jobOf, entryOf, type Answer, type Entry } from './rows.js';
 import type { Session } from './session.js';
-import { raw, sql, textOf, textOrNull } from '../../../io/sql/template.js';
-import { DELAYED, READY, RUNNING, STAGES, stateOf, within } from './tables.js';
+import { numberOrNull, raw, sql, textOf, textOrNull } from '../../../io/sql/template.js';
+import { DELAYED, HELD, LATER, READY, RUNNING, STAGES, STARTED, stateOf, within } from './tables.js';
 
 export async function get(session: Session, queue: string, id: string): Promise<StoredJob | null> {
   const [row] = await session.run`SELECT ${JOB} FROM ${session.table('jobs')} WHERE path = ${within(queue, id)}`;
@@ -25,15 +26,12 @@ export async function list(
   page: Parameters<JobEngine['list']>[1],
 ): Promise<JobPage<StoredJob>> {
   const { state, after, limit } = page;
-  if (after !== null && !/^\d{1,16}-\d{1,16}$/.test(after))
-    throw new InvalidOptionError('after', after, 'the value of `next` from the previous page');
-  const [moment, seq] = (after?.split('-').map(Number) ?? [Number.MAX_SAFE_INTEGER, 0]) as [number, number];
+  const [moment, seq] = cursorOf(after);
   const query =
     state === 'done' || state === 'dead'
       ? session.first(
           limit + 1,
-          finished(
-            session,
+          session.finished(
             session.sized,
             queue,
             STAGES[state],
@@ -42,7 +40,36 @@ export async function list(
         )
       : sql`SELECT ${session.sized} FROM ${session.table('jobs')}
           WHERE queue = ${queue} AND stage ${raw(state === 'running' ? '=' : '<')} ${RUNNING} AND seq > ${seq} ORDER BY seq LIMIT ${limit + 1}`;
-  const found = await session.entries(query);
+  return pageOf(session, queue, await session.entries(query), page);
+}
+
+export async function listKey(
+  session: Session,
+  queue: string,
+  { key, after, limit }: Parameters<Required<JobEngine>['listKey']>[1],
+): Answer<'listKey'> {
+  const line = within(queue, key);
+  const [, seq] = cursorOf(after);
+  const { started, next } = (await frontsOf(session, [line])).get(line)!;
+  const first = await session.reread(next !== undefined && next.seq > seq ? [next] : [], session.sized);
+  const isLater = sql`standing BETWEEN ${LATER} AND ${LATER} AND seq > ${seq}`;
+  const later = await session.entries(session.first(limit + 1, session.inLine(session.sized, line, isLater)));
+  return { ...(await pageOf(session, queue, [...first.map(entryOf), ...later], { state: 'waiting', limit })), started };
+}
+
+function cursorOf(after: string | null): readonly [moment: number, seq: number] {
+  if (after === null) return [Number.MAX_SAFE_INTEGER, 0];
+  if (/^\d{1,16}-\d{1,16}$/.test(after)) return after.split('-').map(Number) as [number, number];
+  throw new InvalidOptionError('after', after, 'the value of `next` from the previous page');
+}
+
+/** Reads the first of the jobs that were found, and leaves out those whose state has changed since. */
+async function pageOf(
+  session: Session,
+  queue: string,
+  found: readonly Entry[],
+  { state, limit }: { readonly state: JobState; readonly limit: number },
+): Promise<JobPage<StoredJob>> {
   const entries = fitting(found.slice(0, limit));
   const jobs = (await session.reread(entries)).map((row) => jobOf(queue, row));
   const last = entries.at(-1);
@@ -87,6 +114,24 @@ export async function counts(session: Session, queue: string): Promise<JobCounts
   return counts;
 }
 
+export async function stalls(session: Session, queue: string): Answer<'stalls'> {
+  const { now } = session;
+  // Only the buckets of the queue itself have no slash in their names.
+  const debts = sql`SELECT line FROM ${session.table('rates', 'by_order')} WHERE queue = ${queue} AND full_at > ${now} AND line NOT LIKE '%/%'`;
+  const [row] =
+    await session.run`SELECT ${now} AS now, ${session.firstMoment(queue, RUNNING)} AS lease, ${session.count(debts)} AS debts`;
+  const [blocked] = await session.run`SELECT job_key, run_at FROM ${session.table('jobs')} job
+    WHERE queue = ${queue} AND stage <= ${HELD} AND run_at <= ${now}
+      AND EXISTS (SELECT 1 FROM ${session.table('jobs', 'by_line')} WHERE line = job.line AND standing = ${STARTED})
+    ORDER BY run_at, seq LIMIT 1`;
+  return {
+    now: Number(row!['now']),
+    firstLeaseEndsAt: numberOrNull(row!['lease']),
+    isRateLimited: Number(row!['debts']) > 0,
+    blocked: blocked === undefined ? null : { key: textOf(blocked['job_key']), dueAt: Number(blocked['run_at']) },
+  };
+}
+
 export async function queues(session: Session): Promise<string[]> {
   const jobs = session.table('jobs');
   // Each jumps from one name to the next in the index.
@@ -100,18 +145,4 @@ export async function queues(session: Session): Promise<string[]> {
   const rows = await session.run`SELECT queue FROM (${used}) used UNION SELECT queue FROM ${session.table('schedules')}
     UNION SELECT queue FROM ${session.table('queues')} WHERE paused = 1 ORDER BY queue LIMIT ${MAX_BATCH}`;
   return rows.map((row) => textOf(row['queue']));
-}
-
-export async function schedules(
-  session: Session,
-  queue: string,
-  name: string | null,
-): ReturnType<JobEngine['schedules']> {
-  const rows = await session.run`SELECT now, name, body FROM (SELECT ${session.now} AS now) clock
-    LEFT JOIN ${session.table('schedules')} ON queue = ${queue} ${name === null ? raw('') : sql`AND name = ${name}`} ORDER BY name`;
-  const found = rows.filter((row) => row['name'] !== null);
-  return {
-    now: Number(rows[0]!['now']),
-    schedules: found.map((row) => ({ name: textOf(row['name']), text: textOf(row['body']) })),
-  };
 }

@@ -1,8 +1,11 @@
 import type { SqlDialect } from '../../../io/sql/database.js';
 import type { Row } from '../../../io/sql/query.js';
-import { MAX_ANSWER_BYTES, type StoredJob } from '../engine.js';
-import { numberOrNull, raw, textOf, textOrNull, type Sql } from '../../../io/sql/template.js';
-import { stateOf } from './tables.js';
+import { MAX_ANSWER_BYTES, type CancelMode, type JobEngine, type StoredJob } from '../engine.js';
+import { numberOrNull, raw, sql, textOf, textOrNull, type Sql } from '../../../io/sql/template.js';
+import { MARKS, RUNNING, stateOf } from './tables.js';
+
+/** What a method of the engine returns. */
+export type Answer<Method extends Exclude<keyof JobEngine, 'name' | 'caps'>> = ReturnType<Required<JobEngine>[Method]>;
 
 /** A job without its string payloads. */
 export interface Entry {
@@ -22,12 +25,23 @@ export interface Entry {
   readonly parent: Parent | null;
   /** The size of the job's string payloads; 0 unless the job was read with {@link bytesOf}. */
   readonly bytes: number;
+  /** How the running job was cancelled. Only if the job was read with {@link MARKED_ENTRY}. */
+  readonly mark: CancelMode | undefined;
 }
 
 /** Where a child leaves its outcome. */
 export type Parent = readonly [queue: string, id: string, family: string, place: number];
 
 export const ENTRY = raw('seq, path, line, stage, tier, moment, standing, priority, run_at, claim, family, parent');
+
+export const IS_MARKED = raw(`(outcome IN ('${MARKS.dead}', '${MARKS.removed}')) IS TRUE`);
+
+export const MARKED_ENTRY = sql`${ENTRY}, CASE WHEN ${IS_MARKED} THEN outcome END AS mark`;
+
+function markOf(row: Row, outcome: string | null): CancelMode | undefined {
+  if (Number(row['stage']) !== RUNNING) return undefined;
+  return outcome === MARKS.dead ? 'dead' : outcome === MARKS.removed ? 'removed' : undefined;
+}
 
 export function entryOf(row: Row): Entry {
   return {
@@ -44,6 +58,7 @@ export function entryOf(row: Row): Entry {
     family: textOrNull(row['family']),
     parent: JSON.parse(textOrNull(row['parent']) ?? 'null') as Parent | null,
     bytes: Number(row['bytes'] ?? 0),
+    mark: markOf(row, textOrNull(row['mark'] ?? null)),
   };
 }
 
@@ -64,7 +79,9 @@ export const JOB = raw(`seq, path, job_key, priority, input, meta, stage, attemp
   finished_at, progress, checkpoint, outcome`);
 
 export function jobOf(queue: string, row: Row): StoredJob {
-  return {
+  const outcome = textOrNull(row['outcome']);
+  const cancelled = markOf(row, outcome);
+  const job = {
     queue,
     id: textOf(row['path']).slice(queue.length + 1),
     key: textOrNull(row['job_key']),
@@ -80,6 +97,7 @@ export function jobOf(queue: string, row: Row): StoredJob {
     finishedAt: numberOrNull(row['finished_at']),
     progress: textOrNull(row['progress']),
     checkpoint: textOrNull(row['checkpoint']),
-    outcome: textOrNull(row['outcome']),
+    outcome,
   };
+  return cancelled === undefined ? job : { ...job, cancelled };
 }

@@ -1,8 +1,11 @@
 import { NOTHING, SqlSession, type Columns, type Locking } from '../../../io/sql/session.js';
-import type { Row } from '../../../io/sql/query.js';
-import { joined, raw, sql, type Sql } from '../../../io/sql/template.js';
-import { bytesOf, ENTRY, entryOf, JOB, type Entry } from './rows.js';
+import { affectedRows, type Row } from '../../../io/sql/query.js';
+import { inParts, joined, raw, sql, type Sql } from '../../../io/sql/template.js';
+import { bytesOf, ENTRY, entryOf, JOB, MARKED_ENTRY, type Entry } from './rows.js';
 import type { Table } from './tables.js';
+
+/** New values for the job with this `seq`. */
+export type JobChange = Columns & { readonly seq: number };
 
 /** Accesses the job tables through one connection. */
 export class Session extends SqlSession<Table> {
@@ -10,6 +13,32 @@ export class Session extends SqlSession<Table> {
   inStage(columns: Sql, queue: string, stage: number, condition = NOTHING): Sql {
     return sql`SELECT ${columns} FROM ${this.table('jobs', 'by_order')}
       WHERE queue = ${queue} AND stage = ${stage} ${condition} ORDER BY tier, moment, seq`;
+  }
+
+  /** An expression for the `moment` of the first of those jobs. */
+  firstMoment(queue: string, stage: number, condition?: Sql): Sql {
+    return sql`(${this.first(1, this.inStage(raw('moment'), queue, stage, condition))})`;
+  }
+
+  /** A query for finished jobs, the newest first. */
+  finished(columns: Sql, queue: string, stage: number, condition = NOTHING): Sql {
+    return sql`SELECT ${columns} FROM ${this.table('jobs', 'by_order')}
+      WHERE queue = ${queue} AND stage = ${stage} AND tier = 0 ${condition} ORDER BY moment DESC, seq DESC`;
+  }
+
+  /** A query for jobs of a key. Give `standing` as a range: with `=`, PostgreSQL might read the whole table by `seq`. */
+  inLine(columns: Sql, line: Sql | string, condition: Sql, order: 'ASC' | 'DESC' = 'ASC'): Sql {
+    return sql`SELECT ${columns} FROM ${this.table('jobs', 'by_line')}
+      WHERE line = ${line} AND ${condition} ORDER BY standing ${raw(order)}, seq ${raw(order)}`;
+  }
+
+  /** An expression for the number of rows of a query. */
+  count(query: Sql): Sql {
+    return sql`(SELECT count(*) FROM (${query}) found)`;
+  }
+
+  async time(): Promise<number> {
+    return Number((await this.run`SELECT ${this.now} AS now`)[0]!['now']);
   }
 
   /** The columns of an {@link Entry} with its size. */
@@ -21,15 +50,16 @@ export class Session extends SqlSession<Table> {
     return (await this.run`${query}`).map(entryOf);
   }
 
-  /** Returns the jobs that exist, indexed by their paths. */
+  /** Returns the jobs that exist, indexed by their paths. Locked jobs come with their marks. */
   async find(paths: readonly string[], locking?: Locking): Promise<Map<string, Entry>> {
+    const columns = locking === undefined ? ENTRY : MARKED_ENTRY;
     const isLockedAtOnce = this.dialect !== 'mysql' || locking === undefined;
     const rows = await this.each(paths, (part) => {
-      const found = sql`SELECT ${ENTRY} FROM ${this.table('jobs', 'by_path')} WHERE path IN (${part})`;
+      const found = sql`SELECT ${columns} FROM ${this.table('jobs', 'by_path')} WHERE path IN (${part})`;
       return isLockedAtOnce && locking ? sql`${found} ORDER BY path ${this.lock(locking)}` : found;
     });
     // MySQL would lock the next path too, which an open transaction may have added.
-    const entries = isLockedAtOnce ? rows : await this.reread(rows.map(entryOf), ENTRY, locking);
+    const entries = isLockedAtOnce ? rows : await this.reread(rows.map(entryOf), columns, locking);
     return new Map(entries.map(entryOf).map((entry) => [entry.path, entry]));
   }
 
@@ -44,9 +74,13 @@ export class Session extends SqlSession<Table> {
     return entries.filter(({ seq }) => bySeq.has(seq)).map(({ seq }) => bySeq.get(seq)!);
   }
 
-  /** Changes jobs, each in its own way. No value may use another column: MySQL would see the new one. */
-  async update(changes: readonly (Columns & { readonly seq: number })[]): Promise<void> {
-    await this.each(changes, (part) => {
+  /**
+   * Changes jobs, each in its own way. No value may use another changed column: MySQL would see the new one. Gives the
+   * number of changed jobs, or 0 if the driver does not report it.
+   */
+  async update(changes: readonly JobChange[], condition = NOTHING): Promise<number> {
+    let count = 0;
+    for (const part of inParts(changes)) {
       const names = new Set(part.flatMap((row) => Object.keys(row).filter((name) => row[name] !== undefined)));
       names.delete('seq');
       const assignments = [...names].map((name) => {
@@ -54,8 +88,11 @@ export class Session extends SqlSession<Table> {
         const cases = part.flatMap((row) => (row[name] === undefined ? [] : sql`WHEN ${row.seq} THEN ${row[name]}`));
         return sql`${raw(name)} = CASE seq ${joined(cases, ' ')} ELSE ${raw(name)} END`;
       });
-      return sql`UPDATE ${this.table('jobs', 'PRIMARY')} SET ${assignments} WHERE seq IN (${part.map(({ seq }) => seq)})`;
-    });
+      const rows = await this.run`UPDATE ${this.table('jobs', 'PRIMARY')} SET ${assignments}
+        WHERE seq IN (${part.map(({ seq }) => seq)}) ${condition}`;
+      count += affectedRows(rows) ?? 0;
+    }
+    return count;
   }
 
   /** Deletes jobs, with the outcomes of their children. */

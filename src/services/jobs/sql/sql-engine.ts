@@ -1,32 +1,37 @@
 import type { Cancel } from '../../../base/core/clock.js';
-import { QuorateError, type Outcome } from '../../../base/core/errors.js';
+import { QuorateError } from '../../../base/core/errors.js';
 import { waitAtMost } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { isLockTimeout } from '../../../io/sql/errors.js';
 import { afterCommit } from '../../../io/sql/statements.js';
 import type * as Seam from '../engine.js';
-import { MAX_BATCH } from '../engine.js';
 import { Access, type Connections } from '../../../io/sql/access.js';
 import { add } from './add.js';
-import { remove, retry, settle, sweep, tidy, type Changed } from './changes.js';
-import { hasLimits, look, reclaim, start, waitOf } from './claim.js';
-import { claimInPostgres, settleInPostgres } from './postgres.js';
+import { cancel, remove, retry, runNow } from './changes.js';
+import { hasLimits, look } from './claim.js';
+import { Exchanger, type Change } from './exchanger.js';
 import * as reads from './reads.js';
-import { JOB, jobOf, type Entry } from './rows.js';
-import { sql, textOrNull } from '../../../io/sql/template.js';
+import { Recent } from './recent.js';
+import type { Answer } from './rows.js';
+import * as schedules from './schedules.js';
 import { Session } from './session.js';
-import { RUNNING, schemaOf, stateOf, within } from './tables.js';
+import { schemaOf, stateOf, within } from './tables.js';
+import { planSweep, sweep, tidy, type SweepRule } from './upkeep.js';
+import { upsert } from './upsert.js';
 import { Wakes } from '../../../io/sql/wakes.js';
 
-/** How long `close` waits for work in the background. */
-const CLOSE_MS = 1000;
+/** How long `add` and `close` wait for work in the background. */
+const BACKGROUND_MS = 1000;
+
+/** An add with so many keys reads its own notes, so that claims need not. */
+const MANY_KEYS = 100;
+
+/** For tidying that is done early. Sweeps do it too, and report a failure. */
+const ignore = (): void => {};
 
 type Work<Result> = (session: Session) => Promise<Result>;
 
-/** The answer of a method of the seam. */
-type Answer<Method extends Exclude<keyof Seam.JobEngine, 'name' | 'caps'>> = ReturnType<
-  Required<Seam.JobEngine>[Method]
->;
+type Page<Method extends 'list' | 'listKey' | 'listSchedules'> = Parameters<Required<Seam.JobEngine>[Method]>[1];
 
 /** Queues in the tables of a {@link Database}. */
 export class SqlEngine implements Seam.JobEngine {
@@ -36,17 +41,23 @@ export class SqlEngine implements Seam.JobEngine {
   readonly #connections: Connections;
   readonly #isPostgres: boolean;
   readonly #wakes: Wakes;
+  readonly #exchanger: Exchanger;
   /** The queues that are being tidied in the background. */
   readonly #tidying = new Map<string, Promise<unknown>>();
   /** How many unfinished jobs queues had when they were last tidied. */
-  readonly #sizes = new Map<string, number>();
+  readonly #sizes = new Recent<number>();
   #closing: Promise<void> | undefined;
 
   constructor(connections: Connections, prefix: string) {
     const { database, listen } = connections;
     const { dialect } = database;
     this.name = dialect;
-    this.caps = { wakes: listen !== undefined, transactions: true, exactMaxJobs: dialect === 'sqlite' };
+    this.caps = {
+      wakes: listen !== undefined,
+      transactions: true,
+      exactMaxJobs: dialect === 'sqlite',
+      keyTokens: true,
+    };
     this.access = new Access(connections, {
       what: 'jobs',
       schema: schemaOf(dialect, prefix),
@@ -56,6 +67,7 @@ export class SqlEngine implements Seam.JobEngine {
     this.#connections = connections;
     this.#isPostgres = dialect === 'postgres';
     this.#wakes = new Wakes(connections, prefix);
+    this.#exchanger = new Exchanger(this.access, this.#change);
   }
 
   async add(jobs: readonly Seam.NewJob[], options: Parameters<Seam.JobEngine['add']>[1] = {}): Answer<'add'> {
@@ -68,6 +80,10 @@ export class SqlEngine implements Seam.JobEngine {
           throw new QuorateError('conflict', 'an open transaction is adding a job with the same id'); // with its cause it would be repeated
         }),
       );
+      if (new Set(jobs.map(({ key }) => key)).size >= MANY_KEYS) {
+        const { clock } = this.access.database;
+        await waitAtMost({ clock, timeoutMs: BACKGROUND_MS }, this.#tidyOnce(jobs[0]!.queue));
+      }
       this.#wakeFor(jobs);
       return added;
     }
@@ -77,7 +93,7 @@ export class SqlEngine implements Seam.JobEngine {
   }
 
   #adding(jobs: readonly Seam.NewJob[], isForeign = false): Work<readonly boolean[]> {
-    const onUntidy = (queue: string): void => this.#tidyLater(queue);
+    const onUntidy = (queue: string): void => void this.#tidyOnce(queue);
     return (session) => add(session, jobs, { isForeign, lastSizes: this.#sizes, onUntidy });
   }
 
@@ -90,52 +106,38 @@ export class SqlEngine implements Seam.JobEngine {
     for (const queue of new Set(jobs.flatMap(queuesOf))) this.#wakes.wake(`ready ${queue}`);
   }
 
-  async claim(queue: string, claim: Seam.Claim, { signal }: CallOptions = {}): Answer<'claim'> {
-    const { access } = this;
-    const own = claim.isRepeat ? await access.transaction(signal, (session) => reclaim(session, queue, claim)) : [];
-    if (own.length > 0) return { jobs: await this.#claimed(queue, claim, own, false), nextInMs: 0 };
-    if (this.#isPostgres && !hasLimits(claim.limits)) {
-      const claimed = await access.alone(signal, (session) => claimInPostgres(session, queue, claim));
-      if (claimed !== undefined) return claimed;
-    } else {
-      // Most claims of an idle worker end here, without a lock.
-      const waitMs = waitOf(await access.read(signal, (session) => look(session, queue, claim.limits)), claim.limits);
-      if (waitMs > 0) return { jobs: [], nextInMs: waitMs === Infinity ? null : waitMs };
-    }
-    const { entries, nextInMs } = await access.transaction(signal, (session) => start(session, queue, claim));
-    return { jobs: await this.#claimed(queue, claim, entries, true), nextInMs };
+  async upsert(queue: string, jobs: readonly Seam.UpsertedJob[], { signal }: CallOptions = {}): Answer<'upsert'> {
+    const answers = await this.access.transaction(signal, async (session) => {
+      const { ids, additions } = await upsert(session, queue, jobs);
+      await this.#adding(additions)(session);
+      return ids;
+    });
+    this.#wakes.announce(`ready ${queue}`);
+    return answers;
   }
 
-  /** Reads jobs after the commit: a server that waits for a frozen process to take a large answer would keep its locks. */
-  async #claimed(
+  async claim(queue: string, claim: Seam.Claim, options?: CallOptions): Answer<'claim'> {
+    return (await this.exchange(queue, [], claim, options)).claimed!;
+  }
+
+  async settle(queue: string, settlements: readonly Seam.Settlement[], options?: CallOptions): Answer<'settle'> {
+    return (await this.exchange(queue, settlements, null, options)).answers.map(Boolean);
+  }
+
+  async exchange(
     queue: string,
-    claim: Seam.Claim,
-    entries: readonly Entry[],
-    isFirst: boolean,
-  ): Promise<Seam.Claimed['jobs']> {
-    if (entries.length === 0) return [];
-    const lost = new Set(entries.filter(({ stage }) => isFirst && stage === RUNNING).map(({ seq }) => seq));
-    const rows = await this.access.read(undefined, (session) => session.reread(entries, sql`${JOB}, claim`), 'unknown');
-    return rows
-      .filter((row) => textOrNull(row['claim']) === claim.id)
-      .map((row) => ({ ...jobOf(queue, row), wasLost: lost.has(Number(row['seq'])) }));
-  }
-
-  async settle(queue: string, settlements: readonly Seam.Settlement[], { signal }: CallOptions = {}): Answer<'settle'> {
-    const held = this.#isPostgres
-      ? await this.access.alone(signal, (session) => settleInPostgres(session, queue, settlements))
-      : new Set<string>();
-    const rest = settlements.filter(({ id }) => !held.has(id));
-    if (rest.length > 0 || !this.#isPostgres) {
-      const answers = await this.#change(
-        signal,
-        (session) => settle(session, queue, rest),
-        held.size > 0 ? 'unknown' : 'failed',
-      );
-      for (const [at, { id }] of rest.entries()) if (answers[at]) held.add(id);
-    }
-    if (settlements.some(({ type }) => type !== 'renew')) this.#wakes.announce(`ready ${queue}`, `finished ${queue}`);
-    return settlements.map(({ id }) => held.has(id));
+    settlements: readonly Seam.Settlement[],
+    claim: Seam.Claim | null,
+    { signal }: CallOptions = {},
+  ): Answer<'exchange'> {
+    const { answers, served } = await this.#exchanger.exchange({ queue, signal }, settlements, claim);
+    const endings = settlements.filter(({ type }) => type !== 'renew');
+    // Other workers stay asleep if the claim has taken all that the endings freed.
+    const isAllTaken = claim !== null && (!hasLimits(claim.limits) || served!.claimed.nextInMs === null);
+    const leavesWork = served?.leavesWork === true || endings.some(({ type }) => type === 'retry' || !isAllTaken);
+    if (leavesWork) this.#wakes.announce(`ready ${queue}`);
+    if (endings.length > 0) this.#wakes.announce(`finished ${queue}`);
+    return { answers, claimed: served?.claimed ?? null };
   }
 
   async retry(queue: string, ids: readonly string[], { signal }: CallOptions = {}): Answer<'retry'> {
@@ -144,44 +146,63 @@ export class SqlEngine implements Seam.JobEngine {
     return answers;
   }
 
-  async remove(queue: string, ids: readonly string[], { signal }: CallOptions = {}): Answer<'remove'> {
-    const answers = await this.#change(signal, (session) => remove(session, queue, ids));
-    this.#wakes.announce(`ready ${queue}`, `finished ${queue}`);
+  async runNow(queue: string, ids: readonly string[], { signal }: CallOptions = {}): Answer<'runNow'> {
+    const answers = await this.#change(signal, (session) => runNow(session, queue, ids));
+    this.#wakes.announce(`ready ${queue}`);
     return answers;
   }
 
-  async #change(signal: AbortSignal | undefined, work: Work<Changed>, ifLost?: Outcome): Promise<readonly boolean[]> {
+  async remove(queue: string, ids: readonly string[], { signal }: CallOptions = {}): Answer<'remove'> {
+    const answers = await this.#change(signal, (session) => remove(session, queue, ids));
+    this.#wakes.announce(`ready ${queue}`, `finished ${queue}`, `cancelled ${queue}`);
+    return answers;
+  }
+
+  async cancel(
+    queue: string,
+    ids: readonly string[],
+    mode: Seam.CancelMode,
+    { signal }: CallOptions = {},
+  ): Answer<'cancel'> {
+    const answers = await this.#change(signal, (session) => cancel(session, queue, ids, mode));
+    this.#wakes.announce(`ready ${queue}`, `finished ${queue}`, `cancelled ${queue}`);
+    return answers;
+  }
+
+  readonly #change: Change = async (signal, work, ifLost) => {
     const { answers, parentQueues } = await this.access.transaction(signal, work, ifLost);
     for (const queue of parentQueues) {
-      await this.#tidy(queue);
+      await this.#tidy(queue, signal).catch(ignore);
       this.#wakes.announce(`ready ${queue}`);
     }
     return answers;
+  };
+
+  async sweep(queue: string, rule: SweepRule, { signal }: CallOptions = {}): Answer<'sweep'> {
+    const { isUntidy, isOld } = await this.access.read(signal, (session) => planSweep(session, queue, rule));
+    if (isUntidy) await this.#tidy(queue, signal);
+    if (isOld === undefined) return 0;
+    return this.access[this.#isPostgres ? 'alone' : 'transaction'](signal, (session) =>
+      sweep(session, queue, rule, isOld),
+    );
   }
 
-  async sweep(
-    queue: string,
-    rule: Parameters<Seam.JobEngine['sweep']>[1],
-    { signal }: CallOptions = {},
-  ): Answer<'sweep'> {
-    await this.access.transaction(signal, (session) => tidy(session, queue));
-    return this.access.transaction(signal, (session) => sweep(session, queue, rule));
+  async #tidy(queue: string, signal?: AbortSignal): Promise<void> {
+    const tidied = await this.access.transaction(signal, (session) => tidy(session, queue));
+    if (tidied === undefined) return;
+    this.#sizes.set(queue, tidied.size);
+    if (tidied.hasFreed) this.#wakes.announce(`ready ${queue}`);
   }
 
-  /** Does early what claims and sweeps would do. It is for them to report a failure. */
-  #tidy(queue: string): Promise<number | undefined> {
-    return this.access.transaction(undefined, (session) => tidy(session, queue)).catch(() => undefined);
-  }
-
-  #tidyLater(queue: string): void {
-    if (this.#tidying.has(queue)) return;
-    const tidying = this.#tidy(queue).then((size) => {
-      this.#tidying.delete(queue);
-      if (size === undefined) return;
-      this.#sizes.delete(queue);
-      if (this.#sizes.set(queue, size).size > MAX_BATCH) this.#sizes.delete(this.#sizes.keys().next().value!);
-    });
+  /** Tidies a queue in the background, unless that is under way. */
+  #tidyOnce(queue: string): Promise<unknown> {
+    const tidying =
+      this.#tidying.get(queue) ??
+      this.#tidy(queue)
+        .catch(ignore)
+        .then(() => this.#tidying.delete(queue));
     this.#tidying.set(queue, tidying);
+    return tidying;
   }
 
   get(queue: string, id: string, { signal }: CallOptions = {}): Answer<'get'> {
@@ -194,8 +215,12 @@ export class SqlEngine implements Seam.JobEngine {
     return paths.map((path) => (found.has(path) ? stateOf(found.get(path)!.stage) : null));
   }
 
-  list(queue: string, page: Parameters<Seam.JobEngine['list']>[1], { signal }: CallOptions = {}): Answer<'list'> {
+  list(queue: string, page: Page<'list'>, { signal }: CallOptions = {}): Answer<'list'> {
     return this.access.read(signal, (session) => reads.list(session, queue, page));
+  }
+
+  listKey(queue: string, page: Page<'listKey'>, { signal }: CallOptions = {}): Answer<'listKey'> {
+    return this.access.read(signal, (session) => reads.listKey(session, queue, page));
   }
 
   childOutcomes(queue: string, id: string, from: number, { signal }: CallOptions = {}): Answer<'childOutcomes'> {
@@ -203,8 +228,13 @@ export class SqlEngine implements Seam.JobEngine {
   }
 
   async counts(queue: string, { signal }: CallOptions = {}): Answer<'counts'> {
-    if ((await this.access.read(signal, (session) => look(session, queue, {}))).hasNotes) await this.#tidy(queue);
+    if ((await this.access.read(signal, (session) => look(session, queue, {}))).hasNotes)
+      await this.#tidy(queue, signal).catch(ignore);
     return this.access.read(signal, (session) => reads.counts(session, queue));
+  }
+
+  stalls(queue: string, { signal }: CallOptions = {}): Answer<'stalls'> {
+    return this.access.read(signal, (session) => reads.stalls(session, queue));
   }
 
   queues({ signal }: CallOptions = {}): Answer<'queues'> {
@@ -219,7 +249,15 @@ export class SqlEngine implements Seam.JobEngine {
   }
 
   schedules(queue: string, name: string | null, { signal }: CallOptions = {}): Answer<'schedules'> {
-    return this.access.read(signal, (session) => reads.schedules(session, queue, name));
+    return this.access.read(signal, (session) => schedules.read(session, queue, name));
+  }
+
+  listSchedules(queue: string, page: Page<'listSchedules'>, { signal }: CallOptions = {}): Answer<'listSchedules'> {
+    return this.access.read(signal, (session) => schedules.list(session, queue, page.after, page.limit));
+  }
+
+  dueSchedules(queue: string, limit: number, { signal }: CallOptions = {}): Answer<'dueSchedules'> {
+    return this.access.read(signal, (session) => schedules.due(session, queue, limit));
   }
 
   async changeSchedule(
@@ -227,21 +265,23 @@ export class SqlEngine implements Seam.JobEngine {
     change: Seam.ScheduleChange,
     { signal }: CallOptions = {},
   ): Answer<'changeSchedule'> {
-    const { name, expected, text, jobs } = change;
     const isChanged = await this.access.transaction(signal, async (session) => {
-      await session.lockQueue(queue, 'wait');
-      if (((await reads.schedules(session, queue, name)).schedules[0]?.text ?? null) !== expected) return false;
-      if (text === null) await session.delete('schedules', 'queue', [queue], sql`AND name = ${name}`);
-      else await session.upsert('schedules', 'queue, name', 'body', [{ queue, name, body: text }]);
-      await this.#adding(jobs)(session);
+      if (!(await schedules.change(session, queue, change))) return false;
+      await this.#adding(change.jobs)(session);
       return true;
     });
-    if (isChanged) this.#wakeFor(jobs);
-    return isChanged;
+    if (!isChanged) return false;
+    this.#wakeFor(change.jobs);
+    if (change.dueAt !== undefined) this.#wakes.announce(`schedules ${queue}`);
+    return true;
   }
 
-  watch(queue: string, topic: 'ready' | 'finished', wake: () => void): Cancel {
+  watch(queue: string, topic: string, wake: () => void): Cancel {
     return this.#closing === undefined ? this.#wakes.watch(`${topic} ${queue}`, wake) : () => {};
+  }
+
+  watchControl(queue: string, topic: 'cancelled' | 'schedules', wake: () => void): Cancel {
+    return this.watch(queue, topic, wake);
   }
 
   close(): Promise<void> {
@@ -252,7 +292,7 @@ export class SqlEngine implements Seam.JobEngine {
     const { database, close } = this.#connections;
     this.access.close();
     await waitAtMost(
-      { clock: database.clock, timeoutMs: CLOSE_MS },
+      { clock: database.clock, timeoutMs: BACKGROUND_MS },
       Promise.all([this.#wakes.close(), ...this.#tidying.values()]),
     );
     await close?.();

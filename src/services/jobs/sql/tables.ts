@@ -26,6 +26,9 @@ export const THROTTLED = 1;
 /** The `standing` of an unfinished job in its key. At most one job of a key is `NEXT`. */
 export const [LATER, NEXT, STARTED] = [0, 1, 2] as const;
 
+/** The `outcome` of a running job that was cancelled. */
+export const MARKS = { dead: '{"cancelled":"dead"}', removed: '{"cancelled":"removed"}' } as const;
+
 export const STAGES = { running: RUNNING, done: DONE, dead: DEAD } as const;
 
 export function stateOf(stage: number): JobState {
@@ -69,7 +72,7 @@ function columnsOf(dialect: SqlDialect): Readonly<Record<Table, string>> {
     // Its row is the lock of a queue.
     queues: `${queue} PRIMARY KEY, paused smallint NOT NULL DEFAULT 0`,
     schedules: `${queue}, name ${name} NOT NULL, body ${text} NOT NULL, PRIMARY KEY (queue, name)`,
-    // When the bucket of a key is full again, or that of the queue.
+    // Named times: when the bucket of a key or queue is full again, the receipt of a claim expires, or a schedule is due.
     rates: `line ${name} NOT NULL PRIMARY KEY, ${queue}, full_at double precision NOT NULL`,
     // Their sum is the number of unfinished jobs. Writers only insert, so none waits for another.
     sizes: `${seq}, ${queue}, amount bigint NOT NULL`,

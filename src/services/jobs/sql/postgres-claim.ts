@@ -1,0 +1,189 @@
+/** A claim without limits, in one statement of PostgreSQL. Rare cases are left to the transaction of `claim.ts`. */
+import type { Row } from '../../../io/sql/query.js';
+import { NOTHING } from '../../../io/sql/session.js';
+import { raw, sql, textOf, type Sql } from '../../../io/sql/template.js';
+import { MAX_ANSWER_BYTES, MAX_BATCH, type Claim, type Claimed, type Settlement } from '../engine.js';
+import { LOCKED_MS, receiptOf } from './claim.js';
+import { firstNotes } from './notes.js';
+import { settling } from './postgres.js';
+import { bytesOf, JOB } from './rows.js';
+import type { Session } from './session.js';
+import { DELAYED, HELD, LATER, NEXT, PARENT, READY, RUNNING, STARTED, THROTTLED } from './tables.js';
+import { claimedJobOf, nextToken } from './tokens.js';
+
+/** How long a worker leaves notes to the claim that is reading them. That claim wakes it, unless it fails. */
+const READING_MS = 1000;
+
+interface ClaimRequest {
+  readonly queue: string;
+  readonly claim: Claim;
+  /** They are applied first. The claim is made only if all are accepted, and none frees a key. */
+  readonly settlements: readonly Settlement[];
+  /** Whether to handle keys too. Such a statement takes much longer to plan. */
+  readonly withKeys: boolean;
+  /** If given, the claim ignores delays, leases, and jobs that were ready before this time. */
+  readonly floor: number | undefined;
+}
+
+/** The answer to a claim, and whether it has left work that other workers may not know of. */
+export interface Served {
+  readonly claimed: Claimed;
+  readonly leavesWork: boolean;
+}
+
+/** Gives the paths of the settled jobs, and either the claim's answer or what the claim needs. */
+export async function claimInPostgres(
+  session: Session,
+  request: ClaimRequest,
+): Promise<{ readonly settled: readonly string[]; readonly served: Served | Need }> {
+  const { claim, queue, settlements, withKeys } = request;
+  const hasSettlements = settlements.length > 0;
+  const ready = session.first(claim.maxJobs, readyJobs(session, request, raw('1')));
+  const ofKeys = sql`'drawn', (SELECT max(seq) FROM drawn), 'hasFreed', EXISTS (SELECT FROM placed WHERE stage >= ${DELAYED}),
+    'notes', CASE WHEN EXISTS (SELECT FROM heard) OR NOT EXISTS (SELECT FROM noted) THEN NULL
+      WHEN EXISTS (SELECT FROM turn) OR EXISTS (SELECT FROM noted WHERE NOT is_locked) THEN 'unread' ELSE 'taken' END,`;
+  const steps = [
+    ...(hasSettlements ? [settling(session, queue, settlements)] : []),
+    looking(session, request),
+    ...(withKeys ? [readingNotes(session, queue)] : []),
+    starting(session, request),
+  ];
+  const [row] = await session.run`WITH ${steps}
+    SELECT json_build_object('isOpen', is_open, 'waitMs', wait_ms, 'need', coalesce(need, (SELECT max(need) FROM picked)),
+      ${hasSettlements ? raw("'settled', ARRAY(SELECT path FROM settled),") : NOTHING} ${withKeys ? ofKeys : NOTHING}
+      'hasMore', (SELECT count(*) FROM started) = ${claim.maxJobs}
+        OR (SELECT count(*) FROM chosen WHERE was_ready) < (SELECT count(*) FROM (${ready}) waiting),
+      'order', ARRAY(SELECT seq FROM picked ORDER BY tier, moment, seq),
+      'rows', (SELECT json_agg(started) FROM started))::text AS answer FROM seen`;
+  const answer = JSON.parse(textOf(row!['answer'])) as Answer;
+  return { settled: answer.settled ?? [], served: servedOf(answer, request) };
+}
+
+/** Why a statement has started nothing. */
+type Need = 'keys' | 'settling' | 'transaction';
+
+interface Answer {
+  readonly isOpen: boolean;
+  readonly need: Need | null;
+  /** Until the first delay or lease ends. */
+  readonly waitMs: number | null;
+  /** Whether ready jobs may be left. */
+  readonly hasMore: boolean;
+  readonly order: readonly number[];
+  readonly rows: readonly Row[] | null;
+  readonly settled?: readonly string[];
+  /** The number for the tokens of jobs with a key. */
+  readonly drawn?: number | null;
+  /** Whether the next job of a key became ready or delayed, and was not started. */
+  readonly hasFreed?: boolean;
+  /** Notes that this statement could not read: `taken` if another transaction is reading them all. */
+  readonly notes?: 'unread' | 'taken' | null;
+}
+
+function servedOf(answer: Answer, { queue, claim }: ClaimRequest): Served | Need {
+  const { isOpen, need, waitMs, hasMore, hasFreed = false, notes, drawn } = answer;
+  if (!isOpen) return { claimed: { jobs: [], nextInMs: null }, leavesWork: false };
+  if (need !== null) return need;
+  const started = new Map(answer.rows?.map((row) => [row['seq'], claimedJobOf(queue, row, drawn ?? 0, false)]));
+  const jobs = answer.order.flatMap((seq) => started.get(seq) ?? []);
+  const hasStarted = jobs.length > 0;
+  const waits = [waitMs ?? Infinity];
+  if (hasStarted) waits.push(claim.ttlMs);
+  if (hasFreed) waits.push(0);
+  if (hasMore || notes === 'unread') waits.push(hasStarted ? 0 : LOCKED_MS);
+  if (notes === 'taken') waits.push(READING_MS);
+  const nextInMs = Math.min(...waits);
+  return {
+    claimed: { jobs, nextInMs: nextInMs === Infinity ? null : nextInMs },
+    leavesWork: hasFreed || (hasStarted && notes === 'unread'),
+  };
+}
+
+const MAY_START = raw('(SELECT is_open AND need IS NULL FROM seen)');
+
+function readyJobs(session: Session, { queue, floor }: ClaimRequest, columns: Sql): Sql {
+  const isRecent = floor === undefined ? NOTHING : sql`AND moment >= ${floor}`;
+  return session.inStage(columns, queue, READY, sql`${isRecent} AND ${MAY_START}`);
+}
+
+/** The steps `noted` and `seen`, which decide whether this statement can serve the claim. */
+function looking(session: Session, { queue, settlements, withKeys, floor }: ClaimRequest): Sql {
+  const firstIn = (stage: number, condition?: Sql): Sql =>
+    floor === undefined ? session.firstMoment(queue, stage, condition) : raw('NULL::bigint');
+  const ofSettlements = sql`WHEN (SELECT count(*) FROM settled WHERE job_key IS NULL) < ${settlements.length} THEN 'settling'`;
+  const ofNotes = withKeys
+    ? sql`WHEN paused IS NULL OR (SELECT count(*) = ${MAX_BATCH} OR count(path) > 0 FROM noted) THEN 'transaction'`
+    : raw("WHEN EXISTS (SELECT FROM noted) THEN 'keys'");
+  return sql`noted AS MATERIALIZED (${firstNotes(session, queue, withKeys ? MAX_BATCH : 1, raw(', ctid AS address, NOT xmax = 0 AS is_locked'))}),
+    seen AS MATERIALIZED (
+      SELECT wait_ms, paused IS DISTINCT FROM 1 AS is_open, CASE ${settlements.length > 0 ? ofSettlements : NOTHING}
+        WHEN wait_ms <= 0 OR ${firstIn(DELAYED, sql`AND tier = ${THROTTLED}`)} IS NOT NULL THEN 'transaction' ${ofNotes} END AS need
+      FROM (SELECT least(${firstIn(DELAYED)}, ${firstIn(RUNNING)}) - ${session.now} AS wait_ms,
+        (SELECT paused FROM ${session.table('queues')} WHERE queue = ${queue}) AS paused OFFSET 0) timed)`;
+}
+
+/**
+ * The steps up to `freed`, which has the new place of the next job of each noted key, as `readNotes` would give it.
+ *
+ * A statement takes its snapshot before it gets the lock of the queue. If another reader of notes came in between, some
+ * of the notes are gone, and then none is read.
+ */
+function readingNotes(session: Session, queue: string): Sql {
+  const { now } = session;
+  const jobs = session.table('jobs');
+  const notes = session.table('notes');
+  const inLine = (condition: Sql): Sql => session.inLine(raw('ctid AS address'), raw('lines.line'), condition);
+  return sql`turn AS MATERIALIZED (
+      SELECT FROM ${session.table('queues')} WHERE queue = ${queue} AND ${MAY_START} AND EXISTS (SELECT FROM noted) FOR UPDATE SKIP LOCKED),
+    remaining AS MATERIALIZED (
+      SELECT FROM ${notes} WHERE ctid = ANY (ARRAY(SELECT address FROM noted)) AND EXISTS (SELECT FROM turn) FOR UPDATE),
+    heard AS (
+      DELETE FROM ${notes} WHERE ctid = ANY (ARRAY(SELECT address FROM noted))
+        AND (SELECT count(*) FROM remaining) = (SELECT count(*) FROM noted) RETURNING line, moment),
+    fronts AS MATERIALIZED (
+      SELECT left_at, (SELECT count(*) FROM ${jobs} WHERE line = lines.line AND standing = ${STARTED}) AS started,
+        coalesce((${session.first(1, inLine(sql`standing > ${LATER} AND standing <= ${NEXT}`))}),
+          (${session.first(1, inLine(sql`standing <= ${LATER}`))})) AS address
+      FROM (SELECT line, least(max(moment), ${now}) AS left_at FROM heard GROUP BY line) lines),
+    freed AS MATERIALIZED (
+      SELECT address, seq, line, bytes, stage,
+        CASE stage WHEN ${READY} THEN -priority ELSE started END AS tier,
+        CASE stage WHEN ${HELD} THEN moment WHEN ${DELAYED} THEN run_at ELSE greatest(run_at, moment, left_at) END AS moment
+      FROM fronts, LATERAL (
+        SELECT seq, line, priority, moment, run_at, ${bytesOf('postgres')},
+          CASE WHEN started > 0 THEN ${HELD} WHEN run_at IS NULL THEN ${PARENT} WHEN run_at > ${now} THEN ${DELAYED} ELSE ${READY} END AS stage
+        FROM ${jobs} WHERE ctid = address AND (stage <= ${HELD}) IS TRUE FOR UPDATE) head)`;
+}
+
+/** The steps up to `started`. */
+function starting(session: Session, request: ClaimRequest): Sql {
+  const { queue, claim, withKeys } = request;
+  const { now } = session;
+  const jobs = session.table('jobs');
+  const columns = sql`ctid AS address, seq, line, tier, moment, ${bytesOf('postgres')}, true AS was_ready`;
+  const ready = session.first(claim.maxJobs, readyJobs(session, request, columns), 'skip');
+  const readyOrFreed = sql`(${ready}) UNION ALL SELECT address, seq, line, tier, moment, bytes, false FROM freed WHERE stage = ${READY}
+    ORDER BY tier, moment, seq LIMIT ${claim.maxJobs}`;
+  // A worker with a higher `keyConcurrency` may have started another job of the key.
+  const isCrowded = sql`EXISTS (SELECT FROM ${jobs} WHERE line = job.line AND standing = ${STARTED} AND seq <> job.seq OFFSET 0)`;
+  const need = withKeys ? sql`${isCrowded} THEN 'transaction'` : raw("line IS NOT NULL THEN 'keys'");
+  const ofKeys = sql`drawn AS (
+      INSERT INTO ${session.table('notes')} (queue, line, moment) SELECT ${queue}::text, line, ${now} FROM chosen WHERE line IS NOT NULL
+      RETURNING seq),
+    placed AS (
+      UPDATE ${jobs} job SET standing = ${NEXT}, (stage, tier, moment) = (SELECT stage, tier, moment FROM freed WHERE seq = job.seq)
+      WHERE ctid = ANY (ARRAY(SELECT address FROM freed EXCEPT SELECT address FROM chosen)) RETURNING stage),`;
+  const token = withKeys ? nextToken(session, raw('(SELECT max(seq) FROM drawn)')) : raw('token + 1');
+  return sql`picked AS MATERIALIZED (
+      SELECT *, sum(bytes) OVER (ORDER BY tier, moment, seq) - bytes AS bytes_before, CASE WHEN ${need} END AS need
+      FROM (${withKeys ? readyOrFreed : ready}) job),
+    receipt AS (
+      INSERT INTO ${session.table('rates')} (line, queue, full_at) SELECT ${receiptOf(queue, claim)}::text, ${queue}::text, 0
+      FROM picked HAVING bool_and(need IS NULL) ON CONFLICT DO NOTHING RETURNING line),
+    chosen AS MATERIALIZED (SELECT * FROM picked WHERE bytes_before <= ${MAX_ANSWER_BYTES} AND EXISTS (SELECT FROM receipt)),
+    ${withKeys ? ofKeys : NOTHING}
+    started AS (
+      UPDATE ${jobs} SET stage = ${RUNNING}, tier = 0, moment = ${now} + ${Math.ceil(claim.ttlMs)}, standing = ${STARTED},
+        claim = ${claim.id}, attempts = attempts + 1, token = ${token}
+      WHERE ctid = ANY (ARRAY(SELECT address FROM chosen)) RETURNING ${JOB})`;
+}

@@ -1,0 +1,11 @@
+/** As many as one worker may run at once. */
+const MAX_ENTRIES = 10_000;
+
+/** A map for values that only save work. It forgets the entry that was set longest ago. */
+export class Recent<Value> extends Map<string, Value> {
+  override set(key: string, value: Value): this {
+    this.delete(key);
+    if (this.size === MAX_ENTRIES) this.delete(this.keys().next().value!);
+    return super.set(key, value);
+  }
+}

@@ -1,0 +1,82 @@
+/** Removes finished jobs, and the rows that adds, claims and settlements leave behind. */
+import { raw, sql, type Sql } from '../../../io/sql/template.js';
+import { MAX_BATCH, type JobEngine } from '../engine.js';
+import { fullBuckets, removeFullBuckets } from './buckets.js';
+import { firstNotes, readNotes } from './notes.js';
+import { ENTRY } from './rows.js';
+import type { Session } from './session.js';
+import { STAGES } from './tables.js';
+
+export type SweepRule = Parameters<JobEngine['sweep']>[1];
+
+/** What `maxCount` is when there is no limit. */
+const ANY_COUNT = 2 ** 31 - 1;
+
+/** A sweep tidies a queue that has so many sizes, notes and full buckets. */
+const MAX_LEFTOVERS = 100;
+
+const sizesOf = (session: Session, queue: string): Sql =>
+  sql`SELECT seq, amount FROM ${session.table('sizes', 'by_order')} WHERE queue = ${queue}`;
+
+/** Finds out in one statement what a sweep has to do. `isOld` is the condition for the jobs to remove, if there are any. */
+export async function planSweep(
+  session: Session,
+  queue: string,
+  { state, maxAgeMs, maxCount }: SweepRule,
+): Promise<{ readonly isUntidy: boolean; readonly isOld: Sql | undefined }> {
+  const stage = STAGES[state];
+  const newest = session.first(
+    maxCount < ANY_COUNT ? maxCount + 1 : 0,
+    session.finished(raw('moment, seq'), queue, stage),
+  );
+  const [row] = await session.run`SELECT * FROM (
+      SELECT ${session.now} AS now, ${session.firstMoment(queue, stage)} AS oldest,
+        ${session.count(session.first(MAX_LEFTOVERS, sizesOf(session, queue)))} + ${session.count(firstNotes(session, queue, MAX_LEFTOVERS))}
+          + ${session.count(fullBuckets(session, queue, MAX_LEFTOVERS))} AS leftovers) clock
+    LEFT JOIN (SELECT * FROM (${newest}) newest ORDER BY moment DESC, seq DESC LIMIT 1 OFFSET ${Math.min(maxCount, ANY_COUNT)}) surplus ON 1 = 1`;
+  const { now, oldest, leftovers, moment, seq } = row!;
+  let last = { moment: (Number(now) - maxAgeMs) * 1000, seq: 0 };
+  if (moment !== null && Number(moment) >= last.moment) last = { moment: Number(moment), seq: Number(seq) };
+  const isOld = sql`AND tier = 0 AND moment <= ${last.moment} AND (moment < ${last.moment} OR seq <= ${last.seq})`;
+  const hasOld = oldest !== null && Number(oldest) <= last.moment;
+  return { isUntidy: Number(leftovers) >= MAX_LEFTOVERS, isOld: hasOld ? isOld : undefined };
+}
+
+/** Removes a batch of finished jobs, and gives their number. It is one statement in PostgreSQL. */
+export async function sweep(session: Session, queue: string, { state }: SweepRule, isOld: Sql): Promise<number> {
+  const old = (columns: Sql): Sql =>
+    session.first(MAX_BATCH, session.inStage(columns, queue, STAGES[state], isOld), 'skip');
+  if (session.dialect === 'postgres') {
+    const [row] = await session.run`WITH swept AS (
+        DELETE FROM ${session.table('jobs')} WHERE ctid = ANY (ARRAY(${old(raw('ctid AS address'))})) RETURNING family),
+      outcomes AS (DELETE FROM ${session.table('children')} WHERE family = ANY (ARRAY(SELECT family FROM swept WHERE family IS NOT NULL)))
+      SELECT count(*) AS number FROM swept`;
+    return Number(row!['number']);
+  }
+  const entries = await session.entries(old(ENTRY));
+  await session.erase(entries);
+  return entries.length;
+}
+
+/**
+ * Reads notes, forgets full buckets, and joins the sizes of a queue into one. Does nothing if another transaction has
+ * the lock of the queue.
+ */
+export async function tidy(
+  session: Session,
+  queue: string,
+): Promise<{ readonly size: number; readonly hasFreed: boolean } | undefined> {
+  if (!(await session.lockQueue(queue, 'skip'))) return undefined;
+  const hasFreed = await readNotes(session, queue, 1, await session.time());
+  await removeFullBuckets(session, queue);
+  const sizes = await session.run`${sizesOf(session, queue)} LIMIT ${10 * MAX_BATCH}`;
+  const size = sizes.reduce((sum, row) => sum + Number(row['amount']), 0);
+  if (sizes.length < 2) return { size, hasFreed };
+  await session.delete(
+    'sizes',
+    'seq',
+    sizes.map((row) => Number(row['seq'])),
+  );
+  await session.insert('sizes', [{ queue, amount: size }]);
+  return { size, hasFreed };
+}
