@@ -14,6 +14,13 @@ import { claimedJobOf, nextToken } from './tokens.js';
 /** How long a worker leaves notes to the claim that is reading them. That claim wakes it, unless it fails. */
 const READING_MS = 1000;
 
+/**
+ * The size of an answer that fits into the buffers of a socket, and what each job adds besides its texts. With more, a
+ * frozen process would keep the statement from committing, and so hold the lock of the queue.
+ */
+const BUFFERED_BYTES = 128 * 1024;
+const ROW_BYTES = 400;
+
 interface ClaimRequest {
   readonly queue: string;
   readonly claim: Claim;
@@ -166,7 +173,8 @@ function starting(session: Session, request: ClaimRequest): Sql {
     ORDER BY tier, moment, seq LIMIT ${claim.maxJobs}`;
   // A worker with a higher `keyConcurrency` may have started another job of the key.
   const isCrowded = sql`EXISTS (SELECT FROM ${jobs} WHERE line = job.line AND standing = ${STARTED} AND seq <> job.seq OFFSET 0)`;
-  const need = withKeys ? sql`${isCrowded} THEN 'transaction'` : raw("line IS NOT NULL THEN 'keys'");
+  const isLarge = sql`sum(bytes + ${ROW_BYTES}) OVER () > ${BUFFERED_BYTES} AND EXISTS (SELECT FROM turn)`;
+  const need = withKeys ? sql`${isLarge} OR ${isCrowded} THEN 'transaction'` : raw("line IS NOT NULL THEN 'keys'");
   const ofKeys = sql`drawn AS (
       INSERT INTO ${session.table('notes')} (queue, line, moment) SELECT ${queue}::text, line, ${now} FROM chosen WHERE line IS NOT NULL
       RETURNING seq),

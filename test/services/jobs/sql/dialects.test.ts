@@ -1,7 +1,7 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { VirtualClock } from '../../../../src/entries/testing.js';
 import { add } from '../../../../src/services/jobs/sql/add.js';
-import { tidy } from '../../../../src/services/jobs/sql/changes.js';
+import { tidy } from '../../../../src/services/jobs/sql/upkeep.js';
 import { reclaim, start } from '../../../../src/services/jobs/sql/claim.js';
 import { Session } from '../../../../src/services/jobs/sql/session.js';
 import { SqlEngine } from '../../../../src/services/jobs/sql/sql-engine.js';
@@ -29,8 +29,12 @@ const rowOf = (id: string, seq: number, more: object = {}) => ({
   seq,
   parent: null,
   family: null,
+  line: null,
   ...more,
 });
+const answerOf = (more: object) => [
+  { answer: JSON.stringify({ isOpen: true, need: null, order: [], waitMs: null, ...more }) },
+];
 const failWith = (marks: object): never => {
   throw Object.assign(new Error('refused'), marks);
 };
@@ -52,7 +56,15 @@ function open(dialect: 'postgres' | 'mysql', ...answers: Answer[]) {
       .spyOn(engine.access, way)
       .mockImplementation((_: unknown, work: (session: Session) => Promise<unknown>) => work(session));
   const sent = (pattern: RegExp) => statements.filter(({ text }) => pattern.test(text));
-  return { engine, session, sent, read: mock('read'), alone: mock('alone'), transaction: mock('transaction') };
+  return {
+    engine,
+    clock: database.clock,
+    session,
+    sent,
+    read: mock('read'),
+    alone: mock('alone'),
+    transaction: mock('transaction'),
+  };
 }
 
 describe('adding in PostgreSQL', () => {
@@ -115,18 +127,60 @@ describe('a claim in PostgreSQL', () => {
   });
 
   it.each([
-    [true, 0],
-    [false, 1],
-  ])('whose statement says isPlain %s needs %i transactions', async (isPlain, count) => {
-    const answer = JSON.stringify({ isOpen: true, isPlain, order: [], waitMs: null });
-    const { engine, transaction } = open('postgres', [/^WITH seen/, [{ answer }]]);
+    [[null], 0],
+    [['transaction'], 1],
+    [['keys', null], 0],
+    [['keys', 'transaction'], 1],
+  ])('whose statements need %j takes %i transactions', async (needs, count) => {
+    const left = [...needs];
+    const { engine, transaction, sent } = open('postgres', [/AS answer/, () => answerOf({ need: left.shift() })]);
     expect(await engine.claim('q', claimOf('c'))).toEqual({ jobs: [], nextInMs: null });
     expect(transaction).toHaveBeenCalledTimes(count);
+    expect(sent(/freed AS/)).toHaveLength(needs.length - 1);
+  });
+
+  it.each([
+    ['done', {}, 1, 0],
+    ['done', { hasFreed: true }, 1, 1],
+    ['retry', {}, 2, 1],
+  ] as const)(
+    'after %s, with %j, takes %i statements and wakes workers %i times',
+    async (type, more, statements, wakes) => {
+      const { engine, sent } = open(
+        'postgres',
+        [/AS answer/, answerOf({ settled: ['q/a'], ...more })],
+        [/^WITH given/, [rowOf('a', 1)]],
+      );
+      const wake = vi.fn();
+      await Promise.resolve(engine.watch('q', 'ready', wake));
+      wake.mockClear();
+      expect(await engine.exchange('q', [{ id: 'a', claim: 'b', type, delayMs: 5 }], claimOf('c'))).toMatchObject({
+        answers: [true],
+      });
+      expect(sent(/./)).toHaveLength(statements);
+      expect(wake).toHaveBeenCalledTimes(wakes);
+    },
+  );
+
+  it('goes by a floor while the same old snapshot is open, and sees everything four times a second', async () => {
+    let snapshot: string | null = '7';
+    const { engine, sent, clock } = open(
+      'postgres',
+      [/AS answer/, answerOf({})],
+      [/AS snapshot/, () => [{ snapshot, since: 5000 }]],
+    );
+    const waitAfter = async (ms: number) => (clock.advance(ms), (await engine.claim('q', claimOf('c'))).nextInMs);
+    for (let count = 0; count < 200; count++) expect(await waitAfter(0)).toBeNull();
+    expect([await waitAfter(249), await waitAfter(1), await waitAfter(0)]).toEqual([250, null, 250]);
+    snapshot = null;
+    expect([await waitAfter(250), await waitAfter(0)]).toEqual([null, null]);
+    expect(sent(/moment >= 4900/)).toHaveLength(2);
+    expect(sent(/AS snapshot/)).toHaveLength(4);
   });
 
   it('starts nothing in a queue that was paused after the first look', async () => {
     const { session, sent } = open('postgres', [/AS paused/, [{ ...HEAD, ready: 1, paused: 1 }]]);
-    expect(await start(session, 'q', claimOf('c'))).toEqual({ entries: [], nextInMs: null });
+    expect(await start(session, 'q', claimOf('c'))).toMatchObject({ entries: [], nextInMs: null });
     expect(sent(/UPDATE/)).toEqual([]);
   });
 
@@ -202,6 +256,25 @@ describe('in MySQL', () => {
       'q/j3',
     ]);
     expect(sent(/^INSERT INTO t_sizes.*,3\)/)).toHaveLength(1);
+  });
+
+  it.each([
+    [3, 0],
+    [2, 1],
+  ])('a renewal of three jobs whose statement changes %i needs %i transactions', async (affectedRows, count) => {
+    const ids = ['a', 'b', 'c'];
+    const rows = ids.map((id, seq) => rowOf(id, seq, { claim: 'ours', stage: RUNNING }));
+    const { engine, sent, transaction } = open(
+      'mysql',
+      [/^SELECT seq/, rows],
+      [/^UPDATE/, [{ affectedRows }, undefined!]],
+    );
+    await engine.claim('q', claimOf('ours', { isRepeat: true }));
+    transaction.mockClear();
+    const renewals = ids.map((id) => ({ id, claim: 'ours', type: 'renew', ttlMs: 9 }) as const);
+    expect(await engine.settle('q', renewals)).toEqual([true, true, true]);
+    expect(sent(/IN \(0,1,2\) AND stage = 5 AND claim = CASE .* AND NOT \(outcome/)).toHaveLength(1);
+    expect(transaction).toHaveBeenCalledTimes(count);
   });
 
   it('a deadlock is not taken for a repeated id', async () => {

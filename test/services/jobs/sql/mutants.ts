@@ -6,6 +6,20 @@ const folder = 'services/jobs/sql';
 /** Bugs of queues in tables. */
 export const sqlJobsMutants: readonly Mutant[] = [
   {
+    name: 'a claim that was given up takes jobs after its repeat',
+    suite,
+    file: `${folder}/claim.ts`,
+    find: 'if (repeats.length > 0) return NONE;',
+    replace: '',
+  },
+  {
+    name: 'tokens stop growing at the limit of their column',
+    suite,
+    file: `${folder}/tokens.ts`,
+    find: 'job.token < MAX_STORED',
+    replace: 'job.token <= MAX_STORED',
+  },
+  {
     name: 'a job that a higher limit of its key has freed starts under a lower one',
     suite,
     file: `${folder}/claim.ts`,
@@ -36,8 +50,8 @@ export const sqlJobsMutants: readonly Mutant[] = [
   {
     name: 'the sizes of a queue are lost when they are joined',
     suite,
-    file: `${folder}/changes.ts`,
-    find: "await session.insert('sizes', [{ queue, amount }]);",
+    file: `${folder}/upkeep.ts`,
+    find: "await session.insert('sizes', [{ queue, amount: size }]);",
     replace: '',
   },
   {

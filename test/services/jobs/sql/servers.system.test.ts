@@ -84,6 +84,15 @@ onEachServer('jobs', (here) => {
     await bench.only(['before', end === 'commit' ? 'same' : 'child']);
   });
 
+  it.each([null, 'k'])('gives the racing requests of one claim the same job, with the key %s', async (key) => {
+    const bench = await benchOn(here.database);
+    await bench.add(...Array.from({ length: 12 }, (_, at) => ({ id: `${at}`, key: key && `${at}` })));
+    for (const id of ['x', 'y', 'z'])
+      await Promise.all([true, false, true].map((isRepeat) => bench.claim({ id, isRepeat, maxJobs: 1 })));
+    await bench.claim({ id: 'x' });
+    expect(await bench.engine.counts(bench.queue)).toMatchObject({ running: 3 });
+  });
+
   it('goes on when a process freezes with the lock of a queue', async () => {
     const [frozen, thawed] = [deferred(), deferred()];
     let isArmed = false;

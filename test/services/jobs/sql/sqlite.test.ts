@@ -7,6 +7,7 @@ import { cut } from '../../transaction/intercept.js';
 import { begin, benchOn, intercepted } from './bench.js';
 
 const inMemory = () => sqliteDatabase(new Sqlite(':memory:'));
+const run = (database: ReturnType<typeof inMemory>, text: string) => database.connection((query) => query(text));
 const count = async (database: ReturnType<typeof inMemory>, table: string) =>
   (await database.connection((query) => query(`SELECT count(*) AS n FROM quorate_jobs_${table}`)))[0]!['n'] as number;
 
@@ -66,6 +67,72 @@ describe('jobs in SQLite', () => {
     await bench.only(['b']);
   });
 
+  it('starts nothing for a first request that arrives after its repeat', async () => {
+    const bench = await benchOn(inMemory());
+    await bench.add('a', 'b', 'c');
+    await bench.settle(await bench.next('a', { id: 'slow', isRepeat: true }), { type: 'done' });
+    await bench.add({ id: 'later', key: 'k', delayMs: 3_600_000 });
+    await bench.engine.counts(bench.queue); // tidies
+    expect((await bench.claim({ id: 'slow' })).jobs).toEqual([]);
+    await bench.only(['b', 'c']);
+  });
+
+  it('lets tokens grow beyond what their column holds', async () => {
+    const database = inMemory();
+    const bench = await benchOn(database);
+    await bench.add(...['a', 'b', 'c'].map((id) => ({ id, key: 'k' })));
+    let last = 2 ** 32;
+    await run(database, `UPDATE sqlite_sequence SET seq = ${last} WHERE name = 'quorate_jobs_notes'`);
+    for (const id of ['a', 'b', 'c']) {
+      const job = await bench.next(id, { id });
+      const [repeated] = (await bench.claim({ id, isRepeat: true })).jobs;
+      expect(Math.min(job.token, repeated!.token)).toBeGreaterThan(last);
+      last = repeated!.token;
+      await bench.settle(job, { type: 'done' });
+    }
+    expect(await count(database, `jobs WHERE token >= ${2 ** 31}`)).toBe(0);
+  });
+
+  it.each([
+    [99, 99],
+    [100, 0],
+  ])('an add with %i keys leaves %i notes to claims', async (length, notes) => {
+    const database = inMemory();
+    const bench = await benchOn(database);
+    await bench.add(...Array.from({ length }, (_, at) => ({ id: `${at}`, key: `${at}` })));
+    expect(await count(database, 'notes')).toBe(notes);
+  });
+
+  it('starts an urgent job before it has read the notes of a bulk add', async () => {
+    const database = inMemory();
+    const bench = await benchOn(database);
+    await run(
+      database,
+      `INSERT INTO quorate_jobs_notes (queue, line, moment) VALUES ${Array(1000).fill(`('${bench.queue}', 'k', 0)`).join()}`,
+    );
+    await bench.add('plain', { id: 'urgent', key: 'u', priority: 1 });
+    await bench.next('urgent');
+  });
+
+  it('sweeps by one statement when there is nothing to remove', async () => {
+    let statements = 0;
+    const bench = await benchOn(intercepted(inMemory(), (_, send) => (statements++, send())));
+    await bench.add('a');
+    await bench.settle(await bench.next('a'), { type: 'done' });
+    statements = 0;
+    await bench.engine.sweep(bench.queue, { state: 'done', maxAgeMs: 3_600_000, maxCount: 1 });
+    expect(statements).toBe(1);
+  });
+
+  it('passes over the due time of a schedule that release 0.2.0 removed', async () => {
+    const database = inMemory();
+    const { engine, queue } = await benchOn(database);
+    for (const [dueAt, name] of ['a', 'b', 'c'].entries())
+      await engine.changeSchedule(queue, { name, expected: null, text: name, jobs: [], dueAt });
+    await run(database, "DELETE FROM quorate_jobs_schedules WHERE name = 'a'");
+    expect(await engine.dueSchedules!(queue, 1)).toMatchObject({ schedules: [{ name: 'b' }], nextAt: 2 });
+  });
+
   it('joins the rows of sizes and notes, with no worker', async () => {
     const database = inMemory();
     const bench = await benchOn(database);
@@ -82,6 +149,10 @@ describe('jobs in SQLite', () => {
     await bench.add({ id: 'parent', key: 'p', children: { group: 'g', jobs: bench.jobs({ id: 'child', key: 'c' }) } });
     for (const id of ['child', 'parent']) await bench.settle(await bench.next(id, { limits }), { type: 'done' });
     await until(async () => {
+      await run(
+        database,
+        `INSERT INTO quorate_jobs_sizes (queue, amount) VALUES ${Array(100).fill(`('${bench.queue}', 0)`).join()}`,
+      ); // makes the sweep tidy
       await bench.engine.sweep(bench.queue, { state: 'done', maxAgeMs: 0, maxCount: 0 });
       return (await count(database, 'rates')) === 0;
     });
