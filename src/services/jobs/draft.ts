@@ -128,8 +128,10 @@ function runAtOf(options: JobOptions, clock: Clock): number {
 }
 
 function parseTime(text: string): number {
+  /* eslint-disable no-restricted-globals -- parsing reads no clock */
   const isRealDay = new Date(text.slice(0, 10)).getUTCDate() === Number(text.slice(8, 10)); // 30 February would roll over
   const ms = Date.parse(text);
+  /* eslint-enable no-restricted-globals */
   if (ISO_TIME.test(text) && isRealDay && !Number.isNaN(ms)) return ms;
   throw new InvalidOptionError('runAt', text, 'an ISO 8601 time with its offset, such as 2027-07-01T09:00:00Z');
 }

@@ -28,6 +28,12 @@ const FLAWS: readonly (readonly [string, RegExp, Flaw])[] = [
     /odd texts/,
     (m) => ({ add: (jobs) => m.add(jobs.map((job) => ({ ...job, id: job.id.toLowerCase() }))) }),
   ],
+  ['promises tokens that grow along a key', /random calls/, (m) => ({ caps: { ...m.caps, keyTokens: true } })],
+  [
+    'ignores limits',
+    /random calls, with rates/,
+    (m) => ({ claim: (queue, claim) => m.claim(queue, { ...claim, limits: {} }) }),
+  ],
   ['trims ids', /odd texts/, (m) => ({ get: async (queue, id) => m.get(queue, id.trimEnd()) })],
   [
     'cuts inputs',

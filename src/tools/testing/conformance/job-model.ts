@@ -54,10 +54,17 @@ class Model {
   }
 
   async run(): Promise<void> {
-    const usual = [this.#add, this.#claim, this.#settle, this.#settle];
-    const steps = [...usual, ...usual, this.#upsert, this.#cancel, this.#remove, this.#retry, this.#runNow];
+    const usual = [() => this.#add(), () => this.#claim(), () => this.#settle(), () => this.#settle()];
+    const rare = [
+      () => this.#upsert(),
+      () => this.#cancel(),
+      () => this.#remove(),
+      () => this.#retry(),
+      () => this.#runNow(),
+    ];
+    const steps = [...usual, ...usual, ...rare];
     for (let step = 1; step <= STEPS; step++) {
-      await this.#pick(steps)!.call(this);
+      await this.#pick(steps)!();
       if (step % 30 === 0) await this.#compare();
     }
   }
