@@ -26,7 +26,7 @@ export type {
   DeliveryIn,
   FailedRecord,
 } from '../services/stream/groups/rules.js';
-export { FinalError } from '../services/transaction/coordinator/errors.js';
+export { FinalError } from '../base/waiting/verdict.js';
 
 // Event sourcing.
 export { Aggregate } from '../services/stream/events/aggregate.js';

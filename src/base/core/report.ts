@@ -25,6 +25,8 @@ export type Report<Details extends readonly unknown[] = []> = (error: unknown, .
 
 /** After how many milliseconds a warning of the same kind is printed again. */
 const AGAIN_MS = 60_000;
+/** For how many milliseconds deaths without a warning of their own are counted. */
+const COUNT_MS = 10_000;
 /** How many kinds of warnings are remembered. */
 const MAX_KINDS = 100;
 
@@ -32,7 +34,8 @@ const MAX_KINDS = 100;
  * Makes the function by which an object reports failures that no caller awaits.
  *
  * @param event - what failed, the same text each time
- * @param fieldsOf - what the log shows of the further arguments of `onError`; no secrets
+ * @param fieldsOf - what the log shows of the further arguments of `onError`; no secrets. `isDead: true` marks work
+ * that is given up, which warnings never leave uncounted.
  */
 export function reporter<Details extends readonly unknown[] = []>(
   options: LogOptions & {
@@ -49,11 +52,21 @@ export function reporter<Details extends readonly unknown[] = []>(
   if (log !== undefined)
     return (error, ...details) => tell(() => log('error', event, { ...fieldsOf?.(...details), error }));
   const isDue = onceInAWhile(AGAIN_MS);
+  let deaths = 0;
+  const countDeaths = (): void => {
+    warnProcess(`${event}: ${deaths} more are dead; set onError or log to see each`, {});
+    deaths = 0;
+  };
   return (error, ...details) => {
     const { code, stack } = Object(error) as { readonly code?: unknown; readonly stack?: string };
     const kind = typeof code === 'string' ? code : reasonOf(error).replace(/\d+/g, '');
-    if (!isDue(kind, clock.now())) return;
-    const fields = Object.entries(fieldsOf?.(...details) ?? {}).map(([name, value]) => `${name}: ${reasonOf(value)}`);
+    const given = fieldsOf?.(...details) ?? {};
+    const isDead = given['isDead'] === true;
+    if (!isDue(isDead ? `dead ${kind}` : kind, clock.now())) {
+      if (isDead && deaths++ === 0) clock.after(COUNT_MS, countDeaths);
+      return;
+    }
+    const fields = Object.entries(given).map(([name, value]) => `${name}: ${reasonOf(value)}`);
     const message = `${event}${fields.length === 0 ? '' : ` (${fields.join(', ')})`}: ${reasonOf(error)}`;
     warnProcess(message, typeof code === 'string' ? { code } : { ...(stack !== undefined && { detail: stack }) });
   };

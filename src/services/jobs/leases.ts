@@ -1,7 +1,7 @@
 import { reasonOf } from '../../base/core/reason.js';
 import type { Report } from '../../base/core/report.js';
 import { Batch, Deadlines, doubled, pauseInBackground, retryForever } from '../../base/waiting/index.js';
-import type { Settlement } from './engine.js';
+import type { Claim, Claimed, Exchanged, Settlement } from './engine.js';
 import { ATTEMPT_MS, BACK_OFF } from '../engine-client/link.js';
 import type { Link } from './link.js';
 import { leaseLost, type Run } from './run.js';
@@ -9,6 +9,9 @@ import { maxBatchOf } from './values.js';
 
 /** The least time that the engine gets for a write, however short the lease. */
 const MIN_ATTEMPT_MS = 1000;
+
+/** After a blocked event loop, the engine gets so many pauses to renew a lease that has run out. Each is at least one turn. */
+const REPRIEVE = { pauses: 10, pauseMs: 50 };
 
 interface Settings {
   readonly link: Link;
@@ -27,6 +30,18 @@ interface Write {
   holds: boolean;
 }
 
+/** A claim that waits to be sent with the next writes. */
+interface JoinedClaim {
+  readonly make: () => Claim;
+  readonly resolve: (claimed: Claimed | null) => void;
+}
+
+/** The answers to a request, when it was sent, and why a run without an answer has lost its job. */
+interface Settled extends Exchanged {
+  readonly sentAt: number;
+  readonly whyNot: string;
+}
+
 /** Keeps the leases of one worker, and writes what its runs have to say, many in one request. */
 export class Leases {
   readonly #settings: Settings;
@@ -39,6 +54,11 @@ export class Leases {
   /** When the next turn of the renewals is due, and how late the last one was. */
   #turn = { dueAt: Infinity, lateMs: 0 };
   #isRenewing = false;
+  /** Whether a renewal of all runs is waiting to be sent. */
+  #isChecking = false;
+  /** Whether the end of a run is waiting to be sent. */
+  #hasEnding = false;
+  #joined: JoinedClaim | undefined;
 
   constructor(settings: Settings) {
     const { clock } = settings.link;
@@ -49,7 +69,7 @@ export class Leases {
       clock,
       count: () => this.#held.size,
       isOpen: (run, deadline) => this.#has(run) && run.validUntil === deadline,
-      expire: (run) => run.abort(leaseLost(run.stored.id, this.#whyLate())),
+      expire: (run) => void this.#expire(run),
     });
     void this.#renew();
   }
@@ -57,7 +77,7 @@ export class Leases {
   /** Renews the lease of a run until its end is written. */
   hold(run: Run): void {
     const { id } = run.stored;
-    this.#held.get(id)?.abort(leaseLost(id, TAKEN));
+    this.#held.get(id)?.release(leaseLost(id, TAKEN));
     this.#held.set(id, run);
     this.#deadlines.add(run, run.validUntil);
   }
@@ -65,8 +85,26 @@ export class Leases {
   /** Says whether the run still had its job. Never rejects. */
   async write(run: Run): Promise<boolean> {
     const write = { run, holds: false };
+    this.#hasEnding ||= run.ending !== undefined;
     await this.#batch.add(write);
     return write.holds;
+  }
+
+  /** Whether a claim can share its request with the ends of runs. */
+  get canExchange(): boolean {
+    return this.#hasEnding && this.#settings.link.engine.exchange !== undefined;
+  }
+
+  /** Sends a claim with the next writes, once. Resolves with `null` if it got no answer. Call it only if {@link canExchange}. */
+  exchange(make: () => Claim): Promise<Claimed | null> {
+    return new Promise((resolve) => (this.#joined = { make, resolve }));
+  }
+
+  /** Renews all leases now, to learn which jobs were cancelled. */
+  check(): void {
+    if (this.#isChecking) return;
+    this.#isChecking = this.#held.size > 0;
+    for (const run of this.#held.values()) void this.write(run);
   }
 
   #has(run: Run): boolean {
@@ -87,10 +125,32 @@ export class Leases {
     this.#deadlines.close();
   }
 
-  #whyLate(): string {
+  /**
+   * Stops the handler of a run whose lease has run out. A handler without its signal cannot be stopped, so the engine
+   * will decide on its result.
+   */
+  async #expire(run: Run): Promise<void> {
+    const { link, signal } = this.#settings;
+    const lapse = leaseLost(run.stored.id, this.#whyLate());
+    run.lapse = lapse;
+    const pauses = this.#blockedMs() > 0 ? REPRIEVE.pauses : 0;
+    for (let count = 0; count < pauses; count++) await pauseInBackground(link.clock, REPRIEVE.pauseMs, signal);
+    if (run.lapse !== lapse || run.isStored) return;
+    run.isOverdue = true;
+    if (run.hasSignal) run.abort(lapse);
+  }
+
+  /** How long the event loop has just been blocked; 0 if that was too short to cost a lease. */
+  #blockedMs(): number {
     const { link, ttlMs } = this.#settings;
     const blockedMs = Math.max(this.#turn.lateMs, link.clock.now() - this.#turn.dueAt);
-    if (blockedMs >= ttlMs / 3) {
+    return blockedMs >= ttlMs / 3 ? blockedMs : 0;
+  }
+
+  #whyLate(): string {
+    const { ttlMs } = this.#settings;
+    const blockedMs = this.#blockedMs();
+    if (blockedMs > 0) {
       const remedy = 'move long computations to a worker thread, or raise ttlMs';
       return `the event loop was blocked or the process frozen for ${Math.round(blockedMs)} ms; ${remedy}`;
     }
@@ -99,39 +159,62 @@ export class Leases {
   }
 
   async #send(writes: readonly Write[]): Promise<void> {
-    const { link, ttlMs } = this.#settings;
-    const runs = [...new Set(writes.map(({ run }) => run))].filter((run) => this.#has(run));
-    if (runs.length === 0) return;
+    const { ttlMs } = this.#settings;
+    const joined = this.#joined;
+    this.#joined = undefined;
+    this.#hasEnding = false;
+    this.#isChecking = false;
+    const sent = writes.filter(({ run }) => this.#has(run));
+    const runs = [...new Set(sent.map(({ run }) => run))];
+    if (runs.length === 0) return joined?.resolve(null);
     const settlements = runs.map((run) => run.takeSettlement(ttlMs));
-    const { answers, sentAt, whyNot } = await this.#settle(settlements);
-    const holding = new Set(runs.filter((_, at) => answers[at] === true));
-    for (const write of writes) write.holds = holding.has(write.run);
+    const { answers, claimed, sentAt, whyNot } = await this.#settle(settlements, joined);
     for (const [at, run] of runs.entries()) {
-      const { id, type } = settlements[at]!;
-      if (!holding.has(run)) run.abort(leaseLost(id, link.clock.now() < run.validUntil ? whyNot : this.#whyLate()));
-      else if (type !== 'renew') run.isStored = true;
-      else this.#deadlines.add(run, (run.validUntil = sentAt + ttlMs));
-      if (this.#has(run) && (run.isStored || !holding.has(run))) this.#held.delete(id);
+      const answer = answers[at] ?? false;
+      run.wasExchanged = claimed !== null;
+      if (typeof answer === 'string') run.cancel(answer);
+      if (answer === false) this.#lose(run, whyNot);
+      else if (settlements[at]!.type === 'renew') this.#extend(run, sentAt + ttlMs);
+      else run.isStored = true;
+      if (this.#has(run) && (run.isStored || answer === false)) this.#held.delete(run.stored.id);
     }
+    for (const write of sent) write.holds = write.run.isStored || this.#has(write.run);
     this.#trouble = undefined;
+    joined?.resolve(claimed);
+  }
+
+  #extend(run: Run, validUntil: number): void {
+    run.validUntil = validUntil;
+    run.lapse = undefined;
+    run.isOverdue = false;
+    this.#deadlines.add(run, validUntil);
+  }
+
+  #lose(run: Run, whyNot: string): void {
+    const isLate = this.#settings.link.clock.now() >= run.validUntil;
+    run.release(run.lapse ?? leaseLost(run.stored.id, isLate ? this.#whyLate() : whyNot));
   }
 
   /** Repeats a request until it is answered, or the worker gives up. One that hangs is repeated while the leases still hold. */
-  async #settle(
-    settlements: readonly Settlement[],
-  ): Promise<{ readonly answers: readonly boolean[]; readonly sentAt: number; readonly whyNot: string }> {
+  async #settle(settlements: readonly Settlement[], joined: JoinedClaim | undefined): Promise<Settled> {
     const { link, queue, ttlMs, report, signal } = this.#settings;
     const { clock, random, engine } = link;
     let failures = 0;
     const ask = async () => {
       const sentAt = clock.now();
+      // After a failure the worker repeats its claim apart, so that a claim that keeps failing holds up no write.
+      if (failures > 0) joined?.resolve(null);
+      const claim = failures === 0 ? (joined?.make() ?? null) : null;
+      const request = (signal: AbortSignal): Promise<Exchanged> =>
+        engine.exchange?.(queue, settlements, claim, { signal }) ??
+        engine.settle(queue, settlements, { signal }).then((answers) => ({ answers, claimed: null }));
       const timeoutMs = doubled(Math.max(MIN_ATTEMPT_MS, ttlMs / 4), failures++, ATTEMPT_MS);
-      const answers = await link.attempt(signal, (signal) => engine.settle(queue, settlements, { signal }), timeoutMs);
-      return { answers, sentAt, whyNot: TAKEN };
+      return { ...(await link.attempt(signal, request, timeoutMs)), sentAt, whyNot: TAKEN };
     };
     const retrying = { ...BACK_OFF, maxBackoffMs: Math.min(BACK_OFF.maxBackoffMs, ttlMs / 6), clock, random, signal };
     return retryForever(retrying, ask, (error) => report((this.#trouble = error))).catch((error: unknown) => ({
       answers: [],
+      claimed: null,
       sentAt: 0,
       whyNot: reasonOf(error),
     }));

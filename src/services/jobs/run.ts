@@ -1,6 +1,6 @@
 import { QuorateError } from '../../base/core/errors.js';
-import { deferred } from '../../base/waiting/index.js';
-import { MAX_TEXT_BYTES, type ChildOutcome, type Settlement, type StoredJob } from './engine.js';
+import { Attempt } from '../../base/waiting/runner.js';
+import { MAX_TEXT_BYTES, type CancelMode, type ChildOutcome, type Settlement, type StoredJob } from './engine.js';
 import type { Link } from './link.js';
 import { encode } from '../engine-client/texts.js';
 import { decode, failedError, weightOf, type Meta, type Outcome } from './values.js';
@@ -16,16 +16,17 @@ export interface Job<Input = unknown> {
   /** The number of this attempt, from 1. */
   readonly attempt: number;
   /**
-   * A fencing token, higher than at every earlier start of this job. Send it with writes to other systems, so that they
-   * can refuse writes from a former worker.
+   * A fencing token, higher than at every earlier start of this job or of another job with its key. Send it with writes
+   * to other systems, so that they can refuse writes from a former worker; `Fence.check` takes the whole job. On a custom
+   * engine without `keyTokens`, it grows only within one job.
    */
   readonly token: number;
   /** For a scheduled job, the time for which it was scheduled, in milliseconds since the Unix epoch. */
   readonly slot: number | undefined;
   /**
-   * A signal that aborts when the handler must stop. The `code` of its reason is `timeout`, `lease-lost` (another
-   * worker may have the job, or it was removed) or `closed` (the worker stops). From then on the attempt cannot
-   * succeed, whatever the handler returns.
+   * A signal that aborts when the handler must stop. The `code` of its reason is `timeout`, `cancelled`, `lease-lost`
+   * (another worker may have the job, or it was removed) or `closed` (the worker stops). A handler that has read this
+   * property cannot succeed after the abort, since it may have returned early.
    */
   readonly signal: AbortSignal;
   /** The value saved by the last {@link Job.checkpoint}, in this or an earlier attempt. */
@@ -38,7 +39,7 @@ export interface Job<Input = unknown> {
   /**
    * Saves progress. If this attempt ends early, the next attempt can resume from the saved value.
    *
-   * @throws QuorateError with code `lease-lost`, `not-encodable` or `too-large`
+   * @throws QuorateError with code `lease-lost`, `cancelled`, `not-encodable` or `too-large`
    */
   checkpoint(value: unknown): Promise<void>;
   /**
@@ -63,32 +64,34 @@ const MAX_PROGRESS_BYTES = 4096;
 const MAX_CHILDREN_MIB = 128;
 
 /** One attempt at a job, from the claim until the engine has its end. */
-export class Run {
+export class Run extends Attempt {
   readonly stored: StoredJob;
-  /** Resolves when the handler is told to stop. */
-  readonly aborted = deferred();
   /** Until when no other worker can have the job, by the clock of this process. */
   validUntil: number;
-  /** Why the handler must stop. */
-  reason: QuorateError | undefined;
+  /** Why the lease has run out, unless the engine has renewed it since. */
+  lapse: QuorateError | undefined;
+  /** Whether the handler must stop because of the lapse, once it takes its signal. */
+  isOverdue = false;
+  /** The mark of a cancellation, once the engine has reported it. */
+  cancelled: CancelMode | undefined;
   ending: Ending | undefined;
   /** Whether the engine has taken its ending. */
   isStored = false;
+  /** Whether a claim was answered in the same request as its last write. */
+  wasExchanged = false;
   readonly #claim: string;
-  /** Made on first use: it costs more than the rest of an empty job. */
-  #controller: AbortController | undefined;
   #unsent: { progress?: string; checkpoint?: string } = {};
 
   constructor(stored: StoredJob, claim: string, validUntil: number) {
+    super();
     this.stored = stored;
     this.#claim = claim;
     this.validUntil = validUntil;
   }
 
-  get signal(): AbortSignal {
-    this.#controller ??= new AbortController();
-    if (this.reason !== undefined) this.#controller.abort(this.reason);
-    return this.#controller.signal;
+  override get signal(): AbortSignal {
+    if (this.isOverdue) this.abort(this.lapse);
+    return super.signal;
   }
 
   /** The share of a batch that its next settlement takes. */
@@ -96,11 +99,15 @@ export class Run {
     return weightOf(this.#unsent.checkpoint, this.#unsent.progress, this.ending?.outcome);
   }
 
-  /** Tells the handler to stop. The first reason stays. */
-  abort(reason: QuorateError): void {
-    this.reason ??= reason;
-    this.#controller?.abort(this.reason);
-    this.aborted.resolve();
+  /** Tells the handler of a cancelled job to stop. The run keeps its lease and its key until then. */
+  cancel(mode: CancelMode): void {
+    const { id } = this.stored;
+    this.cancelled = mode;
+    this.abort(
+      mode === 'removed'
+        ? leaseLost(id, 'the job was removed')
+        : new QuorateError('cancelled', `the job ${id} was cancelled`, { outcome: 'unknown' }),
+    );
   }
 
   /** All that the engine does not know yet. */
@@ -133,8 +140,9 @@ export class Run {
       },
       checkpoint: async (value: unknown) => {
         const text = (this.#unsent.checkpoint = encode('the checkpoint', value, MAX_TEXT_BYTES));
-        if (!(await write(this))) throw this.reason ?? leaseLost(id, 'this attempt has ended');
+        if (!(await write(this))) throw this.signal.reason ?? leaseLost(id, 'this attempt has ended');
         job.lastCheckpoint = decode(text);
+        if (this.cancelled !== undefined) this.signal.throwIfAborted();
       },
       children: () => this.#children(link),
     };

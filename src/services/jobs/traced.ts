@@ -56,14 +56,10 @@ function inTrace(jobs: readonly NewJob[], traceparent: string): NewJob[] {
   }));
 }
 
-/** Runs a handler. For subscribers, an attempt that was aborted fails with the reason, whatever the handler does. */
+/** Runs an attempt, and tells subscribers. */
 export function traceAttempt(run: Run, handle: () => Promise<unknown>): Promise<unknown> {
   if (attempts?.hasSubscribers !== true) return handle();
   const { queue, id, attempts: attempt, meta } = run.stored;
   const { traceparent } = (decode(meta) ?? {}) as Meta;
-  return trace(attempts, { queue, id, attempt, traceparent }, () =>
-    handle().finally(() => {
-      if (run.reason !== undefined) throw run.reason;
-    }),
-  );
+  return trace(attempts, { queue, id, attempt, traceparent }, handle);
 }

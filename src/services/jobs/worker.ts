@@ -1,23 +1,15 @@
 import { ClosedError, isQuorateError, QuorateError } from '../../base/core/errors.js';
 import { Histogram, type HistogramStatus } from '../../base/core/histogram.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import { causesOf, retryAfterOf } from '../../base/core/reason.js';
 import { onErrorIn, reporter, type LogOptions, type Report } from '../../base/core/report.js';
-import {
-  after,
-  backOffMs,
-  deferred,
-  holdProcess,
-  retryForever,
-  soon,
-  waitAtMost,
-  WakeablePause,
-} from '../../base/waiting/index.js';
-import { MAX_BATCH, MAX_TEXT_BYTES, type Claimed } from './engine.js';
+import { holdProcess, retryForever, soon, WakeablePause } from '../../base/waiting/index.js';
+import { drain, Runner } from '../../base/waiting/runner.js';
+import { verdictOf } from '../../base/waiting/verdict.js';
+import { CANCELLED_OUTCOME, MAX_BATCH, MAX_TEXT_BYTES, type Claim } from './engine.js';
 import { Leases } from './leases.js';
 import { BACK_OFF } from '../engine-client/link.js';
 import type { Link } from './link.js';
-import { MAX_MS, type QueueRules } from './rules.js';
+import type { QueueRules } from './rules.js';
 import { leaseLost, Run, type Ending, type Job } from './run.js';
 import { ScheduleDispatcher } from './schedules/dispatcher.js';
 import { Sweeper } from './sweeper.js';
@@ -53,7 +45,8 @@ export interface WorkerOptions extends LogOptions {
    */
   readonly drainMs?: number;
   /**
-   * Called with the error and the job for each failed attempt. For an error of the engine, it is called without a job.
+   * Called with the error and the job for each failed attempt. It is called without a job for an error of the engine,
+   * and for a handler that ignores its signal and holds up other jobs.
    *
    * @defaultValue the `onError` option of `Jobs`, unless this worker has its own `log`
    */
@@ -84,9 +77,6 @@ export interface WorkerDurations {
 
 const LIMITS_SECONDS = [0.005, 0.025, 0.1, 0.25, 1, 2.5, 10, 30, 60, 300, 900, 3600];
 
-/** How long an aborted handler has to return, and a stopping worker to write its last results. */
-const GRACE_MS = 1000;
-
 /** Runs the jobs of a queue until it is closed, and keeps the process alive. Made by {@link Queue.work}. */
 export class Worker implements AsyncDisposable {
   readonly #link: Link;
@@ -99,7 +89,12 @@ export class Worker implements AsyncDisposable {
   readonly #reportJob: Report<[FailedJob]>;
   readonly #leases: Leases;
   readonly #sweeper: Sweeper;
-  readonly #pause: WakeablePause;
+  readonly #runner: Runner;
+  #pause: WakeablePause;
+  /** The runs that count toward `concurrency` no more, since their handlers ignore an abort. */
+  readonly #stuck = new Set<Run>();
+  /** The newest run of each key. */
+  readonly #lastOfKey = new Map<string | null, Run>();
   /** Each run until its end is written. */
   readonly #runs = new Map<Run, Promise<void>>();
   readonly #draining = new AbortController();
@@ -108,7 +103,7 @@ export class Worker implements AsyncDisposable {
   readonly #waitSeconds = new Histogram(LIMITS_SECONDS);
   readonly #runSeconds = new Histogram(LIMITS_SECONDS);
   readonly #claiming: Promise<void>;
-  readonly #release: readonly (() => void)[];
+  readonly #release: (() => void)[];
   /** Whether the last claim left jobs behind. */
   #hasMore = true;
   #closing: Promise<void> | undefined;
@@ -128,9 +123,18 @@ export class Worker implements AsyncDisposable {
     this.#drainMs = checkNumber('drainMs', drainMs, { min: 0, max: Infinity, integer: false });
     this.#reportEngine = reporter(reporting, `a worker of the queue ${queue} has trouble with ${engine.name}`);
     this.#reportJob = reporter<[FailedJob]>(reporting, 'a job failed', (job) => ({ ...job }));
+    const { timeoutMs } = rules;
+    this.#runner = new Runner({
+      clock,
+      timeoutMs,
+      tooLong: (what) => tooLong(what, timeoutMs),
+      report: reporter(reporting, `a handler of the queue ${queue} is stuck`),
+    });
     this.#pause = new WakeablePause(clock);
     this.#release = [link.own(this), holdProcess(clock), engine.watch(queue, 'ready', () => this.#pause.wake())];
     this.#leases = new Leases({ link, queue, ttlMs, report: this.#reportEngine, signal: this.#ended.signal });
+    if (engine.watchControl !== undefined)
+      this.#release.push(engine.watchControl(queue, 'cancelled', () => this.#leases.check()));
     this.#sweeper = new Sweeper(link, rules, reporting, this.#draining.signal);
     new ScheduleDispatcher(link, rules, reporting, this.#draining.signal).start();
     this.#claiming = this.#claimAll().catch((error: unknown) => {
@@ -168,10 +172,9 @@ export class Worker implements AsyncDisposable {
     const closed = new ClosedError('the worker', { outcome: 'unknown' });
     this.#draining.abort(closed);
     const drained = this.#claiming.then(() => Promise.all(this.#runs.values()));
-    if ((await waitAtMost({ clock, timeoutMs: this.#drainMs }, drained)) === undefined) {
-      for (const run of this.#runs.keys()) run.abort(closed);
-      await waitAtMost({ clock, timeoutMs: 2 * GRACE_MS }, drained);
-    }
+    await drain(clock, this.#drainMs, drained, () => {
+      for (const run of this.#runs.keys()) run.release(closed);
+    });
     this.#ended.abort(closed);
     await drained;
     for (const release of this.#release) release();
@@ -181,33 +184,47 @@ export class Worker implements AsyncDisposable {
     const { clock, pollMs } = this.#link;
     const { signal } = this.#draining;
     for (;;) {
-      await new Promise<void>((resolve) => soon(clock, resolve)); // for all handlers that return in this turn
+      // One claim serves all handlers that return in this turn. An exchange waits for them by itself.
+      if (!this.#leases.canExchange) await new Promise<void>((resolve) => soon(clock, resolve));
       if (signal.aborted) return;
-      // A handler's place is free before its end is written, but only once.
-      const free = Math.min(this.#concurrency - this.#counts.running, 2 * this.#concurrency - this.#runs.size);
-      const waitMs = free > 0 ? await this.#claim(Math.min(free, MAX_BATCH)) : Infinity;
+      const waitMs = this.#room() > 0 ? await this.#claim() : Infinity;
       if (waitMs > 0) await this.#pause.wait(Math.min(waitMs, pollMs), signal);
     }
   }
 
-  /** Starts up to so many jobs, and says how long to wait before the next claim. */
-  async #claim(maxJobs: number): Promise<number> {
+  /** How many jobs may be claimed now. Up to `concurrency` runs whose ends are not yet stored do not count. */
+  #room(): number {
+    const free = Math.min(this.#concurrency - this.#counts.running, 2 * this.#concurrency - this.#runs.size);
+    return Math.min(free + this.#stuck.size, MAX_BATCH);
+  }
+
+  /** Claims and starts jobs, and says how long to wait before the next claim. */
+  async #claim(): Promise<number> {
     const link = this.#link;
     const { clock, random, engine } = link;
     const { name, limits, maxAttempts } = this.#rules;
-    const [id, ttlMs] = [link.newId(), this.#ttlMs];
+    const id = link.newId();
+    const ttlMs = this.#ttlMs;
+    let maxJobs = 0;
     let sentAt: number | undefined;
     let isRepeat = false;
-    const ask = (signal: AbortSignal): Promise<Claimed> => {
+    const make = (): Claim => {
       isRepeat = sentAt !== undefined;
       sentAt = clock.now();
-      return engine.claim(name, { id, isRepeat, maxJobs, ttlMs, limits }, { signal });
+      if (!isRepeat) {
+        maxJobs = Math.max(1, this.#room());
+        this.#pause = new WakeablePause(clock); // this claim answers all earlier wake-ups
+      }
+      return { id, isRepeat, maxJobs, ttlMs, limits };
     };
-    const { jobs, nextInMs } = await retryForever(
-      { ...BACK_OFF, clock, random, signal: this.#draining.signal },
-      () => link.attempt(this.#ended.signal, ask),
-      this.#reportEngine,
-    );
+    const exchanged = this.#leases.canExchange ? await this.#leases.exchange(make) : null;
+    const { jobs, nextInMs } =
+      exchanged ??
+      (await retryForever(
+        { ...BACK_OFF, clock, random, signal: this.#draining.signal },
+        () => link.attempt(this.#ended.signal, (signal) => engine.claim(name, make(), { signal })),
+        this.#reportEngine,
+      ));
     for (const job of jobs) {
       const run = new Run(job, id, sentAt! + ttlMs);
       // The answer to a repeat does not say whether the attempt before was lost.
@@ -218,43 +235,57 @@ export class Worker implements AsyncDisposable {
   }
 
   async #run(run: Run, wasLost: boolean): Promise<void> {
-    const { queue, id, attempts } = run.stored;
+    const { key } = run.stored;
+    const former = this.#lastOfKey.get(key);
+    if (key !== null) this.#lastOfKey.set(key, run);
     this.#leases.hold(run);
     this.#counts.running++;
-    const { ending, error } = await this.#attempt(run, wasLost);
-    run.ending = ending;
+    // The engine has freed the key, but the handler that lost it may still be cleaning up.
+    if (former?.reason !== undefined && former.released.aborted) await this.#runs.get(former);
+    const attempted = await this.#attempt(run, wasLost);
+    run.ending = this.#endingOf(run, attempted.ending);
     this.#counts.running--;
-    if (this.#hasMore) this.#pause.wake();
+    this.#stuck.delete(run);
+    if (this.#lastOfKey.get(key) === run) this.#lastOfKey.delete(key);
+    if (this.#hasMore || this.#link.engine.exchange !== undefined) this.#pause.wake();
     await this.#leases.write(run);
-    const holds = run.isStored;
-    const isDead = holds && ending.type === 'dead';
-    const attempt = attempts - Number(isDead && ending.isUncounted === true);
-    if (!holds) this.#counts.lost++;
-    else if (ending.type !== 'retry') this.#counts[ending.type]++;
-    else if (ending.isUncounted !== true) this.#counts.retried++;
-    if (error !== undefined) this.#reportJob(error.thrown, { queue, id, attempt, isDead });
-    else if (!holds)
-      this.#reportJob(run.reason ?? leaseLost(id, 'the engine refused the outcome of this attempt'), {
-        queue,
-        id,
-        attempt,
-        isDead,
-      });
+    this.#record(run, attempted);
     this.#runs.delete(run);
     this.#sweeper.noteFinished();
-    this.#pause.wake();
+    if (this.#hasMore || !run.wasExchanged) this.#pause.wake();
+  }
+
+  /** A handler that outlives its worker keeps its key for one more lease, as if the process had died. */
+  #endingOf(run: Run, ending: Ending): Ending {
+    if (!run.isAbandoned || run.stored.key === null || ending.type !== 'retry') return ending;
+    return { ...ending, delayMs: Math.max(ending.delayMs, this.#ttlMs) };
+  }
+
+  /** Counts and reports how a run has ended. */
+  #record(run: Run, { ending, error }: Attempted): void {
+    const { queue, id, attempts } = run.stored;
+    const holds = run.isStored && run.cancelled !== 'removed';
+    const type = run.cancelled === 'dead' && ending.type === 'retry' ? 'dead' : ending.type;
+    if (!holds) this.#counts.lost++;
+    else if (type !== 'retry') this.#counts[type]++;
+    else if (ending.isUncounted !== true) this.#counts.retried++;
+    if (holds && error === undefined) return;
+    const isDead = holds && type === 'dead';
+    const attempt = attempts - Number(isDead && ending.isUncounted === true);
+    this.#reportJob(error === undefined ? run.reason : error.thrown, { queue, id, attempt, isDead });
   }
 
   /** Runs the handler, unless the job must not start. Never rejects. */
   #attempt(run: Run, wasLost: boolean): Attempted | Promise<Attempted> {
-    const { queue, id, attempts } = run.stored;
+    const { queue, id, attempts, cancelled } = run.stored;
+    if (cancelled !== undefined) return { ending: { ...CANCELLED.ending, isUncounted: true } };
     if (wasLost) {
       const thrown = leaseLost(id, 'its worker died, froze or could not reach the engine');
       if (attempts > this.#rules.maxAttempts)
         return { ending: { type: 'dead', outcome: failureOf(thrown), isUncounted: true }, error: { thrown } };
       this.#reportJob(thrown, { queue, id, attempt: attempts - 1, isDead: false });
     }
-    return this.#isSuspect(run, wasLost) ? this.#tryApart(run) : this.#try(run);
+    return this.#isSuspect(run, wasLost) ? this.#tryApart(run) : this.#runner.inTurn(() => this.#try(run));
   }
 
   /** Whether it is the last attempt of a job that may have crashed its process. One crash alone says too little. */
@@ -282,44 +313,48 @@ export class Worker implements AsyncDisposable {
     const { id, attempts } = run.stored;
     if (this.#draining.signal.aborted) return HANDED_BACK;
     if (this.#link.clock.now() >= run.validUntil)
-      return { ...HANDED_BACK, error: { thrown: leaseLost(id, 'claiming the job took too long; raise ttlMs') } };
+      return { ...HANDED_BACK, error: { thrown: leaseLost(id, 'it ran out before the job could start; raise ttlMs') } };
+    const { clock } = this.#link;
+    const began = clock.now();
+    this.#waitSeconds.add(Math.max(0, clock.wall() - run.stored.runAt!) / 1000);
     try {
-      const result = await traceAttempt(run, () => this.#handle(run));
-      if (run.reason === undefined) return succeeded(result);
+      return succeeded(await traceAttempt(run, () => this.#handle(run)));
     } catch (thrown) {
-      if (run.reason === undefined) return this.#failed(attempts, thrown);
+      if (run.cancelled === 'dead') return CANCELLED;
+      return isQuorateError(run.reason, 'closed') ? HANDED_BACK : this.#failed(attempts, thrown);
+    } finally {
+      this.#runSeconds.add((clock.now() - began) / 1000);
     }
-    return run.reason.code === 'closed' ? HANDED_BACK : this.#failed(attempts, run.reason);
   }
 
-  /** What the handler returns. Once it is aborted, it is awaited only for a moment. */
-  async #handle(run: Run): Promise<unknown> {
-    const link = this.#link;
-    const { input: schema, timeoutMs } = this.#rules;
-    const { promise, resolve, reject } = deferred<unknown>();
-    const timers = [after(link.clock, timeoutMs, () => run.abort(tooLong(run.stored.id, timeoutMs)))];
-    const began = link.clock.now();
-    this.#waitSeconds.add(Math.max(0, link.clock.wall() - run.stored.runAt!) / 1000);
-    let isOver = false;
-    void run.aborted.promise.then(() => isOver || timers.push(after(link.clock, GRACE_MS, () => resolve(undefined))));
-    parseInput(schema, run.stored.input)
-      .then((input) => run.reason ?? this.#handler(run.jobWith(input, link, (run) => this.#leases.write(run))))
-      .then(resolve, reject);
-    try {
-      return await promise;
-    } finally {
-      isOver = true;
-      this.#runSeconds.add((link.clock.now() - began) / 1000);
-      for (const cancel of timers) cancel();
-    }
+  #handle(run: Run): Promise<unknown> {
+    const { id, key, input: text } = run.stored;
+    const { input: schema, limits } = this.#rules;
+    const call = (input: unknown): unknown => {
+      if (run.reason !== undefined) throw run.reason;
+      return this.#handler(run.jobWith(input, this.#link, (run) => this.#leases.write(run)));
+    };
+    const start = (): unknown =>
+      schema === undefined
+        ? call(decode(text))
+        : parseInput(schema, text).then((input) => this.#runner.inTurn(() => call(input)));
+    const onStuck = (): void => {
+      this.#stuck.add(run);
+      this.#pause.wake();
+    };
+    // Without a key, only the queue's limit depends on the handler's end. Waiting for ever would stop the whole queue.
+    const holdMs = key !== null ? Infinity : limits.concurrency === undefined ? 0 : this.#ttlMs;
+    return this.#runner.run({ what: `the job ${id}`, holdMs, onStuck }, start, run);
   }
 
   #failed(attempts: number, thrown: unknown): Attempted {
-    const [outcome, error] = [failureOf(thrown), { thrown }];
-    const isFinal = causesOf(thrown).some((cause) => isQuorateError(cause, 'final'));
-    if (isFinal || attempts >= this.#rules.maxAttempts) return { ending: { type: 'dead', outcome }, error };
-    const delayMs = Math.max(backOffMs(this.#rules, attempts, this.#link.random), retryAfterOf(thrown) ?? 0);
-    return { ending: { type: 'retry', outcome, delayMs: Math.min(Math.ceil(delayMs), MAX_MS) }, error };
+    const { isDead, pauseMs, putOffMs } = verdictOf(thrown, attempts, this.#rules, this.#link.random);
+    if (putOffMs !== undefined) return { ending: { type: 'retry', delayMs: putOffMs, isUncounted: true } };
+    const outcome = failureOf(thrown);
+    return {
+      ending: isDead ? { type: 'dead', outcome } : { type: 'retry', outcome, delayMs: pauseMs },
+      error: { thrown },
+    };
   }
 }
 
@@ -330,6 +365,7 @@ interface Attempted {
 }
 
 const HANDED_BACK: Attempted = { ending: { type: 'retry', delayMs: 0, isUncounted: true } };
+const CANCELLED: Attempted = { ending: { type: 'dead', outcome: CANCELLED_OUTCOME } };
 
 /** The work is done, so a result that cannot be stored must not make it run again. */
 function succeeded(result: unknown): Attempted {
@@ -341,7 +377,7 @@ function succeeded(result: unknown): Attempted {
   }
 }
 
-function tooLong(id: string, timeoutMs: number): QuorateError {
-  const message = `the job ${id} took longer than ${timeoutMs} ms; raise timeoutMs of its queue, or split the job`;
+function tooLong(what: string, timeoutMs: number): QuorateError {
+  const message = `${what} took longer than ${timeoutMs} ms; raise timeoutMs of its queue, or split the job`;
   return new QuorateError('timeout', message, { outcome: 'unknown' });
 }

@@ -63,18 +63,16 @@ export class Fence {
   /**
    * Checks a request's token. Call it before each read and write, with no `await` between the check and the access.
    *
+   * @param request - a grant, a task or a job, or its JSON form. Tokens of jobs grow along a key, so use one fence per key.
    * @throws QuorateError with code `stale-token`: the lock has another owner by now; `foreign-token`: the token is from
    * another engine or cluster than earlier tokens, so they cannot be compared
    * @throws InvalidOptionError
    */
-  check(request: Fenced): void {
-    const {
-      engine: given,
-      token: text,
-      isShared = false,
-    } = checkOptions('request', request, 'the grant of a lock, or its JSON form');
+  check(request: Fenced | { readonly queue: string; readonly token: number }): void {
+    const fenced = toFenced(checkOptions('request', request, 'the grant of a lock, or its JSON form'));
+    const { engine: given, token: text, isShared = false } = fenced;
     const engine = checkEngine('engine', given);
-    const cluster = checkCluster('cluster', request.cluster);
+    const cluster = checkCluster('cluster', fenced.cluster);
     const token = checkToken('token', text);
     if (this.#engine !== null && engine !== this.#engine) throw foreignToken(token, engine, this.#engine);
     const isOther = cluster !== undefined && this.#cluster !== undefined && cluster !== this.#cluster;
@@ -86,6 +84,12 @@ export class Fence {
     if (!isShared) this.#exclusive = token;
     if (token > this.#highest) this.#highest = token;
   }
+}
+
+/** Each queue counts its own tokens, so it stands for the engine of a job. */
+function toFenced(request: Parameters<Fence['check']>[0]): Fenced {
+  const isJob = 'queue' in request && Number.isSafeInteger(request.token);
+  return isJob ? { engine: `queue ${request.queue}`, token: BigInt(request.token) } : (request as Fenced);
 }
 
 function checkEngine(name: string, engine: string): string {

@@ -1,7 +1,8 @@
 import { ClosedError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { checkNumber, pickOptions } from '../../../base/core/options.js';
 import type { Report } from '../../../base/core/report.js';
-import { retryForever, waitAtMost, withAnySignal, withLimit } from '../../../base/waiting/index.js';
+import { retryForever, withAnySignal } from '../../../base/waiting/index.js';
+import { Attempt, drain, Runner } from '../../../base/waiting/runner.js';
 import { reporterOf } from '../../coordination/background.js';
 import type { Grant } from '../../coordination/recipes/grant.js';
 import { Mutex } from '../../coordination/recipes/mutex.js';
@@ -52,9 +53,6 @@ export const RUN_KEYS = `${LOCK_KEYS} timeoutMs drainMs`;
 /** A slot that kills its process must not do so for ever. */
 const MAX_ATTEMPTS = 5;
 
-/** How long an aborted handler has to return, and a closing schedule to write its last results. */
-const GRACE_MS = 1000;
-
 export function keyOf(name: string): string {
   return `schedules/${name}`;
 }
@@ -84,7 +82,7 @@ export class SlotRuns {
   readonly #name: string;
   readonly #handler: SlotHandler;
   readonly #lockOptions: OwnerOptions;
-  readonly #timeoutMs: number;
+  readonly #runner: Runner;
   readonly #drainMs: number;
   readonly #reportStore: Report;
   readonly #reportRun: Report<[{ readonly slot: number }]>;
@@ -102,12 +100,13 @@ export class SlotRuns {
     this.#name = name;
     this.#handler = handler;
     this.#lockOptions = pickOptions(options, LOCK_KEYS);
-    this.#timeoutMs = checkNumber('timeoutMs', timeoutMs, { min: 1, max: Infinity, integer: false });
+    checkNumber('timeoutMs', timeoutMs, { min: 1, max: Infinity, integer: false });
     this.#drainMs = checkNumber('drainMs', drainMs, { min: 0, max: Infinity, integer: false });
     this.#reportStore = reporterOf(store, options, `the schedule ${name} needs attention`);
     this.#reportRun = reporterOf(store, options, `a run of the schedule ${name} failed`, ({ slot }) => ({
       slot: isoOf(slot),
     }));
+    this.#runner = new Runner({ clock: store.clock, timeoutMs, report: this.#reportStore });
     this.#lockOf(0); // checks its options now
   }
 
@@ -128,10 +127,7 @@ export class SlotRuns {
     const { clock } = this.#store;
     const closed = new ClosedError('the schedule', { outcome: 'unknown' });
     this.#draining.abort(closed);
-    const drained = Promise.all(this.#turns.values());
-    await waitAtMost({ clock, timeoutMs: this.#drainMs }, drained);
-    this.#stopping.abort(closed);
-    await waitAtMost({ clock, timeoutMs: 2 * GRACE_MS }, drained);
+    await drain(clock, this.#drainMs, Promise.all(this.#turns.values()), () => this.#stopping.abort(closed));
     this.#ended.abort(closed);
   }
 
@@ -161,32 +157,37 @@ export class SlotRuns {
       const why = `its replica died or lost its lock ${MAX_ATTEMPTS} times; check the handler, or raise ttlMs`;
       const message = `the slot ${isoOf(slot)} of the schedule ${this.#name} was abandoned: ${why}`;
       this.#reportRun(new QuorateError('job-failed', message, { outcome: 'unknown' }), { slot });
-    } else if (!(await this.#run({ slot, input: record!.definition.input, attempt, token: grant.token }, grant)))
-      end = [slot, 1, attempt - 1];
+    } else if (!(await this.#run(record!, slot, attempt, grant))) end = [slot, 1, attempt - 1];
     // No guard: a run that has finished counts even if the lock is lost now, unless another has begun.
     await this.#change(slot, (open) => (open[3] === token ? end : open));
   }
 
   /** Says whether the run is over; `false` if `close` has cut it short. @throws SessionLostError */
-  async #run(run: Omit<SlotRun, 'signal'>, grant: Grant): Promise<boolean> {
-    const { clock } = this.#store;
-    const limit = { clock, what: `the handler of the schedule ${this.#name}`, timeoutMs: this.#timeoutMs };
-    const call = async (signal: AbortSignal): Promise<unknown> => this.#handler({ ...run, signal });
-    let returned: Promise<unknown> = Promise.resolve();
+  async #run({ definition }: ScheduleRecord, slot: number, attempt: number, grant: Grant): Promise<boolean> {
+    const { input, overlap } = definition;
+    const terms = { what: `the handler of the schedule ${this.#name}`, holdMs: overlap === 'allow' ? 0 : Infinity };
+    const run = new Attempt();
+    const given = {
+      slot,
+      input,
+      attempt,
+      token: grant.token,
+      get signal() {
+        return run.signal;
+      },
+    };
     grant.requireHeld();
     if (this.#draining.signal.aborted) return false;
     try {
       await withAnySignal([grant.signal, this.#stopping.signal], (signal) =>
-        withLimit({ ...limit, signal }, (own) => (returned = call(own))),
+        this.#runner.run({ ...terms, signal, holdUntil: signal }, () => this.#handler(given), run),
       );
-      return true;
     } catch (error) {
-      const [isLost, isCutShort] = [grant.signal.aborted, this.#stopping.signal.aborted];
-      if (!isLost && !isCutShort) this.#reportRun(error, { slot: run.slot });
-      await waitAtMost({ clock, timeoutMs: GRACE_MS }, Promise.allSettled([returned]));
-      if (isLost) throw error;
-      return !isCutShort;
+      if (grant.signal.aborted && error === grant.signal.reason) throw error;
+      if (this.#stopping.signal.aborted && error === this.#stopping.signal.reason) return false;
+      this.#reportRun(error, { slot });
     }
+    return true;
   }
 
   /** Replaces or removes what the record has of a slot, and gives the record as it is then. Waits while the store is away. */

@@ -108,7 +108,7 @@ class Lanes {
   async #handle(record: StoredRecord): Promise<boolean> {
     const run = this.#run;
     for (let attempt = 1; ; attempt++) {
-      const result = await run.handling.inPlace(() => this.#attempt(record, attempt));
+      const result = await run.handling.inPlace((leave) => this.#attempt(record, attempt, leave));
       if (typeof result === 'boolean') return result;
       if ('death' in result) return run.bury(record, result.death).then(() => true);
       await pauseInBackground(run.source.log.link.clock, result.pauseMs, run.releasing);
@@ -116,7 +116,7 @@ class Lanes {
     }
   }
 
-  async #attempt(record: StoredRecord, attempt: number): Promise<boolean | Verdict> {
+  async #attempt(record: StoredRecord, attempt: number, onStuck: () => void): Promise<boolean | Verdict> {
     const run = this.#run;
     const { assignment, handling, signal } = run;
     // A run that winds down still closes its gaps, so that the next owner repeats nothing.
@@ -125,7 +125,7 @@ class Lanes {
     assignment.requireValid();
     this.#highestBegun = Math.max(this.#highestBegun, record.offset);
     try {
-      await run.attempt(record, { attempt });
+      await run.attempt(record, { attempt }, onStuck);
     } catch (error) {
       return !run.signal.aborted && handling.judge(run.originalOf(record), attempt, error);
     }

@@ -1,7 +1,8 @@
-import { ClosedError, isQuorateError } from '../../../base/core/errors.js';
+import { ClosedError, isQuorateError, TimeoutError } from '../../../base/core/errors.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { onErrorIn, reporter, type Report } from '../../../base/core/report.js';
 import { holdProcess, linkAbort, pauseInBackground, retryForever, withAnySignal } from '../../../base/waiting/index.js';
+import { Runner } from '../../../base/waiting/runner.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { signalOf } from '../../coordination/waits.js';
 import { BACK_OFF } from '../../engine-client/link.js';
@@ -76,7 +77,21 @@ export class Consumer implements AsyncDisposable {
     this.#parts = parts;
     this.#report = reporter(reporting, `a consumer of the stream ${stream} in the group ${group} has trouble`);
     const [{ schema }, dead] = [parts, parts.deadOf(group)];
-    this.#handling = new Handling({ link, stream, group, rules, schema, handler: handler as never, dead, report });
+    const { timeoutMs } = rules;
+    const tooLong = (_: string, cause: unknown): Error =>
+      new TimeoutError(`the handler of the group ${group}`, timeoutMs, { cause });
+    const runner = new Runner({ clock, timeoutMs, tooLong, report: this.#report });
+    this.#handling = new Handling({
+      link,
+      stream,
+      group,
+      rules,
+      schema,
+      handler: handler as never,
+      dead,
+      report,
+      runner,
+    });
     this.#release = [link.own(this), holdProcess(clock)];
     this.#serving.add(this.#consume());
   }

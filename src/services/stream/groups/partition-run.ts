@@ -1,12 +1,6 @@
 import { ClosedError, isQuorateError, TimeoutError } from '../../../base/core/errors.js';
 import type { Report } from '../../../base/core/report.js';
-import {
-  linkAbort,
-  pauseInBackground,
-  unlessAborted,
-  WakeablePause,
-  withAnySignal,
-} from '../../../base/waiting/index.js';
+import { linkAbort, pauseInBackground, WakeablePause, withAnySignal } from '../../../base/waiting/index.js';
 import type { Query } from '../../../io/sql/query.js';
 import { Cursor } from '../cursor.js';
 import type { Assignment, GroupMember, RecordPage, StoredRecord, StreamInfo } from '../engine.js';
@@ -180,12 +174,14 @@ export class PartitionRun {
   }
 
   /** One attempt. A handler that ignores its signal keeps no place and no transaction once the run has left it. @throws what it throws */
-  attempt(record: StoredRecord, given: { readonly attempt: number; readonly query?: Query }): Promise<void> {
+  attempt(
+    record: StoredRecord,
+    given: { readonly attempt: number; readonly query?: Query },
+    onStuck?: () => void,
+  ): Promise<void> {
     const delivery = { ...given, signal: this.signal, token: this.assignment.token };
-    return unlessAborted(
-      this.handling.attempt(this.source.origin, this.originalOf(record), delivery),
-      this.#left.signal,
-    );
+    const hold = { holdUntil: this.#left.signal, onStuck };
+    return this.handling.attempt(this.source.origin, this.originalOf(record), delivery, hold);
   }
 
   /** Makes a record a dead letter. Another owner that gives it up too makes the same letter, which is dropped. */

@@ -1,24 +1,10 @@
 import { meaningOf } from '../../../base/core/error-meaning.js';
-import { isQuorateError, QuorateError, type Outcome, type QuorateErrorOptions } from '../../../base/core/errors.js';
+import { isQuorateError, QuorateError, type Outcome } from '../../../base/core/errors.js';
 import { causesOf, reasonOf } from '../../../base/core/reason.js';
+import { FinalError } from '../../../base/waiting/verdict.js';
 import { fullReasonOf, isPermanent } from '../../../io/sql/errors.js';
 import type { Effect } from './step.js';
 import type { Thrown } from './thrown.js';
-
-/**
- * Throw this from a step that cannot succeed. The step is not retried, and its transaction aborts. The step counts as
- * having had no effect and is not undone, unless `outcome` is `unknown`. A job that throws this error becomes a dead
- * job, without retries. Code `final`.
- */
-export class FinalError extends QuorateError {
-  static override get name(): string {
-    return 'FinalError';
-  }
-
-  constructor(message: string, options: QuorateErrorOptions = {}) {
-    super('final', message, options);
-  }
-}
 
 /** The transaction was aborted, and all of it was undone. Code `transaction-aborted`; `cause` is the error that led to it, and `step` says where. */
 export class TransactionAbortedError extends QuorateError {

@@ -1,9 +1,10 @@
 import { pauseInBackground } from '../../../base/waiting/index.js';
+import { FinalError } from '../../../base/waiting/verdict.js';
 import { fullReasonOf } from '../../../io/sql/errors.js';
 import { callsAfterRun, jointWorks, preparedBranches, type BranchContext } from '../branch.js';
 import { finishedMark } from '../records.js';
 import type { StepRecord } from '../store/store.js';
-import { checkResponse, FinalError, isFinal } from './errors.js';
+import { checkResponse, isFinal } from './errors.js';
 import type { Ledger } from './ledger.js';
 import type { CoordinatorSettings } from './options.js';
 import type { SagaOptions } from './saga.js';

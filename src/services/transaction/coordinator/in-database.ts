@@ -1,5 +1,6 @@
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { FinalError } from '../../../base/waiting/verdict.js';
 import type { Query } from '../../../io/sql/query.js';
 import {
   branchKinds,
@@ -10,7 +11,6 @@ import {
   type RecallingBranch,
 } from '../branch.js';
 import { BranchFence, type FenceAnswer, type FencedOperation } from '../fence.js';
-import { FinalError } from './errors.js';
 import { checkResult } from './results.js';
 
 /** What a branch does in a database. Each function runs in a transaction of its own. */

@@ -1,7 +1,8 @@
 import type { Outcome } from '../../../base/core/errors.js';
 import { warnOfJsonLoss } from '../../../base/core/json-loss.js';
 import type { LogOptions } from '../../../base/core/report.js';
-import { FinalError, type StoredError } from './errors.js';
+import { FinalError } from '../../../base/waiting/verdict.js';
+import type { StoredError } from './errors.js';
 
 /** How a step or a transaction ended, as it is stored: JSON has no `undefined`. */
 export interface StoredResult {

@@ -9,8 +9,9 @@ import {
 } from '../../../base/core/errors.js';
 import { isPlain } from '../../../base/core/is-plain.js';
 import { isError } from '../../../base/core/reason.js';
+import { FinalError } from '../../../base/waiting/verdict.js';
 import { RequestError } from '../../../io/requests/request.js';
-import { FinalError, TransactionAbortedError } from './errors.js';
+import { TransactionAbortedError } from './errors.js';
 import type { AnySaga } from './saga.js';
 
 /** What a step threw, as it is stored. */

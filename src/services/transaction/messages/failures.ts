@@ -2,7 +2,7 @@ import { tell } from '../../../base/core/call-listener.js';
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkFunction, checkList, checkNumber } from '../../../base/core/options.js';
 import { reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
-import { backOffMs } from '../../../base/waiting/index.js';
+import { verdictOf } from '../../../base/waiting/verdict.js';
 import type { MessageTable, StoredMessage } from './message-table.js';
 import type { FailingMessage } from './message.js';
 
@@ -31,7 +31,8 @@ export interface FailureOptions {
 /** The keys of {@link FailureOptions}. */
 export const FAILURE_KEYS = 'pausesMs alarmAfter onAlarm';
 
-const BACK_OFF = { backoffMs: 1000, maxBackoffMs: 600_000 };
+/** The pauses where the user gives none. */
+export const BACK_OFF = { backoffMs: 1000, maxBackoffMs: 600_000 };
 
 /** Lets messages that fail wait for longer and longer, without an end. @throws InvalidOptionError */
 export function postponing(
@@ -44,8 +45,7 @@ export function postponing(
   if (onAlarm !== undefined) checkFunction('onAlarm', onAlarm);
   const report = failureReporter(table, options, 'is sent again later');
   return async (message, error) => {
-    const { attempts } = message;
-    const pauseMs = pausesMs?.[Math.min(attempts, pausesMs.length - 1)] ?? backOffMs(BACK_OFF, attempts + 1);
+    const { pauseMs } = verdictOf(error, message.attempts + 1, { ...BACK_OFF, pausesMs });
     const failed = await table.postpone(message, pauseMs, error);
     if (onAlarm === undefined) report(error, failed);
     else if (failed.attempts >= alarmAfter) tell(() => onAlarm(failed));

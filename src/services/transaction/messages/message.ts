@@ -1,5 +1,6 @@
+import type { Clock } from '../../../base/core/clock.js';
 import { QuorateError } from '../../../base/core/errors.js';
-import { systemRandom } from '../../../base/core/system.js';
+import { parseRetryAfter, systemRandom } from '../../../base/core/system.js';
 import { tracingChannel, type TracedWork } from '../../../io/requests/traced.js';
 
 /** A message as it is sent. */
@@ -49,10 +50,17 @@ export function randomId(): string {
  *
  * @throws QuorateError with code `not-received`
  */
-export function checkAnswer(answer: unknown): void {
-  const { ok, status } = Object(answer) as { readonly ok?: unknown; readonly status?: unknown };
-  if (ok === false) throw new QuorateError('not-received', `the receiver answered with status ${String(status)}`);
+export function checkAnswer(answer: unknown, clock: Clock): void {
+  const { ok, status, headers } = Object(answer) as Partial<Response>;
+  if (ok !== false) return;
+  const error = new QuorateError('not-received', `the receiver answered with status ${String(status)}`);
+  const askedMs =
+    typeof headers?.get === 'function' ? parseRetryAfter(headers.get('retry-after') ?? '', clock) : undefined;
+  throw askedMs === undefined ? error : Object.assign(error, { retryAfterMs: Math.min(askedMs, MAX_RETRY_AFTER_MS) });
 }
+
+/** A receiver's `Retry-After` counts up to an hour, so that a wrong one cannot stop a key for good. */
+const MAX_RETRY_AFTER_MS = 3_600_000;
 
 /**
  * What subscribers of three tracing channels get. `quorate:outbox`: a message is added to an outbox. `quorate:relay`: one attempt to send it.

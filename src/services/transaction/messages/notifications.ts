@@ -1,10 +1,11 @@
 import { tell } from '../../../base/core/call-listener.js';
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { verdictOf } from '../../../base/waiting/verdict.js';
 import type { Database } from '../../../io/sql/database.js';
 import type { DriverQuery } from '../../../io/sql/query.js';
 import { limitOf, tableOf } from '../../../io/sql/table.js';
-import { checkPauses, failureReporter, HOUR, MINUTE, SECOND, type Pauses } from './failures.js';
+import { BACK_OFF, checkPauses, failureReporter, HOUR, MINUTE, SECOND, type Pauses } from './failures.js';
 import { MessageTable, NEVER, toText, type StoredMessage } from './message-table.js';
 import { checkAnswer, randomId, type FailingMessage } from './message.js';
 import { Relay, RELAY_KEYS, type RelayOptions, type RelayWork } from './relay.js';
@@ -141,21 +142,25 @@ export class Notifications {
     const { clock } = this.#table.database;
     const reportPostponed = failureReporter(this.#table, options, 'is sent again later');
     const reportGivenUp = failureReporter(this.#table, options, 'is given up');
+    const retries = { ...BACK_OFF, pausesMs, maxAttempts: pausesMs.length + 1 };
     const work: RelayWork = {
       send: async (message, signal) => {
         const { id, about, to, body, sequence } = toStatus(message);
         const text = JSON.stringify(body);
         const headers = await headersOf(id, Math.floor(clock.wall() / 1000), text, sign);
         const attempt = message.attempts + 1;
-        checkAnswer(await send({ id, about, to, body: body as Body, sequence, attempt, text, headers }, { signal }));
+        checkAnswer(
+          await send({ id, about, to, body: body as Body, sequence, attempt, text, headers }, { signal }),
+          clock,
+        );
       },
       receiverOf: (message) => originOf(toStatus(message).to),
       finish: (messages) => this.#table.keep(messages),
       fail: async (message, error) => {
-        const pauseMs = pausesMs[message.attempts] ?? null;
-        const failed = await this.#table.postpone(message, pauseMs, error);
-        if (onAlarm === undefined) (pauseMs === null ? reportGivenUp : reportPostponed)(error, failed);
-        else if (pauseMs === null) tell(() => onAlarm(failed));
+        const { isDead, pauseMs } = verdictOf(error, message.attempts + 1, retries);
+        const failed = await this.#table.postpone(message, isDead ? null : pauseMs, error);
+        if (onAlarm === undefined) (isDead ? reportGivenUp : reportPostponed)(error, failed);
+        else if (isDead) tell(() => onAlarm(failed));
       },
     };
     return new Relay(this.#table, work, options);

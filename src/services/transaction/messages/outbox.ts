@@ -133,9 +133,11 @@ export class Outbox {
         return trace(traced.relay, about, async () => {
           const message = { id, key, body: JSON.parse(text) as Body, attempt: attempts + 1 };
           const { traceparent } = about;
-          checkAnswer(await send(traceparent === undefined ? message : { ...message, traceparent }, { signal }));
+          const answer = await send(traceparent === undefined ? message : { ...message, traceparent }, { signal });
+          checkAnswer(answer, this.database.clock);
         });
       },
+      keepsOrder: true,
       finish: (messages) => this.#table.remove(messages),
       fail: postponing(this.#table, options),
       rivals: new Rivals(this.#table, target, options),

@@ -2,15 +2,9 @@ import type { Clock } from '../../../base/core/clock.js';
 import { TimeoutError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptions } from '../../../base/core/options.js';
 import { reporter, warn, type Report, type ReportOptions } from '../../../base/core/report.js';
-import {
-  backOffMs,
-  holdProcess,
-  pauseInBackground,
-  waitAtMost,
-  WakeablePause,
-  withLimit,
-} from '../../../base/waiting/index.js';
+import { backOffMs, holdProcess, pauseInBackground, waitAtMost, WakeablePause } from '../../../base/waiting/index.js';
 import { Batch } from '../../../base/waiting/batch.js';
+import { Attempt, Runner } from '../../../base/waiting/runner.js';
 import { Lanes, type Group } from './lanes.js';
 import type { MessageTable, StoredMessage } from './message-table.js';
 import { randomId } from './message.js';
@@ -48,6 +42,8 @@ export const RELAY_KEYS = 'concurrency timeoutMs pollMs ttlMs onError log';
 export interface RelayWork {
   /** Rejects if the message must be sent again later. */
   send(message: StoredMessage, signal: AbortSignal): Promise<void>;
+  /** Whether the messages of a key must not overtake each other. @defaultValue false */
+  readonly keepsOrder?: boolean;
   /** Names who gets a message, where that is known. */
   readonly receiverOf?: ((message: StoredMessage) => string) | undefined;
   /** Writes that messages were sent. */
@@ -85,6 +81,9 @@ export class Relay implements AsyncDisposable {
   readonly #finished: Batch<StoredMessage>;
   readonly #groups = new Map<string, Group>();
   readonly #lanes: Lanes;
+  readonly #runner: Runner;
+  /** The keys whose last send has timed out but not returned. */
+  readonly #stuck = new Set<string>();
   /** The receivers whose last call ran out of time. */
   readonly #silent = new Set<string>();
   #retriesReadAt = -Infinity;
@@ -109,6 +108,8 @@ export class Relay implements AsyncDisposable {
     this.#pollMs = Math.min(checkNumber('pollMs', pollMs, { min: 1, max: 1e9 }), ttlMs / 3);
     this.#pause = new WakeablePause(clock);
     this.#report = reporter({ ...options, clock }, `the relay of ${table.name} cannot go on`);
+    const tooLong = (_: string, cause: unknown): Error => new TimeoutError('the call', timeoutMs, { cause });
+    this.#runner = new Runner({ clock, timeoutMs, tooLong, report: this.#report });
     const owner = `relay ${randomId()}${work.rivals?.suffix ?? ''}`;
     this.#leases = new RangeLeases(table.database, table.leases, owner, ttlMs, {
       onLost: (lost) =>
@@ -195,7 +196,7 @@ export class Relay implements AsyncDisposable {
     if (room.retries) this.#retriesReadAt = this.#clock.now();
     const read = ++this.#reads;
     const busy = [...this.#groups.keys()];
-    const { fresh, retries } = await this.#table.take(this.#leases.open, busy, BATCH_SIZE, room);
+    const { fresh, retries } = await this.#table.take(this.#leases.open, [...busy, ...this.#stuck], BATCH_SIZE, room);
     this.#hasMore = !room.fresh || fresh.length === BATCH_SIZE;
     if (fresh.length === BATCH_SIZE) this.wake();
     for (const message of fresh) this.#enqueue(message, read, false);
@@ -239,22 +240,40 @@ export class Relay implements AsyncDisposable {
   /** @returns whether the next message of its key may follow */
   async #send(message: StoredMessage, group: Group): Promise<boolean> {
     let receiver: string | undefined;
-    let given: AbortSignal | undefined;
+    const attempt = new Attempt();
     try {
       receiver = this.#work.receiverOf?.(message);
       if (receiver !== undefined && this.#silent.has(receiver) && !this.#lanes.suspect(group)) {
         await this.#write(() => this.#table.setAside(message, this.#timeoutMs));
         return false;
       }
-      const limit = { clock: this.#clock, timeoutMs: this.#timeoutMs, what: 'the call' };
-      await withLimit(limit, (signal) => this.#work.send(message, (given = signal)));
+      await this.#call(message, group.key, attempt);
       this.#note(receiver, false);
       return true;
     } catch (error) {
-      this.#note(receiver, given?.aborted === true);
+      this.#note(receiver, attempt.reason !== undefined);
       await this.#write(() => this.#work.fail(message, error));
       return false;
     }
+  }
+
+  /** A stuck send fails at once, so that operators see it. Its key is not read again until the send returns. */
+  #call(message: StoredMessage, key: string, attempt: Attempt): Promise<unknown> {
+    return new Promise((resolve, reject) => {
+      const terms = {
+        what: `the send function for the message ${message.id}`,
+        holdMs: this.#work.keepsOrder === true ? Infinity : 0,
+        holdUntil: this.#closing.signal,
+        onStuck: () => {
+          this.#stuck.add(key);
+          reject(attempt.reason);
+        },
+      };
+      this.#runner
+        .run(terms, ({ signal }) => this.#work.send(message, signal), attempt)
+        .finally(() => this.#stuck.delete(key))
+        .then(resolve, reject);
+    });
   }
 
   #note(receiver: string | undefined, isSilent: boolean): void {

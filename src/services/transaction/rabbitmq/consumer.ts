@@ -7,18 +7,13 @@ import {
   QuorateError,
 } from '../../../base/core/errors.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { causesOf, reasonOf } from '../../../base/core/reason.js';
+import { reasonOf } from '../../../base/core/reason.js';
 import { reporter, type LogOptions, type Report } from '../../../base/core/report.js';
 import { systemClock } from '../../../base/core/system.js';
 import { createDecoder } from '../../../base/core/utf8.js';
-import {
-  backOffMs,
-  holdProcess,
-  linkAbort,
-  pauseInBackground,
-  waitAtMost,
-  withLimit,
-} from '../../../base/waiting/index.js';
+import { backOffMs, holdProcess, linkAbort, pauseInBackground, withLimit } from '../../../base/waiting/index.js';
+import { drain, Runner } from '../../../base/waiting/runner.js';
+import { verdictOf } from '../../../base/waiting/verdict.js';
 import type { Query } from '../../../io/sql/query.js';
 import { checkName } from '../../../io/sql/table.js';
 import type { Inbox } from '../messages/inbox.js';
@@ -195,6 +190,9 @@ class Subscription {
   readonly #stopping = new AbortController();
   /** Aborts when those that have begun must not commit. */
   readonly #abandoning = new AbortController();
+  /** Aborts when handlers have had their `drainMs`. */
+  readonly #drained = new AbortController();
+  readonly #runner: Runner;
   readonly #unlink: readonly (() => void)[];
   /** The end of the last message of each key. A message without a key is its own key. */
   readonly #lanes = new Map<unknown, Promise<void>>();
@@ -203,7 +201,11 @@ class Subscription {
   constructor(line: Line, rules: Rules, closing: AbortSignal) {
     this.#line = line;
     this.#rules = rules;
-    this.#unlink = [linkAbort(this.#stopping, [closing, line.lost]), linkAbort(this.#abandoning, [line.lost])];
+    this.#runner = new Runner({ clock: rules.clock, timeoutMs: Infinity, report: rules.report });
+    this.#unlink = [
+      linkAbort(this.#stopping, [closing, line.lost]),
+      linkAbort(this.#abandoning, [line.lost, this.#drained.signal]),
+    ];
   }
 
   async begin(): Promise<void> {
@@ -227,7 +229,8 @@ class Subscription {
     const { clock, drainMs } = this.#rules;
     this.#stopping.abort();
     if (this.#tag !== undefined) this.#line.channel.cancel(this.#tag).catch(() => null); // the channel may be gone
-    await waitAtMost({ clock, timeoutMs: drainMs }, Promise.all(this.#lanes.values()));
+    const stop = (): void => this.#drained.abort(new ClosedError('the RabbitMQ subscription'));
+    await drain(clock, drainMs, Promise.all(this.#lanes.values()), stop);
     await this.#line.close();
     for (const unlink of this.#unlink) unlink();
   }
@@ -255,26 +258,32 @@ class Subscription {
   async #handle(delivery: AmqpMessage, { traceparent, ...message }: Received): Promise<void> {
     const { inbox, consumer, handler, clock, maxAttempts } = this.#rules;
     const { signal } = this.#abandoning;
+    const terms = {
+      what: `the handler of the message ${message.id}`,
+      holdMs: Infinity,
+      signal,
+      holdUntil: this.#drained.signal,
+    };
     for (let attempt = 1, failures = 1; !this.#stopping.signal.aborted; failures++) {
       // Only an attempt that reaches the handler counts, or an outage of the database would make dead letters of all messages.
       let counts = false;
       try {
         await inbox.run({ consumer, id: message.id, traceparent }, async (query) => {
-          signal.throwIfAborted();
           counts = true;
-          await handler({ ...message, attempt }, { query, signal });
+          await this.#runner.run(terms, () => handler({ ...message, attempt }, { query, signal }));
           signal.throwIfAborted(); // the handler may have returned early
         });
         return this.#settle(() => this.#line.channel.ack(delivery));
       } catch (error) {
         if (signal.aborted) return;
-        const isDead =
-          counts && (attempt >= maxAttempts || causesOf(error).some((cause) => isQuorateError(cause, 'final')));
+        const uncounted = failures - attempt;
+        const verdict = verdictOf(error, failures, { ...this.#rules, maxAttempts: maxAttempts + uncounted });
+        const isDead = counts && verdict.isDead;
         this.#fail(delivery, error, attempt, isDead);
         if (isDead) return;
+        if (counts) attempt++;
+        await pauseInBackground(clock, verdict.pauseMs, this.#stopping.signal);
       }
-      if (counts) attempt++;
-      await pauseInBackground(clock, backOffMs(this.#rules, failures), this.#stopping.signal);
     }
   }
 

@@ -1,7 +1,7 @@
 import { isQuorateError, QuorateError } from '../../../../base/core/errors.js';
 import { reasonOf } from '../../../../base/core/reason.js';
 import type { Report } from '../../../../base/core/report.js';
-import { backOffMs } from '../../../../base/waiting/index.js';
+import { verdictOf, type Verdict } from '../../../../base/waiting/verdict.js';
 import { unlessRefused } from '../../../../io/client/errors.js';
 import { checkValue } from '../../checks.js';
 import { isOver, isPartOf, type TaskRecord } from './record.js';
@@ -78,15 +78,31 @@ export class TaskRules {
   /** Looks after a task that does not wait for a worker. */
   async #tend(task: StoredTask, reminder: Reminder, now: number, signal: AbortSignal): Promise<void> {
     const table = this.#table;
-    const { state, worker = '' } = task.record;
-    if (state === 'running' && !(await table.isAlive(worker, signal))) {
-      const error = new QuorateError('task-failed', 'its worker died, or was cut off');
-      if (await this.retry(task, reminder, error, signal)) this.reportFailure(task.record, error);
-    } else if (isOver(task.record) && !(await this.#isAwaited(task.record, signal))) {
+    const { state } = task.record;
+    if (state === 'running' && (await this.#rescue(task, reminder, signal))) return;
+    if (isOver(task.record) && !(await this.#isAwaited(task.record, signal))) {
       await table.remove(task, signal, reminder);
     } else if (state !== 'split' || !(await this.gather(task.record.id, signal))) {
       await table.postpone(reminder, this.#nextLook(task.record, now), task, signal);
     }
+  }
+
+  /** Checks the workers of tasks whose reminders may come too late, and removes the marks of tasks that no longer run. */
+  async tendLate(signal: AbortSignal): Promise<void> {
+    const table = this.#table;
+    for (const mark of await table.lateMarks(signal)) {
+      const task = await table.readFor({ name: mark.text }, signal);
+      if (task?.record.state === 'running') await this.#rescue(task, table.reminderOf(task.record), signal);
+      else await table.unmarkLate(mark, signal);
+    }
+  }
+
+  /** Fails the attempt of a running task if its worker is dead. Says whether the worker is dead. */
+  async #rescue(task: StoredTask, reminder: Reminder, signal: AbortSignal): Promise<boolean> {
+    if (await this.#table.isAlive(task.record.worker ?? '', signal)) return false;
+    const error = new QuorateError('task-failed', 'its worker died, or was cut off');
+    if (await this.retry(task, reminder, error, signal)) this.reportFailure(task.record, error);
+    return true;
   }
 
   /** At fixed times, so that two reminders of a task become one. */
@@ -131,18 +147,20 @@ export class TaskRules {
 
   /** Reports that the present attempt of a task has failed. */
   reportFailure({ id, attempts }: TaskRecord, error: unknown): void {
-    this.#times.report(error, { id, attempt: attempts, isGivenUp: attempts >= this.#times.maxAttempts });
+    this.#times.report(error, { id, attempt: attempts, isGivenUp: this.#verdictOf(error, attempts).isDead });
+  }
+
+  #verdictOf(error: unknown, attempt: number): Verdict {
+    const { maxAttempts, retryMs, random } = this.#times;
+    return verdictOf(error, attempt, { maxAttempts, backoffMs: retryMs, maxBackoffMs: MAX_RETRY_MS }, random);
   }
 
   /** Runs a task again after a pause, or gives it up; says whether no other process was faster. */
   async retry(task: StoredTask, reminder: Reminder, reason: unknown, signal: AbortSignal): Promise<boolean> {
-    const { maxAttempts, retryMs, random } = this.#times;
-    const { attempts } = task.record;
+    const { isDead, pauseMs } = this.#verdictOf(reason, task.record.attempts);
     const error = reasonOf(reason).slice(0, MAX_REASON_LENGTH);
-    if (attempts >= maxAttempts) return this.#giveUp(task, reminder, error, signal);
-    // Not at the same time as others that were lost with the same worker: one of them may have ended it, and would again.
-    const pauseMs = backOffMs({ backoffMs: retryMs, maxBackoffMs: MAX_RETRY_MS }, attempts, random);
-    return this.wait({ ...task.record, error }, task.revision, reminder, { afterMs: Math.ceil(pauseMs), signal });
+    if (isDead) return this.#giveUp(task, reminder, error, signal);
+    return this.wait({ ...task.record, error }, task.revision, reminder, { afterMs: pauseMs, signal });
   }
 
   async #giveUp(task: StoredTask, reminder: Reminder, error: string, signal: AbortSignal): Promise<boolean> {

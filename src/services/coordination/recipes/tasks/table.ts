@@ -25,7 +25,20 @@ export interface Reminder {
   readonly name: string;
   /** Whether the task is to be run then. */
   readonly isStart: boolean;
+  readonly lateMark?: LateMark;
 }
+
+/**
+ * Marks a running task whose reminder was long overdue when a worker postponed it. Either the queue has a backlog, or
+ * that worker's clock is ahead, and then the new reminder comes far too late. Other workers find a mark without a clock.
+ */
+type LateMark = Pick<Entry, 'key' | 'revision'>;
+
+/** A reminder is long overdue after so many milliseconds. */
+const LATE_MS = 30_000;
+
+/** How many marks are read at once. */
+const MAX_MARKS = 1000;
 
 /** Stores a task, if it has the revision that it must have. */
 type Put = (guard?: Guard) => Promise<bigint>;
@@ -219,9 +232,22 @@ export class TaskTable {
   async postpone(reminder: Reminder, due: number, seen: StoredTask | null, signal: AbortSignal): Promise<Reminder> {
     const { name } = reminder;
     const later = { key: this.#reminderKey(name, due), due, name, isStart: false };
+    const isLate = seen?.record.state === 'running' && this.now() - reminder.due > LATE_MS;
+    const key = `${this.#prefix}late/${name}`;
+    const mark = isLate && { lateMark: { key, revision: await this.store.put(key, name, { signal }) } };
     await this.#remind(later, 0, signal);
     await this.forget(reminder, seen, signal);
-    return later;
+    return { ...later, ...mark };
+  }
+
+  /** The marks of late tasks. The text of each is the end of its task's key. */
+  async lateMarks(signal: AbortSignal): Promise<readonly Entry[]> {
+    return (await this.store.list(`${this.#prefix}late/`, { limit: MAX_MARKS, signal })).entries;
+  }
+
+  /** Removes a mark, unless a later attempt has written it again. */
+  async unmarkLate({ key, revision }: LateMark, signal: AbortSignal): Promise<void> {
+    await this.#delete(key, revision, signal);
   }
 
   /**

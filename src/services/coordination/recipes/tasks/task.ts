@@ -113,7 +113,7 @@ export class RunningTask implements Task {
   }
 
   /** Tells the handler to stop. */
-  giveUp(reason: QuorateError): void {
+  giveUp(reason: unknown): void {
     this.#lost.abort(reason);
   }
 

@@ -1,7 +1,8 @@
 import { isTemporary } from '../../../../base/core/error-meaning.js';
 import { isQuorateError, QuorateError } from '../../../../base/core/errors.js';
 import type { Report } from '../../../../base/core/report.js';
-import { backOffMs, onAbort, retryForever, waitAtMost, WakeablePause } from '../../../../base/waiting/index.js';
+import { backOffMs, onAbort, pauseInBackground, retryForever, WakeablePause } from '../../../../base/waiting/index.js';
+import { Runner } from '../../../../base/waiting/runner.js';
 import { unlessAway } from '../../background.js';
 import { inBackground, retryCall, retryWhenLost } from '../../waits.js';
 import { toJson } from '../json.js';
@@ -43,6 +44,7 @@ interface Ready {
 export class TaskWorker {
   readonly #options: TaskWorkerOptions;
   readonly #agenda: Agenda;
+  readonly #runner: Runner;
   readonly #bell: WakeablePause;
   /** Is woken when a task has ended here. */
   readonly #room: WakeablePause;
@@ -52,11 +54,15 @@ export class TaskWorker {
   #identity: WorkerIdentity | null = null;
 
   constructor(options: TaskWorkerOptions) {
+    const { table, timeoutMs, report } = options;
+    const why = `the handler took longer than timeoutMs (${timeoutMs} ms); allow more time, or split the task`;
+    const tooLong = (): Error => new QuorateError('timeout', why, { outcome: 'unknown' });
     this.#options = options;
+    this.#runner = new Runner({ clock: table.store.clock, timeoutMs, tooLong, report });
     this.#free = options.concurrency;
-    this.#agenda = new Agenda(options.table);
-    this.#bell = new WakeablePause(options.table.store.clock);
-    this.#room = new WakeablePause(options.table.store.clock);
+    this.#agenda = new Agenda(table);
+    this.#bell = new WakeablePause(table.store.clock);
+    this.#room = new WakeablePause(table.store.clock);
   }
 
   /** Resolves when it was stopped, and its tasks have ended. */
@@ -66,6 +72,7 @@ export class TaskWorker {
       const register = (): Promise<unknown> => retryCall(table.store, stop, () => this.#register());
       await retryWhenLost(table.store, stop, register); // what is wrong from the beginning is thrown
       void this.#listen();
+      void this.#patrol();
       for (;;) await retryForever(inBackground(table.store, stop), () => this.#step(), report);
     } catch (error) {
       if (!stop.aborted) throw error;
@@ -86,6 +93,21 @@ export class TaskWorker {
     } catch (error) {
       if (!stop.aborted && !isQuorateError(error, 'closed')) report(error);
       this.#bell.wake(); // the next step finds that the store is closed
+    }
+  }
+
+  /** Checks the workers of late tasks once in each `ttlMs`. */
+  async #patrol(): Promise<void> {
+    const { table, rules, ttlMs, stop, report } = this.#options;
+    for (;;) {
+      await pauseInBackground(table.store.clock, ttlMs, stop);
+      try {
+        stop.throwIfAborted();
+        await rules.tendLate(stop);
+      } catch (error) {
+        if (stop.aborted || isQuorateError(error, 'closed')) return;
+        unlessAway(report)(error);
+      }
     }
   }
 
@@ -234,21 +256,18 @@ export class TaskWorker {
       await retryForever(inBackground(table.store, over), fail, failed).catch(() => {}); // it is stopped
     } finally {
       task.end();
+      const { lateMark } = await postponed;
+      if (lateMark !== undefined) await table.unmarkLate(lateMark, over).catch(() => {}); // `tendLate` removes it then
       this.#leave();
     }
   }
 
-  /** Runs the handler until its time is over: one that does not look at the signal keeps no task and no place. */
-  async #handle(task: RunningTask): Promise<unknown> {
-    const { handler, timeoutMs, table } = this.#options;
-    if (timeoutMs === Infinity) return handler(task);
-    const handling = Promise.resolve().then(async () => ({ result: await handler(task) }));
-    const handled = await waitAtMost({ clock: table.store.clock, timeoutMs }, handling);
-    if (handled !== undefined) return handled.result;
-    const why = `the handler took longer than timeoutMs (${timeoutMs} ms); allow more time, or split the task`;
-    const error = new QuorateError('timeout', why, { outcome: 'unknown' });
-    task.giveUp(error);
-    throw error;
+  /** Only the time limit fails the attempt. After another abort of the task's signal, the store decides whether a result counts. */
+  #handle(task: RunningTask): Promise<unknown> {
+    return this.#runner.run({ what: `the task ${task.id}`, holdMs: 0 }, ({ signal }) => {
+      onAbort(signal, () => task.giveUp(signal.reason));
+      return this.#options.handler(task);
+    });
   }
 
   async #fail(stored: StoredTask, reminder: Reminder, error: unknown, over: AbortSignal): Promise<void> {

@@ -1,0 +1,208 @@
+import type { Cancel, Clock } from '../core/clock.js';
+import { QuorateError, TimeoutError } from '../core/errors.js';
+import type { Report } from '../core/report.js';
+import { deferred, waitAtMost } from './limit.js';
+import { pauseInBackground } from './pause.js';
+import { keepLastError, onAbort, withAnySignal, type LastError } from './signals.js';
+import { onDeadline, soon } from './timers.js';
+
+/** How long an aborted handler has to clean up. After that it is stuck. */
+export const GRACE_MS = 1000;
+
+/** How often a stuck handler is reported. */
+const REMINDER_MS = 60_000;
+
+/** Further stuck handlers keep their share of `concurrency`, which bounds their number. */
+const MAX_STUCK = 1000;
+
+/** No handler starts after this much of one turn of the event loop, so that leases can be renewed between starts. */
+const TURN_MS = 10;
+
+/** One call of a user's handler, and the means to stop it. */
+export class Attempt {
+  /** Why the handler must stop; `undefined` until then. */
+  reason: unknown;
+  /** Whether the runner has stopped waiting for a handler that still runs. */
+  isAbandoned = false;
+  /** For the runner: called at the first abort. */
+  onAbort: (() => void) | undefined;
+  /** Both are made on first use, since a controller costs more than the rest of an empty job. */
+  #stop: AbortController | undefined;
+  #release: AbortController | undefined;
+  #last: LastError | undefined;
+
+  /** The signal for the handler. */
+  get signal(): AbortSignal {
+    this.#stop ??= new AbortController();
+    this.#last ??= keepLastError(this.#stop.signal, undefined);
+    if (this.reason !== undefined) this.#stop.abort(this.reason);
+    return this.#stop.signal;
+  }
+
+  /** Whether the handler has its signal. If not, it cannot have returned early because of an abort. */
+  get hasSignal(): boolean {
+    return this.#stop !== undefined;
+  }
+
+  /** The last error of a call that the handler retried under its signal. */
+  get lastError(): unknown {
+    return this.#last?.error;
+  }
+
+  /** Aborts when the attempt no longer keeps its key. */
+  get released(): AbortSignal {
+    return (this.#release ??= new AbortController()).signal;
+  }
+
+  /** Tells the handler to stop. The first reason stays. */
+  abort(reason: unknown): void {
+    if (this.reason !== undefined) return;
+    this.reason = reason;
+    this.onAbort?.();
+    this.#stop?.abort(reason);
+  }
+
+  /** Aborts, and gives up the key after the grace period: the lease has ended, or the owner closes. */
+  release(reason: unknown): void {
+    (this.#release ??= new AbortController()).abort();
+    this.abort(reason);
+  }
+}
+
+/** What a {@link Runner} is made with. */
+interface RunnerOptions {
+  readonly clock: Clock;
+  /** The time limit of an attempt; may be `Infinity`. */
+  readonly timeoutMs: number;
+  /** Gets the reports of stuck handlers. */
+  readonly report: Report;
+  /** Makes the reason of an abort at the time limit. @defaultValue a `TimeoutError` */
+  readonly tooLong?: (what: string, lastError: unknown) => Error;
+}
+
+/** How one attempt is run. */
+interface Terms {
+  /** Names the work in messages, such as `the job 7`. */
+  readonly what: string;
+  /** How long a stuck handler is awaited: `Infinity` if it has a key, and 0 if no work depends on its end. */
+  readonly holdMs: number;
+  /** Aborts the attempt. */
+  readonly signal?: AbortSignal;
+  /** Ends the wait for a stuck handler, but does not abort the attempt. */
+  readonly holdUntil?: AbortSignal;
+  /** Called when the wait for a stuck handler begins. The owner then lets another key use its share of `concurrency`. */
+  readonly onStuck?: (() => void) | undefined;
+}
+
+/** A turn of the event loop in which handlers have started. */
+interface Turn {
+  readonly since: number;
+  readonly ended: Promise<void>;
+}
+
+/** The one way to run a user's handler: its start, time limit, signal and grace period. `verdictOf` judges its errors. */
+export class Runner {
+  readonly #options: RunnerOptions;
+  #turn: Turn | undefined;
+  #stuck = 0;
+
+  constructor(options: RunnerOptions) {
+    this.#options = options;
+  }
+
+  /** Calls `start` now, or in a later turn of the event loop if earlier starts have used up this one. */
+  inTurn<Result>(start: () => Result | Promise<Result>): Result | Promise<Result> {
+    const turn = (this.#turn ??= this.#beginTurn());
+    return this.#options.clock.now() - turn.since < TURN_MS ? start() : turn.ended.then(() => this.inTurn(start));
+  }
+
+  /**
+   * Calls a handler, and settles when it has ended or is abandoned. An aborted attempt fails even if the handler
+   * returns, since its work may be incomplete. The exception is a handler that never took its signal and kept its time
+   * limit.
+   *
+   * @throws what the handler throws; the reason of the abort
+   */
+  run(terms: Terms, call: (attempt: Attempt) => unknown, attempt = new Attempt()): Promise<unknown> {
+    return this.inTurn(() => this.#run(terms, call, attempt)) as Promise<unknown>;
+  }
+
+  async #run(terms: Terms, call: (attempt: Attempt) => unknown, attempt: Attempt): Promise<unknown> {
+    const { clock, timeoutMs, tooLong } = this.#options;
+    const { what, signal } = terms;
+    if (signal?.aborted === true) attempt.abort(signal.reason);
+    if (attempt.reason !== undefined) throw attempt.reason;
+    const unwatch = signal && onAbort(signal, () => attempt.abort(signal.reason));
+    let timeout: Error | undefined;
+    const cancel = onDeadline(clock, timeoutMs, () => {
+      const cause = attempt.lastError;
+      timeout = tooLong?.(what, cause) ?? new TimeoutError(what, timeoutMs, { cause });
+      attempt.abort(timeout);
+    });
+    let endHold: Cancel | undefined;
+    try {
+      const result = await new Promise((resolve, reject) => {
+        attempt.onAbort = () => (endHold = this.#afterAbort(terms, attempt, reject));
+        Promise.resolve(call(attempt)).then(resolve, reject);
+      });
+      if (timeout !== undefined) throw timeout;
+      if (attempt.hasSignal) attempt.signal.throwIfAborted();
+      return result;
+    } catch (thrown) {
+      throw (attempt.reason as unknown) ?? thrown;
+    } finally {
+      attempt.onAbort = undefined;
+      cancel();
+      unwatch?.();
+      endHold?.();
+    }
+  }
+
+  /** Calls `abandon` when an aborted handler has had all its time, unless the returned function is called first. */
+  #afterAbort(terms: Terms, attempt: Attempt, abandon: () => void): Cancel {
+    const ended = new AbortController();
+    const wait = async (): Promise<void> => {
+      await pauseInBackground(this.#options.clock, GRACE_MS, ended.signal);
+      await withAnySignal([ended.signal, attempt.released, terms.holdUntil], (any) => this.#hold(terms, attempt, any));
+      if (ended.signal.aborted) return;
+      attempt.isAbandoned = true;
+      abandon();
+    };
+    void wait();
+    return () => ended.abort();
+  }
+
+  /** Waits for a stuck handler, and reports it again and again. */
+  async #hold({ what, holdMs, onStuck }: Terms, attempt: Attempt, signal: AbortSignal): Promise<void> {
+    const { clock, report } = this.#options;
+    this.#stuck++;
+    for (let heldMs = 0; heldMs < holdMs && !signal.aborted; heldMs += REMINDER_MS) {
+      if (heldMs === 0 && this.#stuck <= MAX_STUCK) onStuck?.();
+      const found = `${what} has not stopped ${GRACE_MS + heldMs} ms after its signal aborted, and the work behind it waits`;
+      const remedy = 'pass the signal to all that the handler awaits; if it never returns, restart this process';
+      report(new QuorateError('timeout', `${found}; ${remedy}`, { cause: attempt.reason, outcome: 'unknown' }));
+      await pauseInBackground(clock, Math.min(REMINDER_MS, holdMs - heldMs), signal);
+    }
+    this.#stuck--;
+  }
+
+  #beginTurn(): Turn {
+    const { clock } = this.#options;
+    const { promise, resolve } = deferred();
+    soon(clock, () => {
+      this.#turn = undefined;
+      resolve();
+    });
+    return { since: clock.now(), ended: promise };
+  }
+}
+
+/**
+ * Waits up to `drainMs` for work to end. Then `stop` must release its attempts. They get one grace period to clean up,
+ * and another to store their outcomes.
+ */
+export async function drain(clock: Clock, drainMs: number, work: Promise<unknown>, stop: () => void): Promise<void> {
+  await waitAtMost({ clock, timeoutMs: drainMs }, work);
+  stop();
+  await waitAtMost({ clock, timeoutMs: 2 * GRACE_MS }, work);
+}

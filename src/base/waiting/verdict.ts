@@ -1,0 +1,102 @@
+import { isQuorateError, QuorateError, type QuorateErrorOptions } from '../core/errors.js';
+import { checkNumber, checkOptions } from '../core/options.js';
+import { causesOf, retryAfterOf } from '../core/reason.js';
+import { backOffMs, type BackOff } from './back-off.js';
+
+/**
+ * Throw this from a handler or a step that cannot succeed, so that it is not retried. A job, a record or a RabbitMQ
+ * message becomes a dead letter, and a task or a notice is given up. An outbox and a projection never skip anything, so
+ * they retry it like any error. A step's transaction aborts; the step counts as having had no effect and is not undone,
+ * unless `outcome` is `unknown`. Code `final`.
+ */
+export class FinalError extends QuorateError {
+  static override get name(): string {
+    return 'FinalError';
+  }
+
+  constructor(message: string, options: QuorateErrorOptions = {}) {
+    super('final', message, options);
+  }
+}
+
+/** A hundred years: every engine can add this to a time. */
+const MAX_PAUSE_MS = 3_153_600_000_000;
+
+const LATER = /* @__PURE__ */ Symbol.for('quorate.retry-later');
+
+/**
+ * Throw this from the handler of a job to run the job again after `delayMs` milliseconds, for example after a status
+ * 429. The attempt is not counted and not reported, and the job keeps its place in its key. For other handlers it is an
+ * ordinary failure with `retryAfterMs`. Code `rate-limited`.
+ */
+export class RetryLaterError extends QuorateError {
+  static override get name(): string {
+    return 'RetryLaterError';
+  }
+
+  /** The delay, in milliseconds. */
+  readonly retryAfterMs: number;
+
+  /** @throws InvalidOptionError */
+  constructor(options: { readonly delayMs: number }) {
+    const { delayMs } = checkOptions('options', options, 'an object with delayMs');
+    super('rate-limited', `the handler asked to run again in ${delayMs} ms`);
+    this.retryAfterMs = checkNumber('delayMs', delayMs, { min: 0, max: MAX_PAUSE_MS, integer: false });
+    Object.defineProperty(this, LATER, { value: true });
+  }
+}
+
+/** How a part retries a handler. */
+export interface RetryRules extends BackOff {
+  /** @defaultValue `Infinity` */
+  readonly maxAttempts?: number;
+  /** Fixed pauses in place of the back-off. The last one repeats. */
+  readonly pausesMs?: readonly number[] | undefined;
+}
+
+/** What follows from a failed attempt. */
+export interface Verdict {
+  /** Whether to give up. A part that may not skip work retries anyway. */
+  readonly isDead: boolean;
+  /** The pause before the next attempt, in whole milliseconds. */
+  readonly pauseMs: number;
+  /** The delay of a {@link RetryLaterError}, for a part that can leave an attempt uncounted. */
+  readonly putOffMs: number | undefined;
+}
+
+/**
+ * Judges what a handler threw, including its causes. Never throws.
+ *
+ * @param attempt - the number of the failed attempt, from 1
+ */
+export function verdictOf(thrown: unknown, attempt: number, rules: RetryRules, random?: () => number): Verdict {
+  const { maxAttempts = Infinity, pausesMs } = rules;
+  const { isFinal, retryAfterMs = 0, laterMs } = wishesOf(thrown);
+  const plannedMs = pausesMs?.[Math.min(attempt, pausesMs.length) - 1] ?? backOffMs(rules, attempt, random);
+  return {
+    isDead: isFinal || attempt >= maxAttempts,
+    pauseMs: Math.min(Math.ceil(Math.max(plannedMs, retryAfterMs)), MAX_PAUSE_MS),
+    // At least 1 ms, or a job that is always put off could keep its worker in a busy loop.
+    putOffMs: isFinal || laterMs === undefined ? undefined : Math.max(1, Math.ceil(laterMs)),
+  };
+}
+
+/** What an error asks for. */
+interface Wishes {
+  readonly isFinal: boolean;
+  readonly retryAfterMs?: number | undefined;
+  readonly laterMs?: number | undefined;
+}
+
+function wishesOf(thrown: unknown): Wishes {
+  try {
+    const causes = causesOf(thrown);
+    return {
+      isFinal: causes.some((cause) => isQuorateError(cause, 'final')),
+      retryAfterMs: retryAfterOf(thrown),
+      laterMs: retryAfterOf(causes.find((cause) => LATER in cause)),
+    };
+  } catch {
+    return { isFinal: false }; // a getter of the error throws
+  }
+}
