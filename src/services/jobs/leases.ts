@@ -1,6 +1,7 @@
 import { reasonOf } from '../../base/core/reason.js';
 import type { Report } from '../../base/core/report.js';
 import { Batch, Deadlines, doubled, pauseInBackground, retryForever } from '../../base/waiting/index.js';
+import { asUpkeep } from '../../io/client/engine-calls.js';
 import type { Claim, Claimed, Exchanged, Settlement } from './engine.js';
 import { ATTEMPT_MS, BACK_OFF } from '../engine-client/link.js';
 import type { Link } from './link.js';
@@ -205,11 +206,16 @@ export class Leases {
       // After a failure the worker repeats its claim apart, so that a claim that keeps failing holds up no write.
       if (failures > 0) joined?.resolve(null);
       const claim = failures === 0 ? (joined?.make() ?? null) : null;
+      const isUpkeep = claim === null || settlements.some(({ type }) => type === 'renew');
       const request = (signal: AbortSignal): Promise<Exchanged> =>
         engine.exchange?.(queue, settlements, claim, { signal }) ??
         engine.settle(queue, settlements, { signal }).then((answers) => ({ answers, claimed: null }));
       const timeoutMs = doubled(Math.max(MIN_ATTEMPT_MS, ttlMs / 4), failures++, ATTEMPT_MS);
-      return { ...(await link.attempt(signal, request, timeoutMs)), sentAt, whyNot: TAKEN };
+      return {
+        ...(await link.attempt(signal, (own) => request(isUpkeep ? asUpkeep(own) : own), timeoutMs)),
+        sentAt,
+        whyNot: TAKEN,
+      };
     };
     const retrying = { ...BACK_OFF, maxBackoffMs: Math.min(BACK_OFF.maxBackoffMs, ttlMs / 6), clock, random, signal };
     return retryForever(retrying, ask, (error) => report((this.#trouble = error))).catch((error: unknown) => ({

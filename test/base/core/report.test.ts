@@ -39,6 +39,22 @@ describe('reporter', () => {
     expect(warnings.map(({ code }) => code)).toEqual([undefined, 'timeout', undefined, 'timeout']);
   });
 
+  it('warns of the first death although an attempt failed alike, and counts the others', () => {
+    const warnings = catchWarnings();
+    const clock = new VirtualClock();
+    const report = reporter({ clock }, 'it failed', (isDead: boolean) => ({ isDead }));
+    for (let round = 0; round < 2; round++) {
+      for (const isDead of [false, true, false, true, true]) report(error, isDead);
+      clock.advance(10_000);
+    }
+    expect(warnings.map(({ message }) => /isDead: \w+|\d more/.exec(message)![0])).toEqual([
+      'isDead: false',
+      'isDead: true',
+      '2 more',
+      '3 more',
+    ]);
+  });
+
   it('remembers a hundred kinds, and forgets the oldest', () => {
     const warnings = catchWarnings();
     const report = reporter({ clock: new VirtualClock() }, 'it failed');

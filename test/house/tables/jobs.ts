@@ -27,7 +27,7 @@ function unanswered(call: (queue: Queue, options: Options, jobs: Jobs) => Promis
 
 export default {
   'quorate/jobs': {
-    plain: ``,
+    plain: `RetryLaterError `,
     rows: {
       Jobs: {
         make(more, { clock }) {

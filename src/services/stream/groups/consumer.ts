@@ -2,7 +2,7 @@ import { ClosedError, isQuorateError, TimeoutError } from '../../../base/core/er
 import { reasonOf } from '../../../base/core/reason.js';
 import { onErrorIn, reporter, type Report } from '../../../base/core/report.js';
 import { holdProcess, linkAbort, pauseInBackground, retryForever, withAnySignal } from '../../../base/waiting/index.js';
-import { Runner } from '../../../base/waiting/runner.js';
+import { GRACE_MS, Runner } from '../../../base/waiting/runner.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { signalOf } from '../../coordination/waits.js';
 import { BACK_OFF } from '../../engine-client/link.js';
@@ -195,7 +195,8 @@ export class Consumer implements AsyncDisposable {
         over.abort(error);
         return pauseInBackground(link.clock, Infinity, assignment.releasing);
       });
-    const { id, ttlMs, drainMs } = rules;
+    const { id, ttlMs } = rules;
+    const drainMs = rules.drainMs + GRACE_MS; // aborted handlers keep their partition while they clean up
     const member = { id, ttlMs, drainMs, starts: source.starts, report: this.#report, run };
     const membership = await link.engine.groups.join(source.opened.info, group, member, { signal: given });
     const unlink = linkAbort(over, [given]);

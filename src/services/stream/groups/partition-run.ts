@@ -30,9 +30,6 @@ export interface Source {
 /** The least time between two commits of a partition, in milliseconds. */
 const COMMIT_MS = 100;
 
-/** Added to `drainMs`, so that the engine comes first where it has that limit too. */
-const GRACE_MS = 100;
-
 /** One assignment of a partition: reads its pages, and commits how far the work has come. */
 export class PartitionRun {
   readonly assignment: Assignment;
@@ -49,7 +46,7 @@ export class PartitionRun {
   readonly #report: Report;
   readonly #releasing = new AbortController();
   readonly #over = new AbortController();
-  /** Aborts when the run stops waiting for its handlers. */
+  /** Aborts when handlers have only their grace period left. */
   readonly #left = new AbortController();
   readonly #moved: WakeablePause;
   /** The pages that are not finished, the oldest first. */
@@ -104,7 +101,7 @@ export class PartitionRun {
       await committing;
       for (const end of unlink) end();
     }
-    if (!assignment.signal.aborted) this.signal.throwIfAborted();
+    if (!assignment.signal.aborted && this.signal.reason !== assignment.releasing.reason) this.signal.throwIfAborted();
   }
 
   /** Ends the run with an error. Handlers are aborted. */
@@ -207,9 +204,12 @@ export class PartitionRun {
     await withAnySignal([this.releasing, finished], (either) => pauseInBackground(link.clock, Infinity, either));
     await pauseInBackground(link.clock, rules.drainMs / 2, finished);
     this.#closesGaps = false;
-    await pauseInBackground(link.clock, rules.drainMs / 2 + GRACE_MS, finished);
-    if (!finished.aborted)
-      this.#left.abort(new TimeoutError(`the request to stop the handler of the group ${group}`, rules.drainMs));
+    await pauseInBackground(link.clock, rules.drainMs / 2, finished);
+    if (finished.aborted || this.#left.signal.aborted) return;
+    const timeout = new TimeoutError(`the request to stop the handler of the group ${group}`, rules.drainMs);
+    const { releasing } = this.assignment;
+    if (releasing.aborted) this.#report(timeout);
+    this.#left.abort(releasing.aborted ? releasing.reason : timeout);
   }
 
   async #commit(finished: AbortSignal): Promise<void> {

@@ -12,6 +12,7 @@ import { reporter, type LogOptions, type Report } from '../../../base/core/repor
 import { systemClock } from '../../../base/core/system.js';
 import { createDecoder } from '../../../base/core/utf8.js';
 import { backOffMs, holdProcess, linkAbort, pauseInBackground, withLimit } from '../../../base/waiting/index.js';
+import { KeyTurns } from '../../../base/waiting/key-turns.js';
 import { drain, Runner } from '../../../base/waiting/runner.js';
 import { verdictOf } from '../../../base/waiting/verdict.js';
 import type { Query } from '../../../io/sql/query.js';
@@ -194,8 +195,9 @@ class Subscription {
   readonly #drained = new AbortController();
   readonly #runner: Runner;
   readonly #unlink: readonly (() => void)[];
-  /** The end of the last message of each key. A message without a key is its own key. */
-  readonly #lanes = new Map<unknown, Promise<void>>();
+  /** A message without a key is its own key. The option `prefetch` limits how many wait. */
+  readonly #turns = new KeyTurns<unknown>('messages of one key', Infinity);
+  readonly #unfinished = new Set<Promise<unknown>>();
   #tag: string | undefined;
 
   constructor(line: Line, rules: Rules, closing: AbortSignal) {
@@ -230,7 +232,7 @@ class Subscription {
     this.#stopping.abort();
     if (this.#tag !== undefined) this.#line.channel.cancel(this.#tag).catch(() => null); // the channel may be gone
     const stop = (): void => this.#drained.abort(new ClosedError('the RabbitMQ subscription'));
-    await drain(clock, drainMs, Promise.all(this.#lanes.values()), stop);
+    await drain(clock, drainMs, Promise.all(this.#unfinished), stop);
     await this.#line.close();
     for (const unlink of this.#unlink) unlink();
   }
@@ -247,11 +249,10 @@ class Subscription {
     } catch (error) {
       return this.#fail(delivery, error, 1, true);
     }
-    const key = message.key ?? delivery;
-    const lane: Promise<void> = Promise.resolve(this.#lanes.get(key))
-      .then(() => this.#handle(delivery, message))
-      .then(() => void (this.#lanes.get(key) === lane && this.#lanes.delete(key)));
-    this.#lanes.set(key, lane);
+    const handled: Promise<unknown> = this.#turns
+      .run(message.key ?? delivery, undefined, () => this.#handle(delivery, message))
+      .then(() => this.#unfinished.delete(handled));
+    this.#unfinished.add(handled);
   }
 
   /** The message stays here between attempts: the broker would deliver it again at once, and behind later ones of its key. */

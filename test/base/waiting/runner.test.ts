@@ -1,0 +1,59 @@
+import { expect, it, vi } from 'vitest';
+import { deferred } from '../../../src/base/waiting/index.js';
+import { Runner } from '../../../src/base/waiting/runner.js';
+import { FinalError, RetryLaterError, verdictOf } from '../../../src/base/waiting/verdict.js';
+import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
+
+const rules = { backoffMs: 10, maxBackoffMs: 10 };
+
+it('starts handlers in order, for 10 ms of each turn of the event loop', async () => {
+  const events: unknown[] = [];
+  let now = 0;
+  const soon = (call: () => void) => void setImmediate(() => (events.push('turn'), call()));
+  const clock = { now: () => now, wall: () => now, after: () => () => {}, soon };
+  const runner = new Runner({ clock, timeoutMs: Infinity, report: vi.fn() });
+  await Promise.all(
+    [1, 2, 3, 4, 5].map((id) => runner.run({ what: 'it', holdMs: 0 }, () => (events.push(id), (now += 5)))),
+  );
+  expect(events).toEqual([1, 2, 'turn', 3, 4, 'turn', 5]);
+});
+
+it('reports stuck handlers each minute, and lets others replace 1,000 of them at a time', async () => {
+  const clock = new VirtualClock();
+  const counts = { reports: 0, replaced: 0 };
+  const runner = new Runner({ clock, timeoutMs: 100, report: () => void counts.reports++ });
+  const terms = { what: 'it', holdMs: Infinity, onStuck: () => void counts.replaced++ };
+  const hang = async (length: number, ms: number) => {
+    const { promise, resolve } = deferred();
+    const runs = Array.from({ length }, () => runner.run(terms, () => promise));
+    await clock.run(ms);
+    resolve();
+    return new Set((await Promise.allSettled(runs)).map(({ status }) => status));
+  };
+  expect(await hang(1, 1099)).toEqual(new Set(['rejected']));
+  await hang(1, 121_100);
+  expect(counts).toEqual({ reports: 3, replaced: 1 });
+  await hang(1001, 1100);
+  expect(counts).toEqual({ reports: 1004, replaced: 1001 });
+});
+
+it('repeats the last fixed pause, and gives up at maxAttempts', () => {
+  const verdicts = [1, 2, 3].map((attempt) => verdictOf(null, attempt, { ...rules, pausesMs: [3, 7], maxAttempts: 3 }));
+  expect(verdicts.map(({ pauseMs, isDead }) => `${pauseMs} ${isDead}`)).toEqual(['3 false', '7 false', '7 true']);
+});
+
+it('puts work off for at least 1 ms, unless the error is final', () => {
+  const cause = new RetryLaterError({ delayMs: 0 });
+  const errors = [
+    new Error('wrapped', { cause }),
+    new FinalError('no', { cause }),
+    new RetryLaterError({ delayMs: 2.5 }),
+  ];
+  expect(errors.map((error) => verdictOf(error, 1, rules).putOffMs)).toEqual([1, undefined, 3]);
+  expect(() => new RetryLaterError({ delayMs: NaN })).toThrow('delayMs');
+});
+
+it('retries an error whose cause cannot be read', () => {
+  const error = Object.defineProperty(new Error('odd'), 'cause', { get: () => JSON.parse('') as never });
+  expect(verdictOf(error, 1, rules).isDead).toBe(false);
+});

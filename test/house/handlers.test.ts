@@ -1,0 +1,224 @@
+import Sqlite from 'libsql';
+import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { pauseInBackground } from '../../src/base/waiting/index.js';
+import { memoryStore, Tasks } from '../../src/entries/coordination.js';
+import { FinalError, openSchedule } from '../../src/entries/jobs.js';
+import { memoryJobs } from '../../src/entries/jobs/embedded.js';
+import { memoryStreams } from '../../src/entries/stream.js';
+import { VirtualClock } from '../../src/entries/testing.js';
+import { Inbox, Notifications, Outbox, sqliteDatabase } from '../../src/entries/transaction.js';
+import { consumeRabbitMq } from '../../src/entries/transaction/rabbitmq.js';
+import { drive } from '../services/jobs/drive.js';
+import { intercept } from '../services/transaction/intercept.js';
+import { MockAmqp } from '../services/transaction/rabbitmq/mock-amqp.js';
+
+type Handler = (id: string, signal: AbortSignal) => Promise<unknown>;
+
+/** A part that runs users' handlers. */
+interface Part {
+  /** The rules that apply to it. */
+  readonly has: readonly ('timeout' | 'order' | 'keys' | 'retries' | 'final' | 'drain')[];
+  /** Handles {@link IDS}, one at a time. */
+  readonly open: (handle: Handler) => Promise<{ close(): Promise<unknown> }>;
+}
+
+/** The first letter is the key. */
+const IDS = ['a1', 'a2', 'b1'];
+const timeoutMs = 1000;
+const drainMs = 100;
+
+let clock: VirtualClock;
+let reports: string[];
+beforeEach(() => {
+  clock = new VirtualClock(0, 1.8e12 - 1);
+  reports = [];
+});
+const onError = (error: unknown): void => void reports.push(String(error));
+const sleep = (ms: number, signal?: AbortSignal) => pauseInBackground(clock, ms, signal);
+const pass = (ms: number) => drive(clock, sleep(ms), 100);
+const openDatabase = () => intercept(sqliteDatabase(new Sqlite(':memory:')), (_, run) => run(), clock);
+
+const parts: Record<string, Part> = {
+  jobs: {
+    has: ['timeout', 'order', 'keys', 'retries', 'final', 'drain'],
+    async open(handle) {
+      const jobs = memoryJobs({ clock, onError });
+      const queue = jobs.queue('q', { timeoutMs, backoffMs: 10 });
+      await queue.addMany(IDS.map((id) => ({ id, input: 1, key: id[0]! })));
+      queue.work(({ id, signal }) => handle(id, signal), { drainMs, ttlMs: 1000 });
+      return jobs;
+    },
+  },
+  schedules: {
+    has: ['timeout', 'order', 'drain'],
+    open(handle) {
+      let runs = 0;
+      const run = ({ signal }: { signal: AbortSignal }) => handle(`a${++runs}`, signal);
+      return openSchedule(memoryStore({ clock }), 's', { everyMs: 1000 }, run, { timeoutMs, drainMs, onError });
+    },
+  },
+  consumers: {
+    has: ['timeout', 'order', 'keys', 'retries', 'final', 'drain'],
+    async open(handle) {
+      const streams = memoryStreams({ clock, onError });
+      const stream = streams.stream('s', { partitions: 1 });
+      await stream.append(IDS.map((id) => ({ id, data: 1, key: id[0]! })));
+      stream.consume('g', ({ id }, { signal }) => handle(id, signal), {
+        timeoutMs,
+        drainMs,
+        backoffMs: 10,
+        concurrency: 1,
+      });
+      return streams;
+    },
+  },
+  tasks: {
+    has: ['timeout', 'retries', 'final', 'drain'],
+    async open(handle) {
+      const tasks = new Tasks(memoryStore({ clock }), 't', { retryMs: 10, onError });
+      for (const id of IDS) await tasks.add(id, 1);
+      const stop = new AbortController();
+      const working = tasks.work(({ id, signal }) => handle(id, signal), { timeoutMs, signal: stop.signal });
+      return { close: () => (stop.abort(), working) };
+    },
+  },
+  outboxes: {
+    has: ['timeout', 'order', 'keys', 'retries', 'drain'],
+    async open(handle) {
+      const outbox = new Outbox(openDatabase());
+      await outbox.createTable();
+      for (const id of IDS)
+        await outbox.database.transaction((query) => outbox.add(query, { id, key: id[0]!, body: 1 }));
+      return outbox.relay(({ id }, { signal }) => handle(id, signal), {
+        timeoutMs,
+        pausesMs: [10],
+        concurrency: 1,
+        onError,
+      });
+    },
+  },
+  notifications: {
+    has: ['timeout', 'retries', 'final', 'drain'],
+    async open(handle) {
+      const database = openDatabase();
+      const notices = new Notifications(database);
+      await notices.createTable();
+      for (const id of IDS)
+        await database.transaction((query) => notices.add(query, { id, to: id, about: id, body: 1 }));
+      return notices.relay(({ id }, { signal }) => handle(id, signal), {
+        timeoutMs,
+        pausesMs: [10],
+        concurrency: 1,
+        onError,
+      });
+    },
+  },
+  RabbitMQ: {
+    has: ['retries', 'final', 'drain'],
+    async open(handle) {
+      const inbox = new Inbox(openDatabase());
+      await inbox.createTable();
+      const broker = new MockAmqp();
+      const options = { queue: 'q', inbox, backoffMs: 10, drainMs, clock, onError };
+      const consumer = consumeRabbitMq(
+        async () => broker,
+        options,
+        ({ id }, { signal }) => handle(id, signal),
+      );
+      await sleep(200);
+      broker.deliver(...IDS);
+      return consumer;
+    },
+  },
+};
+
+/** Opens a part, and waits for its first call, which does `first`. The events are all later starts, and the `end` of that call. */
+async function start(name: string, first: (signal: AbortSignal) => Promise<unknown>) {
+  const events: string[] = [];
+  let calls = 0;
+  const handle: Handler = async (id, signal) =>
+    calls++ === 0 ? first(signal).finally(() => events.push('end')) : events.push(id);
+  const part = await drive(clock, parts[name]!.open(handle), 100);
+  const close = () => drive(clock, part.close(), 100);
+  onTestFinished(async () => void (await close()));
+  while (calls === 0) await pass(100);
+  return { events, close };
+}
+
+const having = (rule: Part['has'][number]) => Object.keys(parts).filter((name) => parts[name]!.has.includes(rule));
+const cleanUp = (signal: AbortSignal) => sleep(Infinity, signal).then(() => sleep(600));
+
+describe('a handler that obeys its signal', () => {
+  it.each(having('timeout'))('fails at its time limit, and cleans up before other work starts: %s', async (name) => {
+    const { events } = await start(name, cleanUp);
+    await pass(4000);
+    expect(events[0]).toBe('end');
+    expect(events).toContain('a2');
+    expect(reports).toContainEqual(expect.stringContaining('1000 ms'));
+    expect(reports.join()).not.toContain('has not stopped');
+  });
+
+  it.each(having('drain'))('cleans up before close resolves: %s', async (name) => {
+    const { events, close } = await start(name, cleanUp);
+    await close();
+    expect(events).toEqual(['end']);
+  });
+});
+
+describe('a handler that ignores its signal', () => {
+  it.each(having('order'))('keeps its key until it ends, and is reported: %s', async (name) => {
+    const { events } = await start(name, () => sleep(5000));
+    await pass(8000);
+    expect(events.find((event) => event !== 'b1')).toBe('end');
+    expect(events).toContain('a2');
+    expect(reports.filter((report) => report.includes('has not stopped'))).toHaveLength(1);
+  });
+
+  it.each(having('keys'))('holds up no other key: %s', async (name) => {
+    const { events } = await start(name, () => sleep(Infinity));
+    await pass(4000);
+    expect(events).toEqual(['b1']);
+  });
+
+  it.each(having('timeout').filter((name) => !having('order').includes(name)))(
+    'is retried where there is no order: %s',
+    async (name) => {
+      const { events } = await start(name, () => sleep(Infinity));
+      await pass(5000);
+      expect(events.sort()).toEqual(IDS);
+    },
+  );
+
+  it.each(having('drain'))('does not hold up close: %s', async (name) => {
+    const { events, close } = await start(name, () => sleep(4000));
+    await close();
+    expect(events).toEqual([]);
+  });
+});
+
+describe('the cause of an error', () => {
+  const failWith = (cause: Error) => () => Promise.reject(new Error('wrapped', { cause }));
+
+  it.each(having('retries'))('delays the retry by its retryAfterMs: %s', async (name) => {
+    const { events } = await start(name, failWith(Object.assign(new Error('busy'), { retryAfterMs: 3000 })));
+    await pass(2500);
+    expect(events).not.toContain('a1');
+    await pass(2500);
+    expect(events).toContain('a1');
+  });
+
+  it.each(having('retries'))('ends the retries if it is final and work may be skipped: %s', async (name) => {
+    const { events } = await start(name, failWith(new FinalError('no')));
+    await pass(3000);
+    expect(events).toContain('a2');
+    expect(events.includes('a1')).toBe(!having('final').includes(name));
+  });
+
+  it.each(['outboxes', 'notifications'])('may be a response with Retry-After: %s', async (name) => {
+    const { events } = await start(name, async () => ({ ok: false, headers: new Map([['retry-after', '3']]) }));
+    await pass(2500);
+    expect(events).not.toContain('a1');
+    await pass(2500);
+    expect(events).toContain('a1');
+  });
+});
