@@ -275,3 +275,8 @@ export class OpenAttempts {
     this.#deadlines.close();
   }
 }
+
+/** Whether the session failed, and not the command. An idempotent command can be repeated in another session. */
+export function isSessionFailure({ code }: QuorateError): boolean {
+  return code === 'session-expired' || code === 'already-answered' || code === 'too-many-sessions';
+}

@@ -57,7 +57,7 @@ export const updateMutants: readonly Mutant[] = [
     name: 'shows queries what is not committed',
     suite: updates,
     file: 'replication/state/machine.ts',
-    find: 'this.contents.showCommitted();',
+    find: 'this.contents.showCommitted(store.readBy(call.name));',
     replace: '',
   },
   {

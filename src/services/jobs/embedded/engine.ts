@@ -1,12 +1,13 @@
 import type { Cancel, Clock } from '../../../base/core/clock.js';
 import { isTemporary } from '../../../base/core/error-meaning.js';
 import { ClosedError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
-import { pauseInBackground } from '../../../base/waiting/index.js';
+import { systemRandom } from '../../../base/core/system.js';
+import { backOffMs, pauseInBackground } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
-import { isTooLarge } from '../../../replication/sessions/attempts.js';
+import { isSessionFailure, isTooLarge } from '../../../replication/sessions/attempts.js';
 import type { WithRoom } from '../../../replication/state/client.js';
 import type { Calls } from '../../../replication/state/define.js';
-import { withUnknownOutcome } from '../../engine-client/link.js';
+import { BACK_OFF, withUnknownOutcome } from '../../engine-client/link.js';
 import type * as Seam from '../engine.js';
 import { receivedJob, type SweepRule } from './read.js';
 import type { Topic } from './rows.js';
@@ -25,12 +26,6 @@ export interface JobsAccess extends WithRoom {
   close(): Promise<void>;
 }
 
-/** A new session mends these. */
-const OF_SESSIONS: readonly string[] = ['session-expired', 'already-answered', 'too-many-sessions'];
-
-/** The pause after a watch has failed, in milliseconds. */
-const REWATCH_MS = 1000;
-
 /** How long `exchange` is not tried after a leader of version 0.2 has refused it, in milliseconds. */
 const OLD_LEADER_MS = 1000;
 
@@ -42,17 +37,19 @@ export class EmbeddedEngine implements Seam.JobEngine {
   readonly #answerBytes: number | undefined;
   readonly #access: JobsAccess;
   readonly #clock: Clock;
+  readonly #random: () => number;
   readonly #watches = new Set<AbortController>();
   /** The queues whose next claim will probably get a job. Other claims first run a query, which writes nothing. */
   readonly #promising = new Set<string>();
   #exchangesFrom = -Infinity;
   #closing: Promise<void> | undefined;
 
-  constructor(access: JobsAccess, clock: Clock) {
+  constructor(access: JobsAccess, clock: Clock, random?: () => number) {
     this.roomBytes = access.roomBytes;
     this.#answerBytes = access.readsLocally ? undefined : access.roomBytes;
     this.#access = access;
     this.#clock = clock;
+    this.#random = random ?? systemRandom;
   }
 
   add(jobs: readonly Seam.NewJob[], options?: CallOptions): Answer<'add'> {
@@ -212,18 +209,20 @@ export class EmbeddedEngine implements Seam.JobEngine {
   }
 
   async #follow(queue: string, topic: Topic, wake: () => void, signal: AbortSignal): Promise<void> {
+    let failures = 0;
     while (!signal.aborted) {
       try {
         let isNews = false;
         for await (const _ of this.#access.watch('news', [queue, topic], { signal })) {
           if (isNews && topic === 'ready') this.#promising.add(queue);
           isNews = true;
+          failures = 0;
           if (!signal.aborted) wake();
         }
       } catch {
         // Watchers also poll, and get the error there.
       }
-      await pauseInBackground(this.#clock, REWATCH_MS, signal);
+      await pauseInBackground(this.#clock, backOffMs(BACK_OFF, ++failures, this.#random), signal);
     }
   }
 
@@ -240,7 +239,7 @@ export class EmbeddedEngine implements Seam.JobEngine {
     } catch (error) {
       if (!isQuorateError(error) || error === signal?.reason || error.code === 'timeout') throw error;
       if (error.code === 'unknown-function') throw tooOld(error);
-      const passes = OF_SESSIONS.includes(error.code) || isTemporary(error);
+      const passes = isSessionFailure(error) || isTemporary(error);
       throw passes ? new QuorateError('unavailable', error.message, { cause: error, outcome: error.outcome }) : error;
     }
   }

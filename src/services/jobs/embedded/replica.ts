@@ -88,7 +88,9 @@ export async function openMemberJobs(
   };
   const member = operated(replica);
   try {
-    return Object.assign(new Jobs(new EmbeddedEngine(access, clock), pickOptions(options, LINK_KEYS)), { member });
+    return Object.assign(new Jobs(new EmbeddedEngine(access, clock, options.random), pickOptions(options, LINK_KEYS)), {
+      member,
+    });
   } catch (error) {
     await replica.close();
     throw error;
@@ -101,7 +103,7 @@ export function clientJobs<Cluster>(
   cluster: Cluster,
   options: JobsOptions,
 ): ClientJobs<Cluster> {
-  const engine = new EmbeddedEngine(client, checkClock(options.clock));
+  const engine = new EmbeddedEngine(client, checkClock(options.clock), options.random);
   try {
     return Object.assign(new Jobs(engine, pickOptions(options, LINK_KEYS)), { cluster });
   } catch (error) {

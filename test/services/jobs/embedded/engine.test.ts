@@ -57,6 +57,19 @@ it('ends all watches when it is closed, and begins no other', async () => {
   expect(watch.mock.calls.map(([, , { signal }]) => signal?.aborted)).toEqual([true, true, true]);
 });
 
+it('watches again after growing pauses, and after a short one once it has had an answer', async () => {
+  const { access, clock } = await open();
+  const times: number[] = [];
+  vi.spyOn(access, 'watch').mockImplementation(async function* () {
+    if (times.push(clock.now()) === 4) yield 1;
+    throw away('failed');
+  });
+  const stop = new EmbeddedEngine(access, clock, () => 0.5).watch('q', 'ready', () => {});
+  await clock.run(500);
+  stop();
+  expect(times.slice(0, 5).map((time) => time / times[1]!)).toEqual([0, 1, 3, 7, 8]);
+});
+
 it('keeps its time when the clock goes back', async () => {
   const { engine, clock } = await open();
   vi.spyOn(clock, 'wall').mockReturnValue(1.7e12);
