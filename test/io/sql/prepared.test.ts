@@ -12,8 +12,10 @@ function open(traits: object = { connectionParameters: {} }) {
 
 it('names each marked statement by its text', async () => {
   const { query, run, names } = open();
-  for (const text of [prepared('A'), prepared('B'), prepared('A'), 'A']) await run(text);
-  expect(names()).toEqual(['quorate_3554254475', 'quorate_1255198513', 'quorate_3554254475', null]);
+  for (const text of [prepared('A'), `/* tag */ ${prepared('A')}`, prepared('A'), 'A']) await run(text);
+  const [first, second] = names();
+  expect(names()).toEqual([first, second, first, null]);
+  expect(new Set(names()).size).toBe(3);
   expect(query.mock.calls[0]).toMatchObject([{ text: prepared('A') }, [7]]);
 });
 

@@ -51,6 +51,8 @@ export class JoinedRequests {
   readonly #open = new Set<Batch>();
   readonly #hanging = new Set<Batch>();
   readonly #deadlines: Deadlines<Batch>;
+  /** Replaced only after it has aborted: a pooled store has one open request at a time. */
+  #giveUp = new AbortController();
   /** When the last request failed, or began while the store was away. */
   #triedAt = 0;
   isAway = false;
@@ -66,6 +68,8 @@ export class JoinedRequests {
       expire: (batch) => {
         if (store.isPooled) this.#hanging.add(batch);
         this.#fail(batch, new RefusedError('limit-unavailable', `${store.name} had no answer within ${timeoutMs} ms`));
+        this.#giveUp.abort(this.lastError);
+        this.#giveUp = new AbortController();
       },
     });
   }
@@ -142,7 +146,7 @@ export class JoinedRequests {
     this.#open.add(batch);
     this.#deadlines.add(batch, now + timeoutMs);
     try {
-      const debts = await store.charge(batch, capacity);
+      const debts = await store.charge(batch, capacity, this.#giveUp.signal);
       if (!this.#open.delete(batch)) return;
       if (isProbe) this.isAway = false;
       for (const [at, { debt }] of batch.entries()) debt.resolve(debts[at]);

@@ -29,9 +29,10 @@ export interface LimitStore {
   /**
    * Changes the debt of each key to {@link debtAfter}, rounded down, atomically for each. Charges of one key apply in their order.
    *
+   * @param signal - aborts when the request to a pooled store is given up
    * @returns the debt before each charge: whole numbers from 0 to `capacity`, also if the clock of the store went back
    */
-  charge(charges: readonly Charge[], capacity: number): Promise<readonly number[]>;
+  charge(charges: readonly Charge[], capacity: number, signal?: AbortSignal): Promise<readonly number[]>;
 }
 
 /** How many calls of a charge pass. */

@@ -7,6 +7,7 @@ import type { Database, SqlDialect } from '../../../io/sql/database.js';
 import { faultOf } from '../../../io/sql/errors.js';
 import { prepared } from '../../../io/sql/prepared.js';
 import type { Query, Row } from '../../../io/sql/query.js';
+import { forCall } from '../../../io/sql/share.js';
 import { statement, type Statement } from '../../../io/sql/statement.js';
 import { MAX_NAME_LENGTH, SqlTable } from '../../../io/sql/table.js';
 import { MICROS } from '../../../io/sql/time.js';
@@ -67,7 +68,7 @@ export class SqlStore implements LimitStore {
     this.#report = reporter(options, `could not delete expired rows from ${table.name}`);
   }
 
-  async charge(charges: readonly Charge[], capacity: number): Promise<readonly number[]> {
+  async charge(charges: readonly Charge[], capacity: number, signal?: AbortSignal): Promise<readonly number[]> {
     const ids: string[] = [];
     const byId = new Map<string, Charge[]>();
     for (const charge of charges) {
@@ -77,13 +78,14 @@ export class SqlStore implements LimitStore {
       if (byId.get(id)?.push(charge) === undefined) byId.set(id, [charge]);
     }
     await this.#table.checkFormat();
-    const rows = await this.#write(byId, capacity).catch(async (error: unknown) => {
+    const database = forCall(this.#table.database, signal);
+    const rows = await this.#write(database, byId, capacity).catch(async (error: unknown) => {
       if (!isQuorateError(error, 'missing-table')) throw error;
       await this.#table.create();
-      return this.#write(byId, capacity);
+      return this.#write(database, byId, capacity);
     });
     this.#chargesToSweep -= charges.length;
-    if (this.#chargesToSweep <= 0 || this.#clock.now() >= this.#sweepAt) await this.#sweep();
+    if (this.#chargesToSweep <= 0 || this.#clock.now() >= this.#sweepAt) await this.#sweep(database);
     const debts = new Map(rows.map((row) => [String(row['id']), Number(row['debt'])]));
     return ids.map((id, at) => {
       const debt = debts.get(id)!;
@@ -93,28 +95,26 @@ export class SqlStore implements LimitStore {
   }
 
   /** Resolves with `id` and `debt` of each row. */
-  #write(charges: Charges, capacity: number): Promise<readonly Row[]> {
-    const { database } = this.#table;
+  #write(database: Database, charges: Charges, capacity: number): Promise<readonly Row[]> {
     if (database.dialect !== 'postgres')
       return database.transaction((query) => this.#readAndWrite(query, charges, capacity));
     const [id, [first, second]] = charges.entries().next().value!;
     if (charges.size === 1 && second === undefined) {
       const newDebt = Math.floor(debtAfter(0, first!, capacity));
-      return this.#readCommitted(this.#upserts.single, [id, capacity, first!.cost, first!.times, newDebt]);
+      return this.#readCommitted(database, this.#upserts.single, [id, capacity, first!.cost, first!.times, newDebt]);
     }
     const lists = [...charges].map(
       ([id, list]) => `${JSON.stringify(id)}:[${list.map(({ cost, times }) => `${cost},${times}`).join()}]`,
     );
     const upsert = this.#upserts[[...charges.values()].some((list) => list.length > 1) ? 'manyEach' : 'oneEach'];
-    return this.#readCommitted(upsert, [`{${lists.join()}}`, capacity]);
+    return this.#readCommitted(database, upsert, [`{${lists.join()}}`, capacity]);
   }
 
   /**
    * Runs one statement of PostgreSQL. At a stricter level it fails whenever it has waited for a row, and a busy key would make the
    * database seem away. Only a transaction can choose its level, also behind a pooler.
    */
-  async #readCommitted(upsert: Upsert, values: readonly unknown[]): Promise<readonly Row[]> {
-    const { database } = this.#table;
+  async #readCommitted(database: Database, upsert: Upsert, values: readonly unknown[]): Promise<readonly Row[]> {
     try {
       if (!this.#isStrict) return await database.connection((query) => upsert.alone(query, ...values));
     } catch (error) {
@@ -159,8 +159,8 @@ export class SqlStore implements LimitStore {
   }
 
   /** Removes the rows without a debt from the next page. It is part of a request, so nothing runs when the user closes the pool. */
-  async #sweep(): Promise<void> {
-    const { name, database } = this.#table;
+  async #sweep(database: Database): Promise<void> {
+    const { name } = this.#table;
     const { dialect } = database;
     const page = `SELECT id, full_at FROM ${name} WHERE id > $1 ORDER BY id LIMIT ${SWEEP.rows}`;
     const look = `SELECT count(*) AS size, max(id) AS last, min(full_at) - ${NOW[dialect]} AS least FROM (${page}) page`;

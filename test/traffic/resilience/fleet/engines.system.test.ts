@@ -155,6 +155,19 @@ onEachDatabase('a limit', (here) => {
     for (let i = 0; i < 12; i++) expect(await limiters[i % 3]!.allow()).toBe(i < 10);
   });
 
+  it('ends a statement that waits for a locked table, and gives its connection back', async () => {
+    const pool = new pg.Pool({ connectionString: postgresUrl(here.server!.port), max: 1 });
+    onTestFinished(() => pool.end());
+    const options = { ...RULE, database: postgresDatabase(pool), table: 'locked', timeoutMs: 200, onError() {} };
+    const limiter = new SqlRateLimiter(options);
+    await limiter.createTable();
+    await here.database.transaction(async (query) => {
+      await query('LOCK TABLE locked');
+      await expect(limiter.allow()).rejects.toMatchObject({ code: 'limit-unavailable' });
+      await until(async () => (await pool.query('SELECT 1 FROM pg_locks WHERE NOT granted')).rowCount === 0);
+    });
+  });
+
   it('needs no right to create, and reports that it may not delete; with the package postgres', async () => {
     await new SqlRateLimiter({ ...RULE, database: here.database, table: 'few' }).createTable();
     await sql('CREATE USER few; GRANT SELECT, INSERT, UPDATE ON few TO few; INSERT INTO few VALUES (1, 0)');

@@ -8,7 +8,9 @@ function setUp(isPooled: boolean) {
   const clock = new VirtualClock();
   const batches: string[] = [];
   const answers: Deferred<number[]>[] = [];
-  const charge = (charges: readonly Charge[]): Promise<number[]> => {
+  const signals: (AbortSignal | undefined)[] = [];
+  const charge = (charges: readonly Charge[], _: number, signal?: AbortSignal): Promise<number[]> => {
+    signals.push(signal);
     const answer = deferred<number[]>();
     answers.push(answer);
     batches.push(charges.map(({ key, cost }) => `${key}${cost}`).join());
@@ -17,10 +19,19 @@ function setUp(isPooled: boolean) {
   const store = { name: 'the store', prefix: '', timeoutMs: 70, batchSize: 2, isPooled, charge };
   const requests = new JoinedRequests({ store, capacity: 10, timeoutMs: 70, retryMs: 300, clock, report: () => {} });
   const ask = (...keys: string[]) => Promise.all(keys.map((key) => requests.ask(key, 3)));
-  return { clock, batches, answers, requests, ask };
+  return { clock, batches, answers, signals, requests, ask };
 }
 
 describe('joined requests', () => {
+  it('abort each request that they give up, and not the next one', async () => {
+    const { clock, signals, ask } = setUp(true);
+    for (const ms of [1000, 1000, 69]) {
+      void ask('a');
+      await clock.run(ms);
+    }
+    expect(signals.map((signal) => signal?.aborted)).toEqual([true, true, false]);
+  });
+
   it('give each call the debt of its key and of the calls before it', async () => {
     const { clock, answers, ask } = setUp(false);
     const asked = ask('a', 'b', 'a', 'a');

@@ -44,7 +44,7 @@ describe('limits on PostgreSQL', () => {
   it('send a single charge without JSON, and prepare each kind of statement', async () => {
     const { charge, valuesOf } = setUp('postgres');
     for (const keys of ['a', 'aa', 'ab']) await charge(...keys);
-    expect(valuesOf('/* quorate_')).toEqual([
+    expect(valuesOf('/* prepared')).toEqual([
       ['p:a', 100, 7, 2, 14],
       ['{"p:a":[7,2,7,2]}', 100],
       ['{"p:a":[7,2],"p:b":[7,2]}', 100],
@@ -57,7 +57,7 @@ describe('limits on PostgreSQL', () => {
     });
     for (const key of ['a', 'b', 'c']) await charge(key);
     expect(valuesOf('READ COMMITTED')).toHaveLength(3);
-    expect(valuesOf('/* quorate_')).toHaveLength(1);
+    expect(valuesOf('/* prepared')).toHaveLength(1);
   });
 
   it('do not charge again after another error', async () => {
