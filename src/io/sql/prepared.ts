@@ -1,6 +1,8 @@
 import { crc32 } from '../../base/core/crc32.js';
 import { encoder } from '../../base/core/utf8.js';
-import { isUnprepared } from './postgres-errors.js';
+
+/** The SQLSTATEs for a prepared statement that is missing, or exists already. Nothing has run then. */
+const OF_OTHER_SESSION: readonly unknown[] = ['26000', '42P05'];
 
 const MARKED = /\/\* prepared \*\/$/;
 
@@ -28,7 +30,7 @@ export function queryPg(pool: object, client: PgClient, text: string, values: un
   const takesNames = 'connectionParameters' in client; // a user's own pool may take only texts
   if (!MARKED.test(text) || !takesNames || unprepared.has(pool)) return client.query(text, values);
   return client.query({ name: nameOf(text), text }, values).catch((error: unknown) => {
-    if (!isUnprepared(error)) throw error;
+    if (!OF_OTHER_SESSION.includes((error as { readonly code?: unknown }).code)) throw error;
     unprepared.add(pool);
     return client.query(text, values);
   });

@@ -152,7 +152,10 @@ onEachDatabase('a limit', (here) => {
     const limiters = pools.map(
       (pool) => new SqlRateLimiter({ ...RULE, database: postgresDatabase(pool), name: 'pooler' }),
     );
-    for (let i = 0; i < 12; i++) expect(await limiters[i % 3]!.allow()).toBe(i < 10);
+    for (let i = 0; i < 12; i++) {
+      expect(await limiters[i % 3]!.allow()).toBe(i < 10);
+      await pools[0]!.query('DEALLOCATE ALL');
+    }
   });
 
   it('ends a statement that waits for a locked table, and gives its connection back', async () => {
