@@ -31,16 +31,20 @@ export interface Contender {
 
 export const times = <Item>(length: number, item: Item): Item[] => new Array<Item>(length).fill(item);
 
-function ours(jobs: Jobs): Contender {
+function ours(jobs: Jobs, concurrency = AT_ONCE): Contender {
   const queue = jobs.queue('q', { keep: { done: { maxCount: 0 } } });
   return {
     add: () => queue.add(INPUT),
     addMany: (count) => queue.addMany(times(count, { input: INPUT })),
     async work(handler) {
-      const worker = queue.work(handler, { concurrency: AT_ONCE });
+      const worker = queue.work(handler, { concurrency });
       return () => worker.close();
     },
   };
+}
+
+async function embedded(members: string): Promise<Contender> {
+  return ours(await connectJobs({ cluster: CLUSTER, members: JSON.parse(members) as Record<string, string> }));
 }
 
 async function bullmq(url: string): Promise<Contender> {
@@ -102,10 +106,11 @@ async function graphileWorker(connectionString: string): Promise<Contender> {
 
 /** Each gets the url of its server, or the members as JSON. */
 export const CONTENDERS = {
-  embedded: async (members: string) =>
-    ours(await connectJobs({ cluster: CLUSTER, members: JSON.parse(members) as Record<string, string> })),
+  embedded,
+  'embedded, one member': embedded,
   Redis: async (url: string) => ours(await connectRedisJobs({ url })),
   PostgreSQL: async (url: string) => ours(await connectPostgresJobs({ url })),
+  'PostgreSQL, 500 in hand': async (url: string) => ours(await connectPostgresJobs({ url, prefix: 'wide' }), FETCHED),
   bullmq,
   'pg-boss': pgBoss,
   'graphile-worker': graphileWorker,

@@ -1,4 +1,4 @@
-// One of the three members, in a process of its own.
+// A member, in a process of its own.
 import { openJobs, type OpenJobsOptions } from 'quorate/jobs/node';
 import { answer } from '../child.js';
 

@@ -7,20 +7,28 @@ import { Scratch } from '../cluster/scratch.js';
 import type { MeasuredCase, Suite, Unit } from '../harness.js';
 import type { Question } from '../jobs/backlog.js';
 import { CLUSTER } from '../jobs/contenders.js';
+import { statementsPerKeyedJob } from '../jobs/statements.js';
 import type { Figures, Trial } from '../jobs/trial.js';
 import { peer } from '../peers.js';
 import { freePorts } from '../ports.js';
 import { Trials } from '../trials.js';
 
 /*
- * Jobs of 128 bytes with empty handlers, 64 at a time. Each write waits for the disk. Each contender adds and works in one process, which is a
- * client of Redis, of PostgreSQL or of three members. Then, once and without the disk: what a claim costs with a thousand waiting jobs, and
- * with a million (or JOBS).
+ * Jobs of 128 bytes with empty handlers, 64 at a time. The peers on PostgreSQL hold 500 jobs, so ours runs with as many
+ * too. Each write waits for the disk. Each contender adds and works in one process, which is a client of Redis, of
+ * PostgreSQL, or of three members or one. Then, once and without the disk: the statements for a job with a key, and
+ * what a claim costs with a thousand waiting jobs, and with a million (or JOBS).
  */
 
 const JOBS = Number(process.env['JOBS'] ?? 1_000_000);
 const ENGINES = ['embedded', 'PostgreSQL', 'Redis'] as const;
-const PEERS = { embedded: ['bullmq'], PostgreSQL: ['pg-boss', 'graphile-worker'], Redis: ['bullmq'] } as const;
+const PEERS = [
+  ['embedded', ['bullmq']],
+  ['embedded, one member', ['bullmq']],
+  ['PostgreSQL', ['pg-boss', 'graphile-worker']],
+  ['PostgreSQL, 500 in hand', ['pg-boss', 'graphile-worker']],
+  ['Redis', ['bullmq']],
+] as const;
 const FIGURES: readonly (readonly [keyof Figures, string, Unit])[] = [
   ['adds', 'add', 'ops/s'],
   ['bulkAdds', 'add, 1,000 in a call', 'ops/s'],
@@ -60,17 +68,23 @@ async function startServers() {
   scratch.watch(redis.process);
   const postgres = await startPostgres(true);
   scratch.watch(postgres.process);
-  const members = Object.fromEntries((await freePorts(3)).map((port, at) => [`n${at}`, `127.0.0.1:${port}`]));
-  const children = await Promise.all(
-    Object.keys(members).map(async (id) => {
+  const children: Child<OpenJobsOptions, void>[] = [];
+  const startMembers = async (...ids: string[]): Promise<string> => {
+    const ports = await freePorts(ids.length);
+    const members = Object.fromEntries(ids.map((id, at) => [id, `127.0.0.1:${ports[at]}`]));
+    const started = ids.map((id) => {
       const child = new Child<OpenJobsOptions, void>(programOf('member'));
-      await child.ask({ id, cluster: CLUSTER, members, directory: join(scratch.directory, id) });
-      return child;
-    }),
-  );
+      children.push(child);
+      return child.ask({ id, cluster: CLUSTER, members, directory: join(scratch.directory, id) });
+    });
+    await Promise.all(started);
+    return JSON.stringify(members);
+  };
   return {
     urls: {
-      embedded: JSON.stringify(members),
+      embedded: await startMembers('n0', 'n1', 'n2'),
+      'embedded, one member': await startMembers('alone'),
+      'PostgreSQL, 500 in hand': postgresUrl(postgres.port),
       PostgreSQL: postgresUrl(postgres.port),
       Redis: `redis://127.0.0.1:${redis.port}`,
     },
@@ -87,17 +101,22 @@ const trials = (name: Trial['name'], url: string) => new Trials<Trial, Figures>(
 const suite: Suite = async () => {
   if (!(JOBS >= 2000)) throw new Error('JOBS must be a number of at least 2000');
   const backlog = await backlogCases();
+  const statements = constant(
+    'PostgreSQL: statements per keyed job, ten idle workers',
+    'ratio',
+    await statementsPerKeyedJob(),
+  );
   const { urls, stop } = await startServers();
   const peers = {
     bullmq: trials('bullmq', urls.Redis),
     'pg-boss': trials('pg-boss', urls.PostgreSQL),
     'graphile-worker': trials('graphile-worker', urls.PostgreSQL),
   };
-  const cases = ENGINES.flatMap((engine) => {
+  const cases = PEERS.flatMap(([engine, beside]) => {
     const ours = trials(engine, urls[engine]);
     return FIGURES.flatMap(([figure, what, unit]): MeasuredCase[] => {
       const name = `${engine}: ${what}`;
-      const others = PEERS[engine].map((other) => ({
+      const others = beside.map((other) => ({
         name,
         unit,
         peer: peer(other),
@@ -106,7 +125,7 @@ const suite: Suite = async () => {
       return [{ name, unit, ...ours.measuring(figure) }, ...others];
     });
   });
-  return [...cases, ...backlog.with(-1, { ...backlog.at(-1)!, close: stop })];
+  return [...cases, statements, ...backlog.with(-1, { ...backlog.at(-1)!, close: stop })];
 };
 
 export default suite;
