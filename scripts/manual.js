@@ -11,7 +11,8 @@ const SECTIONS = {
   'Replicate data': 'state state-releases state-testing session-tokens replicas merge shards clocks',
   'Coordinate processes': `coordination locks registry tasks kubernetes etcd-api
     engines/etcd engines/sql engines/redis engines/consul engines/zookeeper engines/nats`,
-  'Run jobs': 'jobs schedules engines/jobs-embedded engines/jobs-sql engines/jobs-redis engines/jobs-operating',
+  'Run jobs':
+    'jobs schedules engines/jobs-embedded engines/jobs-sql engines/jobs-redis engines/jobs-operating engines/jobs-threads engines/jobs-migrating',
   'Stream events': `stream event-sourcing engines/stream-embedded engines/stream-sql engines/stream-redis
     engines/stream-nats engines/stream-kafka engines/stream-operating`,
   Transactions: 'transactions databases orms outbox engines/rabbitmq commit',
