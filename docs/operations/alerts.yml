@@ -150,6 +150,33 @@ groups:
           summary: A job in the queue {{ $labels.queue }} of {{ $labels.job }} has waited for {{ $value | humanizeDuration }}.
           description: No worker runs, or they are too slow. Start workers, or raise their concurrency or the limits of the queue.
 
+      - alert: QuorateJobsNoWorker
+        expr: max by (job, queue) (quorate_jobs_unattended_seconds) > 30
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The queue {{ $labels.queue }} of {{ $labels.job }} has had no worker for {{ $value | humanizeDuration }}.
+          description: Jobs are due, and none starts. Start a worker, or check that it reaches the engine.
+
+      - alert: QuorateJobsKeyBlocked
+        expr: max by (job, queue) (quorate_jobs_blocked_seconds unless quorate_jobs_paused == 1) > 60
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: A job in the queue {{ $labels.queue }} of {{ $labels.job }} has waited {{ $value | humanizeDuration }} for its key.
+          description: quorate jobs check names the key, and quorate jobs list QUEUE --key KEY shows the job that holds it.
+
+      - alert: QuorateJobsScheduleOverdue
+        expr: max by (job, queue) (quorate_jobs_schedule_overdue_seconds) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: A schedule of the queue {{ $labels.queue }} of {{ $labels.job }} is overdue by {{ $value | humanizeDuration }}.
+          description: quorate jobs check names it. Start a process that runs it, or unschedule it.
+
       - alert: QuorateJobsNotCounted
         expr: quorate_jobs_up == 0
         for: 5m

@@ -14,7 +14,7 @@ export type { JobDraft, JobOptions } from '../services/jobs/draft.js';
 export type { Job } from '../services/jobs/run.js';
 export type { FailedJob, Worker, WorkerDurations, WorkerOptions, WorkerStatus } from '../services/jobs/worker.js';
 export type { TracedAdd, TracedAttempt } from '../services/jobs/traced.js';
-export type { QueueCounts } from '../services/jobs/operate.js';
+export type { QueueCounts } from '../services/jobs/problems.js';
 export type { JobError, JobInfo } from '../services/jobs/values.js';
 export type { ScheduleDefinition, ScheduleRules } from '../services/jobs/schedules/definition.js';
 export type { Schedule } from '../services/jobs/schedules/in-queue.js';

@@ -1,6 +1,9 @@
 import { onTestFinished } from 'vitest';
+import { pause } from '../../src/base/waiting/index.js';
 import { Jobs, type Queue } from '../../src/entries/jobs.js';
+import { memoryJobs } from '../../src/entries/jobs/embedded.js';
 import { VirtualClock } from '../../src/entries/testing.js';
+import { drive } from '../services/jobs/drive.js';
 import { ModelEngine } from '../services/jobs/model-engine.js';
 
 /** Lets long chains of promises come to rest, before the time passes and after. */
@@ -45,4 +48,30 @@ export class Queues {
     await this.within(10, worker.close());
     return queue;
   }
+}
+
+/**
+ * Queues after 90 s of trouble. `mail` has no worker, and no process runs the schedules of `reports`. In `hooks`, the
+ * job `failing` holds up its key, `slow` runs, and `quick` is done.
+ */
+export async function stalledQueues() {
+  const clock = new PatientClock(0, 1_800_000_000_000);
+  const jobs = memoryJobs({ clock, onError() {}, log() {} });
+  onTestFinished(() => drive(clock, jobs.close(), 5000));
+  await jobs.queue('mail').addMany([...'abc'].map((id) => ({ id, input: 'private' })));
+  for (const [name, everyMs] of Object.entries({ a: 20_000, b: 10_000, c: 3_600_000 }))
+    await (await jobs.queue('reports').schedule(name, { everyMs })).close();
+  const hooks = jobs.queue('hooks', { backoffMs: 600_000 });
+  await hooks.addMany(['failing', 'second', 'third'].map((id) => ({ id, input: 1, key: 'ann' })));
+  await hooks.addMany(['slow', 'quick'].map((id) => ({ id, input: 1 })));
+  hooks.work(
+    async (job) => {
+      if (job.id === 'failing') throw new Error('status 500');
+      job.progress({ page: 7 });
+      if (job.id === 'slow') await pause(clock, 3_000_000, job.signal);
+    },
+    { concurrency: 3, ttlMs: 600_000 },
+  );
+  for (let step = 0; step < 9; step++) await clock.run(10_000);
+  return { clock, jobs, hooks };
 }

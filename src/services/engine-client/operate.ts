@@ -7,15 +7,15 @@ const AT_ONCE = 4;
 const NAMED = 20;
 
 /** Counts each of some queues or groups, a few at a time. */
-export async function inRounds<Counts>(
-  names: readonly string[],
+export async function inRounds<Item, Counts>(
+  items: readonly Item[],
   signal: AbortSignal,
-  count: (name: string) => Promise<Counts>,
+  count: (item: Item) => Promise<Counts>,
 ): Promise<Counts[]> {
   const all: Counts[] = [];
-  while (all.length < names.length) {
+  while (all.length < items.length) {
     signal.throwIfAborted();
-    all.push(...(await Promise.all(names.slice(all.length, all.length + AT_ONCE).map(count))));
+    all.push(...(await Promise.all(items.slice(all.length, all.length + AT_ONCE).map(count))));
   }
   return all;
 }

@@ -1,22 +1,32 @@
 import { QuorateError } from '../../base/core/errors.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
-import { inRounds, notListed } from '../engine-client/operate.js';
-import { MAX_BATCH, type JobCounts, type JobEngine, type JobPage } from './engine.js';
+import { notListed } from '../engine-client/operate.js';
+import { MAX_BATCH, type JobPage, type JobState } from './engine.js';
+import type { WaitReason } from './health.js';
 import type { Jobs } from './jobs.js';
 import type { Queue } from './queue.js';
 import type { ScheduleInfo } from './schedules/record.js';
+import type { JobInfo } from './values.js';
 
-/** A queue with its counts. */
-export interface QueueCounts extends JobCounts {
-  readonly name: string;
-}
+/** The states, in the order in which operators see them. */
+export const LISTED_STATES: readonly JobState[] = ['dead', 'running', 'waiting', 'done'];
 
-/** Counts the jobs of all queues that an engine lists. It does not try again. */
-export async function countQueues(engine: JobEngine, signal: AbortSignal): Promise<QueueCounts[]> {
-  const names = await engine.queues({ signal });
-  const count = async (name: string): Promise<QueueCounts> => ({ name, ...(await engine.counts(name, { signal })) });
-  return inRounds(names, signal, count);
-}
+/** What operators do to jobs: the method of `Queue`, the states that it needs, and the word for its result. */
+const CHANGES = {
+  retry: { method: 'retry', states: ['dead'], result: 'retried' },
+  'run-now': { method: 'runNow', states: ['waiting'], result: 'advanced' },
+  cancel: { method: 'cancel', states: ['waiting', 'running'], result: 'cancelled' },
+  remove: { method: 'remove', states: LISTED_STATES, result: 'removed' },
+} as const;
+
+/** The name of a change, on the page and in the command. */
+export type JobChange = keyof typeof CHANGES;
+
+/** How many jobs one call of `whyWaiting` gets. Each key costs a request, and the call has a time limit. */
+const EXPLAINED_AT_ONCE = 100;
+
+/** A job, with what it waits for if that is known. */
+export type ExplainedJob = JobInfo & { readonly waitsFor?: WaitReason };
 
 /** The queue that an operator names. A misspelt name must not look like an empty queue. @throws QuorateError with code `not-found` */
 export async function knownQueue(
@@ -32,20 +42,64 @@ export async function knownQueue(
   throw notListed(`there is no queue ${name}`, names, remedy);
 }
 
-/** Retries or removes jobs, unless one is missing, or is to be retried and not dead. Says how many. @throws QuorateError with code `not-found` */
+/**
+ * Changes jobs, unless one is missing or in the wrong state. Returns their number, as in `{ retried: 2 }`.
+ *
+ * @throws QuorateError with code `not-found`
+ */
 export async function changeJobs(
   queue: Queue,
-  change: 'retry' | 'remove',
+  change: JobChange,
   ids: readonly string[],
   options?: CallOptions,
-): Promise<number> {
+): Promise<Record<string, number>> {
+  const { method, states, result } = CHANGES[change];
   for (const id of ids) {
     const job = await queue.get(id, options);
     if (job === null) throw missingJob(queue, id);
-    if (change === 'retry' && job.state !== 'dead')
-      throw new QuorateError('not-found', `the queue ${queue.name} has no dead job ${id}: that job is ${job.state}`);
+    if (states.some((state) => state === job.state)) continue;
+    const message = `the queue ${queue.name} has no ${states.join(' or ')} job ${id}: that job is ${job.state}`;
+    throw new QuorateError('not-found', message);
   }
-  return queue[change](ids, options);
+  return { [result]: await queue[method](ids, options) };
+}
+
+/** Adds to each waiting job what it waits for. */
+export async function explainJobs(
+  queue: Queue,
+  jobs: readonly JobInfo[],
+  options?: CallOptions,
+): Promise<ExplainedJob[]> {
+  const reasons: (WaitReason | null)[] = [];
+  for (let at = 0; at < jobs.length; at += EXPLAINED_AT_ONCE)
+    reasons.push(...(await queue.whyWaiting(jobs.slice(at, at + EXPLAINED_AT_ONCE), options)));
+  return jobs.map((job, at) => (reasons[at] ? { ...job, waitsFor: reasons[at] } : job));
+}
+
+const WAITS: Readonly<Record<WaitReason, string>> = {
+  children: 'its children',
+  delay: 'its due time',
+  retry: 'its next attempt',
+  key: 'an earlier job of its key',
+  paused: 'the queue to be resumed',
+  rate: 'the rate limit',
+  worker: 'a free worker',
+};
+
+/** What a job waits for, in a few words; empty if it does not wait. */
+export function waitText({ waitsFor, isCancelled }: ExplainedJob): string {
+  if (isCancelled === true) return 'its cancelled handler to stop';
+  return waitsFor === undefined ? '' : WAITS[waitsFor];
+}
+
+/** Removes a schedule. A misspelt name must not look like a success. @throws QuorateError with code `not-found` */
+export async function removeSchedule(queue: Queue, name: string, options?: CallOptions): Promise<void> {
+  if (await queue.unschedule(name, options)) return;
+  const known = await queue.schedules({ ...options, limit: MAX_BATCH });
+  throw notListed(
+    `the queue ${queue.name} has no schedule ${name}`,
+    known.map((schedule) => schedule.name),
+  );
 }
 
 /** When a schedule is due, in a few words; or why that is not known. */

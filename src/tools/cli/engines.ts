@@ -61,11 +61,11 @@ export interface Engines<Opened> {
 }
 
 /** Opens the engine that a call names, for one command. @throws UsageError */
-export async function withEngine<Opened extends AsyncDisposable>(
+export async function withEngine<Opened extends AsyncDisposable, Result>(
   at: EnginePlace,
   engines: Engines<Opened>,
-  use: (opened: Opened) => Promise<void>,
-): Promise<void> {
+  use: (opened: Opened) => Promise<Result>,
+): Promise<Result> {
   if (!('database' in at)) {
     await using opened = await connect(at, engines);
     return await use(opened);
@@ -75,7 +75,7 @@ export async function withEngine<Opened extends AsyncDisposable>(
     const { prefix = engines.tables[0] } = at;
     await using opened = engines.sql({ database, prefix, ...LIMIT });
     await requireTable(database, `${prefix}_${engines.tables[1]}`, engines.kept);
-    await use(opened);
+    return await use(opened);
   } finally {
     await close();
   }

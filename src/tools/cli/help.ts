@@ -112,9 +112,11 @@ const engineHelp = (
 `;
 
 const JOBS = `  quorate jobs [queues [QUEUE]]
-      Lists the queues with their counts. "delayed" is a part of "waiting", and "oldest" is how long a job that could start has waited.
-  quorate jobs list QUEUE [--state dead|running|waiting|done] [--limit NUMBER]
-      Lists jobs, by default 100 of all states, in this order. Finished ones come newest first.
+      Lists the queues with their counts. "delayed" is a part of "waiting", and "oldest" is how long a due job has waited.
+  quorate jobs check [QUEUE]
+      Exits with 1, and says why, if a queue has no worker, a blocked key, an overdue schedule or an old backlog.
+  quorate jobs list QUEUE [--state dead|running|waiting|done] [--key KEY] [--limit NUMBER]
+      Lists jobs with their progress and what they wait for: by default 100 of all states, in this order. Finished ones come newest first.
   quorate jobs show QUEUE ID
       Shows a job with its input, and its result or its error with the stack.
   quorate jobs add QUEUE [JSON] [--id ID] [--key KEY] [--priority NUMBER] [--delay SECONDS] [--create]
@@ -123,10 +125,18 @@ const JOBS = `  quorate jobs [queues [QUEUE]]
       Pauses or resumes a queue. While it is paused, no job starts. Running jobs will finish.
   quorate jobs retry QUEUE ID ... | retry QUEUE --all
       Lets dead jobs run again, with all their attempts.
+  quorate jobs run-now QUEUE ID ...
+      Makes waiting jobs due now. Their keys, their children and the limits still apply.
+  quorate jobs cancel QUEUE ID ...
+      Stops waiting or running jobs. They stay as dead jobs, which you can retry.
   quorate jobs remove QUEUE ID ...
-      Deletes jobs in any state. If one of the ids is not there, retry and remove change nothing and exit with 1.
+      Deletes jobs in any state. If a job is missing or in the wrong state, these four change nothing and exit with 1.
+  quorate jobs clear QUEUE --state dead|running|waiting|done
+      Deletes all jobs in that state.
   quorate jobs schedules [QUEUE]
       Lists schedules with their last and next runs.
+  quorate jobs unschedule QUEUE NAME
+      Deletes a schedule. A process that defines it again brings it back.
 
   --create                    accepts a queue that the engine does not list: one that is new, or empty
 ${engineHelp('jobs', 'quorate_jobs', 'redis://, redis+cluster:// or redis+sentinel://')}`;

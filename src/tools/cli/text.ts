@@ -56,7 +56,7 @@ export function restoreText(
 /** Rows whose columns stand below each other. Each takes one line, whatever its cells hold. */
 export function table(cells: readonly (readonly string[])[]): string {
   const rows = cells.map((row) => row.map(asText));
-  const widths = (rows[0] ?? []).map((_, i) => Math.max(...rows.map((row) => (row[i] ?? '').length)));
+  const widths = (rows[0] ?? []).map((_, i) => rows.reduce((width, row) => Math.max(width, row[i]?.length ?? 0), 0));
   const line = (row: readonly string[]): string => row.map((cell, i) => cell.padEnd(widths[i] ?? 0)).join('  ');
   return rows.map((row) => `${line(row).trimEnd()}\n`).join('');
 }

@@ -94,6 +94,16 @@ export function testJobsCommands(start: () => Promise<Place>, { hasTables = fals
     expect(await lines('list', 'named', '--limit', '2')).toMatchObject([{ id: 'g' }, { state: 'waiting' }]);
   });
 
+  it('says why jobs wait, and runs, cancels and clears them', async () => {
+    await place.jobs.queue('held').addMany([...'abc'].map((id) => ({ id, input: id, key: 'k', delayMs: 3_600_000 })));
+    await lines('run-now', 'held', 'a', 'b');
+    const reasons = ['worker', 'key', 'delay'].map((waitsFor) => ({ waitsFor }));
+    expect(await lines('list', 'held', '--key', 'k')).toMatchObject(reasons);
+    expect(await lines('cancel', 'held', 'a')).toMatchObject([{ cancelled: 1 }]);
+    expect(await lines('clear', 'held', '--state', 'waiting')).toMatchObject([{ removed: 2 }]);
+    expect(await lines('check', 'held')).toEqual([]);
+  });
+
   it('lists more than a page', async () => {
     await place.jobs.queue('many').addMany(Array.from({ length: 1001 }, (_, input) => ({ input })));
     expect(await lines('list', 'many', '--limit', '2000')).toHaveLength(1001);

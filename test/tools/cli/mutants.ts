@@ -2,6 +2,20 @@ import type { Mutant } from '../../mutants.js';
 
 export const cliMutants: readonly Mutant[] = [
   {
+    name: 'jobs check passes with a problem',
+    suite: 'test/tools/jobs-on-call.test.ts',
+    file: 'tools/cli/jobs/run.ts',
+    find: 'problems.length > 0 ? 1 : 0',
+    replace: 'problems.length > 1 ? 1 : 0',
+  },
+  {
+    name: 'jobs clear deletes waiting jobs whatever the state',
+    suite: 'test/tools/jobs-on-call.test.ts',
+    file: 'tools/cli/jobs/run.ts',
+    find: 'queue.clear(action.state)',
+    replace: 'queue.clear()',
+  },
+  {
     name: 'kv get takes an empty value for a missing key',
     suite: 'test/tools/cli/store-commands.test.ts',
     file: 'tools/cli/store/keys.ts',

@@ -8,7 +8,7 @@ import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import { VERSION } from '../../../src/tools/inspect/version.js';
 import { isThorough } from '../../budget.js';
 import { findProgram, isInstalled } from '../../engines/installed.js';
-import { Queues } from '../queues.js';
+import { Queues, stalledQueues } from '../queues.js';
 import { Logs } from '../streams.js';
 import { TOKEN } from './ask.js';
 import { serve } from './serve.js';
@@ -76,6 +76,18 @@ describe.runIf(isInstalled('chromium'))('the page', () => {
     await page.click('dialog .go');
     await heading(page, 'No job is dead, and no queue is paused.');
     expect([(await mail.counts()).waiting, mistakes]).toEqual([1, []]);
+  });
+
+  it('shows what holds up queues, and clears one', async () => {
+    const { jobs } = await stalledQueues();
+    const page = await visit(`${(await open({ jobs }, { token: TOKEN })).url}#token=${TOKEN}`);
+    await page.waitForSelector('td:text-is("an earlier job of its key")');
+    expect(await page.locator('.stalled').count()).toBe(3);
+    await page.click('[aria-label="Clear mail"]');
+    await page.selectOption('dialog select', 'waiting');
+    await page.click('dialog .go');
+    await page.waitForSelector('[data-outcome="done"]');
+    expect([(await jobs.queue('mail').counts()).waiting, mistakes]).toEqual([0, []]);
   });
 
   it.runIf(isThorough)('shows streams, groups and dead letters as text, and pauses a group', async () => {

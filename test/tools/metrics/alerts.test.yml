@@ -197,6 +197,10 @@ tests:
       - { series: 'quorate_jobs_paused{job="shop", instance="a", queue="mail"}', values: '0x60' }
       - { series: 'quorate_jobs_oldest_seconds{job="shop", instance="a", queue="images"}', values: '0+60x60' }
       - { series: 'quorate_jobs_paused{job="shop", instance="a", queue="images"}', values: '1x60' }
+      - { series: 'quorate_jobs_unattended_seconds{job="shop", instance="a", queue="mail"}', values: '0+60x60' }
+      - { series: 'quorate_jobs_blocked_seconds{job="shop", instance="a", queue="mail"}', values: '0+60x60' }
+      - { series: 'quorate_jobs_blocked_seconds{job="shop", instance="a", queue="images"}', values: '0+60x60' }
+      - { series: 'quorate_jobs_schedule_overdue_seconds{job="shop", instance="a", queue="mail"}', values: '0+60x60' }
       - { series: 'quorate_jobs_up{job="shop", instance="b"}', values: '1x19 0x40' }
     alert_rule_test:
       - { alertname: QuorateJobsDead, eval_time: 14m }
@@ -215,6 +219,30 @@ tests:
             exp_annotations:
               summary: A job in the queue mail of shop has waited for 16m 0s.
               description: No worker runs, or they are too slow. Start workers, or raise their concurrency or the limits of the queue.
+      - { alertname: QuorateJobsNoWorker, eval_time: 5m }
+      - alertname: QuorateJobsNoWorker
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { job: shop, queue: mail, severity: warning }
+            exp_annotations:
+              summary: The queue mail of shop has had no worker for 6m 0s.
+              description: Jobs are due, and none starts. Start a worker, or check that it reaches the engine.
+      - { alertname: QuorateJobsKeyBlocked, eval_time: 11m }
+      - alertname: QuorateJobsKeyBlocked
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: { job: shop, queue: mail, severity: warning }
+            exp_annotations:
+              summary: A job in the queue mail of shop has waited 12m 0s for its key.
+              description: quorate jobs check names the key, and quorate jobs list QUEUE --key KEY shows the job that holds it.
+      - { alertname: QuorateJobsScheduleOverdue, eval_time: 5m }
+      - alertname: QuorateJobsScheduleOverdue
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { job: shop, queue: mail, severity: warning }
+            exp_annotations:
+              summary: A schedule of the queue mail of shop is overdue by 6m 0s.
+              description: quorate jobs check names it. Start a process that runs it, or unschedule it.
       - { alertname: QuorateJobsNotCounted, eval_time: 24m }
       - alertname: QuorateJobsNotCounted
         eval_time: 25m

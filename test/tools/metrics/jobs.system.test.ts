@@ -36,6 +36,9 @@ describe('jobMetrics', () => {
       'quorate_jobs_delayed{queue="mail"} 1',
       'quorate_jobs_oldest_seconds{queue="mail"} 3',
       'quorate_jobs_paused{queue="mail"} 0',
+      'quorate_jobs_unattended_seconds{queue="mail"} 3',
+      'quorate_jobs_blocked_seconds{queue="mail"} 0',
+      'quorate_jobs_schedule_overdue_seconds{queue="mail"} 0',
     ]);
     expect(scene.reads).toBe(1);
     await scene.clock.run(10_000);

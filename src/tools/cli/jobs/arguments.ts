@@ -1,5 +1,6 @@
 import type { JobOptions } from '../../../services/jobs/draft.js';
 import type { JobState } from '../../../services/jobs/engine.js';
+import { LISTED_STATES, type JobChange } from '../../../services/jobs/operate.js';
 import { MAX_MS } from '../../../services/jobs/rules.js';
 import { ENGINE_OPTIONS, placeOf, type EnginePlace } from '../engines.js';
 import { numberOf, parseOptions, shown, wrong } from '../shell.js';
@@ -19,21 +20,31 @@ export const JOBS_OPTIONS = {
 
 /** What is done with one queue. */
 export type QueueAction =
-  | { readonly type: 'list'; readonly states: readonly JobState[]; readonly limit: number }
+  | {
+      readonly type: 'list';
+      readonly states: readonly JobState[];
+      readonly limit: number;
+      readonly key: string | undefined;
+    }
+  | { readonly type: 'clear'; readonly state: JobState }
+  | { readonly type: 'unschedule'; readonly name: string }
   | { readonly type: 'show'; readonly id: string }
   | { readonly type: 'add'; readonly input: unknown; readonly options: JobOptions }
   | { readonly type: 'pause' | 'resume' | 'retry-all' }
-  | { readonly type: 'retry' | 'remove'; readonly ids: readonly string[] };
+  | { readonly type: JobChange; readonly ids: readonly string[] };
+
+/** The verbs that look at one queue or at all. */
+type Overview = 'queues' | 'check' | 'schedules';
 
 /** What `quorate jobs` was asked for. */
 export type JobsCommand = { readonly json: boolean; readonly at: EnginePlace } & (
-  | { readonly type: 'queues' | 'schedules'; readonly queue: string | undefined }
+  | { readonly type: Overview; readonly queue: string | undefined }
   | { readonly type: 'queue'; readonly queue: string; readonly mayBeNew: boolean; readonly action: QueueAction }
 );
 
 type Values = ReturnType<typeof parseOptions<typeof JOBS_OPTIONS>>['values'];
 
-type Verb = 'queues' | 'list' | 'show' | 'add' | 'pause' | 'resume' | 'retry' | 'remove' | 'schedules';
+type Verb = Overview | Exclude<QueueAction['type'], 'retry-all'>;
 
 const GRAMMAR: Grammar<Verb> = {
   command: 'jobs',
@@ -46,15 +57,24 @@ const GRAMMAR: Grammar<Verb> = {
     resume: ['QUEUE', 1, 1],
     retry: ['QUEUE, and either ids or --all', 1, Infinity],
     remove: ['QUEUE and ids', 2, Infinity],
+    'run-now': ['QUEUE and ids', 2, Infinity],
+    cancel: ['QUEUE and ids', 2, Infinity],
+    clear: ['QUEUE and --state, such as --state waiting', 1, 1],
     schedules: ['one QUEUE at most', 0, 1],
+    unschedule: ['QUEUE and NAME', 2, 2],
+    check: ['one QUEUE at most', 0, 1],
   },
   takenBy: {
-    ...{ state: ['list'], limit: ['list'], all: ['retry'], create: ['add', 'pause'] },
-    ...{ id: ['add'], key: ['add'], priority: ['add'], delay: ['add'] },
+    state: ['list', 'clear'],
+    limit: ['list'],
+    all: ['retry'],
+    create: ['add', 'pause'],
+    id: ['add'],
+    key: ['add', 'list'],
+    priority: ['add'],
+    delay: ['add'],
   },
 };
-
-const STATES: readonly JobState[] = ['dead', 'running', 'waiting', 'done'];
 
 /** Understands what follows `jobs`. `null` for `--help`. @throws UsageError */
 export function parseJobsCommand(args: readonly string[], environment: NodeJS.ProcessEnv): JobsCommand | null {
@@ -64,20 +84,24 @@ export function parseJobsCommand(args: readonly string[], environment: NodeJS.Pr
   const [verb, operands] = verbOf(GRAMMAR, parsed);
   const [queue, ...rest] = operands;
   if (verb === 'retry' && rest.length > 0 === (values.all === true)) throw wrongOperands(GRAMMAR, verb, operands);
+  if (verb === 'clear' && values.state === undefined) throw wrongOperands(GRAMMAR, verb, operands);
   const common = { json: values.json ?? false, at: placeOf(values, environment) };
-  if (verb === 'queues' || verb === 'schedules') return { ...common, type: verb, queue };
+  if (verb === 'queues' || verb === 'check' || verb === 'schedules') return { ...common, type: verb, queue };
   const action = actionOf(verb, rest, values);
   return { ...common, type: 'queue', queue: queue!, mayBeNew: values.create ?? false, action };
 }
 
-function actionOf(type: Exclude<Verb, 'queues' | 'schedules'>, rest: readonly string[], values: Values): QueueAction {
+function actionOf(type: Exclude<Verb, Overview>, rest: readonly string[], values: Values): QueueAction {
   switch (type) {
     case 'list': {
-      const states = STATES.filter((state) => state === (values.state ?? state));
-      if (states.length === 0)
-        throw wrong(`--state must be one of ${STATES.join(', ')}, found ${shown(values.state!)}`);
-      return { type, states, limit: Math.floor(numberOf('--limit', values.limit ?? '100', 1_000_000, 1)) };
+      const states = values.state === undefined ? LISTED_STATES : [stateOf(values.state)];
+      const limit = Math.floor(numberOf('--limit', values.limit ?? '100', 1_000_000, 1));
+      return { type, states, limit, key: values.key };
     }
+    case 'clear':
+      return { type, state: stateOf(values.state!) };
+    case 'unschedule':
+      return { type, name: rest[0]! };
     case 'show':
       return { type, id: rest[0]! };
     case 'add': {
@@ -85,12 +109,18 @@ function actionOf(type: Exclude<Verb, 'queues' | 'schedules'>, rest: readonly st
       const delayMs = 1000 * numberOf('--delay', values.delay ?? '0', MAX_MS / 1000);
       return { type, input: inputOf(rest[0]), options: { id: values.id, key: values.key, priority, delayMs } };
     }
-    case 'retry':
-    case 'remove':
-      return values.all === true ? { type: 'retry-all' } : { type, ids: rest };
-    default:
+    case 'pause':
+    case 'resume':
       return { type };
+    default:
+      return values.all === true ? { type: 'retry-all' } : { type, ids: rest };
   }
+}
+
+function stateOf(text: string): JobState {
+  const state = LISTED_STATES.find((known) => known === text);
+  if (state === undefined) throw wrong(`--state must be one of ${LISTED_STATES.join(', ')}, found ${shown(text)}`);
+  return state;
 }
 
 function inputOf(text: string | undefined): unknown {

@@ -1,6 +1,13 @@
 import { MAX_BATCH } from '../../../services/jobs/engine.js';
-import type { Jobs } from '../../../services/jobs/jobs.js';
-import { changeJobs, knownQueue, missingJob, retryDead } from '../../../services/jobs/operate.js';
+import {
+  changeJobs,
+  explainJobs,
+  knownQueue,
+  missingJob,
+  removeSchedule,
+  retryDead,
+} from '../../../services/jobs/operate.js';
+import { mostOverdue, problemsOf, type QueueReport } from '../../../services/jobs/problems.js';
 import type { Queue } from '../../../services/jobs/queue.js';
 import { withEngine } from '../engines.js';
 import { helpOf } from '../help.js';
@@ -8,7 +15,10 @@ import { teller, type Streams, type Tell } from '../shell.js';
 import { asText } from '../terminal.js';
 import type { JobsCommand, QueueAction } from './arguments.js';
 import { JOB_ENGINES } from './connect.js';
-import { jobRow, jobsText, jobText, queuesText, schedulesText } from './text.js';
+import { jobRow, jobsText, jobText, problemsText, queuesText, schedulesText } from './text.js';
+
+/** A list stops saying why jobs wait once it has so many rows, since each key costs a request. */
+const MAX_EXPLAINED = 1000;
 
 /** Runs a command of `quorate jobs`, or prints its help for `null`. Returns the exit code. */
 export async function runJobsCommand(command: JobsCommand | null, { out, error }: Streams): Promise<number> {
@@ -17,41 +27,71 @@ export async function runJobsCommand(command: JobsCommand | null, { out, error }
     return 0;
   }
   const tell = teller(command.json, { out });
-  await withEngine(command.at, JOB_ENGINES, async (jobs) => {
-    if (command.type !== 'queue') return overview(jobs, command, tell);
+  return withEngine(command.at, JOB_ENGINES, async (jobs) => {
+    if (command.type !== 'queue') {
+      const names = command.queue === undefined ? await jobs.queues() : [(await knownQueue(jobs, command.queue)).name];
+      const queues = names.map((name) => jobs.queue(name));
+      return command.type === 'schedules' ? listSchedules(queues, tell) : examine(queues, command, tell, error);
+    }
     const { queue: name, mayBeNew, action } = command;
     const queue = mayBeNew ? jobs.queue(name) : await knownQueue(jobs, name, hintFor(action));
-    if (action.type !== 'list') return act(queue, action, tell);
-    if (await list(queue, action, tell))
+    if (action.type !== 'list') await act(queue, action, tell);
+    else if (await list(queue, action, tell))
       error(`quorate: there may be more than these ${action.limit}; raise --limit\n`);
+    return 0;
   });
-  return 0;
 }
 
 function hintFor({ type }: QueueAction): { readonly remedy?: string } {
   return type === 'add' || type === 'pause' ? { remedy: 'if the name is right, add --create' } : {};
 }
 
-async function overview(jobs: Jobs, { type, queue }: JobsCommand, tell: Tell): Promise<void> {
-  const names = queue === undefined ? await jobs.queues() : [(await knownQueue(jobs, queue)).name];
-  if (type === 'queues') {
-    const all = [];
-    for (const name of names) all.push({ name, ...(await jobs.queue(name).counts()) });
-    return tell(all, queuesText(all));
+/** Shows queues or their problems. Returns the exit code: only `check` fails because of a problem. */
+async function examine(
+  queues: readonly Queue[],
+  { type, json }: JobsCommand,
+  tell: Tell,
+  error: Streams['error'],
+): Promise<number> {
+  const reports: QueueReport[] = [];
+  for (const queue of queues) {
+    const [counts, health, schedules] = await Promise.all([queue.counts(), queue.health(), queue.schedules()]);
+    reports.push({ name: queue.name, ...counts, ...health, overdueSchedule: mostOverdue(schedules) });
   }
+  const problems = reports.flatMap((report) => problemsOf(report).map((one) => ({ queue: report.name, ...one })));
+  if (type === 'check') {
+    tell(problems, problemsText(problems) || 'no queue is held up\n');
+    return problems.length > 0 ? 1 : 0;
+  }
+  tell(reports, queuesText(reports));
+  if (!json) error(problemsText(problems));
+  return 0;
+}
+
+async function listSchedules(queues: readonly Queue[], tell: Tell): Promise<number> {
   const all = [];
-  for (const name of names) all.push(...(await jobs.queue(name).schedules()).map((one) => ({ queue: name, ...one })));
+  for (const queue of queues) for (const one of await queue.schedules()) all.push({ queue: queue.name, ...one });
   tell(all, schedulesText(all));
+  return 0;
 }
 
 /** Says whether it stopped at the limit. */
-async function list(queue: Queue, { states, limit }: QueueAction & { type: 'list' }, tell: Tell): Promise<boolean> {
+async function list(
+  queue: Queue,
+  { states, limit, key }: QueueAction & { type: 'list' },
+  tell: Tell,
+): Promise<boolean> {
   const rows: string[][] = [];
   for (const state of states) {
     for (let after: string | null | undefined; after !== null && rows.length < limit;) {
-      const page = await queue.list(state, { after: after ?? null, limit: Math.min(limit - rows.length, MAX_BATCH) });
-      tell(page.jobs, ''); // at once, so that large inputs are not kept
-      rows.push(...page.jobs.map(jobRow));
+      const page = await queue.list(state, {
+        key,
+        after: after ?? null,
+        limit: Math.min(limit - rows.length, MAX_BATCH),
+      });
+      const jobs = rows.length < MAX_EXPLAINED ? await explainJobs(queue, page.jobs) : page.jobs;
+      tell(jobs, ''); // at once, so that large inputs are not kept
+      rows.push(...jobs.map(jobRow));
       after = page.next;
     }
   }
@@ -62,13 +102,16 @@ async function list(queue: Queue, { states, limit }: QueueAction & { type: 'list
 async function act(queue: Queue, action: Exclude<QueueAction, { type: 'list' }>, tell: Tell): Promise<void> {
   const done = (data: object, text: string): void =>
     tell([{ ok: true, queue: queue.name, ...data }], `${asText(text)}\n`);
-  const counted = (what: string, count: number): void =>
-    done({ [what]: count }, `${what} ${count} ${count === 1 ? 'job' : 'jobs'}`);
+  const counted = (result: Record<string, number>): void => {
+    const [what, count] = Object.entries(result)[0]!;
+    done(result, `${what} ${count} ${count === 1 ? 'job' : 'jobs'}`);
+  };
   switch (action.type) {
     case 'show': {
       const job = await queue.get(action.id);
       if (job === null) throw missingJob(queue, action.id);
-      return tell([job], jobText(job));
+      const explained = await explainJobs(queue, [job]);
+      return tell(explained, jobText(explained[0]!));
     }
     case 'add': {
       const added = await queue.add(action.input, action.options);
@@ -84,10 +127,13 @@ async function act(queue: Queue, action: Exclude<QueueAction, { type: 'list' }>,
       await queue.resume();
       return done({ isPaused: false }, `${queue.name} is resumed`);
     case 'retry-all':
-      return counted('retried', await retryDead(queue));
-    case 'retry':
-      return counted('retried', await changeJobs(queue, 'retry', action.ids));
-    case 'remove':
-      return counted('removed', await changeJobs(queue, 'remove', action.ids));
+      return counted({ retried: await retryDead(queue) });
+    case 'clear':
+      return counted({ removed: await queue.clear(action.state) });
+    case 'unschedule':
+      await removeSchedule(queue, action.name);
+      return done({ unscheduled: action.name }, `removed the schedule ${action.name}; its jobs stay`);
+    default:
+      return counted(await changeJobs(queue, action.type, action.ids));
   }
 }

@@ -1,50 +1,59 @@
-import { whenText, type QueueCounts } from '../../../services/jobs/operate.js';
+import { waitText, whenText, type ExplainedJob } from '../../../services/jobs/operate.js';
+import { durationText, type QueueProblem, type QueueReport } from '../../../services/jobs/problems.js';
 import type { ScheduleInfo } from '../../../services/jobs/schedules/record.js';
-import type { JobInfo } from '../../../services/jobs/values.js';
 import { asText } from '../terminal.js';
 import { cell, table, timeText } from '../text.js';
 
 /** Queues with their counts, for people. */
-export function queuesText(queues: readonly QueueCounts[]): string {
+export function queuesText(queues: readonly QueueReport[]): string {
   if (queues.length === 0) return 'there are no queues\n';
-  const rows = queues.map(({ name, waiting, delayed, oldestMs, running, done, dead, isPaused }) => [
+  const rows = queues.map(({ name, waiting, delayed, oldestDueMs, running, done, dead, isPaused }) => [
     name,
     ...[waiting, delayed, running, done, dead].map(String),
-    oldestMs === 0 ? '' : `${Math.round(oldestMs / 100) / 10} s`,
+    oldestDueMs === 0 ? '' : `${Math.round(oldestDueMs / 100) / 10} s`,
     isPaused ? 'paused' : '',
   ]);
   return table([['queue', 'waiting', 'delayed', 'running', 'done', 'dead', 'oldest', ''], ...rows]);
+}
+
+/** One line for each problem. */
+export function problemsText(problems: readonly QueueProblem[]): string {
+  return problems.map(({ reason, message }) => `${reason}: ${asText(message)}\n`).join('');
 }
 
 /** Schedules, for people. */
 export function schedulesText(schedules: readonly (ScheduleInfo & { readonly queue: string })[]): string {
   if (schedules.length === 0) return 'there are no schedules\n';
   const rows = schedules.map((one) => {
-    const { queue, name, last, next, missed, skipped } = one;
-    return [queue, name, whenText(one), timeText(last), timeText(next), String(missed), String(skipped)];
+    const { queue, name, last, next, missed, skipped, overdueMs } = one;
+    const note = overdueMs === undefined ? '' : `overdue by ${durationText(overdueMs)}`;
+    return [queue, name, whenText(one), timeText(last), timeText(next), String(missed), String(skipped), note];
   });
-  return table([['queue', 'schedule', 'when', 'last', 'next', 'missed', 'skipped'], ...rows]);
+  return table([['queue', 'schedule', 'when', 'last', 'next', 'missed', 'skipped', ''], ...rows]);
 }
 
 /** A job as a row of {@link jobsText}. */
-export function jobRow({ id, state, key, attempts, addedAt, input, error }: JobInfo): string[] {
-  return [id, state, key ?? '', String(attempts), timeText(addedAt), cell(JSON.stringify(input)), cell(error?.message)];
+export function jobRow(job: ExplainedJob): string[] {
+  const { id, state, key, attempts, addedAt, input, error, progress } = job;
+  const texts = [JSON.stringify(input), error?.message, waitText(job), JSON.stringify(progress)];
+  return [id, state, key ?? '', String(attempts), timeText(addedAt), ...texts.map(cell)];
 }
 
 /** A list of jobs, for people. */
 export function jobsText(rows: readonly string[][]): string {
   if (rows.length === 0) return 'there are no such jobs\n';
-  return table([['id', 'state', 'key', 'attempts', 'added', 'input', 'error'], ...rows]);
+  return table([['id', 'state', 'key', 'attempts', 'added', 'input', 'error', 'waits for', 'progress'], ...rows]);
 }
 
 /** All of a job, for people. */
-export function jobText(job: JobInfo): string {
+export function jobText(job: ExplainedJob): string {
   const { queue, id, state, key, priority, attempts, input, progress, result, error } = job;
   const values = Object.entries({ input, progress, result }).map(([name, value]) => [name, JSON.stringify(value)]);
   const facts = [
     ...Object.entries({ queue, id, state, key, priority, attempts }).map(([name, value]) => [name, `${value ?? ''}`]),
     ['added', timeText(job.addedAt)],
     ['due', timeText(job.runAt) || 'when its children have finished'],
+    ['waits for', waitText(job)],
     ['finished', timeText(job.finishedAt)],
     ...values,
     ['error', error?.message],

@@ -1,36 +1,62 @@
 import type { Clock } from '../../../base/core/clock.js';
+import { inRounds } from '../../../services/engine-client/operate.js';
+import type { JobState } from '../../../services/jobs/engine.js';
+import { ifSupported } from '../../../services/jobs/health.js';
 import type { Jobs } from '../../../services/jobs/jobs.js';
 import {
   changeJobs,
-  countQueues,
+  explainJobs,
   knownQueue,
+  LISTED_STATES,
+  removeSchedule,
   retryDead,
+  waitText,
   whenText,
-  type QueueCounts,
+  type ExplainedJob,
+  type JobChange,
 } from '../../../services/jobs/operate.js';
+import {
+  examineQueues,
+  problemsOf,
+  type QueueCounts,
+  type QueueProblem,
+  type QueueReport,
+} from '../../../services/jobs/problems.js';
 import type { Queue } from '../../../services/jobs/queue.js';
 import type { ScheduleInfo } from '../../../services/jobs/schedules/record.js';
 import type { JobInfo } from '../../../services/jobs/values.js';
-import type { Part, PartArgument, PartCommand } from '../part.js';
+import type { CommandArguments, Part, PartArgument, PartCommand } from '../part.js';
 import { hasMethods } from './kind.js';
 import { cut, sentence, Survey, type EngineView } from './survey.js';
 
-/** How many queues are shown, and how many dead letters in all. */
+/** How many queues are shown, and how many jobs of each state in all. */
 const MAX_SHOWN = 50;
 
-/** How many dead letters, and how many schedules, are shown of one queue. */
+/** How many jobs of each state, and how many schedules, are shown of one queue. */
 const MAX_OF_QUEUE = 10;
 
 /** The status of a `Jobs`. */
 export interface JobsView extends EngineView {
-  /** The queues. Those with dead letters come first. */
+  /** The queues. Those with problems come first, and then those with dead letters. */
   readonly queues: readonly QueueView[];
   /** How many more queues exist than `queues` lists. */
   readonly moreQueues: number;
 }
 
-/** A queue, with its newest dead letters and its first schedules. */
+/** A queue, with its problems, some jobs of each state, and its first schedules. */
 export interface QueueView extends QueueCounts {
+  /** Why its work does not advance. The reasons are `no-worker`, `blocked-key`, `overdue-schedule` and `backlog`. */
+  readonly problems?: readonly { readonly reason: string; readonly message: string }[];
+  /** Running, waiting and done jobs. Long strings are truncated. */
+  readonly jobs?: readonly (Pick<JobInfo, 'id' | 'state' | 'key' | 'attempts' | 'runAt' | 'finishedAt'> & {
+    /** What the job waits for, in words. */
+    readonly waitsFor: string;
+    /** Whether the job is not due yet. */
+    readonly isDelayed: boolean;
+    /** The job's progress, as JSON. */
+    readonly progress: string;
+    readonly error: string;
+  })[];
   readonly deadLetters: readonly DeadLetter[];
   readonly schedules: readonly (Omit<ScheduleInfo, 'definition' | 'problem'> & { readonly when: string })[];
   /** How many more schedules the queue has than this view lists. */
@@ -75,24 +101,54 @@ export function jobsPart(jobs: Jobs, clock: Clock): Part {
 }
 
 async function readQueues(jobs: Jobs, signal: AbortSignal): Promise<Found> {
-  const all = await countQueues(jobs.engine, signal);
-  const failing = all.filter(({ dead }) => dead > 0).slice(0, MAX_SHOWN);
-  const limit = Math.min(MAX_OF_QUEUE, Math.floor(MAX_SHOWN / failing.length));
-  const queues: QueueView[] = [];
-  for (const counts of [...failing, ...all.filter(({ dead }) => dead === 0)].slice(0, MAX_SHOWN)) {
-    const queue = jobs.queue(counts.name);
-    const dead = counts.dead === 0 ? [] : (await queue.list('dead', { limit, signal })).jobs;
-    const defined = await queue.schedules({ signal });
-    const schedules = defined.slice(0, MAX_OF_QUEUE).map(scheduleOf);
-    const moreSchedules = defined.length - schedules.length;
-    queues.push({ ...counts, deadLetters: dead.map(deadLetterOf), schedules, moreSchedules });
-  }
+  const all = await examineQueues(jobs.engine, signal);
+  const shown = all.sort((a, b) => urgencyOf(b) - urgencyOf(a)).slice(0, MAX_SHOWN);
+  const limitOf = (state: JobState): number =>
+    Math.min(MAX_OF_QUEUE, Math.floor(MAX_SHOWN / shown.filter((report) => report[state] > 0).length));
+  const queues = await inRounds(shown, signal, async (report): Promise<QueueView> => {
+    const queue = jobs.queue(report.name);
+    const listed: JobInfo[] = [];
+    for (const state of LISTED_STATES)
+      if (report[state] > 0) listed.push(...(await queue.list(state, { limit: limitOf(state), signal })).jobs);
+    const explained = await explainJobs(queue, listed, { signal });
+    return {
+      ...report,
+      problems: problemsOf(report),
+      jobs: explained.filter(({ state }) => state !== 'dead').map(rowOf),
+      deadLetters: listed.filter(({ state }) => state === 'dead').map(deadLetterOf),
+      ...(await readSchedules(jobs, queue, signal)),
+    };
+  });
   return { queues, moreQueues: all.length - queues.length };
 }
 
+function urgencyOf(report: QueueReport): number {
+  return problemsOf(report).length > 0 ? 2 : Math.sign(report.dead);
+}
+
+async function readSchedules(
+  { engine }: Jobs,
+  queue: Queue,
+  signal: AbortSignal,
+): Promise<Pick<QueueView, 'schedules' | 'moreSchedules'>> {
+  const schedules = (await queue.schedules({ limit: MAX_OF_QUEUE, signal })).map(scheduleOf);
+  if (schedules.length < MAX_OF_QUEUE) return { schedules, moreSchedules: 0 };
+  const counted = await ifSupported(engine.listSchedules?.(queue.name, { after: null, limit: 0 }, { signal }));
+  const count = counted?.count ?? (await queue.schedules({ signal })).length;
+  return { schedules, moreSchedules: count - schedules.length };
+}
+
 function scheduleOf(schedule: ScheduleInfo): QueueView['schedules'][number] {
-  const { name, last, next, missed, skipped } = schedule;
-  return { name, when: whenText(schedule), last, next, missed, skipped };
+  const { name, last, next, missed, skipped, overdueMs } = schedule;
+  return { name, when: whenText(schedule), last, next, missed, skipped, ...(overdueMs !== undefined && { overdueMs }) };
+}
+
+/** Leaves out input and result, which may be private. */
+function rowOf(job: ExplainedJob): NonNullable<QueueView['jobs']>[number] {
+  const { id, state, key, attempts, runAt, finishedAt, progress, error } = job;
+  const texts = { waitsFor: waitText(job), progress: cut(JSON.stringify(progress)), error: cut(error?.message) };
+  const isDelayed = job.waitsFor === 'delay' || job.waitsFor === 'retry';
+  return { id, state, key, attempts, runAt, finishedAt, isDelayed, ...texts };
 }
 
 function deadLetterOf({ id, key, attempts, finishedAt, input, error }: JobInfo): DeadLetter {
@@ -103,7 +159,13 @@ function deadLetterOf({ id, key, attempts, finishedAt, input, error }: JobInfo):
 function warnings({ queues }: Found): string[] {
   const failing = queues.filter(({ dead }) => dead > 0).map(({ name }) => name);
   const paused = queues.filter(({ isPaused }) => isPaused).map(({ name }) => name);
+  const having = (wanted: QueueProblem['reason']): string[] =>
+    queues.filter(({ problems = [] }) => problems.some(({ reason }) => reason === wanted)).map(({ name }) => name);
   return [
+    ...sentence('queue', having('no-worker'), 'has no worker', 'have no worker'),
+    ...sentence('queue', having('blocked-key'), 'has a blocked key', 'have blocked keys'),
+    ...sentence('queue', having('overdue-schedule'), 'has an overdue schedule', 'have overdue schedules'),
+    ...sentence('queue', having('backlog'), 'is behind', 'are behind'),
     ...sentence('queue', failing, 'has dead jobs', 'have dead jobs'),
     ...sentence('queue', paused, 'is paused', 'are paused'),
   ];
@@ -111,31 +173,43 @@ function warnings({ queues }: Found): string[] {
 
 const QUEUE: PartArgument = { type: 'text', description: 'the name of the queue' };
 const ID: PartArgument = { type: 'text', description: 'the id of the job' };
+const SCHEDULE: PartArgument = { type: 'text', description: 'the name of the schedule' };
+const STATE: PartArgument = { type: 'text', description: 'which jobs to delete', choices: () => LISTED_STATES };
 
 function commandsOf(jobs: Jobs, changed: () => void): Readonly<Record<string, PartCommand>> {
   const command = (
     description: string,
     args: PartCommand['args'],
-    run: (queue: Queue, options: { readonly signal: AbortSignal }, id: string) => Promise<unknown>,
+    run: (queue: Queue, options: { readonly signal: AbortSignal }, given: CommandArguments) => Promise<unknown>,
   ): PartCommand => ({
     description,
     args: { queue: QUEUE, ...args },
-    run: async ({ queue, id }, signal) =>
-      run(await knownQueue(jobs, queue as string, { signal }), { signal }, id as string).finally(changed),
+    run: async (given, signal) =>
+      run(await knownQueue(jobs, given['queue'] as string, { signal }), { signal }, given).finally(changed),
   });
+  const change = (name: JobChange, description: string): PartCommand =>
+    command(description, { id: ID }, (queue, options, { id }) => changeJobs(queue, name, [id as string], options));
   return {
     pause: command('Pauses the queue: no new job starts. Running jobs finish.', {}, (queue, options) =>
       queue.pause(options),
     ),
     resume: command('Lets workers start jobs of the queue again.', {}, (queue, options) => queue.resume(options)),
-    retry: command('Lets a dead job run again, with all its attempts.', { id: ID }, async (queue, options, id) => ({
-      retried: await changeJobs(queue, 'retry', [id], options),
-    })),
+    retry: change('retry', 'Lets a dead job run again, with all its attempts.'),
     'retry-all': command('Lets all dead jobs of the queue run again.', {}, async (queue, options) => ({
       retried: await retryDead(queue, options),
     })),
-    remove: command('Deletes a job for good. If it runs, it is aborted.', { id: ID }, async (queue, options, id) => ({
-      removed: await changeJobs(queue, 'remove', [id], options),
-    })),
+    remove: change('remove', 'Deletes a job for good. If it runs, it is aborted.'),
+    'run-now': change('run-now', 'Makes a waiting job due now. Its key, its children and the limits still apply.'),
+    cancel: change('cancel', 'Stops a waiting or running job. It stays as a dead job, which you can retry.'),
+    clear: command(
+      'Deletes all jobs of the queue in one state, for good.',
+      { state: STATE },
+      async (queue, options, { state }) => ({ removed: await queue.clear(state as JobState, options) }),
+    ),
+    unschedule: command(
+      'Deletes a schedule. Its jobs stay, and a process that defines it again brings it back.',
+      { name: SCHEDULE },
+      (queue, options, { name }) => removeSchedule(queue, name as string, options),
+    ),
   };
 }

@@ -1,6 +1,6 @@
 import { checkOptions } from '../../../base/core/options.js';
 import type { Jobs } from '../../../services/jobs/jobs.js';
-import { countQueues, type QueueCounts } from '../../../services/jobs/operate.js';
+import { examineQueues, type QueueCounts } from '../../../services/jobs/problems.js';
 import type { Worker, WorkerDurations, WorkerStatus } from '../../../services/jobs/worker.js';
 import { counter, gauge, histogram, type Metric, type MetricRow } from '../metric.js';
 import { collector, type Collector } from '../metrics.js';
@@ -20,7 +20,7 @@ const STATES = ['waiting', 'running', 'done', 'dead'] as const;
  */
 export function jobMetrics(jobs: Pick<Jobs, 'engine'>, options: CountingOptions = {}): Collector<JobsReading> {
   const engine = checkOptions('jobs.engine', checkOptions('jobs', jobs, 'a Jobs').engine, 'the engine of a Jobs');
-  const count = async (signal: AbortSignal) => ({ queues: await countQueues(engine, signal) });
+  const count = async (signal: AbortSignal) => ({ queues: await examineQueues(engine, signal) });
   const read = keepCounting({ call: 'jobMetrics', what: 'jobs', engine: engine.name, count }, options);
   return collector<JobsReading>(read, queueMetrics());
 }
@@ -54,6 +54,24 @@ function queueMetrics(): Metric<JobsReading>[] {
       'Whether the queue is paused.',
       ['queue'],
       each(({ isPaused }) => isPaused),
+    ),
+    gauge(
+      'quorate_jobs_unattended_seconds',
+      'How long due jobs have had no worker.',
+      ['queue'],
+      each(({ unattendedMs = 0 }) => unattendedMs / 1000),
+    ),
+    gauge(
+      'quorate_jobs_blocked_seconds',
+      'The longest wait of a due job behind its key.',
+      ['queue'],
+      each(({ blockedKey }) => (blockedKey?.waitMs ?? 0) / 1000),
+    ),
+    gauge(
+      'quorate_jobs_schedule_overdue_seconds',
+      'How late the most overdue schedule is.',
+      ['queue'],
+      each(({ overdueSchedule }) => (overdueSchedule?.overdueMs ?? 0) / 1000),
     ),
   ];
 }

@@ -1,0 +1,87 @@
+import { inRounds } from '../engine-client/operate.js';
+import type { JobCounts, JobEngine } from './engine.js';
+import { healthOf, ifSupported, type QueueHealth } from './health.js';
+import { scheduleInfoOf, type ScheduleInfo } from './schedules/record.js';
+import { readPage } from './schedules/stored.js';
+
+/** Waits up to these times are normal. */
+const MAX_UNATTENDED_MS = 30_000;
+const MAX_BLOCKED_MS = 60_000;
+const MAX_DUE_MS = 600_000;
+
+/** How many schedules of a queue one look reads. Beyond them, only the index of due times is asked. */
+const MAX_SCANNED = 1000;
+
+/** A queue with its counts and its health. */
+export interface QueueCounts extends JobCounts, Partial<QueueHealth> {
+  readonly name: string;
+  /** The schedule that has been overdue longest; `null` if none is overdue. */
+  readonly overdueSchedule?: { readonly name: string; readonly overdueMs: number } | null;
+}
+
+/** {@link QueueCounts} with all its fields. */
+export type QueueReport = Required<QueueCounts>;
+
+/** A reason why the work of a queue does not advance. */
+export interface QueueProblem {
+  readonly reason: 'no-worker' | 'blocked-key' | 'overdue-schedule' | 'backlog';
+  /** What was found, and the remedy. */
+  readonly message: string;
+}
+
+/** Examines all queues that an engine lists. It does not try again. */
+export async function examineQueues(engine: JobEngine, signal: AbortSignal): Promise<QueueReport[]> {
+  return inRounds(await engine.queues({ signal }), signal, async (name) => {
+    const counts = await engine.counts(name, { signal });
+    const health = await healthOf(engine, name, counts, signal);
+    return { name, ...counts, ...health, overdueSchedule: mostOverdue(await scanSchedules(engine, name, signal)) };
+  });
+}
+
+async function scanSchedules(engine: JobEngine, queue: string, signal: AbortSignal): Promise<ScheduleInfo[]> {
+  const { infos } = await readPage(engine, queue, { after: null, limit: MAX_SCANNED }, signal);
+  if (infos.length === 0) return [];
+  const due = await ifSupported(engine.dueSchedules?.(queue, 1, { signal }));
+  return [...infos, ...(due?.schedules.map(({ name, text }) => scheduleInfoOf(name, text, due.now)) ?? [])];
+}
+
+/** The schedule that has been overdue longest. */
+export function mostOverdue(schedules: readonly ScheduleInfo[]): QueueReport['overdueSchedule'] {
+  let worst: QueueReport['overdueSchedule'] = null;
+  for (const { name, overdueMs = 0 } of schedules) if (overdueMs > (worst?.overdueMs ?? 0)) worst = { name, overdueMs };
+  return worst;
+}
+
+/** What holds up a queue. Jobs of a paused queue are meant to wait. */
+export function problemsOf(report: QueueReport): QueueProblem[] {
+  const problems = report.isPaused ? [] : problemsOfJobs(report);
+  if (report.overdueSchedule === null) return problems;
+  const { name, overdueMs } = report.overdueSchedule;
+  const found = `the schedule ${name} of ${report.name} is overdue by ${durationText(overdueMs)}`;
+  const remedy = "start a process that defines it (with runBy: 'workers', a worker), or unschedule it";
+  return [...problems, { reason: 'overdue-schedule', message: `${found}; ${remedy}` }];
+}
+
+function problemsOfJobs({ name, unattendedMs, blockedKey, oldestDueMs }: QueueReport): QueueProblem[] {
+  const problems: QueueProblem[] = [];
+  if (unattendedMs > MAX_UNATTENDED_MS) {
+    const found = `no worker has taken the due jobs of ${name} for ${durationText(unattendedMs)}`;
+    problems.push({ reason: 'no-worker', message: `${found}; start one` });
+  }
+  if (blockedKey !== null && blockedKey.waitMs > MAX_BLOCKED_MS) {
+    const found = `a job of ${name} has waited ${durationText(blockedKey.waitMs)} for the key ${blockedKey.key}`;
+    const remedy = 'run or cancel the job that holds it, which quorate jobs list --key shows';
+    problems.push({ reason: 'blocked-key', message: `${found}; ${remedy}` });
+  }
+  if (problems.length === 0 && oldestDueMs > MAX_DUE_MS) {
+    const found = `a job of ${name} has been due for ${durationText(oldestDueMs)}`;
+    problems.push({ reason: 'backlog', message: `${found}; add workers, or raise their concurrency or the limits` });
+  }
+  return problems;
+}
+
+/** A duration for people, such as `45 s` or `3 min`. */
+export function durationText(ms: number): string {
+  if (ms < 120_000) return `${Math.round(ms / 1000)} s`;
+  return ms < 7_200_000 ? `${Math.round(ms / 60_000)} min` : `${Math.round(ms / 3_600_000)} h`;
+}
