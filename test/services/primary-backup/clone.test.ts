@@ -40,7 +40,7 @@ async function startOriginal() {
   return { scene, cluster, errors, startCopies, stop };
 }
 
-const leads = (node: PrimaryBackupNode) => node.status().role === 'leader';
+const leads = (node: PrimaryBackupNode<string>) => node.status().role === 'leader';
 
 it.each(['members', 'a redirect'])('a clone stays out and says why: its addresses come from %s', async (placedBy) => {
   const { scene, cluster, errors, startCopies, stop } = await startOriginal();
