@@ -101,11 +101,21 @@ export class Leases {
     return new Promise((resolve) => (this.#joined = { make, resolve }));
   }
 
+  /** Renews the leases that have run out. Await it before a claim, or the worker would take its own jobs from itself. */
+  renewLapsed(): Promise<unknown> {
+    return Promise.all(this.#endingWithin(0).map((run) => this.write(run)));
+  }
+
   /** Renews all leases now, to learn which jobs were cancelled. */
   check(): void {
     if (this.#isChecking) return;
     this.#isChecking = this.#held.size > 0;
     for (const run of this.#held.values()) void this.write(run);
+  }
+
+  #endingWithin(ms: number): Run[] {
+    const until = this.#settings.link.clock.now() + ms;
+    return [...this.#held.values()].filter(({ validUntil }) => validUntil <= until);
   }
 
   #has(run: Run): boolean {
@@ -119,7 +129,7 @@ export class Leases {
       this.#turn = { dueAt: clock.now() + ttlMs / 6, lateMs: clock.now() - this.#turn.dueAt };
       await pauseInBackground(clock, ttlMs / 6, signal);
       if (this.#isRenewing) continue;
-      const due = [...this.#held.values()].filter(({ validUntil }) => validUntil - clock.now() <= (ttlMs * 2) / 3);
+      const due = this.#endingWithin((ttlMs * 2) / 3);
       this.#isRenewing = true;
       void Promise.all(due.map((run) => this.write(run))).then(() => (this.#isRenewing = false));
     }
@@ -204,8 +214,9 @@ export class Leases {
     const ask = async () => {
       const sentAt = clock.now();
       // After a failure the worker repeats its claim apart, so that a claim that keeps failing holds up no write.
-      if (failures > 0) joined?.resolve(null);
-      const claim = failures === 0 ? (joined?.make() ?? null) : null;
+      const mayClaim = joined !== undefined && failures === 0 && this.#endingWithin(0).length === 0;
+      if (!mayClaim) joined?.resolve(null);
+      const claim = mayClaim ? joined.make() : null;
       const isUpkeep = claim === null || settlements.some(({ type }) => type === 'renew');
       const request = (signal: AbortSignal): Promise<Exchanged> =>
         engine.exchange?.(queue, settlements, claim, { signal }) ??

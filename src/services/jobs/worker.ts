@@ -5,7 +5,7 @@ import { onErrorIn, reporter, type LogOptions, type Report } from '../../base/co
 import { holdProcess, retryForever, soon, WakeablePause } from '../../base/waiting/index.js';
 import { drain, Runner } from '../../base/waiting/runner.js';
 import { verdictOf } from '../../base/waiting/verdict.js';
-import { CANCELLED_OUTCOME, MAX_BATCH, MAX_TEXT_BYTES, type Claim } from './engine.js';
+import { CANCELLED_OUTCOME, MAX_BATCH, MAX_TEXT_BYTES, type Claim, type Claimed } from './engine.js';
 import { Leases } from './leases.js';
 import { BACK_OFF } from '../engine-client/link.js';
 import type { Link } from './link.js';
@@ -217,14 +217,13 @@ export class Worker implements AsyncDisposable {
       }
       return { id, isRepeat, maxJobs, ttlMs, limits };
     };
+    const ask = async (): Promise<Claimed> => {
+      await this.#leases.renewLapsed();
+      return link.attempt(this.#ended.signal, (signal) => engine.claim(name, make(), { signal }));
+    };
+    const retrying = { ...BACK_OFF, clock, random, signal: this.#draining.signal };
     const exchanged = this.#leases.canExchange ? await this.#leases.exchange(make) : null;
-    const { jobs, nextInMs } =
-      exchanged ??
-      (await retryForever(
-        { ...BACK_OFF, clock, random, signal: this.#draining.signal },
-        () => link.attempt(this.#ended.signal, (signal) => engine.claim(name, make(), { signal })),
-        this.#reportEngine,
-      ));
+    const { jobs, nextInMs } = exchanged ?? (await retryForever(retrying, ask, this.#reportEngine));
     for (const job of jobs) {
       const run = new Run(job, id, sentAt! + ttlMs);
       // The answer to a repeat does not say whether the attempt before was lost.

@@ -27,7 +27,7 @@ function unanswered(call: (queue: Queue, options: Options, jobs: Jobs) => Promis
 
 export default {
   'quorate/jobs': {
-    plain: `RetryLaterError `,
+    plain: 'RetryLaterError',
     rows: {
       Jobs: {
         make(more, { clock }) {

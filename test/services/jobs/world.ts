@@ -15,6 +15,7 @@ export const range = (length: number): number[] => Array.from({ length }, (_, at
 export class World {
   readonly clock = new VirtualClock(0, 1.8e12);
   readonly model = new ModelEngine(this.clock);
+  readonly engine: JobEngine = this.model;
   /** What all processes have reported. */
   readonly reports: (Partial<FailedJob> & { code?: string; message: string })[] = [];
 
@@ -24,7 +25,7 @@ export class World {
       const { code, message } = Object(error) as QuorateError;
       this.reports.push({ code, message, ...job });
     };
-    const engine = overlay(overlay(this.model, { close: async () => {} }), changes);
+    const engine = overlay(overlay(this.engine, { close: async () => {} }), changes);
     const jobs = new Jobs(engine, { clock: this.clock, onError, ...options });
     onTestFinished(() => this.end(jobs.close(), 5000));
     return jobs;

@@ -96,7 +96,10 @@ describe('failures', () => {
 
   it('gives up at once for a FinalError, and fails an attempt that takes too long', async () => {
     const { world, group, consume, caughtUp } = await filled(2, 2);
-    consume((n) => (n === 0 ? Promise.reject(new FinalError('no')) : never()), { timeoutMs: 50, maxAttempts: 2 });
+    consume((n) => (n === 0 ? Promise.reject(new FinalError('no')) : world.sleep(3000)), {
+      timeoutMs: 50,
+      maxAttempts: 2,
+    });
     await caughtUp();
     const letters = await world.end(group.deadLetters());
     expect(letters).toMatchObject([
@@ -196,9 +199,9 @@ describe('failures', () => {
   });
 
   it('aborts the signal of each attempt that takes too long, and counts retries and dead letters', async () => {
-    const { consume, caughtUp } = await filled(1, 1);
+    const { world, consume, caughtUp } = await filled(1, 1);
     const signals: AbortSignal[] = [];
-    const consumer = consume((_, signal) => (signals.push(signal), never()), {
+    const consumer = consume((_, signal) => (signals.push(signal), world.sleep(3000)), {
       timeoutMs: 50,
       backoffMs: 1,
       maxAttempts: 3,

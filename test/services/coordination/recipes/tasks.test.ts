@@ -170,7 +170,7 @@ describe('tasks', () => {
     };
     const stop = new AbortController();
     void open(owners.open()).work(handler, { timeoutMs: 3000, signal: stop.signal });
-    await owners.run(3500);
+    await owners.run(4400);
     expect(reasons).toEqual([expect.objectContaining({ code: 'timeout' })]);
     expect(await tasks.get('a')).toMatchObject({
       state: 'waiting',

@@ -27,5 +27,5 @@ export const scheduleMutants: readonly Mutant[] = [
   bug('lets runs pile up', inQueue, 'plan', 'maxBacklog) - backlog', 'maxBacklog)'),
   bug('counts the end of a former owner', inStore, 'slot-runs', '(open[3] === token ? end : open)', 'end'),
   bug('counts a start twice whose answer was lost', inStore, 'slot-runs', 'open[3] === token ? open : [', '['),
-  bug('loses a run that close cut short', inStore, 'slot-runs', 'return !isCutShort;', 'return true;'),
+  bug('loses a run that close cut short', inStore, 'slot-runs', 'reason) return false;', 'reason) return true;'),
 ];

@@ -60,8 +60,8 @@ export const messagesMutants: readonly Mutant[] = [
     name: 'a relay takes the answer 503 for a success',
     suite: outbox,
     file: `${folder}/message.ts`,
-    find: 'if (ok === false)',
-    replace: 'if (ok === null)',
+    find: 'if (ok !== false)',
+    replace: 'if (ok !== null)',
   },
   {
     name: 'a half message is removed when COMMIT works and reports an error',
@@ -95,7 +95,7 @@ export const messagesMutants: readonly Mutant[] = [
     name: 'a notice whose last attempt failed is given up without a word',
     suite: 'test/services/transaction/messages/on-sqlite.test.ts',
     file: `${folder}/notifications.ts`,
-    find: 'if (pauseMs === null) tell(() => onAlarm(failed));',
+    find: 'if (isDead) tell(() => onAlarm(failed));',
     replace: 'void failed;',
   },
   {

@@ -1,0 +1,185 @@
+import { describe, expect, it, vi } from 'vitest';
+import { Fence } from '../../../src/entries/coordination.js';
+import { RetryLaterError, type Job, type JobEngine } from '../../../src/entries/jobs.js';
+import { memoryJobs } from '../../../src/entries/jobs/embedded.js';
+import { freezable } from './faults.js';
+import { away, never, range, World } from './world.js';
+
+type Exchange = NonNullable<JobEngine['exchange']>;
+
+/** A world on the embedded engine, which has all optional methods. */
+class FullWorld extends World {
+  override readonly engine = memoryJobs({ clock: this.clock }).engine as Required<JobEngine>;
+}
+
+const OF_ONE_KEY = ['a', 'b', 'c'].map((id) => ({ id, input: 1, key: 'k' }));
+
+it('puts a job off without an attempt or a report, and keeps its key in order', async () => {
+  const world = new FullWorld();
+  const starts: string[] = [];
+  const queue = world.open().queue('q', { maxAttempts: 1 });
+  await queue.addMany(OF_ONE_KEY);
+  queue.work(({ id, attempt }) => {
+    if (starts.push(`${id}${attempt} ${world.clock.now()}`) < 3) throw new RetryLaterError({ delayMs: 300 });
+  });
+  await world.run(700, 100);
+  expect(starts).toEqual(['a1 0', 'a1 300', 'a1 600', 'b1 600', 'c1 600']);
+  expect(world.reports).toEqual([]);
+});
+
+it('gives a fence jobs that it orders along their key', async () => {
+  const world = new FullWorld();
+  const seen: Job[] = [];
+  const queue = world.open().queue('q');
+  await queue.addMany(OF_ONE_KEY);
+  queue.work((job) => seen.push(job));
+  await world.run();
+  const fence = new Fence();
+  for (const job of seen) fence.check(JSON.parse(JSON.stringify(job)) as Job);
+  expect(() => fence.check(seen[1]!)).toThrow('too old');
+  expect(() => fence.check({ ...seen[2]!, queue: 'other' })).toThrow('cannot be compared');
+});
+
+describe('a lease that has run out', () => {
+  it.each([
+    ['never takes its signal', () => {}, () => {}, 'done'],
+    ['takes its signal after the next renewal', () => {}, (job: Job) => job.signal, 'done'],
+    ['has its signal', (job: Job) => job.signal, () => {}, 'dead'],
+  ])('with a handler that %s', async (_, before, after, state) => {
+    const world = new FullWorld();
+    const exchange: Exchange = (...all) =>
+      world.clock.now() < 2500 ? Promise.reject(away()) : world.engine.exchange(all[0], all[1], all[2]);
+    const queue = world.open({ exchange }).queue('q', { maxAttempts: 1 });
+    await queue.add(1, { id: 'a' });
+    queue.work((job) => (before(job), world.sleep(4000).then(() => void after(job))), { ttlMs: 1000 });
+    await world.run(5000);
+    expect(await queue.get('a')).toMatchObject({ state });
+  });
+
+  it('in a blocked event loop is renewed, and not aborted or claimed again', async () => {
+    const world = new FullWorld();
+    const clock = freezable(world.clock);
+    const exchange: Exchange = (queue, all, claim) =>
+      world.sleep(200).then(() => world.engine.exchange(queue, all, claim));
+    const queue = world.open({ exchange }, { clock }).queue('q');
+    await queue.add(1, { id: 'a' });
+    queue.work(({ signal }) => world.sleep(4000, signal), { ttlMs: 1500, concurrency: 3 });
+    await world.run();
+    clock.freeze(2000);
+    await world.run(5000);
+    expect(await queue.get('a')).toMatchObject({ state: 'done', attempts: 1 });
+  });
+});
+
+it('lets a handler that lost its job clean up before the next job of its key starts here', async () => {
+  const world = new FullWorld();
+  const queue = world.open().queue('q');
+  await queue.addMany(OF_ONE_KEY);
+  queue.work(
+    ({ id, signal }) => (id === 'a' ? world.sleep(Infinity, signal).then(() => world.sleep(500)) : world.clock.now()),
+    { concurrency: 3 },
+  );
+  await world.run();
+  await queue.pause();
+  await world.engine.remove('q', ['a']);
+  await world.run();
+  await queue.resume();
+  await world.run(1000, 100);
+  expect(await queue.result('b')).toBe(500);
+});
+
+describe('a stuck handler', () => {
+  it('keeps its key for one lease after its worker has closed', async () => {
+    const world = new FullWorld();
+    const queue = world.open().queue('q');
+    await queue.addMany([...OF_ONE_KEY, { id: 'free', input: 1 }]);
+    const worker = queue.work(never, { drainMs: 0, concurrency: 2 });
+    await world.run();
+    await world.end(worker.close());
+    expect((await queue.get('a'))!.runAt! - (await queue.get('free'))!.runAt!).toBe(15_000);
+  });
+
+  it('without a key counts toward the limit of the queue for one lease', async () => {
+    const world = new FullWorld();
+    const queue = world.open().queue('q', { timeoutMs: 100, maxAttempts: 1, limits: { concurrency: 1 } });
+    await queue.addMany(['a', 'b'].map((id) => ({ id, input: 1 })));
+    queue.work(({ id }) => (id === 'a' ? never() : world.clock.now()), { ttlMs: 2000 });
+    await world.run(4000, 100);
+    expect(await queue.result('b')).toBe(3100);
+  });
+});
+
+describe('a cancelled job', () => {
+  it.each([
+    ['dead', 'cancelled', { dead: 1, lost: 0 }],
+    ['removed', 'lease-lost', { dead: 0, lost: 1 }],
+  ] as const)('is aborted at once, and keeps its key until its handler ends: %s', async (mode, code, counts) => {
+    const world = new FullWorld();
+    const seen: Job[] = [];
+    const queue = world.open().queue('q');
+    await queue.addMany(OF_ONE_KEY);
+    const worker = queue.work((job) => seen.push(job) === 1 && world.sleep(3000), { concurrency: 3, ttlMs: 1000 });
+    await world.run();
+    await world.engine.cancel('q', ['a'], mode);
+    await world.run();
+    await expect(seen[0]!.checkpoint(1)).rejects.toMatchObject({ code });
+    await world.run(2900);
+    expect(seen).toHaveLength(1);
+    await world.run(200);
+    expect(worker.status()).toMatchObject({ done: 2, ...counts });
+  });
+
+  it('is heard of without a renewal, each time', async () => {
+    const world = new FullWorld();
+    const queue = world.open().queue('q');
+    await queue.addMany(OF_ONE_KEY);
+    queue.work(({ signal }) => world.sleep(Infinity, signal));
+    await world.run();
+    for (const { id } of OF_ONE_KEY) await world.engine.cancel('q', [id], 'dead').then(() => world.run());
+    expect(await queue.counts()).toMatchObject({ dead: 3 });
+    expect(world.reports).toEqual([]);
+  });
+
+  it('does not start again after its worker died', async () => {
+    const world = new FullWorld();
+    const ids: string[] = [];
+    const queue = world.open().queue('q');
+    await queue.addMany(OF_ONE_KEY);
+    await world.engine.claim('q', { id: 'gone', isRepeat: false, maxJobs: 1, ttlMs: 100, limits: {} });
+    await world.engine.cancel('q', ['a'], 'dead');
+    queue.work(({ id }) => ids.push(id));
+    await world.run(200);
+    expect(ids).toEqual(['b', 'c']);
+  });
+});
+
+describe('the end of a job', () => {
+  async function work(fails: boolean) {
+    const world = new FullWorld();
+    const claim = vi.fn<JobEngine['claim']>((queue, claim) => world.engine.claim(queue, claim));
+    const exchange = vi.fn<Exchange>(async (queue, all, claim) => {
+      const answer = await world.engine.exchange(queue, all, claim);
+      return fails && claim !== null ? Promise.reject(away()) : answer;
+    });
+    const clock = { ...freezable(world.clock), soon: (run: () => void) => void setImmediate(run) };
+    const queue = world
+      .open({ claim, exchange, watch: () => () => {}, watchControl: () => () => {} }, { clock })
+      .queue('q');
+    await queue.addMany(range(8).map((input) => ({ input })));
+    const worker = queue.work(() => {}, { concurrency: 3 });
+    await world.run(1000);
+    expect(worker.status()).toMatchObject({ done: 8, lost: 0 });
+    return { claims: claim.mock.calls, exchanges: exchange.mock.calls };
+  }
+
+  it('shares one request with the next claim', async () => {
+    const { claims, exchanges } = await work(false);
+    expect(claims).toHaveLength(1);
+    expect(exchanges.map(([, all, claim]) => `${all.length} ${claim?.maxJobs}`)).toEqual(['3 3', '3 3', '2 3']);
+  });
+
+  it('and that claim are repeated apart after a lost answer', async () => {
+    const { claims, exchanges } = await work(true);
+    expect(claims[1]![1]).toEqual({ ...exchanges[0]![2], isRepeat: true });
+  });
+});
