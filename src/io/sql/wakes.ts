@@ -1,9 +1,10 @@
 import { tell } from '../../base/core/call-listener.js';
 import type { Cancel, Clock } from '../../base/core/clock.js';
 import { systemLabel } from '../../base/core/system.js';
-import { pauseInBackground, unlessAborted, WakeablePause } from '../../base/waiting/index.js';
+import { pauseInBackground, unlessAborted, WakeablePause, withLimit } from '../../base/waiting/index.js';
 import type { Connections } from './access.js';
 import type { Listen } from './listen.js';
+import { forCall } from './share.js';
 import { sql } from './template.js';
 
 /** How engines in other processes are reached. */
@@ -43,10 +44,12 @@ export class Wakes {
   constructor({ database, listen }: Connections, prefix: string) {
     const name = channelOf(prefix);
     const send = (messages: readonly string[]): Promise<unknown> =>
-      database.connection((query) =>
-        sql`SELECT pg_notify(${name}::text, value) FROM json_array_elements_text(${JSON.stringify(messages)}::text::json)`.run(
-          'postgres',
-          query,
+      withLimit({ clock: database.clock, timeoutMs: TEST_MS, what: 'NOTIFY', letsProcessEnd: true }, (signal) =>
+        forCall(database, signal).connection((query) =>
+          sql`SELECT pg_notify(${name}::text, value) FROM json_array_elements_text(${JSON.stringify(messages)}::text::json)`.run(
+            'postgres',
+            query,
+          ),
         ),
       );
     this.#clock = database.clock;

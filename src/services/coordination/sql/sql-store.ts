@@ -14,7 +14,7 @@ import { SqlStoreEngine } from './engine.js';
 export interface SqlStoreOptions extends StoreOptions {
   /**
    * The database, as returned by `postgresDatabase`, `mysqlDatabase` or `sqliteDatabase`. Its pool stays open when the
-   * store is closed. Sessions are renewed through that pool, so always leave a connection free.
+   * store is closed. Unless it is a pool of `pg` or `mysql2`, leave a connection free for the renewals of sessions.
    */
   readonly database: Database;
   /**

@@ -11,7 +11,7 @@ import { SqlEngine } from './sql-engine.js';
 export interface SqlJobsOptions extends JobsOptions {
   /**
    * The database, as returned by `postgresDatabase`, `mysqlDatabase` or `sqliteDatabase`. Its pool stays open when
-   * `Jobs` is closed. Leases are renewed through that pool, so handlers must not hold all its connections.
+   * `Jobs` is closed. Unless it is a pool of `pg` or `mysql2`, handlers must leave a connection free for renewals.
    */
   readonly database: Database;
   /**

@@ -62,7 +62,7 @@ describe.runIf(isInstalled('postgres'))('jobs on PostgreSQL', () => {
     const adding = bench.add('b', 'a').catch((error: unknown) => error);
     await until(
       async () =>
-        (await administer(server.port, "SELECT FROM pg_stat_activity WHERE query LIKE 'WITH added%'")).length > 1,
+        (await administer(server.port, "SELECT FROM pg_stat_activity WHERE query LIKE 'WITH %added%'")).length > 1,
     );
     await bench.engine.add(bench.jobs('b'), { query });
     await commit();
