@@ -1,3 +1,5 @@
+import { evictOldest } from '../../../base/collections/evict.js';
+
 /** As many as one worker may run at once. */
 const MAX_ENTRIES = 10_000;
 
@@ -5,7 +7,7 @@ const MAX_ENTRIES = 10_000;
 export class Recent<Value> extends Map<string, Value> {
   override set(key: string, value: Value): this {
     this.delete(key);
-    if (this.size === MAX_ENTRIES) this.delete(this.keys().next().value!);
+    evictOldest(this, MAX_ENTRIES - 1);
     return super.set(key, value);
   }
 }
