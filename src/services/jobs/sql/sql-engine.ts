@@ -3,6 +3,7 @@ import { QuorateError } from '../../../base/core/errors.js';
 import { waitAtMost } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { isLockTimeout } from '../../../io/sql/errors.js';
+import type { Locking } from '../../../io/sql/session.js';
 import { afterCommit } from '../../../io/sql/statements.js';
 import type * as Seam from '../engine.js';
 import { Access, type Connections } from '../../../io/sql/access.js';
@@ -172,7 +173,7 @@ export class SqlEngine implements Seam.JobEngine {
   readonly #change: Change = async (signal, work, ifLost) => {
     const { answers, parentQueues } = await this.access.transaction(signal, work, ifLost);
     for (const queue of parentQueues) {
-      await this.#tidy(queue, signal).catch(ignore);
+      await this.#tidy(queue, 'skip', signal).catch(ignore);
       this.#wakes.announce(`ready ${queue}`);
     }
     return answers;
@@ -180,15 +181,15 @@ export class SqlEngine implements Seam.JobEngine {
 
   async sweep(queue: string, rule: SweepRule, { signal }: CallOptions = {}): Answer<'sweep'> {
     const { isUntidy, isOld } = await this.access.read(signal, (session) => planSweep(session, queue, rule));
-    if (isUntidy) await this.#tidy(queue, signal);
+    if (isUntidy) await this.#tidy(queue, 'wait', signal);
     if (isOld === undefined) return 0;
     return this.access[this.#isPostgres ? 'alone' : 'transaction'](signal, (session) =>
       sweep(session, queue, rule, isOld),
     );
   }
 
-  async #tidy(queue: string, signal?: AbortSignal): Promise<void> {
-    const tidied = await this.access.transaction(signal, (session) => tidy(session, queue));
+  async #tidy(queue: string, locking: Locking, signal?: AbortSignal): Promise<void> {
+    const tidied = await this.access.transaction(signal, (session) => tidy(session, queue, locking));
     if (tidied === undefined) return;
     this.#sizes.set(queue, tidied.size);
     if (tidied.hasFreed) this.#wakes.announce(`ready ${queue}`);
@@ -198,7 +199,7 @@ export class SqlEngine implements Seam.JobEngine {
   #tidyOnce(queue: string): Promise<unknown> {
     const tidying =
       this.#tidying.get(queue) ??
-      this.#tidy(queue)
+      this.#tidy(queue, 'wait')
         .catch(ignore)
         .then(() => this.#tidying.delete(queue));
     this.#tidying.set(queue, tidying);
@@ -229,7 +230,7 @@ export class SqlEngine implements Seam.JobEngine {
 
   async counts(queue: string, { signal }: CallOptions = {}): Answer<'counts'> {
     if ((await this.access.read(signal, (session) => look(session, queue, {}))).hasNotes)
-      await this.#tidy(queue, signal).catch(ignore);
+      await this.#tidy(queue, 'skip', signal).catch(ignore);
     return this.access.read(signal, (session) => reads.counts(session, queue));
   }
 

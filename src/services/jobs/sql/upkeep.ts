@@ -1,4 +1,5 @@
 /** Removes finished jobs, and the rows that adds, claims and settlements leave behind. */
+import type { Locking } from '../../../io/sql/session.js';
 import { raw, sql, type Sql } from '../../../io/sql/template.js';
 import { MAX_BATCH, type JobEngine } from '../engine.js';
 import { fullBuckets, removeFullBuckets } from './buckets.js';
@@ -59,14 +60,15 @@ export async function sweep(session: Session, queue: string, { state }: SweepRul
 }
 
 /**
- * Reads notes, forgets full buckets, and joins the sizes of a queue into one. Does nothing if another transaction has
- * the lock of the queue.
+ * Reads notes, forgets full buckets, and joins the sizes of a queue into one. With `skip`, does nothing if another
+ * transaction has the lock of the queue.
  */
 export async function tidy(
   session: Session,
   queue: string,
+  locking: Locking,
 ): Promise<{ readonly size: number; readonly hasFreed: boolean } | undefined> {
-  if (!(await session.lockQueue(queue, 'skip'))) return undefined;
+  if (!(await session.lockQueue(queue, locking))) return undefined;
   const hasFreed = await readNotes(session, queue, 1, await session.time());
   await removeFullBuckets(session, queue);
   const sizes = await session.run`${sizesOf(session, queue)} LIMIT ${10 * MAX_BATCH}`;

@@ -239,7 +239,7 @@ it('the notes and sizes of a queue are left to the transaction that has its lock
     [/AS found/, [{ found: 1 }]],
     [/AS paused/, [{ ...HEAD, notes: 1 }]],
   );
-  expect(await tidy(session, 'q')).toBeUndefined();
+  expect(await tidy(session, 'q', 'skip')).toBeUndefined();
   await start(session, 'q', claimOf('c'));
   expect(sent(/^SELECT \* FROM \(SELECT seq, line|t_sizes|INSERT/)).toEqual([]);
 });
