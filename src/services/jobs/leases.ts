@@ -221,7 +221,8 @@ export class Leases {
       const request = (signal: AbortSignal): Promise<Exchanged> =>
         engine.exchange?.(queue, settlements, claim, { signal }) ??
         engine.settle(queue, settlements, { signal }).then((answers) => ({ answers, claimed: null }));
-      const timeoutMs = doubled(Math.max(MIN_ATTEMPT_MS, ttlMs / 4), failures++, ATTEMPT_MS);
+      const shortMs = doubled(Math.max(MIN_ATTEMPT_MS, ttlMs / 4), failures++);
+      const timeoutMs = shortMs < ATTEMPT_MS ? shortMs : undefined; // the link's own limit grows on a slow network
       return {
         ...(await link.attempt(signal, (own) => request(isUpkeep ? asUpkeep(own) : own), timeoutMs)),
         sentAt,

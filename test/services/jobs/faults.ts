@@ -7,17 +7,18 @@ import { overlay } from './model-engine.js';
 export interface ProcessClock extends Clock {
   /** `Infinity` is a crash. */
   readonly freeze: (ms: number) => void;
-  readonly isFrozen: () => boolean;
+  /** Whether it is frozen, or was within the last so many milliseconds. */
+  readonly isFrozen: (withinMs?: number) => boolean;
 }
 
 export function freezable(clock: VirtualClock): ProcessClock {
-  let thawsAt = -1;
+  let thawsAt = -Infinity;
   return {
     now: () => clock.now(),
     wall: () => clock.wall(),
     soon: (callback) => clock.soon(callback),
     freeze: (ms) => void (thawsAt = Math.max(thawsAt, clock.now() + ms)),
-    isFrozen: () => clock.now() <= thawsAt,
+    isFrozen: (withinMs = 0) => clock.now() <= thawsAt + withinMs,
     after(ms, callback) {
       const fire = () =>
         clock.now() < thawsAt ? void (cancel = clock.after(thawsAt - clock.now(), fire)) : callback();
@@ -31,6 +32,7 @@ const CALLS = [
   'add',
   'claim',
   'settle',
+  'exchange',
   'get',
   'states',
   'childOutcomes',
@@ -51,8 +53,8 @@ export class FaultyLink {
 
   constructor(server: JobEngine, world: VirtualClock, process: Clock, random: () => number) {
     [this.#world, this.#process, this.#random] = [world, process, random];
-    const calls = CALLS.map((name) => {
-      const call = server[name].bind(server) as (...args: unknown[]) => Promise<unknown>;
+    const calls = CALLS.filter((name) => server[name] !== undefined).map((name) => {
+      const call = server[name]!.bind(server) as (...args: unknown[]) => Promise<unknown>;
       // The last argument has the signal: a request that has left cannot be taken back.
       return [name, (...args: unknown[]) => this.#send(() => call(...args.slice(0, -1)))] as const;
     });

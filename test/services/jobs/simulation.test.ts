@@ -11,6 +11,8 @@ import { ModelEngine, overlay } from './model-engine.js';
 import { never, range } from './world.js';
 
 const [TTL_MS, SLOT_MS, STORM_MS] = [900, 1000, budget(8000, 15_000)];
+/** After a freeze, a worker asks the engine for so long before it aborts its handlers. */
+const REPRIEVE_MS = 500;
 const EPOCH = 1.8e12;
 const RATE = { limit: 5, windowMs: 250 };
 const RULES = {
@@ -142,7 +144,8 @@ class Storm {
 
   async #handle(job: Job<number>, process: Process): Promise<number> {
     const owners = this.starts.filter(
-      ({ job, process, wasOwner }) => wasOwner === undefined && !job.signal.aborted && !process.clock.isFrozen(),
+      ({ job, process, wasOwner }) =>
+        wasOwner === undefined && !job.signal.aborted && !process.clock.isFrozen(REPRIEVE_MS),
     );
     if (owners.length >= RULES.limits.concurrency) this.violations.push(`${job.id} starts beyond the limit`);
     if (owners.some((other) => other.job.id === job.id || (job.key !== null && other.job.key === job.key)))
@@ -152,7 +155,7 @@ class Storm {
     const fate = this.#random();
     try {
       job.progress(job.token);
-      if (fate < 0.02) await never();
+      if (fate < 0.06) await (job.key === null ? never() : pauseInBackground(process.clock, 5000));
       await job.children();
       await pauseInBackground(process.clock, this.#below(fate < 0.1 ? 2000 : 100));
       if (fate > 0.8) await job.checkpoint(job.token);

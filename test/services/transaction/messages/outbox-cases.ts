@@ -158,7 +158,7 @@ export function outboxCases(here: DatabasesHere): void {
       (message: Message<string>, { signal }) => {
         if (message.attempt === 2) return send(message);
         begun.come(signal);
-        return new Promise(() => {});
+        return new Promise((resolve) => signal.addEventListener('abort', resolve));
       },
       { timeoutMs: 2000, pausesMs: [0] },
     );

@@ -216,7 +216,7 @@ it('notices for a receiver that does not answer are set aside, without an attemp
   });
   const options = { concurrency: 4, timeoutMs: 1000, onError() {} };
   const relay = notifications.relay((notice) => (notice.about === 'a' ? never() : send(notice)), options);
-  await pass(1200);
+  await pass(2200);
   expect([sent, (await notifications.failing()).length]).toEqual([['b'], 4]);
   void relay.close();
 });
@@ -301,4 +301,5 @@ it('a notice that takes too long has its signal aborted', async () => {
   });
   await pass(300);
   expect(signals.map(({ aborted }) => aborted)).toEqual([true]);
+  await pass(1000); // the relay closes after the grace period
 });

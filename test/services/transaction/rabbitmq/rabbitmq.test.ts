@@ -334,6 +334,8 @@ describe('a RabbitMQ consumer', () => {
     await pass(900);
     expect([signals[0]!.aborted, lines[0]!.isClosed]).toEqual([false, false]);
     await pass(300);
+    expect([signals[0]!.aborted, lines[0]!.isClosed]).toEqual([true, false]);
+    await pass(1000);
     await closed;
     expect([signals[0]!.aborted, lines[0]!.isClosed, lines[0]!.calls]).toEqual([true, true, ['prefetch 32', 'cancel']]);
   });
