@@ -1,7 +1,8 @@
 import { describe, expect, it, vi } from 'vitest';
 import { Jobs, type JobEngine, type NewJob } from '../../../src/entries/jobs.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
-import { changeJobs, countQueues, knownQueue, retryDead } from '../../../src/services/jobs/operate.js';
+import { changeJobs, knownQueue, retryDead } from '../../../src/services/jobs/operate.js';
+import { examineQueues } from '../../../src/services/jobs/problems.js';
 import { ModelEngine } from './model-engine.js';
 import { away, never, range, World } from './world.js';
 import { rulesOf } from '../../../src/services/jobs/rules.js';
@@ -208,7 +209,7 @@ describe('operating', () => {
   it('counts each of many queues once', async () => {
     const jobs = new World().open();
     for (const n of range(9)) await jobs.queue(`q${n}`).addMany(range(n + 1).map((input) => ({ input })));
-    expect(await countQueues(jobs.engine, new AbortController().signal)).toMatchObject(
+    expect(await examineQueues(jobs.engine, new AbortController().signal)).toMatchObject(
       range(9).map((n) => ({ name: `q${n}`, waiting: n + 1 })),
     );
   });
