@@ -203,7 +203,7 @@ describe('operating', () => {
     await queue.addMany(['a', 'b', 'c'].map((id) => ({ id, input: 1 })));
     await expect(changeJobs(queue, 'remove', ['a', 'b', 'typo'])).rejects.toThrow('has no job typo');
     await expect(changeJobs(queue, 'retry', ['a'])).rejects.toThrow('that job is waiting');
-    expect(await changeJobs(queue, 'remove', ['a', 'b'])).toBe(2);
+    expect(await changeJobs(queue, 'remove', ['a', 'b'])).toEqual({ removed: 2 });
   });
 
   it('counts each of many queues once', async () => {
