@@ -1,15 +1,10 @@
 import { isWellFormed } from '../../base/codec/utf8.js';
 import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
-import { encoder } from '../../base/core/utf8.js';
+import { byteLength } from '../../base/core/utf8.js';
 import { toJsonText } from '../../traffic/rpc/json.js';
 
 /** The longest id or key that every engine holds. */
 const MAX_NAME_BYTES = 255;
-
-/** The length of a text in UTF-8. */
-export function byteLength(text: string): number {
-  return /^[\0-\x7f]*$/.test(text) ? text.length : encoder.encode(text).length;
-}
 
 /** @throws InvalidOptionError */
 export function checkName(option: string, name: unknown): string {

@@ -1,7 +1,7 @@
 import { QuorateError } from '../../base/core/errors.js';
 import { isError, reasonWithCauses } from '../../base/core/reason.js';
 import { describeIssues, type StandardSchema } from '../../base/core/standard-schema.js';
-import { byteLength } from '../engine-client/texts.js';
+import { byteLength } from '../../base/core/utf8.js';
 import { MAX_BATCH, MAX_CALL_BYTES, type JobState, type StoredJob } from './engine.js';
 
 /** Why an attempt failed. */

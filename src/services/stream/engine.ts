@@ -1,8 +1,8 @@
 import type { Cancel } from '../../base/core/clock.js';
 import { QuorateError } from '../../base/core/errors.js';
+import { byteLength } from '../../base/core/utf8.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
 import type { DriverQuery } from '../../io/sql/query.js';
-import { byteLength } from '../engine-client/texts.js';
 
 /** The settings of a stream that never change after it is created. */
 export interface StreamLayout {

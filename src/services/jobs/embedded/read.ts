@@ -1,4 +1,4 @@
-import { byteLength } from '../../engine-client/texts.js';
+import { byteLength } from '../../../base/core/utf8.js';
 import {
   MAX_ANSWER_BYTES,
   MAX_BATCH,
