@@ -3,10 +3,9 @@ import { ClosedError, isQuorateError, QuorateError } from '../../../base/core/er
 import type { Report } from '../../../base/core/report.js';
 import { backOffMs, doubled, holdProcess, WakeablePause } from '../../../base/waiting/index.js';
 import { BACK_OFF } from '../../engine-client/link.js';
-import { whenOf } from './definition.js';
 import { advance, lossesOf, type Step } from './plan.js';
 import { GRACE_MS, readRecord, type Open, type ScheduleRecord } from './record.js';
-import { isoOf, timingOf, type Timing } from './timing.js';
+import { isoOf, timingOf } from './timing.js';
 
 /** A schedule as it was just read. */
 export interface Reading {
@@ -49,7 +48,6 @@ export class ScheduleLoop {
   readonly #closed = new AbortController();
   #startedAt: number;
   #hasLooked = false;
-  #timing: { readonly when: string; readonly timing: Timing } | undefined;
   /** The slot that it last waited for. */
   #awaited: number | null = null;
   /** Whether another replica took the last slot. */
@@ -151,10 +149,8 @@ export class ScheduleLoop {
 
   /** `null` if another replica was first. */
   async #take(reading: Reading, record: ScheduleRecord): Promise<Step | null> {
-    const when = JSON.stringify(whenOf(record.definition));
-    if (this.#timing?.when !== when) this.#timing = { when, timing: timingOf(record.definition) };
     const moment = { now: reading.now, startedAt: this.#startedAt, maxRuns: this.#isFull ? 1 : Infinity };
-    const step = advance({ ...record, open: await reading.stillOpen(record) }, this.#timing.timing, moment);
+    const step = advance({ ...record, open: await reading.stillOpen(record) }, timingOf(record.definition), moment);
     this.#unsure = step;
     const isStored = await reading.replace(step.record, step.slots).catch((cause: unknown) => {
       if (isQuorateError(cause, 'queue-full')) {

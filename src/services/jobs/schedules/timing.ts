@@ -1,4 +1,5 @@
 import { Cron } from 'croner';
+import { evictOldest } from '../../../base/collections/evict.js';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { dateAt } from '../../../base/core/system.js';
@@ -19,9 +20,17 @@ const MAX_COUNTED = 1000;
 
 const EXPRESSION = 'a cron expression such as "0 3 * * *" (minute, hour, day, month, weekday)';
 
+/** Many schedules share their times, and computing with a zone is slow. */
+const cronTimings = /* @__PURE__ */ new Map<string, Timing>();
+const MAX_CACHED = 1000;
+
 /** @throws InvalidOptionError */
 export function timingOf(when: When): Timing {
-  return 'everyMs' in when ? intervalTiming(when.everyMs) : cronTiming(parse(when.cron, when.zone));
+  if ('everyMs' in when) return intervalTiming(when.everyMs);
+  const key = JSON.stringify([when.cron, when.zone]);
+  const timing = cronTimings.get(key) ?? cronTiming(parse(when.cron, when.zone));
+  evictOldest(cronTimings.set(key, timing), MAX_CACHED);
+  return timing;
 }
 
 /** A time as ids and messages show it. */
@@ -44,9 +53,13 @@ function intervalTiming(everyMs: number): Timing {
 
 /** The timing of a parsed expression. */
 export function cronTiming(cron: Pick<Cron, 'nextRun' | 'previousRuns'>): Timing {
+  let last = { time: 0, slot: 0 };
   const after = (time: number): number | null => {
+    if (last.time <= time && time < last.slot) return last.slot;
     const slot = cron.nextRun(dateAt(time))?.getTime() ?? null;
-    if (slot === null || slot > time) return slot;
+    if (slot === null) return null;
+    last = { time, slot };
+    if (slot > time) return slot;
     const message = `the cron expression gives no later time after ${isoOf(time)}; use another one, or the zone UTC`;
     throw new QuorateError('internal', message);
   };

@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { cronTiming, timingOf } from '../../../../src/services/jobs/schedules/timing.js';
 
 const at = (time: string): number => Date.parse(`${time}Z`);
@@ -25,8 +25,8 @@ it.each([
   const timing = timingOf({ cron, zone });
   let time = at(from);
   for (const slot of expected.split(' ').map(at)) {
-    // The answer does not depend on when one asks.
-    for (const asked of [time, Math.floor((time + slot) / 2), slot - 1]) expect(timing.after(asked)).toBe(slot);
+    // The answer does not depend on when one asks. In this order, none comes from the cache.
+    for (const asked of [slot - 1, Math.floor((time + slot) / 2), time]) expect(timing.after(asked)).toBe(slot);
     time = slot;
   }
 });
@@ -53,4 +53,12 @@ it.each([999, 1000, 1001, 1002, 1004, 1e8])('finds the last of %d slots of an ex
     const slots = [count - 2, count - 1, count].map((second) => second * 1000);
     expect(timing.between(0, to, 3)).toEqual({ count: Math.min(count, 1004), slots });
   }
+});
+
+it('computes a slot once for all times before it', () => {
+  const nextRun = vi.fn((from: unknown) => new Date(Math.floor(Number(from) / 10) * 10 + 10));
+  const timing = cronTiming({ nextRun, previousRuns: () => [] });
+  expect([10, 10, 19, 20, 19].map((time) => timing.after(time))).toEqual([20, 20, 20, 30, 20]);
+  expect(nextRun).toHaveBeenCalledTimes(3);
+  expect(timingOf({ cron: '@daily', zone: NEW_YORK })).toBe(timingOf({ cron: '@daily', zone: NEW_YORK }));
 });
