@@ -65,7 +65,7 @@ describe('a schedule of the workers', () => {
     await clock.run(4500);
     expect([slots, codes()]).toEqual([[SECOND], ['queue-full']]);
     await queue.resume();
-    await clock.run(5000);
+    for (let step = 0; step < 100; step++) await clock.run(50);
     expect(slots).toEqual(seconds(1, 9));
   });
 
