@@ -23,7 +23,12 @@ interface LinkedEngine {
 
 /** Options for calls to a job engine or a stream engine. */
 export interface LinkOptions extends ReportOptions {
-  /** How long a call is retried while the engine does not answer, in milliseconds. @defaultValue 30000 */
+  /**
+   * How long a call is retried while the engine does not answer, in milliseconds. The first attempt gets 10 s, and each
+   * timeout doubles that, so raise it for large requests on a slow link.
+   *
+   * @defaultValue 30000
+   */
   readonly timeoutMs?: number;
   /**
    * The polling interval while waiting for the engine, in milliseconds.
