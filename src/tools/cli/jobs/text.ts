@@ -1,18 +1,20 @@
 import { waitText, whenText, type ExplainedJob } from '../../../services/jobs/operate.js';
-import { durationText, type QueueProblem, type QueueReport } from '../../../services/jobs/problems.js';
+import { durationText, type QueueCounts, type QueueProblem } from '../../../services/jobs/problems.js';
 import type { ScheduleInfo } from '../../../services/jobs/schedules/record.js';
 import { asText } from '../terminal.js';
 import { cell, table, timeText } from '../text.js';
 
 /** Queues with their counts, for people. */
-export function queuesText(queues: readonly QueueReport[]): string {
+export function queuesText(queues: readonly QueueCounts[]): string {
   if (queues.length === 0) return 'there are no queues\n';
-  const rows = queues.map(({ name, waiting, delayed, oldestDueMs, running, done, dead, isPaused }) => [
-    name,
-    ...[waiting, delayed, running, done, dead].map(String),
-    oldestDueMs === 0 ? '' : `${Math.round(oldestDueMs / 100) / 10} s`,
-    isPaused ? 'paused' : '',
-  ]);
+  const rows = queues.map(
+    ({ name, waiting, delayed, oldestMs, oldestDueMs = oldestMs, running, done, dead, isPaused }) => [
+      name,
+      ...[waiting, delayed, running, done, dead].map(String),
+      oldestDueMs === 0 ? '' : `${Math.round(oldestDueMs / 100) / 10} s`,
+      isPaused ? 'paused' : '',
+    ],
+  );
   return table([['queue', 'waiting', 'delayed', 'running', 'done', 'dead', 'oldest', ''], ...rows]);
 }
 
