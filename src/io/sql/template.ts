@@ -57,9 +57,12 @@ const DIGITS = encoder.encode('0123456789abcdef');
 
 function hexOf(text: string): string {
   const bytes = encoder.encode(text);
-  const digitAt = (_: number, at: number): number =>
-    DIGITS[at % 2 === 0 ? bytes[at >> 1]! >> 4 : bytes[at >> 1]! & 15]!;
-  return decoder.decode(new Uint8Array(2 * bytes.length).map(digitAt));
+  const digits = new Uint8Array(2 * bytes.length);
+  for (let at = 0; at < bytes.length; at++) {
+    digits[2 * at] = DIGITS[bytes[at]! >> 4]!;
+    digits[2 * at + 1] = DIGITS[bytes[at]! & 15]!;
+  }
+  return decoder.decode(digits);
 }
 
 /** The text in a column. MySQL gives bytes. */
