@@ -97,11 +97,13 @@ export function jobsState({ maxBytes = MAX_BYTES, ledForMs = () => Infinity }: S
       /** A leader of version 0.2 refuses this name. Under the other name, it would ignore `dueAt`. */
       changeDueSchedule: changeSchedule,
       claim: (state, queue: string, claim: Claim) =>
-        runClaim(state, termsOf(state, queue, claim.limits), claim, MOST_RESULT_BYTES),
+        claimAndCommit(new Write(state), termsOf(state, queue, claim.limits), claim, MOST_RESULT_BYTES),
       exchange(state, queue: string, settlements: readonly Settlement[], claim: Claim | null) {
-        const answers = writing(settle)(state, queue, settlements);
+        if (claim === null) return { answers: writing(settle)(state, queue, settlements), claimed: null };
+        const write = new Write(state); // one for both, so that room which the claim fills again wakes nobody
+        const answers = settle(write, queue, settlements);
         const bytes = answers.reduce((sum, answer) => sum + (typeof answer === 'string' ? 1 + answer.length : 1), 0);
-        const claimed = claim && runClaim(state, termsOf(state, queue, claim.limits), claim, MOST_RESULT_BYTES - bytes);
+        const claimed = claimAndCommit(write, termsOf(state, queue, claim.limits), claim, MOST_RESULT_BYTES - bytes);
         return { answers, claimed };
       },
     },
@@ -141,10 +143,11 @@ function upsertJob(write: Write, job: UpsertedJob): Row | null {
   return last;
 }
 
-function runClaim(state: Writable, terms: Terms, claim: Claim, roomBytes: number): ClaimResult {
-  const { jobs, bytes } = writing(claimJobs)(state, terms, claim);
+function claimAndCommit(write: Write, terms: Terms, claim: Claim, roomBytes: number): ClaimResult {
+  const { jobs, bytes } = claimJobs(write, terms, claim);
+  write.commit();
   const given = bytes <= roomBytes ? { jobs } : { numbers: jobs.map(([number]) => number) };
-  return { ...given, nextInMs: nextInMs(state, terms) };
+  return { ...given, nextInMs: nextInMs(write.state, terms) };
 }
 
 function settleJob(write: Write, queue: string, settlement: Settlement, maxBytes: number): boolean | CancelMode {

@@ -57,6 +57,8 @@ export class Write {
     for (const [queue, tally] of this.#tallies) {
       if (tally.delayed > 0) this.#forgetDelays(queue, tally);
       const { waiting, running, done, dead, delayed, schedules, isPaused } = tally;
+      // Workers may be waiting for room under the queue's `concurrency`.
+      if (waiting > 0 && running < tallyOf(this.state, queue).running) this.wake(queue, 'ready');
       if (waiting + running + done + dead + delayed + schedules > 0 || isPaused) queues.set(queue, tally);
       else if (queues.delete(queue)) forgotten.add();
     }
@@ -264,8 +266,8 @@ export class Write {
       if (isInLine(row)) state.lines.delete(placeInLine(row));
       else count(state.started, named(queue, key), -1);
       this.advance(queue, key);
+      if (this.tally(queue).waiting > 0) this.wake(queue, 'ready');
     }
-    if (this.tally(queue).waiting > 0) this.wake(queue, 'ready');
     this.wake(queue, 'finished');
     if (parent === null || !state.rows.has(parent[0])) return;
     const outcome = how === 'removed' ? null : (state.outcome.get(row.number) ?? null);

@@ -36,6 +36,20 @@ it('says unknown when the jobs of a claim cannot be read', async () => {
   await expect(engine.claim('q', claimOf('c', { maxJobs: 3 }))).rejects.toMatchObject({ outcome: 'unknown' });
 });
 
+it.each([
+  ['wakes nobody if it starts as many jobs as it ends', 2, 2, false],
+  ['wakes workers if it leaves room for a waiting job', 2, 1, true],
+  ['wakes nobody if it leaves no job waiting', 4, 1, false],
+])('an exchange %s', async (_, ends, starts, wakes) => {
+  const { engine, calls } = await open();
+  await engine.add(newJobs(5));
+  const { jobs } = await engine.claim('q', claimOf('a', { maxJobs: ends }));
+  const before = await calls.news('q', 'ready');
+  const endings = jobs.map(({ id }) => ({ id, claim: 'a', type: 'done' as const }));
+  await engine.exchange('q', endings, claimOf('b', { maxJobs: starts }));
+  expect((await calls.news('q', 'ready')) !== before).toBe(wakes);
+});
+
 it('lists on after an empty page that is not the last', async () => {
   const { engine, calls } = await open();
   vi.spyOn(calls, 'page').mockResolvedValueOnce({ jobs: [], next: 'j1' });

@@ -56,6 +56,13 @@ export const embeddedJobsMutants: readonly Mutant[] = [
     replace: "['forgotten']",
   },
   {
+    name: 'wakes all workers after each exchange',
+    suite: 'test/services/jobs/embedded/engine.test.ts',
+    file: 'services/jobs/embedded/write.ts',
+    find: 'running < tallyOf',
+    replace: 'running <= tallyOf',
+  },
+  {
     name: 'gives jobs away as soon as an outage is over',
     suite: cluster,
     file: 'services/jobs/embedded/claim.ts',
