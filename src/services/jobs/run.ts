@@ -63,6 +63,20 @@ type Write = (run: Run) => Promise<boolean>;
 const MAX_PROGRESS_BYTES = 4096;
 const MAX_CHILDREN_MIB = 128;
 
+const RUN = Symbol('run');
+
+/**
+ * The property `signal` of each job. It is an own property, so that `{ ...job }` has it. All jobs share the getter,
+ * since V8 is slow to make and collect objects that each have their own.
+ */
+const SIGNAL = {
+  enumerable: true,
+  configurable: true,
+  get(this: { readonly [RUN]: Run }): AbortSignal {
+    return this[RUN].signal;
+  },
+};
+
 /** One attempt at a job, from the claim until the engine has its end. */
 export class Run extends Attempt {
   readonly stored: StoredJob;
@@ -120,7 +134,6 @@ export class Run extends Attempt {
   /** What the handler gets. */
   jobWith(input: unknown, link: Link, write: Write): Job {
     const { queue, id, key, attempts, token, meta, checkpoint } = this.stored;
-    const signal = (): AbortSignal => this.signal;
     const job = {
       queue,
       id,
@@ -130,9 +143,6 @@ export class Run extends Attempt {
       token,
       slot: (decode(meta) as Meta | undefined)?.slot,
       lastCheckpoint: decode(checkpoint),
-      get signal() {
-        return signal();
-      },
       progress: (value: unknown) => {
         const isDue = this.#unsent.progress === undefined;
         this.#unsent.progress = encode('the progress', value, MAX_PROGRESS_BYTES);
@@ -146,7 +156,8 @@ export class Run extends Attempt {
       },
       children: () => this.#children(link),
     };
-    return job;
+    Object.defineProperty(job, RUN, { value: this });
+    return Object.defineProperty(job, 'signal', SIGNAL) as typeof job & Pick<Job, 'signal'>;
   }
 
   async #children(link: Link): Promise<PromiseSettledResult<unknown>[]> {

@@ -311,10 +311,10 @@ export class Worker implements AsyncDisposable {
   async #try(run: Run): Promise<Attempted> {
     const { id, attempts } = run.stored;
     if (this.#draining.signal.aborted) return HANDED_BACK;
-    if (this.#link.clock.now() >= run.validUntil)
-      return { ...HANDED_BACK, error: { thrown: leaseLost(id, 'it ran out before the job could start; raise ttlMs') } };
     const { clock } = this.#link;
     const began = clock.now();
+    if (began >= run.validUntil)
+      return { ...HANDED_BACK, error: { thrown: leaseLost(id, 'it ran out before the job could start; raise ttlMs') } };
     this.#waitSeconds.add(Math.max(0, clock.wall() - run.stored.runAt!) / 1000);
     try {
       return succeeded(await traceAttempt(run, () => this.#handle(run)));

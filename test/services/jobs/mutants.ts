@@ -31,7 +31,7 @@ export const jobsMutants: readonly Mutant[] = [
     name: 'a job starts after its lease is over',
     suite: worker,
     file: 'services/jobs/worker.ts',
-    find: 'this.#link.clock.now() >= run.validUntil',
+    find: 'began >= run.validUntil',
     replace: 'false',
   },
   {

@@ -40,6 +40,17 @@ it('gives a fence jobs that it orders along their key', async () => {
   expect(() => fence.check({ ...seen[2]!, queue: 'other' })).toThrow('cannot be compared');
 });
 
+it('gives copies and wrappers of a job its signal', async () => {
+  const world = new FullWorld();
+  const seen: Job[] = [];
+  const queue = world.open().queue('q');
+  await queue.addMany(OF_ONE_KEY);
+  queue.work((job) => seen.push(job, { ...job }, new Proxy(job, {}), Object.create(job) as Job));
+  await world.run();
+  const signals = seen.map(({ signal }) => signal);
+  expect(signals.map((signal) => signals.indexOf(signal))).toEqual([0, 0, 0, 0, 4, 4, 4, 4, 8, 8, 8, 8]);
+});
+
 describe('a lease that has run out', () => {
   it.each([
     ['never takes its signal', () => {}, () => {}, 'done'],

@@ -50,15 +50,8 @@ export function settling(session: Session, queue: string, settlements: readonly 
   const { now } = session;
   const given = settlements.map((settlement, place) => {
     const { id, claim, progress, checkpoint, outcome, isUncounted } = settlement;
-    const change = {
-      claim,
-      progress,
-      checkpoint,
-      outcome,
-      place,
-      uncounted: Number(isUncounted === true),
-      ...movementOf(settlement),
-    };
+    const { stage, ms } = movementOf(settlement);
+    const change = { claim, progress, checkpoint, outcome, place, uncounted: Number(isUncounted === true), stage, ms };
     return `${JSON.stringify(within(queue, id))}:${JSON.stringify(change)}`;
   });
   return sql`given AS MATERIALIZED (SELECT ${`{${given.join()}}`}::text::jsonb AS changes),
