@@ -36,7 +36,7 @@ it.each([
   ['an earlier term', { ...append(7, 4), term: 4 }, 0],
   ['another snapshot', { type: 'installSnapshot', term: 5, lastIncludedIndex: 6, lastIncludedTerm: 4 }, 6],
 ])('judges whether a leader with %s contradicts the committed log', (_, message, index) => {
-  expect(evidence.contradicts(message as never)).toBe(index);
+  expect(evidence.contradicts(message as never, 'b')).toBe(index);
 });
 
 it('only a success of this term between the configuration and the end of the log confirms', () => {

@@ -66,7 +66,7 @@ it.each([
   const { state } = new Server('a', { log: [1, 2, 2, 2], committed: 3 });
   const entries = terms.slice(1).map((term) => ({ term }));
   const message = { type: 'appendEntries', prevLogIndex, prevLogTerm: terms[0], entries };
-  const contradicted = (term: number) => evidenceOf(state).contradicts({ ...message, term } as never);
+  const contradicted = (term: number) => evidenceOf(state).contradicts({ ...message, term } as never, 'b');
   expect([contradicted(3), contradicted(1)]).toEqual([index, 0]); // a former leader proves nothing
 });
 

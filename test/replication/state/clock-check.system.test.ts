@@ -51,7 +51,14 @@ it.each([0, 4000])('a slow answer is not taken for a wrong clock, if it was read
     const time = clock.wall() + readAfterMs;
     return new Promise((resolve) => clock.after(4000, () => resolve(time)));
   };
-  const check = new ClockCheck({ id: 'a', clock, time: new StateClock(clock), others: () => ['b'], timeOf });
+  const check = new ClockCheck({
+    id: 'a',
+    clock,
+    time: new StateClock(clock),
+    others: () => ['b'],
+    timeOf,
+    reachQuorum: async () => {},
+  });
   await clock.run(10_000);
   expect(check.problems).toEqual([]);
 });

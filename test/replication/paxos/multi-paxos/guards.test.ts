@@ -79,7 +79,7 @@ describe('the checkpoint of another member', () => {
       handler: () => piece,
     });
     await expect(other.request('a', 'all')).rejects.toMatchObject({ code: 'malformed' });
-    const fetched = transfers.fetch({ type: 'fetchCheckpoint', from: 'b', index: 5, keepFrom: 1, carry: [] });
+    const fetched = transfers.fetch({ type: 'fetchCheckpoint', from: 'b', index: 5, keepFrom: 1, carry: [] }, () => {});
     await expect(fetched).rejects.toThrow(message);
     expect(await parts.journal.readCheckpoint('multi-paxos', 0, 1)).toBeNull();
     transfers.close();

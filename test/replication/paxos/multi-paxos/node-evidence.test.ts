@@ -58,7 +58,7 @@ it.each([
   ['newer than the stored vote', [entry(3, 4)], 9, 3],
   ['older than the stored vote', [entry(3, 2)], 9, 0],
 ])('judges whether another entry that is %s contradicts the log', (_, entries, chosenIndex, index) => {
-  expect(leader().evidence.contradicts({ type: 'accept', entries, chosenIndex } as never)).toBe(index);
+  expect(leader().evidence.contradicts({ type: 'accept', entries, chosenIndex } as never, 'b')).toBe(index);
 });
 
 it('a member gets a sample once, and again after an absence, a reconnection or an election', () => {
