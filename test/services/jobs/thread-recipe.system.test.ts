@@ -45,6 +45,7 @@ it('an endless computation reports progress, and a cancel frees its key', async 
 
 it.each([
   ['throw new Error("out of range")', 'out of range'],
+  ['(await import("node:worker_threads")).parentPort.postMessage(42)', 'must post { result }'],
   ['process.exit(3)', 'code 3 and no result'],
 ])('%s in the thread fails the job', async (code, message) => {
   const queue = await startQueue(code);
