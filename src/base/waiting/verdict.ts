@@ -1,4 +1,4 @@
-import { isQuorateError, QuorateError, type QuorateErrorOptions } from '../core/errors.js';
+import { InvalidOptionError, isQuorateError, QuorateError, type QuorateErrorOptions } from '../core/errors.js';
 import { checkNumber, checkOptions } from '../core/options.js';
 import { causesOf, retryAfterOf } from '../core/reason.js';
 import { backOffMs, type BackOff } from './back-off.js';
@@ -22,6 +22,9 @@ export class FinalError extends QuorateError {
 /** A hundred years: every engine can add this to a time. */
 const MAX_PAUSE_MS = 3_153_600_000_000;
 
+/** A delay of this length, over 31 years, is most likely a Unix time. */
+export const UNIX_TIME_MS = 1e12;
+
 const LATER = /* @__PURE__ */ Symbol.for('quorate.retry-later');
 
 /**
@@ -42,6 +45,8 @@ export class RetryLaterError extends QuorateError {
     const { delayMs } = checkOptions('options', options, 'an object with delayMs');
     super('rate-limited', `the handler asked to run again in ${delayMs} ms`);
     this.retryAfterMs = checkNumber('delayMs', delayMs, { min: 0, max: MAX_PAUSE_MS, integer: false });
+    if (delayMs >= UNIX_TIME_MS)
+      throw new InvalidOptionError('delayMs', delayMs, 'a duration; subtract the current time from a Unix time');
     Object.defineProperty(this, LATER, { value: true });
   }
 }

@@ -1,7 +1,9 @@
 import type { Clock } from '../../base/core/clock.js';
 import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
 import { checkList, checkNumber } from '../../base/core/options.js';
+import { warn } from '../../base/core/report.js';
 import type { StandardSchema } from '../../base/core/standard-schema.js';
+import { UNIX_TIME_MS } from '../../base/waiting/verdict.js';
 import { weightOfJob } from './adder.js';
 import { MAX_BATCH, MAX_TEXT_BYTES, type NewJob } from './engine.js';
 import type { Link } from './link.js';
@@ -94,6 +96,12 @@ export function draftOf(link: Link, rules: QueueRules, input: unknown, options: 
     children:
       children.length === 0 ? null : { group: link.newId(), jobs: children.map(({ job }) => renamed(link, job)) },
   };
+  if (job.delayMs >= UNIX_TIME_MS)
+    warn(
+      link.reporting,
+      'invalid-option',
+      `a job of the queue ${job.queue} has a delayMs of over 31 years; pass a Unix time as runAt`,
+    );
   if (job.children !== null && job.delayMs + job.runAt > 0)
     throw new InvalidOptionError('children', children, 'left out with delayMs or runAt; delay the children instead');
   if (weightOfJob(job) > MAX_BATCH) {

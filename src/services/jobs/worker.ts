@@ -2,10 +2,10 @@ import { ClosedError, isQuorateError, QuorateError } from '../../base/core/error
 import { Histogram, type HistogramStatus } from '../../base/core/histogram.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { onErrorIn, reporter, type LogOptions, type Report } from '../../base/core/report.js';
-import { holdProcess, retryForever, soon, WakeablePause } from '../../base/waiting/index.js';
+import { holdProcess, pauseInBackground, retryForever, soon, WakeablePause } from '../../base/waiting/index.js';
 import { drain, Runner } from '../../base/waiting/runner.js';
 import { verdictOf } from '../../base/waiting/verdict.js';
-import { CANCELLED_OUTCOME, MAX_BATCH, MAX_TEXT_BYTES, type Claim, type Claimed } from './engine.js';
+import { CANCELLED_OUTCOME, MAX_BATCH, MAX_TEXT_BYTES, type Claim, type Claimed, type JobLimits } from './engine.js';
 import { Leases } from './leases.js';
 import { BACK_OFF } from '../engine-client/link.js';
 import type { Link } from './link.js';
@@ -93,6 +93,8 @@ export class Worker implements AsyncDisposable {
   #pause: WakeablePause;
   /** The runs that count toward `concurrency` no more, since their handlers ignore an abort. */
   readonly #stuck = new Set<Run>();
+  /** The runs that have been stuck for a whole lease. They count toward `limits.concurrency` no more. */
+  readonly #exempt = new WeakSet<Run>();
   /** The newest run of each key. */
   readonly #lastOfKey = new Map<string | null, Run>();
   /** Each run until its end is written. */
@@ -198,11 +200,29 @@ export class Worker implements AsyncDisposable {
     return Math.min(free + this.#stuck.size, MAX_BATCH);
   }
 
+  /** The limits for a claim. The engine counts every job with a lease, so exempt runs are added to its limit. */
+  #limits(): JobLimits {
+    const { limits } = this.#rules;
+    if (limits.concurrency === undefined) return limits;
+    const exempt = [...this.#stuck].filter((run) => this.#exempt.has(run));
+    return { ...limits, concurrency: limits.concurrency + exempt.length };
+  }
+
+  /** Lets other keys use the place of a stuck run: in this worker at once, and under the queue's limit after one lease. */
+  async #setAside(run: Run): Promise<void> {
+    this.#stuck.add(run);
+    this.#pause.wake();
+    if (run.stored.key === null) return; // it is abandoned after one lease
+    await pauseInBackground(this.#link.clock, this.#ttlMs, this.#draining.signal);
+    this.#exempt.add(run);
+    this.#pause.wake();
+  }
+
   /** Claims and starts jobs, and says how long to wait before the next claim. */
   async #claim(): Promise<number> {
     const link = this.#link;
     const { clock, random, engine } = link;
-    const { name, limits, maxAttempts } = this.#rules;
+    const { name, maxAttempts } = this.#rules;
     const id = link.newId();
     const ttlMs = this.#ttlMs;
     let maxJobs = 0;
@@ -215,7 +235,7 @@ export class Worker implements AsyncDisposable {
         maxJobs = Math.max(1, this.#room());
         this.#pause = new WakeablePause(clock); // this claim answers all earlier wake-ups
       }
-      return { id, isRepeat, maxJobs, ttlMs, limits };
+      return { id, isRepeat, maxJobs, ttlMs, limits: this.#limits() };
     };
     const ask = async (): Promise<Claimed> => {
       await this.#leases.renewLapsed();
@@ -337,10 +357,7 @@ export class Worker implements AsyncDisposable {
       schema === undefined
         ? call(decode(text))
         : parseInput(schema, text).then((input) => this.#runner.inTurn(() => call(input)));
-    const onStuck = (): void => {
-      this.#stuck.add(run);
-      this.#pause.wake();
-    };
+    const onStuck = (): void => void this.#setAside(run);
     // Without a key, only the queue's limit depends on the handler's end. Waiting for ever would stop the whole queue.
     const holdMs = key !== null ? Infinity : limits.concurrency === undefined ? 0 : this.#ttlMs;
     return this.#runner.run({ what: `the job ${id}`, holdMs, onStuck }, start, run);

@@ -7,6 +7,13 @@ const [adding, queue, worker, simulation] = ['adding', 'queue', 'worker', 'simul
 /** Bugs of queues and workers, above any engine. */
 export const jobsMutants: readonly Mutant[] = [
   {
+    name: 'a stuck handler stops a queue with a limit for ever',
+    suite: 'test/services/jobs/runs.test.ts',
+    file: 'services/jobs/worker.ts',
+    find: 'limits.concurrency + exempt.length',
+    replace: 'limits.concurrency',
+  },
+  {
     name: 'a claim whose answer was lost is made anew',
     suite: worker,
     file: 'services/jobs/worker.ts',

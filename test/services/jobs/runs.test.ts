@@ -27,6 +27,10 @@ it('puts a job off without an attempt or a report, and keeps its key in order', 
   expect(world.reports).toEqual([]);
 });
 
+it('refuses to put a job off by a point in time', () => {
+  expect(() => new RetryLaterError({ delayMs: Date.UTC(2027, 0) })).toThrow('subtract');
+});
+
 it('gives a fence jobs that it orders along their key', async () => {
   const world = new FullWorld();
   const seen: Job[] = [];
@@ -108,6 +112,19 @@ describe('a stuck handler', () => {
     await world.run();
     await world.end(worker.close());
     expect((await queue.get('a'))!.runAt! - (await queue.get('free'))!.runAt!).toBe(15_000);
+  });
+
+  it('with a key gives its place under the limit of the queue to other keys after one lease', async () => {
+    const world = new FullWorld();
+    const starts: string[] = [];
+    const queue = world.open().queue('q', { timeoutMs: 200, limits: { concurrency: 1 } });
+    await queue.addMany([...OF_ONE_KEY, ...['x', 'y', 'z'].map((id) => ({ id, input: 1, key: id }))]);
+    queue.work(({ id }) => (starts.push(`${id} ${world.clock.now()}`) === 1 ? never() : world.sleep(100)), {
+      ttlMs: 2000,
+      concurrency: 3,
+    });
+    await world.run(5000, 100);
+    expect(starts).toEqual(['a 0', 'x 3200', 'y 3300', 'z 3400']);
   });
 
   it('without a key counts toward the limit of the queue for one lease', async () => {

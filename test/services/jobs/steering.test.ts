@@ -226,6 +226,15 @@ describe('waits', () => {
 
 describe('times', () => {
   it.each([
+    [NOW, 1],
+    [365 * 86_400_000, 0],
+  ])('a delayMs of %i gets %i warnings', async (delayMs, count) => {
+    const { queue, log } = open();
+    await queue.add(0, { delayMs });
+    expect(log).toHaveBeenCalledTimes(count);
+  });
+
+  it.each([
     [{ runAt: '2027-07-01T03:00+02:00' }, 3_600_000],
     [{ runAt: '2027-07-01T00:00:01.5Z' }, 1500],
     [{ runAt: NOW / 1000 }, 0],
