@@ -1,5 +1,5 @@
 import Sqlite from 'libsql';
-import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { pauseInBackground } from '../../src/base/waiting/index.js';
 import { memoryStore, Tasks } from '../../src/entries/coordination.js';
 import { FinalError, openSchedule } from '../../src/entries/jobs.js';
@@ -220,5 +220,38 @@ describe('the cause of an error', () => {
     expect(events).not.toContain('a1');
     await pass(2500);
     expect(events).toContain('a1');
+  });
+});
+
+describe('a handler that leaves its work undone', () => {
+  const starts: Record<string, (handler: () => unknown) => unknown> = {
+    jobs: (handler) => memoryJobs({ clock }).queue('q').work(handler),
+    schedules: (handler) => openSchedule(memoryStore({ clock }), 's', { everyMs: 1000 }, handler),
+    consumers: (handler) => memoryStreams({ clock }).stream('s').consume('g', handler),
+    tasks: (handler) => new Tasks(memoryStore({ clock }), 't').work(handler, { signal: AbortSignal.abort() }),
+    outboxes: (handler) => new Outbox(openDatabase()).relay(handler),
+    notifications: (handler) => new Notifications(openDatabase()).relay(handler),
+    RabbitMQ: (handler) =>
+      consumeRabbitMq(async () => new MockAmqp(), { queue: 'q', inbox: new Inbox(openDatabase()), clock }, handler),
+  };
+
+  it.each(Object.keys(parts))('is refused if it is a generator: %s', async (name) => {
+    for (const handler of [function* () {}, async function* () {}])
+      await expect(async () => starts[name]!(handler)).rejects.toThrow('generator');
+  });
+
+  it.each([
+    ['jobs', new FinalError('no'), 'returned an error'],
+    ['schedules', () => {}, 'returned a function'],
+    ['consumers', new Response('', { status: 503 }), 'status 503'],
+    ['tasks', new Response('', { status: 429 }), 'status 429'],
+    ['outboxes', new Error('no'), 'returned an error'],
+    ['notifications', () => {}, 'returned a function'],
+  ])('gets a warning if its result suggests that: %s', async (name, result, text) => {
+    using warning = vi.spyOn(process, 'emitWarning').mockReturnValue();
+    const { events } = await start(name, async () => result);
+    await pass(1000);
+    expect(warning.mock.calls.join()).toContain(text);
+    expect(events).not.toContain('a1');
   });
 });

@@ -13,6 +13,21 @@ export function isGenerator(value: unknown): boolean {
 }
 
 /**
+ * Checks a user's handler, and returns it. A generator function would succeed at once, with none of its work done.
+ *
+ * @throws InvalidOptionError
+ */
+export function checkHandler<F extends (...values: never[]) => unknown>(name: string, handler: F, allowed?: string): F {
+  if (Object.prototype.toString.call(handler).endsWith('GeneratorFunction]'))
+    throw new InvalidOptionError(
+      name,
+      handler,
+      'a plain or async function, since the body of a generator would never run',
+    );
+  return checkFunction(name, handler, allowed);
+}
+
+/**
  * Checks the result of a user's function that cannot be awaited, and returns it. Unchecked, a promise would count as a
  * yes or as a key, whatever it resolves with.
  *

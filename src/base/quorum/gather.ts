@@ -7,7 +7,7 @@ import { reasonOf } from '../core/reason.js';
 import { isPromise, warnOfValue } from '../core/returned.js';
 import { checkClock } from '../core/system.js';
 import { checkSignal, deferred, holdProcess, onAbort, onDeadline, type Deferred } from '../waiting/index.js';
-import { checkResponse, expectPromise } from './answers.js';
+import { checkResponse, expectPromise } from '../core/answers.js';
 import { hasReached } from './reached.js';
 import { checkSystem, formatSystem, type QuorumSystem } from './system.js';
 

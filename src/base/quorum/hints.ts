@@ -3,7 +3,7 @@ import type { NodeId } from '../core/node-id.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../core/options.js';
 import { warnOnce } from '../core/report.js';
 import { checkSignal } from '../waiting/index.js';
-import { checkResponse, expectPromise } from './answers.js';
+import { checkResponse, expectPromise } from '../core/answers.js';
 
 /** A value that is kept for its home, the member that should have stored it. Plain data. */
 export type Hint<Value> = readonly [home: NodeId, value: Value];

@@ -1,3 +1,4 @@
+import { warnIfUndone } from '../core/answers.js';
 import type { Cancel, Clock } from '../core/clock.js';
 import { QuorateError, TimeoutError } from '../core/errors.js';
 import type { Report } from '../core/report.js';
@@ -147,6 +148,7 @@ export class Runner {
       });
       if (timeout !== undefined) throw timeout;
       if (attempt.hasSignal) attempt.signal.throwIfAborted();
+      warnIfUndone('a handler', result);
       return result;
     } catch (thrown) {
       throw (attempt.reason as unknown) ?? thrown;

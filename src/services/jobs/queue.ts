@@ -1,5 +1,6 @@
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/core/errors.js';
 import { checkFunction, checkList, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { checkHandler } from '../../base/core/returned.js';
 import { checkSignal } from '../../base/waiting/index.js';
 import { checkCallOptions, type CallOptions } from '../../io/requests/call-options.js';
 import type { DriverQuery } from '../../io/sql/query.js';
@@ -158,7 +159,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
    */
   work(handler: (job: Job<Parsed>) => Result | PromiseLike<Result>, options: WorkerOptions = {}): Worker {
     this.#conflicts.noteWorker(this.#rules);
-    return new Worker(this.#link, this.#rules, checkFunction('handler', handler) as (job: Job) => unknown, options);
+    return new Worker(this.#link, this.#rules, checkHandler('handler', handler) as (job: Job) => unknown, options);
   }
 
   /**
@@ -264,6 +265,9 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
    * Cancels unfinished jobs, and returns their number. They become dead jobs with the error code `cancelled`, which
    * {@link Queue.retry} can bring back. The signal of a running job aborts, and the job keeps its key until its handler
    * has ended. This call does not wait for that; {@link Queue.result} does. Children are not cancelled.
+   *
+   * A handler that never reads its signal and succeeds makes its job done. Over 1,000 ids take several steps, so pause
+   * the queue first if none of those jobs may start meanwhile.
    *
    * @throws QuorateError with code `not-supported` if the engine cannot do it
    */

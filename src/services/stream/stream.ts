@@ -1,5 +1,6 @@
 import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { checkHandler } from '../../base/core/returned.js';
 import type { StandardSchema } from '../../base/core/standard-schema.js';
 import { checkSignal } from '../../base/waiting/index.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
@@ -165,7 +166,7 @@ export class Stream<Input = unknown, Data = Input> {
     options?: ConsumeOptions,
   ): Consumer;
   consume(group: string, handler: (record: never, delivery: never) => unknown, options: ConsumeOptions = {}): Consumer {
-    return new Consumer(this.#parts, checkGroupName(group), checkFunction('handler', handler), options);
+    return new Consumer(this.#parts, checkGroupName(group), checkHandler('handler', handler), options);
   }
 
   /**

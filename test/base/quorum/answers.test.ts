@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { checkResponse } from '../../../src/base/quorum/answers.js';
+import { checkResponse } from '../../../src/base/core/answers.js';
 import { catchWarnings } from '../../warnings.js';
 
 it.each([304, 400, 404, 409, 410, 412, 422])('a write with status %i succeeds with a warning', (status) => {

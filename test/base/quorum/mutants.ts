@@ -124,7 +124,7 @@ export const quorumMutants: readonly Mutant[] = [
   {
     name: 'HTTP status 500 proves that nothing was written',
     suite: 'test/house/mistakes.test.ts',
-    file: 'base/quorum/answers.ts',
+    file: 'base/core/answers.ts',
     find: 'status < 500',
     replace: 'status <= 500',
   },

@@ -1,5 +1,6 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { checkHandler } from '../../../base/core/returned.js';
 import { warn } from '../../../base/core/report.js';
 import { systemRandom } from '../../../base/core/system.js';
 import { checkSignal, withLimit } from '../../../base/waiting/index.js';
@@ -66,7 +67,7 @@ export async function openSchedule<Input = undefined>(
   const checked = checkDefinition(definition, logging);
   if (checked.runBy !== undefined)
     throw new InvalidOptionError('runBy', checked.runBy, 'left out, since a store has no workers; use Queue.schedule');
-  const runs = new SlotRuns(store, name, checkFunction('handler', handler) as SlotHandler, options);
+  const runs = new SlotRuns(store, name, checkHandler('handler', handler) as SlotHandler, options);
   const define = async (signal: AbortSignal): Promise<void> => {
     for (;;) {
       const entry = await store.get(key, { signal });

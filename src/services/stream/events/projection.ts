@@ -1,5 +1,6 @@
 import { ClosedError, InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { checkHandler } from '../../../base/core/returned.js';
 import { onErrorIn, reporter } from '../../../base/core/report.js';
 import { checkSignal, retryForever } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
@@ -115,7 +116,7 @@ export class Projection<Written = unknown, Event = Written> {
       'concurrency backoffMs maxBackoffMs timeoutMs ttlMs drainMs id database table maxLagMs signal onError log';
     const { maxLagMs = 5000, signal, ...rest } = checkOptionKeys('run', checkOptions('options', options), keys);
     checkNumber('maxLagMs', maxLagMs, { min: 500, max: Infinity, integer: false });
-    checkFunction('handler', handler);
+    checkHandler('handler', handler);
     const { link } = this.#log;
     const { clock, random } = link;
     const reporting = { clock, ...((onErrorIn(options) ?? options.log) === undefined ? link.reporting : options) };

@@ -1,3 +1,4 @@
+import { warnIfUndone } from '../../../base/core/answers.js';
 import type { Clock } from '../../../base/core/clock.js';
 import { QuorateError } from '../../../base/core/errors.js';
 import { parseRetryAfter, systemRandom } from '../../../base/core/system.js';
@@ -52,7 +53,7 @@ export function randomId(): string {
  */
 export function checkAnswer(answer: unknown, clock: Clock): void {
   const { ok, status, headers } = Object(answer) as Partial<Response>;
-  if (ok !== false) return;
+  if (ok !== false) return warnIfUndone('a send function', answer);
   const error = new QuorateError('not-received', `the receiver answered with status ${String(status)}`);
   const askedMs =
     typeof headers?.get === 'function' ? parseRetryAfter(headers.get('retry-after') ?? '', clock) : undefined;

@@ -1,6 +1,7 @@
 import { tell } from '../../../base/core/call-listener.js';
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { checkHandler } from '../../../base/core/returned.js';
 import { verdictOf } from '../../../base/waiting/verdict.js';
 import type { Database } from '../../../io/sql/database.js';
 import type { DriverQuery } from '../../../io/sql/query.js';
@@ -133,7 +134,7 @@ export class Notifications {
    * @throws InvalidOptionError
    */
   relay<Body = unknown>(send: SendNotice<Body>, options: NotificationRelayOptions = {}): Relay {
-    checkFunction('send', send, 'a function that sends a notice');
+    checkHandler('send', send, 'a function that sends a notice');
     const { pausesMs = THREE_DAYS, onAlarm, sign } = checkOptions('options', options);
     checkOptionKeys('relay', options, `${RELAY_KEYS} pausesMs sign onAlarm`);
     checkPauses('pausesMs', pausesMs);

@@ -1,5 +1,6 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkBoolean, checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { checkBoolean, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { checkHandler } from '../../../base/core/returned.js';
 import { onAbort } from '../../../base/waiting/index.js';
 import { trace } from '../../../io/requests/traced.js';
 import type { Database } from '../../../io/sql/database.js';
@@ -122,7 +123,7 @@ export class Outbox {
    * outbox with a different `target`
    */
   relay<Body = unknown>(send: SendMessage<Body>, options: OutboxRelayOptions = {}): Relay {
-    checkFunction('send', send, 'a function that sends a message');
+    checkHandler('send', send, 'a function that sends a message');
     checkOptionKeys('relay', checkOptions('options', options), `${RELAY_KEYS} ${FAILURE_KEYS} target`);
     const target = targetOf(send, options.target);
     const local = { table: this.#table.name, send, target };

@@ -7,6 +7,7 @@ import {
   QuorateError,
 } from '../../../base/core/errors.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { checkHandler } from '../../../base/core/returned.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { reporter, type LogOptions, type Report } from '../../../base/core/report.js';
 import { systemClock } from '../../../base/core/system.js';
@@ -124,7 +125,7 @@ export function consumeRabbitMq<Body = unknown>(
   handler: RabbitMqHandler<Body>,
 ): RabbitMqConsumer {
   checkFunction('connect', connect, 'a function that opens a connection, such as () => amqp.connect(url)');
-  const rules = rulesOf(options, checkFunction('handler', handler) as RabbitMqHandler);
+  const rules = rulesOf(options, checkHandler('handler', handler) as RabbitMqHandler);
   const closing = new AbortController();
   const ended = consume(connect, rules, closing.signal).finally(holdProcess(rules.clock));
   const close = (): Promise<void> => {

@@ -1,5 +1,6 @@
 import { InvalidOptionError } from '../../../../base/core/errors.js';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../../base/core/options.js';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../../base/core/options.js';
+import { checkHandler } from '../../../../base/core/returned.js';
 import type { LogOptions, Report } from '../../../../base/core/report.js';
 import { systemRandom } from '../../../../base/core/system.js';
 import { checkSignal, deferred, whileHeld } from '../../../../base/waiting/index.js';
@@ -179,7 +180,7 @@ export class Tasks<Input = unknown, Result = unknown> {
   ): Promise<void> {
     const { concurrency = 1, timeoutMs = Infinity, signal } = checkOptions('options', options);
     checkOptionKeys('work', options, 'concurrency timeoutMs signal');
-    checkFunction('handler', handler);
+    checkHandler('handler', handler);
     checkNumber('concurrency', concurrency, { min: 1, max: 1000 });
     if (timeoutMs !== Infinity) checkNumber('timeoutMs', timeoutMs, { min: 1, integer: false });
     const stop = checkSignal(signal) ?? new AbortController().signal;

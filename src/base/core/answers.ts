@@ -1,6 +1,6 @@
-import { QuorateError } from '../core/errors.js';
-import { warnOnce } from '../core/report.js';
-import { isGenerator } from '../core/returned.js';
+import { QuorateError } from './errors.js';
+import { warnOnce } from './report.js';
+import { isGenerator } from './returned.js';
 
 /** A deletion, or a write that is repeated or out of date, may rightly be answered with these. */
 const AMBIGUOUS_STATUSES: readonly number[] = [400, 404, 409, 410, 412, 422];
@@ -27,6 +27,11 @@ export function checkResponse<Answer>(name: string, answer: Answer, isFailure = 
   const remedy = `check the status in ${name}, and throw or return the body`;
   warnOnce(message, 'invalid-option', () => `${message}, which counts as a success; ${remedy}`);
   return answer;
+}
+
+/** Warns if what a handler returned suggests that its work is not done. That is a guess, so it still counts as a success. */
+export function warnIfUndone(name: string, returned: unknown): void {
+  if (returned !== undefined) checkResponse(name, returned, () => false);
 }
 
 /** Also recognises the responses of packages such as undici, which `instanceof` does not. */
