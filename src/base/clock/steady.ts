@@ -20,7 +20,8 @@ export class SteadyWall {
 
   /** Milliseconds since the Unix epoch. */
   read(): number {
-    const [wall, now] = [this.#clock.wall(), this.#clock.now()];
+    const wall = this.#clock.wall();
+    const now = this.#clock.now();
     const offset = wall - now;
     if (Math.abs(offset - this.#offset) > JUMP_MS) {
       if (this.#jump === null || Math.abs(offset - this.#jump.offset) > JUMP_MS) this.#jump = { offset, since: now };

@@ -201,7 +201,8 @@ export class ByteReader {
   }
 
   #length(): number {
-    const [bytes, at] = [this.#bytes, this.#take(4)];
+    const bytes = this.#bytes;
+    const at = this.#take(4);
     return ((bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!) >>> 0;
   }
 

@@ -97,9 +97,9 @@ export class Decoder {
       case 0xd2:
         return this.#number(4).getInt32(0);
       case 0xcf:
-        return this.#safe(this.#number(8).getBigUint64(0));
+        return this.#integer64(false);
       case 0xd3:
-        return this.#safe(this.#number(8).getBigInt64(0));
+        return this.#integer64(true);
       case 0xdc:
       case 0xdd:
         return this.#array(this.#unsigned(head - 0xdb), depth);
@@ -168,8 +168,9 @@ export class Decoder {
     return Number.isFinite(number) ? number : this.#refuse('a number is not finite');
   }
 
-  #safe(integer: bigint): number {
-    const number = Number(integer);
+  #integer64(isSigned: boolean): number {
+    const view = this.#number(8);
+    const number = (isSigned ? view.getInt32(0) : view.getUint32(0)) * 2 ** 32 + view.getUint32(4);
     return Number.isSafeInteger(number) ? number : this.#refuse('an integer is beyond the safe range');
   }
 

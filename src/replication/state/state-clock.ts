@@ -64,7 +64,8 @@ export class StateClock {
   }
 
   #agreed(): number {
-    const [own, now] = [this.own(), this.#clock.now()];
+    const own = this.own();
+    const now = this.#clock.now();
     if (Math.abs(own - now - this.#offset) > JUMP_MS) return now + this.#offset;
     this.#offset = own - now;
     return own;

@@ -42,6 +42,8 @@ export class Store {
   readonly #foreign: NamedCollection[] = [];
   /** What commands get first. */
   readonly #state: object;
+  /** Copied for each query. It has the field `context` already, because adding a field to a copy is slow. */
+  readonly #queryState: object;
   readonly #warn: Warn | null;
   /** Functions whose mistake was told. */
   readonly #mistakes = new Set<string>();
@@ -64,6 +66,7 @@ export class Store {
     const kinds = Object.entries(definition.collections as Collections);
     this.#declared = Object.fromEntries(kinds.map(([name, kind]) => [name, this.#add(name, kind).collection]));
     this.#state = Object.freeze({ ...this.#declared, context: this.context });
+    this.#queryState = { ...this.#declared, context: null };
     this.canRedo = this.collections.every(({ collection }) => collection.redo !== undefined);
   }
 
@@ -184,7 +187,7 @@ export class Store {
   }
 
   query(call: StateCall, context: QueryContext): CallResult {
-    return this.#resultOf(this.#definition.queries as Functions, call, { ...this.#declared, context });
+    return this.#resultOf(this.#definition.queries as Functions, call, { ...this.#queryState, context });
   }
 
   /** What a function returns, or why it throws. */

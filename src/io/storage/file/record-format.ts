@@ -42,6 +42,11 @@ export function frameSize(record: JournalRecord): number {
   return FRAME_HEADER_BYTES + record.group.length + record.data.length;
 }
 
+/** Headers are built here, because the write methods of a `Buffer` spend most of their time on checking arguments. */
+const headerBuffer = /* @__PURE__ */ new ArrayBuffer(FRAME_HEADER_BYTES);
+const headerBytes = /* @__PURE__ */ new Uint8Array(headerBuffer);
+const headerView = /* @__PURE__ */ new DataView(headerBuffer);
+
 /** Writes a frame at `offset` of `target`, which must have room; returns its size. */
 export function encodeFrame(
   target: Buffer,
@@ -51,14 +56,16 @@ export function encodeFrame(
 ): number {
   const { group, index, data } = record;
   const size = frameSize(record);
-  target.writeUInt32LE(data.length, offset + 4);
-  target.writeUInt32LE(place.position - place.batchStart, offset + 8);
-  target.writeDoubleLE(place.position, offset + 12);
-  target.writeDoubleLE(index, offset + 20);
-  target[offset + 28] = group.length;
+  headerView.setUint32(4, data.length, true);
+  headerView.setUint32(8, place.position - place.batchStart, true);
+  headerView.setFloat64(12, place.position, true);
+  headerView.setFloat64(20, index, true);
+  headerBytes[28] = group.length;
+  target.set(headerBytes, offset);
   for (let at = 0; at < group.length; at++) target[offset + FRAME_HEADER_BYTES + at] = group.charCodeAt(at);
   target.set(data, offset + FRAME_HEADER_BYTES + group.length);
-  target.writeUInt32LE(crc32(target.subarray(offset + 4, offset + size), place.salt), offset);
+  const checked = new Uint8Array(target.buffer, target.byteOffset + offset + 4, size - 4);
+  target.writeUInt32LE(crc32(checked, place.salt), offset);
   return size;
 }
 

@@ -40,7 +40,8 @@ export class SortedKeys<K extends StateKey> {
 
   #search(abbreviations: readonly number[], sought: number, key: K): number {
     const { keys } = this;
-    let [low, high] = [0, keys.length];
+    let low = 0;
+    let high = keys.length;
     while (low < high) {
       const middle = (low + high) >> 1;
       const there = abbreviations[middle]!;
@@ -89,7 +90,8 @@ export function remove(values: unknown[], at: number): void {
 
 /** Where a key stands among ascending ones, or would stand. */
 export function placeOf(keys: readonly StateKey[], key: StateKey): number {
-  let [low, high] = [0, keys.length];
+  let low = 0;
+  let high = keys.length;
   if (high > 0 && isBefore(keys[high - 1]!, key)) return high; // most keys are new ones that only grow
   while (low < high) {
     const middle = (low + high) >> 1;
@@ -109,7 +111,8 @@ function commonPrefix(first: StateKey, last: StateKey): string {
 /** A number for the units of a key from a place on. A lower one stands for a lower key; equal ones say nothing. */
 function abbreviated(key: StateKey, from: number): number {
   if (typeof key !== 'string') return typeof key === 'number' ? -1 : Infinity;
-  let [number, unit] = [0, 0];
+  let number = 0;
+  let unit = 0;
   for (let at = from; at < from + UNITS; at++) {
     // Behind a unit that fits into no byte, the others must not decide.
     if (unit < 0xff) unit = at < key.length ? Math.min(key.charCodeAt(at), 0xff) : 0;

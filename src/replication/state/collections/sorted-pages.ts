@@ -106,7 +106,8 @@ export class SortedPages<K extends StateKey, V> {
   delete(key: K): V | undefined {
     const before = this.get(key);
     if (before === undefined) return undefined;
-    const [place, at] = [this.#place, this.#at];
+    const place = this.#place;
+    const at = this.#at;
     this.#size--;
     this.#sought = null;
     const page = this.#own(place);
@@ -126,7 +127,8 @@ export class SortedPages<K extends StateKey, V> {
   /** Joins a page that has few entries left with one beside it, if there is room: nearly empty ones waste memory. */
   #merge(place: number): void {
     for (let first = Math.max(place - 1, 0); first <= place; first++) {
-      const [left, right] = [this.#pages[first], this.#pages[first + 1]];
+      const left = this.#pages[first];
+      const right = this.#pages[first + 1];
       if (left === undefined || right === undefined) continue;
       if (left.keys.length + right.keys.length > PAGE_ENTRIES / 2) continue;
       const keys = [...left.keys, ...right.keys];

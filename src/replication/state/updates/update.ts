@@ -125,7 +125,8 @@ export class UpdateWriter {
   }
 
   readonly #addChange = (collection: Collection, key: unknown, value: unknown): void => {
-    const [body, collections] = [this.#body, this.#collections];
+    const body = this.#body;
+    const collections = this.#collections;
     if (!collections.has(collection)) collections.set(collection, collections.size + 1);
     body.count(collections.get(collection)!);
     writeValue(body, key);

@@ -15,6 +15,7 @@ import type { SizeLimit } from './size-limit.js';
 import type { storeState } from './state.js';
 import { upkeepCalls, type UpkeepCalls } from './upkeep.js';
 import { WatchHub, type WatchAnswer, type WatchRequest } from './watch-hub.js';
+import { MAX_HISTORY_BYTES } from './write.js';
 
 /** What clients ask the leader for besides the calls of the state. */
 export type StoreRequest =
@@ -115,6 +116,7 @@ export class StoreService {
   #compact(): void {
     const { local } = this.#replica;
     const { share } = this.#limit;
+    if (share >= MAX_HISTORY_BYTES) return;
     if (this.#isCompacting || local.historyBytes() <= share || !this.#leads || this.#limit.allowsMoreHistory()) return;
     const revision = local.excess(share);
     if (revision === null) return;

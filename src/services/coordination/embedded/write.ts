@@ -6,7 +6,7 @@ export const MAX_BYTES = 2 * 1024 ** 3;
 
 /** Changes that are forgotten sooner: watches that were away for longer begin again. */
 const MAX_REVISIONS = 10_000;
-const MAX_HISTORY_BYTES = 64 * 1024 ** 2;
+export const MAX_HISTORY_BYTES = 64 * 1024 ** 2;
 
 /** One revision: all changes of a command, which become visible together. */
 export class Write {
