@@ -61,9 +61,10 @@ export class KeyOrderedMap<K extends StateKey, V> extends MapCollection<K, V> im
   }
 
   protected remove(key: K): boolean {
+    const first = this.#entries.firstKey;
     const before = this.write(key, undefined);
     if (before === undefined) return false;
-    const own = checkStateKey(key);
+    const own = key === first ? first : checkStateKey(key); // a stored tuple needs no copy
     this.changes.note(this, own, before, own, undefined);
     return true;
   }

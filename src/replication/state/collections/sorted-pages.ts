@@ -68,8 +68,10 @@ export class SortedPages<K extends StateKey, V> {
 
   #seek(key: K): void {
     if (key === this.#sought) return;
-    this.#place = this.#bounds.placeOf(key);
-    this.#at = this.#pages[this.#place]?.placeOf(key) ?? 0;
+    // Queues and expiry take the first key again and again. Texts are left out: comparing them would slow all searches.
+    const isFirst = typeof key !== 'string' && key === this.firstKey;
+    this.#place = isFirst ? 0 : this.#bounds.placeOf(key);
+    this.#at = isFirst ? 0 : (this.#pages[this.#place]?.placeOf(key) ?? 0);
     this.#sought = isTuple(key) ? null : key; // its owner may change a tuple
   }
 
