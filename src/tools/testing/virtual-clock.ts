@@ -10,6 +10,13 @@ interface Timer {
 const ANY_TIME = { min: -Number.MAX_SAFE_INTEGER, integer: false };
 const DURATION = { min: 0, integer: false };
 
+/** Microtask turns: the least between two timers, and how many must follow the last use of the clock. */
+const MIN_TURNS = 32;
+const QUIET_TURNS = 256;
+
+/** Code that is busy for this many turns may be polling for a timer, so the rest of the `run` does not wait for it. */
+const MAX_TURNS = 250_000;
+
 /**
  * A clock for tests, whose time moves only when you advance it. Timers fire in order of their deadlines, and those with
  * equal deadlines in the order in which they were set. Use it for code that takes a {@link Clock}, but not for code
@@ -17,6 +24,8 @@ const DURATION = { min: 0, integer: false };
  */
 export class VirtualClock implements Clock {
   #now: number;
+  /** Counts the calls that show that code is still at work. */
+  #uses = 0;
   readonly #timers = new EventQueue<Timer>();
   readonly #soon = new EventQueue<Timer>();
   readonly #wallOffset: number;
@@ -32,10 +41,12 @@ export class VirtualClock implements Clock {
   }
 
   now(): number {
+    this.#uses++;
     return this.#now;
   }
 
   wall(): number {
+    this.#uses++;
     return this.#now + this.#wallOffset;
   }
 
@@ -44,6 +55,7 @@ export class VirtualClock implements Clock {
    * @throws InvalidOptionError
    */
   after(ms: number, callback: () => void): Cancel {
+    this.#uses++;
     const timer: Timer = { callback };
     this.#timers.add(this.#now + Math.max(checkDelay('ms', ms), 0), timer);
     return () => {
@@ -53,6 +65,7 @@ export class VirtualClock implements Clock {
 
   /** Calls `callback` in a microtask, or sooner if the time is moved: always before any time has passed. */
   soon(callback: () => void): void {
+    this.#uses++;
     const call: Timer = { callback };
     this.#soon.add(0, call);
     queueMicrotask(() => call.callback !== null && this.#callSoon());
@@ -73,19 +86,34 @@ export class VirtualClock implements Clock {
 
   /**
    * Moves time forward by `ms` and lets promises settle before the first timer, between timers and at the end, so that
-   * code that awaits goes on as it would in real time.
+   * code that awaits goes on as it would in real time. Time stands still while that code keeps using this clock.
    *
    * @throws InvalidOptionError
    */
   async run(ms: number): Promise<void> {
     const end = this.#now + checkNumber('ms', ms, DURATION);
+    let maxTurns = MAX_TURNS;
     for (;;) {
-      await settle();
+      if (!(await this.#settle(maxTurns))) maxTurns = MIN_TURNS;
       this.#endTurn();
       if (this.#timers.nextAt > end) break;
       this.#fireNext();
     }
     this.#now = Math.max(this.#now, end);
+  }
+
+  /**
+   * Says whether promises came to rest. It waits only for microtasks: a turn of the event loop would report each
+   * rejection that a test awaits after `run` as unhandled.
+   */
+  async #settle(maxTurns: number): Promise<boolean> {
+    for (let turn = 0, restsAt = MIN_TURNS; turn < restsAt; turn++) {
+      if (turn === maxTurns) return false;
+      const uses = this.#uses;
+      await Promise.resolve();
+      if (this.#uses !== uses) restsAt = turn + QUIET_TURNS;
+    }
+    return true;
   }
 
   #fireNext(): void {
@@ -104,9 +132,4 @@ export class VirtualClock implements Clock {
     call.callback = null;
     callback();
   }
-}
-
-/** Enough microtask turns for chains of promises to come to rest. */
-async function settle(): Promise<void> {
-  for (let turn = 0; turn < 32; turn++) await Promise.resolve();
 }

@@ -68,3 +68,24 @@ describe('soon of a virtual clock', () => {
     expect(times).toHaveLength(3);
   });
 });
+
+it.each<[string, (clock: VirtualClock) => unknown]>([
+  ['now', (clock) => clock.now()],
+  ['wall', (clock) => clock.wall()],
+  ['after', (clock) => clock.after(1, () => {})],
+  ['soon', (clock) => clock.soon(() => {})],
+])('run moves no time while a chain of promises calls %s', async (_, use) => {
+  const clock = new VirtualClock();
+  const running = clock.run(10);
+  for (let turn = 0; turn < 2000; turn++) await (turn % 200 === 0 && use(clock));
+  expect(clock.now()).toBe(0);
+  await running;
+});
+
+it('run goes on beside a loop that polls the time', async () => {
+  const clock = new VirtualClock();
+  for (const ms of [1, 2, 3]) clock.after(ms, () => {});
+  void clock.run(10);
+  for (let turn = 0; turn < 300_000 && clock.now() < 10; turn++) await Promise.resolve();
+  expect(clock.now()).toBe(10);
+});
