@@ -7,7 +7,7 @@ import { faultOf, fullReasonOf, isForbidden, isPermanent, isRefusedLogin } from 
 import { checkFormatIn, prepareTables } from './format.js';
 import { listenerOf, type Listen } from './listen.js';
 import { AS_NAMED, locate, qualified, qualifierOf, type Location } from './locate.js';
-import { poolOf } from './pools.js';
+import { poolOf, setsUpConnections } from './pools.js';
 import { postgresError } from './postgres-errors.js';
 import { rowsOf, type DriverQuery, type Query } from './query.js';
 import { forCall } from './share.js';
@@ -117,14 +117,14 @@ export class Access<Session> {
     this.#bounds = database.dialect === 'postgres' ? postgresBounds(tables) : BOUNDS[database.dialect];
   }
 
-  /** Creates the tables that are missing. */
+  /** Creates the tables that are missing, in the first schema of the connection's path. */
   createTables(): Promise<void> {
-    locations.delete(this.#connections);
-    return this.#prepareAgain();
+    return this.#prepareAgain(true);
   }
 
-  #prepareAgain(): Promise<void> {
-    this.#prepared = undefined;
+  async #prepareAgain(isExplicit = false): Promise<void> {
+    this.#checkOpen();
+    this.#prepared = this.#prepare(isExplicit);
     return this.#guard(
       undefined,
       () => 'failed',
@@ -210,12 +210,17 @@ export class Access<Session> {
     };
   }
 
-  async #locate(query: Query): Promise<Location> {
+  async #locate(query: Query, isExplicit = false): Promise<Location> {
     const { schema } = this.#connections;
     const { lastTable } = this.#tables;
     if (schema !== undefined && !lastTable.includes('.'))
       return { qualifier: qualifierOf(schema, '"'), mayVary: false };
-    return locations.get(this.#connections) ?? locate(this.database.dialect, query, lastTable);
+    const { database } = this;
+    const known = locations.get(this.#connections);
+    if (!isExplicit) return known ?? locate(database.dialect, query, lastTable, setsUpConnections(database));
+    const found = await locate(database.dialect, query, lastTable, true);
+    // An application that creates the tables in several schemas chooses among them by the path of its connections.
+    return known === undefined || known.qualifier === found.qualifier ? found : AS_NAMED;
   }
 
   /** Looks for the tables in a transaction of the user. */
@@ -227,13 +232,13 @@ export class Access<Session> {
     if (await hasTable(dialect, query, location.qualifier + this.#tables.lastTable)) this.#found ??= location;
   }
 
-  async #prepare(): Promise<void> {
+  async #prepare(isExplicit = false): Promise<void> {
     const database = forCall(this.database);
     const { what, isDurable = false, aroundCreation = (create) => create() } = this.#tables;
     await database.connection(async (query) => {
       await checkServer(database.dialect, query, what);
-      const found = await this.#locate(query);
-      this.#location = locations.get(this.#connections) ?? found;
+      const found = await this.#locate(query, isExplicit);
+      this.#location = isExplicit ? found : (locations.get(this.#connections) ?? found);
       locations.set(this.#connections, this.#location);
     });
     await aroundCreation(() => prepareTables(database, qualified(this.schema, this.#location))).catch(

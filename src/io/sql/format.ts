@@ -4,6 +4,7 @@ import { createMissing, hasTable, tablesOf } from './create.js';
 import type { Database, SqlDialect } from './database.js';
 import { isForbidden } from './errors.js';
 import { locate, qualified, type Location } from './locate.js';
+import { setsUpConnections } from './pools.js';
 import type { Query, Row } from './query.js';
 import { statement } from './statement.js';
 import { textOf } from './template.js';
@@ -31,8 +32,14 @@ export async function prepareTables(database: Database, schema: readonly string[
 }
 
 /** As {@link prepareTables}, in the schema that {@link locate} finds for the first table. */
-export async function prepareLocated(database: Database, schema: readonly string[]): Promise<Location> {
-  const location = await database.connection((query) => locate(database.dialect, query, tablesOf(schema)[0]!));
+export async function prepareLocated(
+  database: Database,
+  schema: readonly string[],
+  isChosen = setsUpConnections(database),
+): Promise<Location> {
+  const location = await database.connection((query) =>
+    locate(database.dialect, query, tablesOf(schema)[0]!, isChosen),
+  );
   await prepareTables(database, qualified(schema, location));
   return location;
 }

@@ -23,8 +23,10 @@ const IN_POSTGRES = `SELECT current_schema()::text AS first, has_schema_privileg
  * Finds the schema of a table whose name has none. An application may switch a connection to a tenant with
  * `SET search_path`: a table that is visible then is used, and no second one is created in front of it. A path in the
  * settings of the pool or the role is the user's choice of where tables belong.
+ *
+ * @param isChosen - whether a path from `SET` is such a choice too
  */
-export async function locate(dialect: SqlDialect, query: Query, table: string): Promise<Location> {
+export async function locate(dialect: SqlDialect, query: Query, table: string, isChosen = false): Promise<Location> {
   if (dialect === 'sqlite' || table.includes('.')) return AS_NAMED;
   if (dialect === 'mysql') {
     const [row] = await query('SELECT DATABASE() AS name');
@@ -35,7 +37,7 @@ export async function locate(dialect: SqlDialect, query: Query, table: string): 
     throw error;
   });
   const { first, writable, switched, visible, other } = row;
-  const schema = switched === true || writable !== true ? (visible ?? first) : first;
+  const schema = (switched === true && !isChosen) || writable !== true ? (visible ?? first) : first;
   const hasTwin = typeof other === 'string' && other !== schema;
   const isNew = schema !== visible;
   const isInDoubt = switched === true ? isNew || hasTwin || schema !== first : isNew && hasTwin;

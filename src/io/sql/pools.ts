@@ -39,12 +39,18 @@ export function sharedPool(size: unknown, connect: Connect, connectExtra?: Conne
 /** What the pools of `pg` and `mysql2` have beyond the methods that users' own pools must have. */
 export interface DriverPool {
   readonly constructor: new (options: object) => DriverPool;
-  readonly options?: { readonly max?: number };
+  readonly options?: { readonly max?: number; readonly onConnect?: unknown };
   readonly config: { readonly connectionLimit: number; readonly connectionConfig: object };
   listeners(event: string): unknown[];
   on(event: string, listener: unknown): unknown;
   promise(): DriverPool;
   end(): Promise<unknown>;
+}
+
+/** Whether a pool of `pg` sets up each new connection, which is the usual place for its `SET search_path`. */
+export function setsUpConnections(database: Database): boolean {
+  const pool = poolOf(database) as Partial<DriverPool>;
+  return pool.options?.onConnect !== undefined || (pool.listeners?.('connect').length ?? 0) > 0;
 }
 
 /** An empty pool of `pg` with the same settings. */

@@ -119,7 +119,7 @@ export class SqlTable {
 
   /** Creates it unless it is there. @param schema - its statements, and those of the tables and indexes that belong to it */
   async create(schema = this.schema): Promise<void> {
-    await prepareLocated(this.database, schema);
+    await prepareLocated(this.database, schema, true);
     this.#isChecked = true;
   }
 

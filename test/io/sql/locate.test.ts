@@ -2,6 +2,7 @@ import { expect, it } from 'vitest';
 import { forgetWarnings } from '../../../src/base/core/report.js';
 import { Access } from '../../../src/io/sql/access.js';
 import { locate, qualified } from '../../../src/io/sql/locate.js';
+import { ofPool } from '../../../src/io/sql/pools.js';
 import { readPostgresUrl } from '../../../src/io/sql/postgres-url.js';
 import { SqlSession } from '../../../src/io/sql/session.js';
 import { catchWarnings } from '../../warnings.js';
@@ -71,4 +72,35 @@ it.each([
 
 it('refuses a schema in the url that would need escaping', () => {
   expect(() => readPostgresUrl('postgres://a/db?schema=a"b')).toThrow(/schema in the url/);
+});
+
+it.each([
+  [[], {}, '"public".q_a'],
+  [[], { listeners: () => [] }, '"public".q_a'],
+  [[], { listeners: () => [() => {}] }, '"a".q_a'],
+  [[], { options: { onConnect() {} } }, '"a".q_a'],
+  [['a', 'a'], {}, '"a".q_a'],
+  [['a', 'b', 'b'], {}, 'q_a'],
+])('with SET search_path, createTables in %j and the pool %o lead to %s', async (tenants, pool, name) => {
+  catchWarnings();
+  const path = { first: 'a', visible: 'public', writable: true, switched: true };
+  const { database, sent } = mockDatabase('postgres', (text) => {
+    if (text.includes('search_path')) return [path];
+    return text.includes('format >') ? [] : [{ value: 'UTF8' }];
+  });
+  const access = new Access(
+    { database: ofPool(pool, database, undefined), listen: undefined },
+    {
+      what: 'queue',
+      schema: ['CREATE TABLE IF NOT EXISTS q_a (id)'],
+      lastTable: 'q_a',
+      sessionOf: (...given) => new SqlSession<string>('postgres', 'q', ...given),
+    },
+  );
+  for (const tenant of tenants) {
+    path.first = tenant;
+    await access.createTables();
+  }
+  await access.read(undefined, (session) => session.run`${session.table('a')}`);
+  expect(sent(/q_a$/)).toEqual([name]);
 });

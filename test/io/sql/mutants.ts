@@ -22,7 +22,7 @@ export const sqlMutants: readonly Mutant[] = [
     name: 'a tenant gets tables in front of the visible ones',
     suite: 'test/io/sql/locate.test.ts',
     file: 'io/sql/locate.ts',
-    find: 'switched === true || ',
+    find: '(switched === true && !isChosen) || ',
     replace: '',
   },
   {
