@@ -73,7 +73,7 @@ const parts: Record<string, Part> = {
     },
   },
   tasks: {
-    has: ['timeout', 'retries', 'final', 'drain'],
+    has: ['timeout', 'retries', 'drain'],
     async open(handle) {
       const tasks = new Tasks(memoryStore({ clock }), 't', { retryMs: 10, onError });
       for (const id of IDS) await tasks.add(id, 1);
@@ -98,7 +98,7 @@ const parts: Record<string, Part> = {
     },
   },
   notifications: {
-    has: ['timeout', 'retries', 'final', 'drain'],
+    has: ['timeout', 'retries', 'drain'],
     async open(handle) {
       const database = openDatabase();
       const notices = new Notifications(database);
@@ -207,7 +207,7 @@ describe('the cause of an error', () => {
     expect(events).toContain('a1');
   });
 
-  it.each(having('retries'))('ends the retries if it is final and work may be skipped: %s', async (name) => {
+  it.each(having('retries'))('ends the retries if it is final and the part has dead letters: %s', async (name) => {
     const { events } = await start(name, failWith(new FinalError('no')));
     await pass(3000);
     expect(events).toContain('a2');

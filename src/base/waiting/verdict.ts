@@ -5,8 +5,8 @@ import { backOffMs, type BackOff } from './back-off.js';
 
 /**
  * Throw this from a handler or a step that cannot succeed, so that it is not retried. A job, a record or a RabbitMQ
- * message becomes a dead letter, and a task or a notice is given up. An outbox and a projection never skip anything, so
- * they retry it like any error. A step's transaction aborts; the step counts as having had no effect and is not undone,
+ * message becomes a dead letter. Tasks, notices, outboxes and projections retry it like any error.
+ * A step's transaction aborts; the step counts as having had no effect and is not undone,
  * unless `outcome` is `unknown`. Code `final`.
  */
 export class FinalError extends QuorateError {
@@ -55,6 +55,8 @@ export class RetryLaterError extends QuorateError {
 export interface RetryRules extends BackOff {
   /** @defaultValue `Infinity` */
   readonly maxAttempts?: number;
+  /** Whether a {@link FinalError} is retried like any error. @defaultValue false */
+  readonly retriesFinal?: boolean;
   /** Fixed pauses in place of the back-off. The last one repeats. */
   readonly pausesMs?: readonly number[] | undefined;
 }
@@ -75,11 +77,11 @@ export interface Verdict {
  * @param attempt - the number of the failed attempt, from 1
  */
 export function verdictOf(thrown: unknown, attempt: number, rules: RetryRules, random?: () => number): Verdict {
-  const { maxAttempts = Infinity, pausesMs } = rules;
+  const { maxAttempts = Infinity, retriesFinal = false, pausesMs } = rules;
   const { isFinal, retryAfterMs = 0, laterMs } = wishesOf(thrown);
   const plannedMs = pausesMs?.[Math.min(attempt, pausesMs.length) - 1] ?? backOffMs(rules, attempt, random);
   return {
-    isDead: isFinal || attempt >= maxAttempts,
+    isDead: (isFinal && !retriesFinal) || attempt >= maxAttempts,
     pauseMs: Math.min(Math.ceil(Math.max(plannedMs, retryAfterMs)), MAX_PAUSE_MS),
     // At least 1 ms, or a job that is always put off could keep its worker in a busy loop.
     putOffMs: isFinal || laterMs === undefined ? undefined : Math.max(1, Math.ceil(laterMs)),

@@ -119,11 +119,22 @@ const ISO_TIME = /^\d{4}-\d\d-\d\dT\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:\d\d)$/;
 /** Unix times from 2001 to 2286 have ten digits in seconds. As milliseconds, they are in early 1970. */
 const isInSeconds = (time: number): boolean => time >= 1e9 && time < 1e10;
 
+/** Whether a foreign option delays a job. It may be a duration or a time, and may be over already. */
+function asksToWait(value: unknown, clock: Clock): boolean {
+  // eslint-disable-next-line no-restricted-globals -- parsing reads no clock
+  if (typeof value === 'string' && ISO_TIME.test(value)) return Date.parse(value) > clock.wall();
+  const amount = Number(value);
+  if (Number.isNaN(amount)) return Boolean(value);
+  const isTime = typeof value === 'object' || isInSeconds(amount / 1000);
+  return amount > (isTime ? clock.wall() : 0);
+}
+
 /** Reads `runAt`, and refuses times that would start the job earlier than was meant. */
 function runAtOf(options: JobOptions, clock: Clock): number {
   const { runAt, delayMs } = options;
   if (runAt === undefined) {
-    const name = delayMs === undefined ? FOREIGN_DELAYS.find((name) => Reflect.get(options, name)) : undefined;
+    const name =
+      delayMs === undefined ? FOREIGN_DELAYS.find((name) => asksToWait(Reflect.get(options, name), clock)) : undefined;
     if (name === undefined) return 0;
     throw new InvalidOptionError(name, Reflect.get(options, name), 'given as delayMs (in milliseconds) or as runAt');
   }

@@ -42,6 +42,6 @@ async function awaitRemoval(link: Link, queue: string, id: string, given: AbortS
   warn(
     link.reporting,
     'timeout',
-    `${found}, so the next job of its key may run beside it; obey job.signal, or use cancel`,
+    `${found}, so the next job of its key may run beside it; obey job.signal, or use cancel, which a handler may await for its own job`,
   );
 }

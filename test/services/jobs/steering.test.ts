@@ -251,6 +251,9 @@ describe('times', () => {
     { runAt: '2028-02-30T03:00Z' },
     { delay: 5 },
     { startAfter: 5 },
+    { startAfter: '1 hour' },
+    { startAfter: '2028-01-01T00:00Z' },
+    { run_at: new Date(NOW + 1) },
   ])('%j is refused', async (options) => {
     const warning = vi.spyOn(process, 'emitWarning').mockReturnValue();
     onTestFinished(() => warning.mockRestore());
@@ -293,3 +296,11 @@ it('warns once for each queue whose worker lacks an option that was given elsewh
     expect.stringContaining('timeoutMs 7 instead of 8'),
   ]);
 });
+
+it.each([0, undefined, null, -5, '0', NOW, new Date(5), '2020-01-01T00:00Z'])(
+  'accepts the foreign delay %j, which is over',
+  async (startAfter) => {
+    using _ = vi.spyOn(process, 'emitWarning').mockReturnValue();
+    expect(await open().queue.add(0, { startAfter } as never)).toMatchObject({ isNew: true });
+  },
+);

@@ -5,7 +5,7 @@ import { MAX_BATCH, MAX_TEXT_BYTES } from '../engine.js';
 import { MAX_MS } from '../rules.js';
 import { encode } from '../../engine-client/texts.js';
 import { decode } from '../values.js';
-import { aliasedZone, checkCronSpelling, checkZoneSpelling } from './spelling.js';
+import { aliasedZone, misreadingOf, warnOfSpelling } from './spelling.js';
 import { timingOf, type When } from './timing.js';
 
 /** What a schedule does with its slots, the times at which it is due. */
@@ -85,9 +85,12 @@ export function checkDefinition(given: ScheduleDefinition, logging: LogOptions =
   let when = whenOf(given);
   if ('cron' in when) {
     when = { cron: when.cron, zone: given.zone ?? aliasedZone(given, logging) ?? when.zone };
-    checkCronSpelling(when.cron, logging);
-    timingOf(when); // throws for a wrong expression or an unknown zone
-    checkZoneSpelling(when.zone, logging);
+    try {
+      timingOf(when); // throws for a wrong expression or an unknown zone
+    } catch (error) {
+      throw misreadingOf({ cron: when.cron, zone: 'UTC' }) ?? error;
+    }
+    warnOfSpelling(when.cron, when.zone, logging);
   }
   return { ...when, ...checkRules(given) };
 }

@@ -128,7 +128,7 @@ export class QueueSchedules {
       const expected = schedules[0]?.text ?? null;
       const { record, warning } = redefine(name, expected, definition, now, defined.get(name));
       if (warning !== undefined) {
-        if (record === undefined && runBy === 'workers') throw warning;
+        if (record === undefined && runBy === 'workers' && warning.code !== 'invalid-option') throw warning;
         warn(this.#link.reporting, warning.code, warning.message);
       }
       if (record === undefined) return now;

@@ -4,6 +4,7 @@ import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { encoder } from '../../../base/core/utf8.js';
 import { whenOf, type Definition } from './definition.js';
 import { FORMAT, GRACE_MS, readRecord, type ScheduleRecord } from './record.js';
+import { misreadingOf } from './spelling.js';
 import { timingOf, type Timing } from './timing.js';
 
 /** For how long a replaced definition cannot come back, and how many are remembered. */
@@ -14,14 +15,14 @@ export const MAX_REPLACED = 8;
 export interface Redefinition {
   /** What to store; none if nothing changes. */
   readonly record?: ScheduleRecord;
-  readonly warning?: QuorateError;
+  readonly warning?: QuorateError | undefined;
 }
 
 /**
  * @param text - what is stored now
  * @param own - the checksum of the definition that the caller had before. If that is the stored one, the caller is not
  * an outdated replica, and may go back to a replaced definition.
- * @throws InvalidOptionError for an expression that never fires
+ * @throws InvalidOptionError for an expression that never fires, and for new times that would be misread
  */
 export function redefine(
   name: string,
@@ -32,7 +33,9 @@ export function redefine(
 ): Redefinition {
   const old = text === null ? undefined : readRecord(name, text);
   if (old instanceof QuorateError && old.code === 'unknown-format') return { warning: old };
+  const warning = misreadingOf(definition);
   if (old === undefined || old instanceof QuorateError) {
+    if (warning !== undefined) throw warning;
     const empty = { last: null, missed: 0, skipped: 0, open: [], replaced: [] };
     const record: ScheduleRecord = { format: FORMAT, definition, since: now, next: firstOf(definition, now), ...empty };
     if (old === undefined) return { record };
@@ -41,7 +44,7 @@ export function redefine(
       warning: new QuorateError(old.code, `the stored schedule ${name} was damaged, and has been replaced`),
     };
   }
-  if (JSON.stringify(definition) === JSON.stringify(old.definition)) return {};
+  if (JSON.stringify(definition) === JSON.stringify(old.definition)) return { warning };
   const recent = old.replaced.filter(([, at]) => now - at < REMEMBER_MS);
   const { version } = old.definition;
   const mayGoBack = definition.runBy === 'workers' || own === checksumOf(old.definition);
@@ -57,7 +60,8 @@ export function redefine(
   }
   const replaced = [...recent, [checksumOf(old.definition), now] as const].slice(-MAX_REPLACED);
   const record = { ...old, definition, replaced };
-  if (JSON.stringify(whenOf(definition)) === JSON.stringify(whenOf(old.definition))) return { record };
+  if (JSON.stringify(whenOf(definition)) === JSON.stringify(whenOf(old.definition))) return { record, warning };
+  if (warning !== undefined) throw warning;
   const since = Math.max(now, old.last ?? 0); // the clock may have gone back
   const first = firstOf(definition, since);
   if (old.next === null || old.next > now) return { record: { ...record, since, next: first } };

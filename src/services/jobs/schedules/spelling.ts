@@ -1,6 +1,7 @@
 /** Times that mean one thing to their writer and another here. Only new definitions are checked: stored ones run on. */
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { warn, type LogOptions } from '../../../base/core/report.js';
+import type { When } from './timing.js';
 
 /** What BullMQ, pg-boss, node-cron and Kubernetes call the option `zone`. */
 const ZONE_ALIASES = ['tz', 'timezone', 'timeZone'];
@@ -35,32 +36,40 @@ export function aliasedZone(given: object, logging: LogOptions): string | undefi
   return undefined;
 }
 
-/** Refuses a zone that would be misread, and warns of one that may be. @throws InvalidOptionError */
-export function checkZoneSpelling(zone: string, logging: LogOptions): void {
-  const meant = MISREAD_ZONES[zone.toUpperCase()];
-  if (meant !== undefined) {
-    const read = new Intl.DateTimeFormat('en-US', { timeZone: zone }).resolvedOptions().timeZone;
-    throw new InvalidOptionError('zone', zone, `a full name such as ${meant}, since ${zone} would be read as ${read}`);
+const WEEKDAYS = 'write weekdays as names such as MON, since 1 is Monday here';
+
+/** The fields of an expression, and the positions of those that are `?`. */
+function split(cron: string): { readonly fields: string[]; readonly marks: string } {
+  const fields = cron.trim().split(/\s+/);
+  return { fields, marks: fields.flatMap((field, at) => (field === '?' ? [at] : [])).join() };
+}
+
+/** The error for an expression of AWS, or for a zone that would be misread. */
+export function misreadingOf(when: When): InvalidOptionError | undefined {
+  if ('everyMs' in when) return undefined;
+  const { cron, zone } = when;
+  const { fields, marks } = split(cron);
+  // AWS needs one `?`, as the day or the weekday. With seconds first, those fields would be the hour and the month.
+  if (fields.length === 6 && (marks === '2' || marks === '4')) {
+    const why = 'six fields begin with the second here, but end with the year in AWS';
+    return new InvalidOptionError(
+      'cron',
+      cron,
+      `five fields such as "${fields.slice(0, 5).join(' ')}": ${why}; ${WEEKDAYS}`,
+    );
   }
+  const meant = MISREAD_ZONES[zone.toUpperCase()];
+  if (meant === undefined) return undefined;
+  const read = new Intl.DateTimeFormat('en-US', { timeZone: zone }).resolvedOptions().timeZone;
+  return new InvalidOptionError('zone', zone, `a full name such as ${meant}, since ${zone} would be read as ${read}`);
+}
+
+/** Warns of a zone that may be misread, and of weekdays that may be Quartz's. */
+export function warnOfSpelling(cron: string, zone: string, logging: LogOptions): void {
   const doubt = UNCLEAR_ZONES.find(([pattern]) => pattern.test(zone))?.[1];
   if (doubt !== undefined)
     warn(logging, 'invalid-option', `the zone ${zone} ${doubt}; use a full name such as America/New_York`);
-}
-
-/** Refuses an expression of AWS, and warns of weekdays that may be Quartz's. @throws InvalidOptionError */
-export function checkCronSpelling(cron: string, logging: LogOptions): void {
-  const fields = cron.trim().split(/\s+/);
-  const weekdays = 'write weekdays as names such as MON, since 1 is Monday here';
-  // AWS needs one `?`, as the day or the weekday. With seconds first, those fields would be the hour and the month.
-  const marks = fields.flatMap((field, at) => (field === '?' ? [at] : [])).join();
-  if (fields.length === 6 && (marks === '2' || marks === '4')) {
-    const why = 'six fields begin with the second here, but end with the year in AWS';
-    throw new InvalidOptionError(
-      'cron',
-      cron,
-      `five fields such as "${fields.slice(0, 5).join(' ')}": ${why}; ${weekdays}`,
-    );
-  }
+  const { fields, marks } = split(cron);
   if (marks === '3' && /^\d/.test(fields[5] ?? ''))
-    warn(logging, 'invalid-option', `in the cron expression "${cron}", ${weekdays}, but Sunday in Quartz`);
+    warn(logging, 'invalid-option', `in the cron expression "${cron}", ${WEEKDAYS}, but Sunday in Quartz`);
 }

@@ -143,7 +143,7 @@ export class Notifications {
     const { clock } = this.#table.database;
     const reportPostponed = failureReporter(this.#table, options, 'is sent again later');
     const reportGivenUp = failureReporter(this.#table, options, 'is given up');
-    const retries = { ...BACK_OFF, pausesMs, maxAttempts: pausesMs.length + 1 };
+    const retries = { ...BACK_OFF, pausesMs, maxAttempts: pausesMs.length + 1, retriesFinal: true };
     const work: RelayWork = {
       send: async (message, signal) => {
         const { id, about, to, body, sequence } = toStatus(message);

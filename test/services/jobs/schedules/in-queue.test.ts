@@ -495,3 +495,13 @@ it('removes a schedule that another replica changes at the same time', async () 
   expect(await queue.unschedule('s')).toBe(true);
   expect(await queue.schedules()).toEqual([]);
 });
+
+it('only warns of a misread zone that is stored already, and refuses new times with it', async () => {
+  const { replica, engine, text, warnings } = world();
+  await replica().schedule('s', { cron: '@daily', zone: 'Asia/Dhaka' });
+  const expected = await text();
+  await engine.changeSchedule('q', { name: 's', expected, text: expected.replace('Asia/Dhaka', 'BST'), jobs: [] });
+  for (const more of [{}, { input: 1 }]) await replica().schedule('s', { cron: '@daily', zone: 'BST', ...more });
+  expect(warnings.join()).toContain('Europe/London');
+  await expect(replica().schedule('s', { cron: '@weekly', zone: 'BST' })).rejects.toThrow('Europe/London');
+});

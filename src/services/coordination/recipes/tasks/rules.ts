@@ -152,7 +152,8 @@ export class TaskRules {
 
   #verdictOf(error: unknown, attempt: number): Verdict {
     const { maxAttempts, retryMs, random } = this.#times;
-    return verdictOf(error, attempt, { maxAttempts, backoffMs: retryMs, maxBackoffMs: MAX_RETRY_MS }, random);
+    const rules = { maxAttempts, backoffMs: retryMs, maxBackoffMs: MAX_RETRY_MS, retriesFinal: true };
+    return verdictOf(error, attempt, rules, random);
   }
 
   /** Runs a task again after a pause, or gives it up; says whether no other process was faster. */
