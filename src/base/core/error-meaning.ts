@@ -1,5 +1,5 @@
 import { ERRORS, OTHER, type ErrorCode, type ErrorMeaning } from './error-table.js';
-import { isQuorateError, type QuorateError } from './errors.js';
+import { isQuorateError, QuorateError } from './errors.js';
 import { causesOf, isShortage } from './reason.js';
 
 /** What Node.js, `undici` and database drivers add to their errors. */
@@ -139,4 +139,10 @@ function isAbout(named: PlatformError, server: string): boolean | undefined {
   if (host === 'localhost' && (named.address === '127.0.0.1' || named.address === '::1')) return true;
   const attempted = /attempted address: (\S+),/.exec(named.message)?.[1]; // a connect timeout of `fetch`
   return attempted === `${host}:${port}` ? true : undefined;
+}
+
+/** The error for a call whose earlier attempt or step may have had an effect. @param note - is added to the message */
+export function withUnknownOutcome(error: unknown, note = ''): unknown {
+  if (!isQuorateError(error) || error.outcome === 'unknown') return error;
+  return new QuorateError(error.code, error.message + note, { cause: error, outcome: 'unknown' });
 }

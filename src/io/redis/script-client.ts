@@ -2,6 +2,7 @@ import type { Cancel, Clock } from '../../base/core/clock.js';
 import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
 import { pickOptions } from '../../base/core/options.js';
 import { pauseInBackground } from '../../base/waiting/index.js';
+import { AdaptiveTimeout } from '../client/adaptive-timeout.js';
 import { EngineCalls } from '../client/engine-calls.js';
 import { checkServerOptions, type ServerSettings, type ServerOptions } from '../client/settings.js';
 import { ACCESS_KEYS, readAddress, withHashTag, type RedisAccess, type RedisAddress } from './address.js';
@@ -38,9 +39,6 @@ export type ScriptArgument = string | number | null | undefined;
 /** The pause between two looks whether the subscription is still there, in milliseconds. */
 const LISTEN_MS = 250;
 
-/** How long a slow call raises the time limit of later calls, in milliseconds. */
-const SLOW_FOR_MS = 60_000;
-
 /** Runs the script of jobs or of streams, and listens to what it publishes. Only a call keeps the process alive. */
 export class ScriptClient {
   readonly #clock: Clock;
@@ -48,9 +46,7 @@ export class ScriptClient {
   readonly #calls: EngineCalls;
   readonly #listeners = new Set<(message: string | null) => void>();
   readonly #closed = new AbortController();
-  readonly #timeoutMs: number;
-  /** Twice the duration of the last slow call, so that a large request gets through a slow link when it is repeated. */
-  #raised = { timeoutMs: 0, until: -Infinity };
+  readonly #timeout: AdaptiveTimeout;
   #isListening = false;
 
   /** @param keys - the Redis keys that each call passes. The first key is also the name of the channel. */
@@ -58,7 +54,7 @@ export class ScriptClient {
     const { clock, callTimeoutMs } = settings;
     const tell = (message: string | null): void => this.#listeners.forEach((listener) => listener(message));
     this.#clock = clock;
-    this.#timeoutMs = callTimeoutMs;
+    this.#timeout = new AdaptiveTimeout(clock, callTimeoutMs);
     this.#calls = new EngineCalls({ engine: 'Redis', clock, timeoutMs: callTimeoutMs });
     this.#connections = new RedisConnections(Redis, {
       ...settings,
@@ -73,23 +69,14 @@ export class ScriptClient {
   /** @throws QuorateError as of `CoordinationStore`; with code `unauthorized` also if the script answers `NORIGHT what;` */
   async run(args: readonly ScriptArgument[], signal?: AbortSignal, moreKeys?: readonly string[]): Promise<unknown> {
     const sent = args.map((arg) => arg ?? NONE);
-    const startedAt = this.#clock.now();
-    const timeoutMs = this.#limitAt(startedAt);
+    const send = (until: AbortSignal): Promise<unknown> => this.#connections.run(sent, 'text', until, moreKeys);
     try {
-      return await this.#calls.run(signal, (until) => this.#connections.run(sent, 'text', until, moreKeys), timeoutMs);
+      return await this.#timeout.measure((timeoutMs) => this.#calls.run(signal, send, timeoutMs));
     } catch (error) {
       const [, right] = /^NORIGHT (.*?);/.exec(wordsOf(error)) ?? [];
       if (right === undefined) throw error;
       throw new QuorateError('unauthorized', `Redis: the user may not run ${right}; give the user this permission`);
-    } finally {
-      const now = this.#clock.now();
-      const doubledMs = 2 * Math.min(now - startedAt, timeoutMs);
-      if (doubledMs > this.#limitAt(now)) this.#raised = { timeoutMs: doubledMs, until: now + SLOW_FOR_MS };
     }
-  }
-
-  #limitAt(now: number): number {
-    return now < this.#raised.until ? this.#raised.timeoutMs : this.#timeoutMs;
   }
 
   /** Describes the settings of the server that may cause data loss. @param what - such as `jobs` */

@@ -1,6 +1,6 @@
 import type { Cancel, Clock } from '../../base/core/clock.js';
-import { isTemporary } from '../../base/core/error-meaning.js';
-import { isQuorateError, QuorateError, TimeoutError, type Outcome } from '../../base/core/errors.js';
+import { isTemporary, withUnknownOutcome } from '../../base/core/error-meaning.js';
+import { isQuorateError, TimeoutError, type Outcome, type QuorateError } from '../../base/core/errors.js';
 import { causesOf } from '../../base/core/reason.js';
 import { warnOnce } from '../../base/core/report.js';
 import { backOffMs, Deadlines, holdProcess, onAbort } from '../../base/waiting/index.js';
@@ -198,7 +198,7 @@ export class Attempts<Call, Result> {
 
   #failed(error: unknown): void {
     const { repeat } = this.#owner.rules;
-    if (!repeat(error)) return this.#fail(this.#unknown ? asUnknown(error) : error);
+    if (!repeat(error)) return this.#fail(this.#unknown ? withUnknownOutcome(error, MAYBE_APPLIED) : error);
     const isRedirect = this.#news === undefined && error instanceof NotLeaderError && error.leader !== null;
     if (isRedirect && ++this.#redirects === MOST_REDIRECTS) warnOnce(ON_FOLLOWER, 'not-leader', () => ON_FOLLOWER);
     this.#lastFailure = error;
@@ -234,12 +234,7 @@ export class Attempts<Call, Result> {
   }
 }
 
-/** The last attempt failed, but an earlier one may have been applied. */
-function asUnknown(error: unknown): unknown {
-  if (!isQuorateError(error) || error.outcome === 'unknown') return error;
-  const message = `${error.message}; an earlier attempt may have been applied`;
-  return new QuorateError(error.code, message, { cause: error, outcome: 'unknown' });
-}
+const MAYBE_APPLIED = '; an earlier attempt may have been applied';
 
 type Timed = Pick<Attempts<never, never>, 'deadline' | 'isEnded' | 'timeOut'>;
 

@@ -1,6 +1,6 @@
 import type { Clock } from '../../base/core/clock.js';
-import { isTemporary, meaningOf } from '../../base/core/error-meaning.js';
-import { ClosedError, isQuorateError, QuorateError } from '../../base/core/errors.js';
+import { isTemporary, meaningOf, withUnknownOutcome } from '../../base/core/error-meaning.js';
+import { ClosedError, isQuorateError } from '../../base/core/errors.js';
 import { checkFunction, checkNumber, pickOptions } from '../../base/core/options.js';
 import type { ReportOptions } from '../../base/core/report.js';
 import { checkClock, systemLabel, systemRandom } from '../../base/core/system.js';
@@ -12,6 +12,7 @@ import {
   withAnySignal,
   withLimit,
 } from '../../base/waiting/index.js';
+import { AdaptiveTimeout } from '../../io/client/adaptive-timeout.js';
 import { UnconfirmedError } from '../../io/client/errors.js';
 
 /** What a {@link Link} needs of an engine. */
@@ -53,18 +54,9 @@ export const ATTEMPT_MS = 10_000;
 /** The longest limit of a background request, whatever `timeoutMs` is. */
 const MAX_ATTEMPT_MS = 320_000;
 
-/** How long background requests keep a raised limit after the last slow one. */
-const SLOW_FOR_MS = 60_000;
-
 /** A component that must be closed before the engine closes. */
 export interface Part {
   close(): Promise<void>;
-}
-
-/** The error of a call of which an earlier attempt may have had an effect. */
-export function withUnknownOutcome(error: unknown): unknown {
-  if (!isQuorateError(error) || error.outcome === 'unknown') return error;
-  return new QuorateError(error.code, error.message, { cause: error, outcome: 'unknown' });
 }
 
 /** An engine, with the state that its users in one process share: retries, time limits, ids and closing. */
@@ -79,8 +71,8 @@ export class Link<Engine extends LinkedEngine> {
   readonly #parts = new Set<Part>();
   readonly #closed = new AbortController();
   readonly #idPrefix: string;
+  readonly #backgroundTimeout: AdaptiveTimeout;
   #ids = 0;
-  #raised = { timeoutMs: ATTEMPT_MS, until: -Infinity };
   #closing: Promise<void> | undefined;
 
   /**
@@ -96,6 +88,7 @@ export class Link<Engine extends LinkedEngine> {
     this.reporting = pickOptions(options, 'onError log');
     this.timeoutMs = checkNumber('timeoutMs', timeoutMs, { min: 1, max: Infinity, integer: false });
     this.pollMs = checkNumber('pollMs', pollMs, { min: 1, integer: false });
+    this.#backgroundTimeout = new AdaptiveTimeout(this.clock, ATTEMPT_MS, Math.min(timeoutMs, MAX_ATTEMPT_MS));
     const seeded = (): string => Math.floor(this.random() * 2 ** 52).toString(36);
     this.#idPrefix = random === undefined ? systemLabel().slice(0, 20) : seeded() + seeded();
   }
@@ -127,25 +120,9 @@ export class Link<Engine extends LinkedEngine> {
     request: (signal: AbortSignal) => Promise<Result>,
     timeoutMs?: number,
   ): Promise<Result> {
-    if (timeoutMs === undefined) return this.#attemptAdaptively(signal, request);
+    if (timeoutMs === undefined) return this.#backgroundTimeout.measure((ms) => this.attempt(signal, request, ms));
     const { clock, engine } = this;
     return withLimit({ clock, signal, what: engine.name, timeoutMs, letsProcessEnd: true }, request);
-  }
-
-  /** After a slow request, the next ones get twice the time that it took, up to the option `timeoutMs`. */
-  async #attemptAdaptively<Result>(
-    signal: AbortSignal,
-    request: (signal: AbortSignal) => Promise<Result>,
-  ): Promise<Result> {
-    const start = this.clock.now();
-    const limitMs = start < this.#raised.until ? this.#raised.timeoutMs : ATTEMPT_MS;
-    try {
-      return await this.attempt(signal, request, limitMs);
-    } finally {
-      const now = this.clock.now();
-      const timeoutMs = Math.min(2 * (now - start), this.timeoutMs, MAX_ATTEMPT_MS);
-      if (timeoutMs > ATTEMPT_MS) this.#raised = { timeoutMs: Math.max(timeoutMs, limitMs), until: now + SLOW_FOR_MS };
-    }
   }
 
   /**

@@ -1,6 +1,6 @@
+import { withUnknownOutcome } from '../../base/core/error-meaning.js';
 import { isQuorateError } from '../../base/core/errors.js';
 import type { Deferred } from '../../base/waiting/index.js';
-import { withUnknownOutcome } from '../engine-client/link.js';
 import { whileAnyWaits } from '../engine-client/send-buffer.js';
 import type { NewJob, UpsertedJob } from './engine.js';
 import type { Link } from './link.js';

@@ -43,7 +43,7 @@ interface Settled extends Exchanged {
   readonly whyNot: string;
 }
 
-/** Keeps the leases of one worker, and writes what its runs have to say, many in one request. */
+/** Keeps the leases of one worker, and writes the progress and results of its runs in batches. */
 export class Leases {
   readonly #settings: Settings;
   /** The runs that may still have their job, by its id. */

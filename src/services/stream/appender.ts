@@ -1,8 +1,8 @@
+import { withUnknownOutcome } from '../../base/core/error-meaning.js';
 import { ClosedError, InvalidOptionError, QuorateError } from '../../base/core/errors.js';
 import { Batch, deferred, unlessAborted, type Deferred } from '../../base/waiting/index.js';
 import type { DriverQuery } from '../../io/sql/query.js';
 import type { WithRoom } from '../../replication/state/client.js';
-import { withUnknownOutcome } from '../engine-client/link.js';
 import { SendBuffer, whileAnyWaits } from '../engine-client/send-buffer.js';
 import {
   MAX_APPEND_BYTES,

@@ -4,9 +4,11 @@ import { TimeoutError } from '../../../src/base/core/errors.js';
 import { deferred, type Deferred } from '../../../src/base/waiting/index.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { asUpkeep } from '../../../src/io/client/engine-calls.js';
+import { Database } from '../../../src/io/sql/database.js';
 import { postgresDatabase } from '../../../src/io/sql/drivers.js';
 import { endStatement } from '../../../src/io/sql/end-statement.js';
 import { Loan } from '../../../src/io/sql/loan.js';
+import { ofPool } from '../../../src/io/sql/pools.js';
 import { forCall } from '../../../src/io/sql/share.js';
 
 /** A mock of a pool of `pg`. Statements wait until the test answers them. */
@@ -139,6 +141,24 @@ it('only renewals go beside a full pool, one at a time, and late connections are
   free.resolve();
   await after(1);
   expect(log.filter((entry) => entry === 'kept')).toHaveLength(3);
+});
+
+it('a renewal that gets two connections at once gives one back', async () => {
+  const clock = new VirtualClock();
+  const free = deferred();
+  let releases = 0;
+  const connect = () => free.promise.then(() => ({ query: () => [], release: () => void releases++ }));
+  const database = ofPool({}, new Database({ dialect: 'postgres', connect, clock }), {
+    share: 3,
+    connect,
+    connectExtra: connect,
+  });
+  const renewal = forCall(database, asUpkeep(new AbortController().signal)).connection((query) => query('SELECT 1'));
+  await clock.run(200);
+  free.resolve();
+  await renewal;
+  await clock.run(1);
+  expect(releases).toBe(2);
 });
 
 it('a failure to connect frees the slot', async () => {

@@ -204,7 +204,7 @@ export const clientSessionMutants: readonly Mutant[] = [
     name: 'says failed of what an earlier attempt may have done',
     suite: client,
     file: 'replication/sessions/attempts.ts',
-    find: 'this.#unknown ? asUnknown(error) : error',
+    find: 'this.#unknown ? withUnknownOutcome(error, MAYBE_APPLIED) : error',
     replace: 'error',
   },
   {

@@ -104,6 +104,17 @@ it('lets a handler that lost its job clean up before the next job of its key sta
 });
 
 describe('a stuck handler', () => {
+  it('no longer raises the concurrency once it has ended', async () => {
+    const world = new FullWorld();
+    const queue = world.open().queue('q', { timeoutMs: 100, maxAttempts: 1 });
+    await queue.add(1, { key: 'k' });
+    const worker = queue.work(() => world.sleep(2000), { concurrency: 1 });
+    await world.run(2100, 100);
+    await queue.addMany(range(3).map((input) => ({ input })));
+    await world.run(50);
+    expect(worker.status()).toMatchObject({ dead: 1, running: 1 });
+  });
+
   it('keeps its key for one lease after its worker has closed', async () => {
     const world = new FullWorld();
     const queue = world.open().queue('q');

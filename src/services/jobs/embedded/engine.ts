@@ -1,5 +1,5 @@
 import type { Cancel, Clock } from '../../../base/core/clock.js';
-import { isTemporary } from '../../../base/core/error-meaning.js';
+import { isTemporary, withUnknownOutcome } from '../../../base/core/error-meaning.js';
 import { ClosedError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { systemRandom } from '../../../base/core/system.js';
 import { backOffMs, pauseInBackground } from '../../../base/waiting/index.js';
@@ -7,15 +7,12 @@ import type { CallOptions } from '../../../io/requests/call-options.js';
 import { isSessionFailure, isTooLarge } from '../../../replication/sessions/attempts.js';
 import type { WithRoom } from '../../../replication/state/client.js';
 import type { Calls } from '../../../replication/state/define.js';
-import { BACK_OFF, withUnknownOutcome } from '../../engine-client/link.js';
+import { BACK_OFF } from '../../engine-client/link.js';
 import type * as Seam from '../engine.js';
+import type { Answer, Page } from '../engine-parts.js';
 import { receivedJob, type SweepRule } from './read.js';
 import type { Topic } from './rows.js';
 import type { ClaimResult, JobsState } from './state.js';
-
-type Methods = Required<Omit<Seam.JobEngine, 'name' | 'caps'>>;
-type Answer<Name extends keyof Methods> = ReturnType<Methods[Name]>;
-type Page<Name extends keyof Methods> = Parameters<Methods[Name]>[1];
 
 /** How an engine reaches its state: as a member, as a client, or in memory. */
 export interface JobsAccess extends WithRoom {

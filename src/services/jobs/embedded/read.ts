@@ -1,4 +1,5 @@
 import { byteLength } from '../../../base/core/utf8.js';
+import { markIn } from '../engine-parts.js';
 import {
   MAX_ANSWER_BYTES,
   MAX_BATCH,
@@ -10,7 +11,6 @@ import {
 import {
   digits,
   firstRow,
-  markIn,
   named,
   rank,
   rowAt,

@@ -3,7 +3,7 @@ import type { Range } from '../../../replication/state/collections/keys.js';
 import { map } from '../../../replication/state/collections/map.js';
 import { orderedMap, type OrderedMapReader } from '../../../replication/state/collections/ordered-map.js';
 import type { CommandState, QueryState } from '../../../replication/state/define.js';
-import type { CancelMode, ChildOutcome, JobState } from '../engine.js';
+import type { ChildOutcome, JobState } from '../engine.js';
 
 /*
  * A job has a number that no other has had. Rows and the keys of indexes are texts, which take half the memory of tuples. Each key
@@ -83,13 +83,6 @@ const UNUSED: Readonly<Tally> = {
   cancelled: 0,
   due: 0,
 };
-
-/** The outcomes that mark a running job as cancelled. A leader of version 0.2 would drop a new field of the row. */
-export const MARKS = { dead: '{"cancelled":"dead"}', removed: '{"cancelled":"removed"}' } as const;
-
-export function markIn(outcome: string | null | undefined): CancelMode | undefined {
-  return outcome === MARKS.dead ? 'dead' : outcome === MARKS.removed ? 'removed' : undefined;
-}
 
 export const TEXTS = ['input', 'meta', 'progress', 'checkpoint', 'outcome'] as const;
 

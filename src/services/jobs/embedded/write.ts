@@ -1,12 +1,11 @@
 import { RESTORED_FROM } from '../../../replication/log/restored-index.js';
+import { markIn, MARKS } from '../engine-parts.js';
 import { CANCELLED_OUTCOME, MAX_BATCH, queueFull } from '../engine.js';
 import type { CancelMode, ChildOutcome, NewJob, Settlement } from '../engine.js';
 import {
   digits,
   firstRow,
   isInLine,
-  markIn,
-  MARKS,
   named,
   pack,
   rank,
@@ -216,6 +215,7 @@ export class Write {
     if (checkpoint !== undefined) this.#setText('checkpoint', row.number, checkpoint);
     if (settlement.isUncounted === true) row.attempts--;
     if (mark === undefined || (mark === 'dead' && type === 'done')) {
+      if (mark !== undefined) this.#deleteText('outcome', row.number);
       if (outcome !== undefined) this.#setText('outcome', row.number, outcome);
       this.#moveAsSettled(row, settlement);
     } else if (type === 'renew') this.#moveAsSettled(row, settlement);

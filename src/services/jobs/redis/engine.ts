@@ -6,6 +6,7 @@ import { wordsOf } from '../../../io/redis/errors.js';
 import { ScriptClient, type ScriptArgument, type ScriptSettings } from '../../../io/redis/script-client.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import type * as Seam from '../engine.js';
+import type { Answer, Page } from '../engine-parts.js';
 import { queueFull } from '../engine.js';
 import { KEYS } from './layout.js';
 import { SCRIPT } from './script.js';
@@ -36,10 +37,6 @@ type Row = readonly [
 ];
 
 type ScheduleRow = readonly [name: string, text: string];
-
-type Engine = Required<Seam.JobEngine>;
-type Page<Method extends 'list' | 'listKey' | 'listSchedules'> = Parameters<Engine[Method]>[1];
-type Answer<Method extends Exclude<keyof Engine, 'name' | 'caps'>> = ReturnType<Engine[Method]>;
 
 /** How many done jobs a full server removes at a time. */
 const FIRST_REMOVED = 8;

@@ -3,6 +3,7 @@ import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { byteLength } from '../../../base/core/utf8.js';
 import { draftOf } from '../draft.js';
 import type { JobEngine, NewJob, ScheduleChange } from '../engine.js';
+import { ifSupported } from '../health.js';
 import type { Link } from '../link.js';
 import type { QueueRules } from '../rules.js';
 import type { Definition } from './definition.js';
@@ -27,9 +28,7 @@ export async function readPage<Input>(
   page: { readonly after: string | null; readonly limit: number },
   signal: AbortSignal,
 ): Promise<{ readonly now: number; readonly infos: ScheduleInfo<Input>[] }> {
-  const paged = await engine.listSchedules?.(queue, page, { signal }).catch((error: unknown) => {
-    if (!isQuorateError(error, 'not-supported')) throw error;
-  });
+  const paged = await ifSupported(engine.listSchedules?.(queue, page, { signal }));
   const { now, schedules } = paged ?? (await engine.schedules(queue, null, { signal }));
   const later = schedules.filter(({ name }) => name > (page.after ?? '')).sort((a, b) => (a.name < b.name ? -1 : 1));
   return { now, infos: later.slice(0, page.limit).map(({ name, text }) => scheduleInfoOf(name, text, now)) };
@@ -41,7 +40,7 @@ export function changeOf(name: string, expected: string | null, record: Schedule
   return record?.definition.runBy === 'workers' && record.next !== null ? { ...change, dueAt: record.next } : change;
 }
 
-/** The means to take a step from a schedule that was just read. */
+/** Wraps a schedule that was just read, with the calls that check its open jobs and advance it. */
 export function readingOf(
   link: Link,
   rules: QueueRules,

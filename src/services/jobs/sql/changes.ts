@@ -1,11 +1,12 @@
 /** Changes of existing jobs. Each function runs in a transaction, except `renew`. */
 import type { Columns } from '../../../io/sql/session.js';
 import { joined, raw, sql, textOrNull } from '../../../io/sql/template.js';
+import { MARKS } from '../engine-parts.js';
 import { CANCELLED_OUTCOME, type CancelMode, type ChildOutcome, type Settlement } from '../engine.js';
 import { entering, resize } from './add.js';
 import { IS_MARKED, type Entry } from './rows.js';
 import type { JobChange, Session } from './session.js';
-import { DEAD, DONE, HELD, LATER, MARKS, movementOf, placeOf, READY, RUNNING, STAGES, within } from './tables.js';
+import { DEAD, DONE, HELD, LATER, movementOf, placeOf, READY, RUNNING, STAGES, within } from './tables.js';
 
 /** The answer for each job, and the queues whose parents may be due now. */
 export interface Changed<Answer = boolean> {

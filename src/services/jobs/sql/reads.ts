@@ -1,4 +1,5 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
+import type { Answer } from '../engine-parts.js';
 import {
   MAX_BATCH,
   type ChildOutcome,
@@ -9,7 +10,7 @@ import {
   type StoredJob,
 } from '../engine.js';
 import { frontsOf } from './notes.js';
-import { bytesOf, fitting, JOB, jobOf, entryOf, type Answer, type Entry } from './rows.js';
+import { bytesOf, fitting, JOB, jobOf, entryOf, type Entry } from './rows.js';
 import type { Session } from './session.js';
 import { numberOrNull, raw, sql, textOf, textOrNull } from '../../../io/sql/template.js';
 import { DELAYED, HELD, LATER, READY, RUNNING, STAGES, STARTED, stateOf, within } from './tables.js';

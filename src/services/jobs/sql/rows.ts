@@ -1,11 +1,9 @@
 import type { SqlDialect } from '../../../io/sql/database.js';
 import type { Row } from '../../../io/sql/query.js';
-import { MAX_ANSWER_BYTES, type CancelMode, type JobEngine, type StoredJob } from '../engine.js';
+import { markIn, MARKS } from '../engine-parts.js';
+import { MAX_ANSWER_BYTES, type CancelMode, type StoredJob } from '../engine.js';
 import { numberOrNull, raw, sql, textOf, textOrNull, type Sql } from '../../../io/sql/template.js';
-import { MARKS, RUNNING, stateOf } from './tables.js';
-
-/** What a method of the engine returns. */
-export type Answer<Method extends Exclude<keyof JobEngine, 'name' | 'caps'>> = ReturnType<Required<JobEngine>[Method]>;
+import { RUNNING, stateOf } from './tables.js';
 
 /** A job without its string payloads. */
 export interface Entry {
@@ -39,8 +37,7 @@ export const IS_MARKED = raw(`(outcome IN ('${MARKS.dead}', '${MARKS.removed}'))
 export const MARKED_ENTRY = sql`${ENTRY}, CASE WHEN ${IS_MARKED} THEN outcome END AS mark`;
 
 function markOf(row: Row, outcome: string | null): CancelMode | undefined {
-  if (Number(row['stage']) !== RUNNING) return undefined;
-  return outcome === MARKS.dead ? 'dead' : outcome === MARKS.removed ? 'removed' : undefined;
+  return Number(row['stage']) === RUNNING ? markIn(outcome) : undefined;
 }
 
 export function entryOf(row: Row): Entry {

@@ -1,8 +1,8 @@
 import type { Row } from '../../../io/sql/query.js';
 import { NOTHING } from '../../../io/sql/session.js';
 import { sql, textOf, type Sql } from '../../../io/sql/template.js';
+import type { Answer } from '../engine-parts.js';
 import type { ScheduleChange, StoredSchedule } from '../engine.js';
-import type { Answer } from './rows.js';
 import type { Session } from './session.js';
 import { within } from './tables.js';
 

@@ -7,13 +7,13 @@ import type { Locking } from '../../../io/sql/session.js';
 import { afterCommit } from '../../../io/sql/statements.js';
 import type * as Seam from '../engine.js';
 import { Access, type Connections } from '../../../io/sql/access.js';
+import type { Answer, Page } from '../engine-parts.js';
 import { add } from './add.js';
 import { cancel, remove, retry, runNow } from './changes.js';
 import { hasLimits, look } from './claim.js';
 import { Exchanger, type Change } from './exchanger.js';
 import * as reads from './reads.js';
 import { Recent } from './recent.js';
-import type { Answer } from './rows.js';
 import * as schedules from './schedules.js';
 import { Session } from './session.js';
 import { schemaOf, stateOf, within } from './tables.js';
@@ -31,8 +31,6 @@ const MANY_KEYS = 100;
 const ignore = (): void => {};
 
 type Work<Result> = (session: Session) => Promise<Result>;
-
-type Page<Method extends 'list' | 'listKey' | 'listSchedules'> = Parameters<Required<Seam.JobEngine>[Method]>[1];
 
 /** Queues in the tables of a {@link Database}. */
 export class SqlEngine implements Seam.JobEngine {

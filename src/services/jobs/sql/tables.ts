@@ -26,9 +26,6 @@ export const THROTTLED = 1;
 /** The `standing` of an unfinished job in its key. At most one job of a key is `NEXT`. */
 export const [LATER, NEXT, STARTED] = [0, 1, 2] as const;
 
-/** The `outcome` of a running job that was cancelled. */
-export const MARKS = { dead: '{"cancelled":"dead"}', removed: '{"cancelled":"removed"}' } as const;
-
 export const STAGES = { running: RUNNING, done: DONE, dead: DEAD } as const;
 
 export function stateOf(stage: number): JobState {

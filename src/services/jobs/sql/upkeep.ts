@@ -2,6 +2,7 @@
 import type { Locking } from '../../../io/sql/session.js';
 import { raw, sql, type Sql } from '../../../io/sql/template.js';
 import { MAX_BATCH, type JobEngine } from '../engine.js';
+import { MAX_COUNT } from '../rules.js';
 import { fullBuckets, removeFullBuckets } from './buckets.js';
 import { firstNotes, readNotes } from './notes.js';
 import { ENTRY } from './rows.js';
@@ -9,9 +10,6 @@ import type { Session } from './session.js';
 import { STAGES } from './tables.js';
 
 export type SweepRule = Parameters<JobEngine['sweep']>[1];
-
-/** What `maxCount` is when there is no limit. */
-const ANY_COUNT = 2 ** 31 - 1;
 
 /** A sweep tidies a queue that has so many sizes, notes and full buckets. */
 const MAX_LEFTOVERS = 100;
@@ -27,14 +25,14 @@ export async function planSweep(
 ): Promise<{ readonly isUntidy: boolean; readonly isOld: Sql | undefined }> {
   const stage = STAGES[state];
   const newest = session.first(
-    maxCount < ANY_COUNT ? maxCount + 1 : 0,
+    maxCount < MAX_COUNT ? maxCount + 1 : 0,
     session.finished(raw('moment, seq'), queue, stage),
   );
   const [row] = await session.run`SELECT * FROM (
       SELECT ${session.now} AS now, ${session.firstMoment(queue, stage)} AS oldest,
         ${session.count(session.first(MAX_LEFTOVERS, sizesOf(session, queue)))} + ${session.count(firstNotes(session, queue, MAX_LEFTOVERS))}
           + ${session.count(fullBuckets(session, queue, MAX_LEFTOVERS))} AS leftovers) clock
-    LEFT JOIN (SELECT * FROM (${newest}) newest ORDER BY moment DESC, seq DESC LIMIT 1 OFFSET ${Math.min(maxCount, ANY_COUNT)}) surplus ON 1 = 1`;
+    LEFT JOIN (SELECT * FROM (${newest}) newest ORDER BY moment DESC, seq DESC LIMIT 1 OFFSET ${Math.min(maxCount, MAX_COUNT)}) surplus ON 1 = 1`;
   const { now, oldest, leftovers, moment, seq } = row!;
   let last = { moment: (Number(now) - maxAgeMs) * 1000, seq: 0 };
   if (moment !== null && Number(moment) >= last.moment) last = { moment: Number(moment), seq: Number(seq) };

@@ -1,5 +1,5 @@
 import type { Cancel, Clock } from '../../../base/core/clock.js';
-import { isTemporary } from '../../../base/core/error-meaning.js';
+import { isTemporary, withUnknownOutcome } from '../../../base/core/error-meaning.js';
 import { ClosedError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { checkClock, systemRandom } from '../../../base/core/system.js';
 import { pauseUntilNews, retryTemporary } from '../../../base/waiting/index.js';
@@ -8,7 +8,7 @@ import { isWorthRepeating } from '../../../replication/sessions/attempts.js';
 import type { AskOptions } from '../../../replication/sessions/leader-route.js';
 import type { ClientSettings, WithRoom } from '../../../replication/state/client.js';
 import type { CoordinationStore } from '../../coordination/store.js';
-import { ATTEMPT_MS, withUnknownOutcome } from '../../engine-client/link.js';
+import { ATTEMPT_MS } from '../../engine-client/link.js';
 import type * as Seam from '../engine.js';
 import { storeGroups } from '../groups/store-groups.js';
 import { decodeFrames, encodeRecords } from './frames.js';

@@ -1,3 +1,4 @@
+import { withUnknownOutcome } from '../../../base/core/error-meaning.js';
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import type { StandardSchema } from '../../../base/core/standard-schema.js';
@@ -5,7 +6,6 @@ import { backOffMs, checkSignal, KeyTurns, pause, withLimit } from '../../../bas
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import type { DriverQuery } from '../../../io/sql/query.js';
 import { signalOf } from '../../coordination/waits.js';
-import { withUnknownOutcome } from '../../engine-client/link.js';
 import { checkLabel } from '../../engine-client/texts.js';
 import type { AppendResult } from '../appender.js';
 import { KNOWN_MS, type InTransaction } from '../engine.js';

@@ -1,8 +1,7 @@
-import { isTemporary } from '../../../base/core/error-meaning.js';
+import { isTemporary, withUnknownOutcome } from '../../../base/core/error-meaning.js';
 import { warn, type LogOptions } from '../../../base/core/report.js';
 import { KeyTurns } from '../../../base/waiting/index.js';
 import { unavailableError } from '../../../io/client/errors.js';
-import { withUnknownOutcome } from '../../engine-client/link.js';
 import { MAX_APPEND_BYTES, recordBytes, type Append, type Appended, type StreamInfo } from '../engine.js';
 import type { KafkaProducer } from './client.js';
 import { connected, Connection } from './connection.js';

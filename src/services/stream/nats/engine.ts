@@ -1,9 +1,9 @@
 import { evictOldest } from '../../../base/collections/evict.js';
 import type { Cancel } from '../../../base/core/clock.js';
+import { withUnknownOutcome } from '../../../base/core/error-meaning.js';
 import { isQuorateError } from '../../../base/core/errors.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { isAnswer } from '../../coordination/nats/errors.js';
-import { withUnknownOutcome } from '../../engine-client/link.js';
 import {
   streamFull,
   type Append,

@@ -38,6 +38,13 @@ function upserting(test: FeatureTest): ConformanceCase[] {
       same('behind a running job', await replace('h', 'i'), ['h', 'h']);
       await b.none();
     }),
+    test('upsert', 'drops the checkpoint of a job whose input it replaces', async (b, engine) => {
+      await b.add(...ofKey('a'));
+      await b.settle(await b.next('a'), { type: 'dead', checkpoint: 'half' });
+      await engine.retry(b.queue, ['a']);
+      await engine.upsert(b.queue, upserted(b, 'replace', 'b'));
+      await b.has('a', { input: 'b', checkpoint: null });
+    }),
     test('upsert', 'adds one job for concurrent upserts', async (b, engine) => {
       const calls = numbers(6).map((id, at) => (at % 2 ? engine : b.other).upsert!(b.queue, upserted(b, 'keep', id)));
       same('the number of ids', new Set((await Promise.all(calls)).flat()).size, 1);
@@ -67,6 +74,14 @@ function cancelling(test: FeatureTest): ConformanceCase[] {
   );
   return [
     ...marking,
+    test('cancel', 'leaves no mark on a cancelled child that succeeds', async (b, engine) => {
+      await b.add({ id: 'parent', children: { group: b.queue, jobs: b.jobs('a') } });
+      const child = await b.next('a');
+      await engine.cancel(b.queue, ['a'], 'dead');
+      await b.settle(child, { type: 'done' });
+      await b.next('parent');
+      same('outcomes', await engine.childOutcomes(b.queue, 'parent', 0), [{ state: 'done', outcome: null }]);
+    }),
     test('cancel', 'lets a cancelled parent that is retried wait for its children', async (b, engine) => {
       await b.add({ id: 'parent', children: { group: b.queue, jobs: b.jobs('a', 'b') } });
       const children = await b.only(['a', 'b']);

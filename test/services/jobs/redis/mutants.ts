@@ -15,8 +15,8 @@ export const redisJobsMutants: readonly Mutant[] = [
     name: 'a large request never gets through a slow link to Redis',
     suite: 'test/io/redis/connection.test.ts',
     file: 'io/redis/script-client.ts',
-    find: '2 * Math.min(',
-    replace: 'Math.min(',
+    find: 'this.#calls.run(signal, send, timeoutMs)',
+    replace: 'this.#calls.run(signal, send)',
   },
   {
     name: 'a full Redis refuses claims',

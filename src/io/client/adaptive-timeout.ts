@@ -1,0 +1,35 @@
+import type { Clock } from '../../base/core/clock.js';
+
+/** How long the limit stays raised after the last slow request. */
+const SLOW_FOR_MS = 60_000;
+
+/** A time limit that grows to twice the duration of a slow request, so that large requests get through a slow link. */
+export class AdaptiveTimeout {
+  readonly #clock: Clock;
+  readonly #usualMs: number;
+  readonly #maxMs: number;
+  #raised = { ms: 0, until: -Infinity };
+
+  constructor(clock: Clock, usualMs: number, maxMs = Infinity) {
+    this.#clock = clock;
+    this.#usualMs = usualMs;
+    this.#maxMs = maxMs;
+  }
+
+  /** Measures a request, which must itself keep the limit that it gets. */
+  async measure<Result>(request: (timeoutMs: number) => Promise<Result>): Promise<Result> {
+    const start = this.#clock.now();
+    const timeoutMs = this.#limitAt(start);
+    try {
+      return await request(timeoutMs);
+    } finally {
+      const now = this.#clock.now();
+      const ms = Math.min(2 * (now - start), 2 * timeoutMs, this.#maxMs); // the process may have been frozen
+      if (ms > this.#usualMs) this.#raised = { ms: Math.max(ms, this.#limitAt(now)), until: now + SLOW_FOR_MS };
+    }
+  }
+
+  #limitAt(now: number): number {
+    return now < this.#raised.until ? this.#raised.ms : this.#usualMs;
+  }
+}

@@ -1,0 +1,17 @@
+/** What the built-in engines share. */
+import type { CancelMode, JobEngine } from './engine.js';
+
+type Methods = Required<Omit<JobEngine, 'name' | 'caps'>>;
+
+/** What a method of an engine returns. */
+export type Answer<Name extends keyof Methods> = ReturnType<Methods[Name]>;
+
+/** The page that a listing method is asked for. */
+export type Page<Name extends 'list' | 'listKey' | 'listSchedules'> = Parameters<Methods[Name]>[1];
+
+/** The outcomes that mark a running job as cancelled. The rows of version 0.2 have no field for that. */
+export const MARKS = { dead: '{"cancelled":"dead"}', removed: '{"cancelled":"removed"}' } as const;
+
+export function markIn(outcome: string | null | undefined): CancelMode | undefined {
+  return outcome === MARKS.dead ? 'dead' : outcome === MARKS.removed ? 'removed' : undefined;
+}
