@@ -217,8 +217,8 @@ export class Access<Session> {
       return { qualifier: qualifierOf(schema, '"'), mayVary: false };
     const { database } = this;
     const known = locations.get(this.#connections);
-    if (!isExplicit) return known ?? locate(database.dialect, query, lastTable, setsUpConnections(database));
-    const found = await locate(database.dialect, query, lastTable, true);
+    if (!isExplicit) return known ?? locate(database, query, lastTable, setsUpConnections(database));
+    const found = await locate(database, query, lastTable, true);
     // An application that creates the tables in several schemas chooses among them by the path of its connections.
     return known === undefined || known.qualifier === found.qualifier ? found : AS_NAMED;
   }

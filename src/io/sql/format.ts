@@ -37,9 +37,7 @@ export async function prepareLocated(
   schema: readonly string[],
   isChosen = setsUpConnections(database),
 ): Promise<Location> {
-  const location = await database.connection((query) =>
-    locate(database.dialect, query, tablesOf(schema)[0]!, isChosen),
-  );
+  const location = await database.connection((query) => locate(database, query, tablesOf(schema)[0]!, isChosen));
   await prepareTables(database, qualified(schema, location));
   return location;
 }

@@ -1,6 +1,7 @@
 import { warn } from '../../base/core/report.js';
-import type { SqlDialect } from './database.js';
+import type { Database } from './database.js';
 import { isForbidden } from './errors.js';
+import { configuredNameOf } from './pools.js';
 import type { Query, Row } from './query.js';
 
 /** Where tables are, or will be created. */
@@ -26,11 +27,16 @@ const IN_POSTGRES = `SELECT current_schema()::text AS first, has_schema_privileg
  *
  * @param isChosen - whether a path from `SET` is such a choice too
  */
-export async function locate(dialect: SqlDialect, query: Query, table: string, isChosen = false): Promise<Location> {
+export async function locate(database: Database, query: Query, table: string, isChosen = false): Promise<Location> {
+  const { dialect } = database;
   if (dialect === 'sqlite' || table.includes('.')) return AS_NAMED;
   if (dialect === 'mysql') {
     const [row] = await query('SELECT DATABASE() AS name');
-    return { qualifier: qualifierOf(row?.['name'], '`'), mayVary: true };
+    const name = row?.['name'];
+    const configured = configuredNameOf(database);
+    if (configured && String(name).toLowerCase() !== configured.toLowerCase())
+      warnOfChoice(table, name, ` instead of ${configured}, because of USE`);
+    return { qualifier: qualifierOf(name, '`'), mayVary: true };
   }
   const [row = {}] = await query(IN_POSTGRES, [table]).catch((error: unknown): Row[] => {
     if (isForbidden(error)) return [];
@@ -43,10 +49,14 @@ export async function locate(dialect: SqlDialect, query: Query, table: string, i
   const isInDoubt = switched === true ? isNew || hasTwin || schema !== first : isNew && hasTwin;
   if (isInDoubt) {
     const twin = hasTwin ? `, and the schema ${other} has a separate one` : ', because of SET search_path';
-    const remedy = 'so that all processes use the same table, name the schema in the option prefix or table';
-    warn({}, 'unsafe-setting', `the table ${table} in the schema ${String(schema)} is used${twin}; ${remedy}`);
+    warnOfChoice(table, schema, twin);
   }
   return { qualifier: qualifierOf(schema, '"'), mayVary: hasTwin || (switched === true && schema === first) };
+}
+
+function warnOfChoice(table: string, schema: unknown, detail: string): void {
+  const remedy = 'so that all processes use the same table, name the schema in the option prefix or table';
+  warn({}, 'unsafe-setting', `the table ${table} in the schema ${String(schema)} is used${detail}; ${remedy}`);
 }
 
 /** A name that would need escaping is left to the connection. */

@@ -40,7 +40,7 @@ export function sharedPool(size: unknown, connect: Connect, connectExtra?: Conne
 export interface DriverPool {
   readonly constructor: new (options: object) => DriverPool;
   readonly options?: { readonly max?: number; readonly onConnect?: unknown };
-  readonly config: { readonly connectionLimit: number; readonly connectionConfig: object };
+  readonly config: { readonly connectionLimit: number; readonly connectionConfig: { readonly database?: string } };
   listeners(event: string): unknown[];
   on(event: string, listener: unknown): unknown;
   promise(): DriverPool;
@@ -51,6 +51,12 @@ export interface DriverPool {
 export function setsUpConnections(database: Database): boolean {
   const pool = poolOf(database) as Partial<DriverPool>;
   return pool.options?.onConnect !== undefined || (pool.listeners?.('connect').length ?? 0) > 0;
+}
+
+/** The database that the settings of a pool of `mysql2/promise` name. */
+export function configuredNameOf(database: Database): string | undefined {
+  const { pool } = poolOf(database) as { readonly pool?: { readonly config?: Partial<DriverPool['config']> } };
+  return pool?.config?.connectionConfig?.database;
 }
 
 /** An empty pool of `pg` with the same settings. */

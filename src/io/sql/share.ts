@@ -45,8 +45,8 @@ export function forCall(database: Database, signal?: AbortSignal): Database {
   const pool = knownPoolOf(database);
   if (pool === undefined) return database;
   if (!shares.has(pool)) {
-    const extra = pool.connectExtra && new Share(database, 1, pool.connectExtra);
-    shares.set(pool, { inPool: new Share(database, pool.share, pool.connect), extra });
+    const extra = pool.connectExtra && new Share(database, { share: 1, connect: pool.connectExtra });
+    shares.set(pool, { inPool: new Share(database, pool), extra });
   }
   const { inPool, extra } = shares.get(pool)!;
   if (extra === undefined || !isUpkeep(signal)) return database.through(() => inPool.lend(signal));
@@ -65,12 +65,12 @@ class Share {
   readonly watches = new Set<Promise<unknown>>();
   readonly #database: Database;
   readonly #slots: Slots;
-  readonly #connect: Connect;
+  readonly #pool: KnownPool;
 
-  constructor(database: Database, size: number, connect: Connect) {
+  constructor(database: Database, pool: KnownPool) {
     this.#database = database;
-    this.#slots = new Slots(size);
-    this.#connect = connect;
+    this.#slots = new Slots(pool.share);
+    this.#pool = pool;
   }
 
   /** @param waiting - ends only the wait for the connection */
@@ -135,7 +135,10 @@ class Share {
   /** Also closes the silent connections that it meets. */
   async #endOnServer(tag: string): Promise<boolean> {
     for (let silent = 0; silent < MAX_SILENT; silent++) {
-      const connection = await this.#connectWithin(CONNECT_MS);
+      // The application may hold the whole pool, or have ended it.
+      const connection = await this.#connectWithin(CONNECT_MS).catch(() =>
+        this.#connectWithin(CONNECT_MS, this.#pool.connectExtra),
+      );
       let isThere: boolean | undefined;
       try {
         isThere = await waitAtMost(this.#limit(SILENT_MS), endStatement(this.#database.dialect, connection, tag));
@@ -147,12 +150,12 @@ class Share {
     return false;
   }
 
-  #connectWithin(timeoutMs: number): Promise<SqlConnection> {
-    return withLimit({ ...this.#limit(timeoutMs), what: 'the pool' }, (signal) => this.#connectUnless(signal));
+  #connectWithin(timeoutMs: number, connect?: Connect): Promise<SqlConnection> {
+    return withLimit({ ...this.#limit(timeoutMs), what: 'the pool' }, (signal) => this.#connectUnless(signal, connect));
   }
 
-  #connectUnless(signal: AbortSignal): Promise<SqlConnection> {
-    const connecting = this.#connect();
+  #connectUnless(signal: AbortSignal, connect = this.#pool.connect): Promise<SqlConnection> {
+    const connecting = connect();
     return unlessAborted(connecting, signal).catch((error: unknown) => {
       connecting.then((late) => late.release(false)).catch(() => {}); // the caller has its error
       throw error;

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { forgetWarnings } from '../../../src/base/core/report.js';
 import { Access } from '../../../src/io/sql/access.js';
+import { mysqlDatabase } from '../../../src/io/sql/drivers.js';
 import { locate, qualified } from '../../../src/io/sql/locate.js';
 import { ofPool } from '../../../src/io/sql/pools.js';
 import { readPostgresUrl } from '../../../src/io/sql/postgres-url.js';
@@ -21,7 +22,11 @@ it.each([
 ])('%j leads to the schema %s', async (row, schema, mayVary, warned) => {
   forgetWarnings();
   const warnings = catchWarnings();
-  const location = await locate('postgres', async () => [{ first: 'own', writable: true, ...row }], 'jobs');
+  const location = await locate(
+    mockDatabase('postgres', () => []).database,
+    async () => [{ first: 'own', writable: true, ...row }],
+    'jobs',
+  );
   expect([location, warnings.length]).toEqual([{ qualifier: `"${schema}".`, mayVary }, warned]);
 });
 
@@ -30,7 +35,21 @@ it.each([
   ['jobs', 'a`b', ''],
   ['work.jobs', 'shop', ''],
 ])('in MySQL, %s in the database %s gets the qualifier "%s"', async (table, name, qualifier) => {
-  expect(await locate('mysql', async () => [{ name }], table)).toMatchObject({ qualifier });
+  expect(await locate(mockDatabase('mysql', () => []).database, async () => [{ name }], table)).toMatchObject({
+    qualifier,
+  });
+});
+
+it.each([
+  ['shop', 'tenant', 1],
+  ['Shop', 'shop', 0],
+  [undefined, 'tenant', 0],
+])('a pool of MySQL for %s whose connection uses %s gives %i warnings', async (database, name, warned) => {
+  forgetWarnings();
+  const warnings = catchWarnings();
+  const pool = { getConnection: () => expect.unreachable(), pool: { config: { connectionConfig: { database } } } };
+  await locate(mysqlDatabase(pool), async () => [{ name }], 'jobs');
+  expect(warnings).toHaveLength(warned);
 });
 
 it('names the schema of tables, indexes and columns', () => {

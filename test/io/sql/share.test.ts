@@ -3,6 +3,7 @@ import { expect, it } from 'vitest';
 import { TimeoutError } from '../../../src/base/core/errors.js';
 import { deferred, type Deferred } from '../../../src/base/waiting/index.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
+import { Outbox } from '../../../src/entries/transaction.js';
 import { asUpkeep } from '../../../src/io/client/engine-calls.js';
 import { Database } from '../../../src/io/sql/database.js';
 import { postgresDatabase } from '../../../src/io/sql/drivers.js';
@@ -161,6 +162,32 @@ it('a renewal that gets two connections at once gives one back', async () => {
   expect(releases).toBe(2);
 });
 
+it('ends a statement from beside a pool that the application has filled', async () => {
+  const { pool, call, after, server, running } = setUp(4);
+  await after(1).then(call('a').giveUp);
+  pool.free = deferred().promise;
+  await after(6000);
+  expect(server.ended).toEqual([running.get('a')!.tag]);
+});
+
+it('relays on locked tables keep to the share', async () => {
+  const clock = new VirtualClock();
+  const unlocked = deferred<object[]>();
+  let held = 0;
+  const client = {
+    query: (text: string) => (text.includes('quorate_outbox') ? unlocked.promise : Promise.resolve([])),
+    release: () => void held--,
+  };
+  const pool = { options: { max: 3 }, connect: async () => (held++, client) };
+  const outbox = new Outbox(postgresDatabase(pool, { clock }));
+  const relays = [1, 2, 3].map(() => outbox.relay(() => {}, { onError() {} }));
+  const listing = outbox.failing();
+  await clock.run(1000);
+  expect(held).toBe(2);
+  unlocked.resolve([]);
+  await Promise.all([listing, ...relays.map((relay) => relay.close()), clock.run(1000)]);
+});
+
 it('a failure to connect frees the slot', async () => {
   const { pool, call } = setUp(1);
   pool.free = Promise.reject(new Error('refused'));
@@ -188,11 +215,15 @@ it('tags no commit of MySQL, and sends nothing after the release', async () => {
 });
 
 it.each([
-  ['mysql', /'tag'.*,KILL 7$/],
-  ['postgres', /SyncRep.* THEN false.*state <> 'idle' AND .*'tag'/s],
+  ['mysql', / tag .*,KILL 7$/],
+  ['postgres', /SyncRep.* THEN false.*'role', 'none', true.*state <> 'idle' AND .* tag /s],
 ] as const)('ends only the tagged session in %s', async (dialect, pattern) => {
   const sent: string[] = [];
   const query = (text: string) => sent.push(text) && [{ id: 7 }];
   expect(await endStatement(dialect, { query, release() {} }, 'tag')).toBe(true);
   expect(sent.join()).toMatch(pattern);
+  const posix = /'([^']*)'$/.exec(sent[0]!)![1]!;
+  const finds = new RegExp(posix.replace('[:space:]', ' ').replace('[:alpha:]', 'A-Z'));
+  const texts = [' SELECT /* tag */ 1', 'SELECT /* tag2 */ 1', 'EXPLAIN SELECT /* tag */ 1', "DO 'SELECT /* tag */ 1'"];
+  expect(texts.filter((text) => finds.test(text))).toEqual([texts[0]]);
 });

@@ -3,6 +3,7 @@ import { encoder } from '../../../base/core/utf8.js';
 import { writeAlone } from '../../../io/sql/autocommit.js';
 import type { Database } from '../../../io/sql/database.js';
 import type { Query, Row } from '../../../io/sql/query.js';
+import { forCall } from '../../../io/sql/share.js';
 import { statement } from '../../../io/sql/statement.js';
 import { SqlTable, type ColumnTypes } from '../../../io/sql/table.js';
 
@@ -47,7 +48,7 @@ export class RangeLeases {
 
   /** @param owner - a name that no other relay has */
   constructor(database: Database, table: string, owner: string, ttlMs: number, others: Others = {}) {
-    this.#database = database;
+    this.#database = forCall(database);
     this.#table = table;
     this.#owner = owner;
     this.#ttlMs = ttlMs;
