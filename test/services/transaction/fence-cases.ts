@@ -99,9 +99,11 @@ export function fenceCases(here: DatabasesHere): void {
   it('does not call an operation failed that may have been done', async () => {
     const operation = tried();
     let isAway = false;
+    let hasWritten = false; // on MariaDB, the check of the table's format has an earlier COMMIT
     const database = intercept(here.database, async (text, run) => {
       const rows = isAway ? [] : await run();
-      isAway ||= text === 'COMMIT';
+      hasWritten ||= text.startsWith('INSERT');
+      isAway ||= hasWritten && text === 'COMMIT';
       if (isAway) throw cut();
       return rows;
     });

@@ -184,11 +184,12 @@ export function halfMessageCases(here: DatabasesHere): void {
   });
 
   it('MsgDoAndSubmitCommitAfterFailed: sends the message when COMMIT works and reports an error', async () => {
-    let hasCommitted = false;
+    let isOrdering = false; // on MariaDB, the check of the table's format has an earlier COMMIT
     const halfMessages = producer(async (text, run) => {
       const result = await run();
-      if (text !== 'COMMIT' || hasCommitted) return result;
-      hasCommitted = true;
+      isOrdering ||= text.startsWith('INSERT INTO orders');
+      if (text !== 'COMMIT' || !isOrdering) return result;
+      isOrdering = false;
       throw new Error('something else is wrong');
     });
     await expect(order(halfMessages)).rejects.toThrow('something else');
