@@ -3,7 +3,7 @@ import { isTemporary } from '../../../base/core/error-meaning.js';
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
-import { backOffMs, doubled, pauseInBackground, WakeablePause } from '../../../base/waiting/index.js';
+import { backOffMs, pauseInBackground, WakeablePause } from '../../../base/waiting/index.js';
 import { BACK_OFF } from '../../engine-client/link.js';
 import { MAX_BATCH, type StoredSchedule } from '../engine.js';
 import type { Link } from '../link.js';
@@ -11,6 +11,7 @@ import type { QueueRules } from '../rules.js';
 import { LOOK_MS, STAND_BY } from './loop.js';
 import { advance, lossesOf, type Step } from './plan.js';
 import { GRACE_MS, readRecord, type ScheduleInfo } from './record.js';
+import { StillClockGuard } from './still-clock.js';
 import { readingOf, readPage } from './stored.js';
 import { isoOf, timingOf } from './timing.js';
 
@@ -35,8 +36,7 @@ export class ScheduleDispatcher {
   readonly #reported = new Map<string, string>();
   /** Whether another worker won the last race for a slot. This one then looks later, and at one schedule only. */
   #standsBy = false;
-  /** The engine's time at the last look that found nothing due, and how often it was read again. */
-  #seen = { now: -1, times: 0 };
+  readonly #stillClock = new StillClockGuard();
 
   constructor(link: Link, rules: QueueRules, reporting: ReportOptions, signal: AbortSignal) {
     this.#link = link;
@@ -80,9 +80,7 @@ export class ScheduleDispatcher {
       const taken = await Promise.all(schedules.map((stored) => this.#take(stored, now)));
       this.#standsBy = taken.includes(false);
     } else {
-      this.#seen = { now, times: now === this.#seen.now ? this.#seen.times + 1 : 0 };
-      const leastMs = doubled(1, this.#seen.times, 1000); // for a clock that stands still
-      waitMs = Math.max((nextAt ?? Infinity) - now, leastMs);
+      waitMs = Math.max((nextAt ?? Infinity) - now, this.#stillClock.minWaitMs(now));
     }
     return waitMs + (this.#standsBy ? backOffMs(STAND_BY, 1, random) : 0);
   }

@@ -1,10 +1,11 @@
 import type { Clock } from '../../../base/core/clock.js';
 import { ClosedError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import type { Report } from '../../../base/core/report.js';
-import { backOffMs, doubled, holdProcess, WakeablePause } from '../../../base/waiting/index.js';
+import { backOffMs, holdProcess, WakeablePause } from '../../../base/waiting/index.js';
 import { BACK_OFF } from '../../engine-client/link.js';
 import { advance, lossesOf, type Step } from './plan.js';
 import { GRACE_MS, readRecord, type Open, type ScheduleRecord } from './record.js';
+import { StillClockGuard } from './still-clock.js';
 import { isoOf, timingOf } from './timing.js';
 
 /** A schedule as it was just read. */
@@ -53,8 +54,7 @@ export class ScheduleLoop {
   /** Whether another replica took the last slot. */
   #standsBy = false;
   #isFull = false;
-  /** The last time that was read, and how often again. */
-  #seen = { now: -1, times: 0 };
+  readonly #stillClock = new StillClockGuard();
   /** A step whose answer has not come. */
   #unsure: Step | undefined;
   #lastProblem: QuorateError | undefined;
@@ -68,7 +68,7 @@ export class ScheduleLoop {
 
   /** Reads the schedule now. */
   wake(): void {
-    this.#seen.now = -1;
+    this.#stillClock.reset();
     this.#pause.wake();
   }
 
@@ -106,15 +106,14 @@ export class ScheduleLoop {
     const isFirst = !this.#hasLooked;
     this.#hasLooked = true;
     this.#startedAt = Math.min(this.#startedAt, now);
-    this.#seen = { now, times: now === this.#seen.now ? this.#seen.times + 1 : 0 };
+    const minWaitMs = this.#stillClock.minWaitMs(now);
     const record = this.#recordOf(reading);
     if (record === null || record.next === null) return Infinity;
     const standByMs = backOffMs(STAND_BY, 1, random);
     if (record.next > now) {
       this.#standsBy ||= this.#awaited !== null && this.#awaited <= now;
       this.#awaited = record.next;
-      const leastMs = doubled(1, this.#seen.times, 1000); // for a clock that stands still
-      return Math.max(record.next - now + (this.#standsBy ? standByMs : 0), leastMs);
+      return Math.max(record.next - now + (this.#standsBy ? standByMs : 0), minWaitMs);
     }
     // Replicas that ran all the time go first: for them the slot is not missed.
     if (isFirst) return standByMs;
