@@ -245,6 +245,7 @@ describe('a handler that leaves its work undone', () => {
     ['schedules', () => {}, 'returned a function'],
     ['consumers', new Response('', { status: 503 }), 'status 503'],
     ['tasks', new Response('', { status: 429 }), 'status 429'],
+    ['outboxes', false, 'returned false'],
     ['outboxes', new Error('no'), 'returned an error'],
     ['notifications', () => {}, 'returned a function'],
   ])('gets a warning if its result suggests that: %s', async (name, result, text) => {

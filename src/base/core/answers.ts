@@ -45,7 +45,8 @@ export function expectPromise<Value>(name: string, returned: Value): Value {
   return returned;
 }
 
-function warnOfSuccess(name: string, returned: string, remedy: string): void {
+/** Warns once of a result that counts as a success, although it may mean a failure. */
+export function warnOfSuccess(name: string, returned: string, remedy: string): void {
   const message = `${name} returned ${returned}, which counts as a success; ${remedy}`;
   warnOnce(message, 'invalid-option', () => message);
 }

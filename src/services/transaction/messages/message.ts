@@ -1,4 +1,4 @@
-import { warnIfUndone } from '../../../base/core/answers.js';
+import { warnIfUndone, warnOfSuccess } from '../../../base/core/answers.js';
 import type { Clock } from '../../../base/core/clock.js';
 import { QuorateError } from '../../../base/core/errors.js';
 import { parseRetryAfter, systemRandom } from '../../../base/core/system.js';
@@ -52,6 +52,8 @@ export function randomId(): string {
  * @throws QuorateError with code `not-received`
  */
 export function checkAnswer(answer: unknown, clock: Clock): void {
+  // Only a warning: a stream's `write` returns false for data that it has accepted.
+  if (answer === false) warnOfSuccess('a send function', 'false', 'throw if the message must be sent again');
   const { ok, status, headers } = Object(answer) as Partial<Response>;
   if (ok !== false) return warnIfUndone('a send function', answer);
   const error = new QuorateError('not-received', `the receiver answered with status ${String(status)}`);
