@@ -11,8 +11,12 @@ import { MAX_MS, type QueueRules } from './rules.js';
 import { checkLabel, encode } from '../engine-client/texts.js';
 import { parseInput, type Meta } from './values.js';
 
-/** Options of a job. */
-export interface JobOptions {
+/**
+ * Options of a job.
+ *
+ * @typeParam Time - the type of `runAt`. The methods of a queue also take a string
+ */
+export interface JobOptions<Time = Date | number> {
   /**
    * The job's id, up to 255 bytes. While the queue keeps a job with this id, adding another one with the same id does
    * nothing.
@@ -37,7 +41,7 @@ export interface JobOptions {
    *
    * @defaultValue at once
    */
-  readonly runAt?: Date | number | string | undefined;
+  readonly runAt?: Time | undefined;
   /**
    * Jobs that must finish before this job starts. Create them with `child` of any queue. They are added together with
    * this job, up to 999 in all.
@@ -80,7 +84,13 @@ export function checkAll(drafts: readonly JobDraft[]): Promise<unknown> {
 }
 
 /** @throws QuorateError with code `not-encodable` or `too-large`; InvalidOptionError */
-export function draftOf(link: Link, rules: QueueRules, input: unknown, options: JobOptions, meta?: Meta): JobDraft {
+export function draftOf(
+  link: Link,
+  rules: QueueRules,
+  input: unknown,
+  options: JobOptions<Date | number | string>,
+  meta?: Meta,
+): JobDraft {
   const { id, key, priority = 0, delayMs = 0 } = options;
   const children = options.children === undefined ? [] : checkChildren(options.children);
   const job: NewJob = {
@@ -130,7 +140,7 @@ function asksToWait(value: unknown, clock: Clock): boolean {
 }
 
 /** Reads `runAt`, and refuses times that would start the job earlier than was meant. */
-function runAtOf(options: JobOptions, clock: Clock): number {
+function runAtOf(options: JobOptions<Date | number | string>, clock: Clock): number {
   const { runAt, delayMs } = options;
   if (runAt === undefined) {
     const name =

@@ -1,5 +1,6 @@
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/core/errors.js';
 import { checkFunction, checkList, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { warn } from '../../base/core/report.js';
 import { checkHandler } from '../../base/core/returned.js';
 import { checkSignal } from '../../base/waiting/index.js';
 import { checkCallOptions, type CallOptions } from '../../io/requests/call-options.js';
@@ -102,7 +103,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
    * @throws QuorateError with code `invalid-input` (the schema refuses the input), `not-encodable`, `too-large` or
    * `queue-full`; InvalidOptionError; OverloadedError if too many jobs in this process are waiting to be sent
    */
-  async add(input: Input, options: JobOptions & SendOptions = {}): Promise<AddedJob> {
+  async add(input: Input, options: JobOptions<Date | number | string> & SendOptions = {}): Promise<AddedJob> {
     checkOptionKeys('add', checkOptions('options', options), `${JOB_KEYS} signal query ifWaiting`);
     const drafts = [draftOf(this.#link, this.#rules, input, options)];
     this.#checkIfWaiting(drafts, options);
@@ -118,7 +119,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
    * @throws the same errors as {@link Queue.add}
    */
   async addMany(
-    jobs: Iterable<JobOptions & { readonly input: Input }>,
+    jobs: Iterable<JobOptions<Date | number | string> & { readonly input: Input }>,
     options: SendOptions = {},
   ): Promise<AddedJob[]> {
     checkOptionKeys('addMany', checkOptions('options', options), 'signal query ifWaiting');
@@ -146,7 +147,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
    *
    * @throws QuorateError with code `not-encodable` or `too-large`; InvalidOptionError
    */
-  child(input: Input, options: Omit<JobOptions, 'id'> = {}): JobDraft {
+  child(input: Input, options: Omit<JobOptions<Date | number | string>, 'id'> = {}): JobDraft {
     checkOptionKeys('child', checkOptions('options', options), 'key priority delayMs runAt children');
     return draftOf(this.#link, this.#rules, input, options);
   }
@@ -242,8 +243,8 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
    * of its key, in the order of `ids`. {@link Queue.list} returns the newest jobs first, so reverse its ids to retry
    * the oldest first.
    */
-  retry(ids: string | Iterable<string>, options?: CallOptions): Promise<number> {
-    return countChanged(ids, (part) =>
+  async retry(ids: string | Iterable<string>, options?: CallOptions): Promise<number> {
+    return countChanged(batchesOf(ids), (part) =>
       this.#call('retry', options, (engine, signal) => engine.retry(this.name, part, { signal })),
     );
   }
@@ -256,7 +257,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
    */
   async runNow(ids: string | Iterable<string>, options?: CallOptions): Promise<number> {
     this.#require('runNow');
-    return countChanged(ids, (part) =>
+    return countChanged(batchesOf(ids), (part) =>
       this.#call('runNow', options, (engine, signal) => engine.runNow!(this.name, part, { signal })),
     );
   }
@@ -273,7 +274,8 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
    */
   async cancel(ids: string | Iterable<string>, options?: CallOptions): Promise<number> {
     this.#require('cancel');
-    return countChanged(ids, (part) =>
+    // The first batch goes first, since dead jobs are retried in the order in which they died.
+    return countChanged(batchesOf(ids), (part) =>
       this.#call('cancel', options, (engine, signal) => engine.cancel!(this.name, part, 'dead', { signal })),
     );
   }
@@ -281,10 +283,12 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
   /**
    * Removes jobs in any state, but not their children, and returns their number. The signal of a running job aborts.
    * If that job has a key, the call waits up to 15 s for its handler to end. Then it frees the key anyway, and warns.
+   *
+   * Over 1,000 ids take several steps, from the end. Give a key's ids in their order, so that no step unblocks the rest.
    */
   async remove(ids: string | Iterable<string>, options?: CallOptions): Promise<number> {
     checkCallOptions('remove', options);
-    return countChanged(ids, (part) => removeJobs(this.#link, this.name, part, options?.signal));
+    return countChanged(batchesOf(ids).reverse(), (part) => removeJobs(this.#link, this.name, part, options?.signal));
   }
 
   /**
@@ -295,7 +299,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
     checkCallOptions('clear', options);
     const ids = await allIds({ link: this.#link, queue: this.name, state: checkState(state), signal: options?.signal });
     // The last jobs of a key go first, so that a removal frees no job that is still to be removed.
-    return countChanged(ids.reverse(), async (part) => {
+    return countChanged(batchesOf(ids).reverse(), async (part) => {
       const states = await this.#call('clear', options, (engine, signal) => engine.states(this.name, part, { signal }));
       const unchanged = part.filter((_, at) => states[at] === state);
       return unchanged.length === 0 ? [] : removeJobs(this.#link, this.name, unchanged, options?.signal);
@@ -314,7 +318,12 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
    * @param name - up to 64 letters, digits and `_.-`
    * @throws InvalidOptionError; QuorateError with code `invalid-input`, `not-encodable` or `too-large`
    */
-  schedule(name: string, definition: ScheduleDefinition<Input> & CallOptions): Promise<Schedule> {
+  schedule(name: string, definition: ScheduleDefinition<Input> & CallOptions): Promise<Schedule>;
+  schedule(name: string, definition: ScheduleDefinition<Input> & CallOptions, ...extra: unknown[]): Promise<Schedule> {
+    if (extra.some((argument) => argument !== undefined)) {
+      const remedy = 'put all options into the second, as in { cron, zone, input }';
+      warn(this.#link.reporting, 'unknown-option', `schedule takes two arguments, and ignores the others; ${remedy}`);
+    }
     return new QueueSchedules(this.#link, this.#rules).define(name, definition);
   }
 
@@ -404,16 +413,22 @@ function checkState(state: JobState): JobState {
   return state;
 }
 
-/** Changes jobs in batches, and counts those that the engine has changed. */
-async function countChanged(
-  given: string | Iterable<string>,
-  change: (ids: readonly string[]) => Promise<readonly unknown[]>,
-): Promise<number> {
+/** Checks ids, drops repeated ones, and splits them into batches that an engine takes. */
+function batchesOf(given: string | Iterable<string>): string[][] {
   const list = typeof given === 'string' ? [given] : checkList('ids', given, 'ids of jobs');
   const ids = [...new Set(list.map((id) => checkLabel('id', id)))];
+  const batches: string[][] = [];
+  for (let at = 0; at < ids.length; at += MAX_BATCH) batches.push(ids.slice(at, at + MAX_BATCH));
+  return batches;
+}
+
+/** Changes jobs in batches, and counts those that the engine has changed. */
+async function countChanged(
+  batches: readonly string[][],
+  change: (ids: readonly string[]) => Promise<readonly unknown[]>,
+): Promise<number> {
   let count = 0;
-  for (let at = 0; at < ids.length; at += MAX_BATCH)
-    count += (await change(ids.slice(at, at + MAX_BATCH))).filter(Boolean).length;
+  for (const ids of batches) count += (await change(ids)).filter(Boolean).length;
   return count;
 }
 

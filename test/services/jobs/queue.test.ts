@@ -223,7 +223,7 @@ describe('operating', () => {
     const { next } = await queue.list('waiting', { limit: 1000 });
     expect(await queue.list('waiting', { after: next })).toMatchObject({ jobs: [{}], next: null });
     expect(await queue.remove([...ids, ids[0]!, 'nobody'])).toBe(1001);
-    expect(remove.mock.calls.map(([, ids]) => ids.length)).toEqual([1000, 2]);
+    expect(remove.mock.calls.map(([, ids]) => ids.length)).toEqual([2, 1000]);
   });
 });
 

@@ -1,7 +1,7 @@
-import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { describe, expect, expectTypeOf, it, onTestFinished, vi } from 'vitest';
 import { pauseInBackground } from '../../../src/base/waiting/index.js';
 import { QuorateError } from '../../../src/entries/core.js';
-import { Jobs, type JobEngine, type JobState, type QueueOptions } from '../../../src/entries/jobs.js';
+import { Jobs, type JobEngine, type JobOptions, type JobState, type QueueOptions } from '../../../src/entries/jobs.js';
 import { memoryJobs } from '../../../src/entries/jobs/embedded.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { drive } from './drive.js';
@@ -160,6 +160,34 @@ describe('cancel and remove', () => {
     changes.states = (name, ids) => start().then(() => engine.states(name, ids));
     expect([await queue.clear(), await inputs(), await inputs('running')]).toEqual([4, [], ['a']]);
   });
+});
+
+describe('more jobs of a key than fit into a batch', () => {
+  const ids = Array.from({ length: 1003 }, (_, at) => String(1000 + at));
+  const backlog = ids.map((id, at) => ({ id, input: id, key: 'k', delayMs: at === 0 ? 9000 : 0 }));
+
+  it.each(['remove', 'clear'])('stay blocked between the steps of %s', async (method) => {
+    const { queue, engine, changes, start, inputs } = open();
+    await queue.addMany(backlog);
+    changes.cancel = async (...request) => {
+      const answers = await engine.cancel!(...request);
+      await start();
+      expect(await inputs('running')).toEqual([]);
+      return answers;
+    };
+    expect(await (method === 'clear' ? queue.clear() : queue.remove(ids))).toBe(ids.length);
+  });
+
+  it('are cancelled in their order, which a retry of all dead jobs follows', async () => {
+    const { queue, inputs } = open();
+    await queue.addMany(backlog);
+    await queue.cancel(ids);
+    expect((await inputs('dead')).slice(0, 5)).toEqual(ids.slice(-5).reverse());
+  });
+});
+
+it('gives readers of JobOptions no string as runAt', () => {
+  expectTypeOf<JobOptions['runAt']>().toEqualTypeOf<Date | number | undefined>();
 });
 
 it('lists a key in pages, and scans the backlog only while the key waits for a retry', async () => {

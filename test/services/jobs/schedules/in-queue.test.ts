@@ -339,6 +339,17 @@ describe('definitions', () => {
     expect(warnings.join()).toMatch(warning);
   });
 
+  it.each([
+    [[{ tz: 'Europe/Berlin' }], 'takes two arguments'],
+    [[undefined, { tz: 'Europe/Berlin' }], 'takes two arguments'],
+    [[undefined], /^$/],
+  ])('warns of further arguments that have a value: %j', async (extra, warning) => {
+    const { replica, info, warnings } = world();
+    await replica().schedule('s', { cron: '0 9 * * *' }, ...(extra as unknown as []));
+    expect((await info()).next).toBe(START + 9 * HOUR);
+    expect(warnings.join()).toMatch(warning);
+  });
+
   it('does not bring a removed schedule back, and follows one that is defined again', async () => {
     const { clock, replica, slots } = world();
     await replica().schedule('s', { everyMs: 20_000 });
