@@ -2,7 +2,7 @@ import type { Mutant } from '../../mutants.js';
 
 const driver = 'test/io/driver/driver.test.ts';
 const channelDriver = 'test/io/driver/channel-driver.test.ts';
-const raftCalls = 'test/replication/raft/node-calls.test.ts';
+const raftCalls = 'test/replication/raft/node-calls.system.test.ts';
 const paxosNode = 'test/replication/paxos/multi-paxos/node.test.ts';
 
 /** Mistakes of those that run machines. Both kinds of log must notice what goes wrong between them and their users. */
@@ -93,23 +93,24 @@ export const hostMutants: readonly Mutant[] = [
       replace: '',
     },
   ]),
-  ...['test/replication/raft/node-snapshots.test.ts', 'test/replication/paxos/multi-paxos/node.system.test.ts'].map(
-    (suite): Mutant => ({
-      name: `a new snapshot takes the place of the one that is being sent (${suite})`,
-      suite,
-      file: 'replication/log/snapshot-taking.ts',
-      find: 'return isOverdue || !this.#options.isSending();',
-      replace: 'return true;',
-    }),
-  ),
-  ...['test/replication/raft/node-snapshots.test.ts', paxosNode].map((suite): Mutant => ({
+  ...[
+    'test/replication/raft/node-snapshots.system.test.ts',
+    'test/replication/paxos/multi-paxos/node.system.test.ts',
+  ].map((suite): Mutant => ({
+    name: `a new snapshot takes the place of the one that is being sent (${suite})`,
+    suite,
+    file: 'replication/log/snapshot-taking.ts',
+    find: 'return isOverdue || !this.#options.isSending();',
+    replace: 'return true;',
+  })),
+  ...['test/replication/raft/node-snapshots.system.test.ts', paxosNode].map((suite): Mutant => ({
     name: `large commands stay in the journal behind a snapshot (${suite})`,
     suite,
     file: 'replication/log/snapshot-taking.ts',
     find: 'if (snapshotEveryBytes === 0 || this.#bytesEach === 0) return first;',
     replace: 'if (snapshotEveryBytes > 0) return firstIndex;',
   })),
-  ...['test/replication/raft/node-snapshots.test.ts', paxosNode].map((suite): Mutant => ({
+  ...['test/replication/raft/node-snapshots.system.test.ts', paxosNode].map((suite): Mutant => ({
     name: `nobody is told that a snapshot failed (${suite})`,
     suite,
     file: 'replication/log/snapshot-taking.ts',
@@ -258,14 +259,14 @@ export const hostMutants: readonly Mutant[] = [
   },
   {
     name: 'commands are applied while a snapshot is read',
-    suite: 'test/replication/log/snapshot-contract.test.ts',
+    suite: 'test/replication/log/snapshot-contract.system.test.ts',
     file: 'replication/log/snapshot-taking.ts',
     find: '    return copied;',
     replace: '    void copied;',
   },
   {
     name: 'a snapshot shares its bytes with the live state',
-    suite: 'test/replication/log/snapshot-contract.test.ts',
+    suite: 'test/replication/log/snapshot-contract.system.test.ts',
     file: 'replication/log/own-snapshot.ts',
     find: 'copyBytes(checkChunk(next.value))',
     replace: 'checkChunk(next.value)',

@@ -5,8 +5,8 @@ const types = 'test/replication/merge/types.test.ts';
 const deltas = 'test/replication/merge/deltas.test.ts';
 const replica = 'test/replication/merge/replica.test.ts';
 const forgetting = 'test/replication/merge/forgetting.test.ts';
-const sessions = 'test/replication/merge/sessions.test.ts';
-const catchingUp = 'test/replication/merge/catching-up.test.ts';
+const sessions = 'test/replication/merge/sessions.system.test.ts';
+const catchingUp = 'test/replication/merge/catching-up.system.test.ts';
 const limits = 'test/replication/merge/limits.system.test.ts';
 const steps = 'test/replication/merge/steps.long.test.ts';
 
@@ -329,7 +329,7 @@ export const mergeMutants: readonly Mutant[] = [
   },
   {
     name: 'the parts that a crash left of a transfer are merged with the next transfer',
-    suite: 'test/replication/merge/catching-up.test.ts',
+    suite: 'test/replication/merge/catching-up.system.test.ts',
     file: 'replication/merge/replica/records.ts',
     find: 'if (mark !== NEXT && mark !== LAST) parts = [];',
     replace: "if (mark === '') parts = [];",

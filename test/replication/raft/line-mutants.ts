@@ -211,7 +211,7 @@ export const lineMutants: readonly Mutant[] = [
   },
   {
     name: 'reads a log without a pause that a checkpoint cuts',
-    suite: 'test/replication/raft/node-restart.test.ts',
+    suite: 'test/replication/raft/node-restart.system.test.ts',
     file: 'replication/log/log-host.ts',
     find: '        if (records[0]?.index !== from) await this.heartbeat();\n',
     replace: '',

@@ -516,7 +516,7 @@ export const raftMutants: readonly Mutant[] = [
   },
   {
     name: 'sends everything again to a member that was away during an election',
-    suite: 'test/replication/raft/node-restart.test.ts',
+    suite: 'test/replication/raft/node-restart.system.test.ts',
     file: 'replication/consensus/leader-log/progress.ts',
     find: "if (peer.flow !== 'probe') peer.nextIndex = peer.matchIndex + 1;",
     replace: 'peer.nextIndex = peer.matchIndex + 1;',
@@ -530,7 +530,7 @@ export const raftMutants: readonly Mutant[] = [
   },
   {
     name: 'replicates what the proposer makes of its memory later',
-    suite: 'test/replication/raft/node-calls.test.ts',
+    suite: 'test/replication/raft/node-calls.system.test.ts',
     file: 'replication/log/proposals.ts',
     find: 'copyBytes(payload)',
     replace: 'payload',

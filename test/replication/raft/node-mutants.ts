@@ -43,7 +43,7 @@ export const nodeMutants: readonly Mutant[] = [
   },
   {
     name: 'a closed node keeps the journal busy with a snapshot that it was receiving',
-    suite: 'test/replication/raft/node-snapshots.test.ts',
+    suite: 'test/replication/raft/node-snapshots.system.test.ts',
     file: 'replication/consensus/leader-log/node/node.ts',
     find: '  #ended(reason: Error): void {\n    this.#transfers.abandon();\n',
     replace: '  #ended(reason: Error): void {\n',

@@ -2,7 +2,7 @@ import type { Mutant } from '../../mutants.js';
 
 const machine = 'test/replication/sessions/with-sessions.test.ts';
 const property = 'test/replication/sessions/exactly-once.test.ts';
-const expiry = 'test/replication/sessions/expiry.test.ts';
+const expiry = 'test/replication/sessions/expiry.system.test.ts';
 const firstRules = 'test/replication/sessions/first-rules.test.ts';
 const rules = 'test/replication/sessions/rules.test.ts';
 const snapshots = 'test/replication/sessions/snapshots.test.ts';
@@ -251,7 +251,7 @@ export const clientSessionMutants: readonly Mutant[] = [
   },
   {
     name: 'the ids of closed sessions pile up',
-    suite: 'test/replication/sessions/expiry.test.ts',
+    suite: 'test/replication/sessions/expiry.system.test.ts',
     file: 'replication/sessions/table.ts',
     find: '    this.#byId.delete(session.id);\n',
     replace: '',

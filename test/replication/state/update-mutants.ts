@@ -1,8 +1,8 @@
 import type { Mutant } from '../../mutants.js';
 
-const updates = 'test/replication/state/updates.test.ts';
+const updates = 'test/replication/state/updates.system.test.ts';
 const simulation = 'test/replication/state/simulation.test.ts';
-const changeover = 'test/replication/state/changeover.test.ts';
+const changeover = 'test/replication/state/changeover.system.test.ts';
 const versions = 'test/replication/state/versions.test.ts';
 const agenda = 'test/replication/state/agenda.test.ts';
 const time = 'test/replication/state/time.test.ts';

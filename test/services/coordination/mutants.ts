@@ -3,7 +3,7 @@ import type { Mutant } from '../../mutants.js';
 const mutex = 'test/services/coordination/recipes/mutex.test.ts';
 const handOver = 'test/services/coordination/recipes/hand-over.test.ts';
 const fence = 'test/services/coordination/recipes/fence.test.ts';
-const leases = 'test/services/coordination/embedded/leases.test.ts';
+const leases = 'test/services/coordination/embedded/leases.system.test.ts';
 const history = 'test/services/coordination/embedded/history.test.ts';
 const reports = 'test/services/coordination/reports.test.ts';
 const lostAnswers = 'test/services/coordination/recipes/lost-answers.test.ts';
@@ -448,7 +448,7 @@ export const coordinationMutants: readonly Mutant[] = [
   },
   {
     name: 'a worker sorts a part of a millisecond',
-    suite: 'test/services/coordination/recipes/tasks-order.test.ts',
+    suite: 'test/services/coordination/recipes/tasks-order.system.test.ts',
     file: 'services/coordination/recipes/tasks/agenda.ts',
     find: 'limit > MAX_SORTED ?',
     replace: 'limit > 0 ?',

@@ -1,8 +1,12 @@
 import type { Mutant } from '../../mutants.js';
 
-const [log, groups, simulation, releases, failover] = ['log', 'groups', 'simulation', 'releases', 'failover'].map(
-  (name) => `test/services/stream/${name}.test.ts`,
-) as [string, string, string, string, string];
+const [log, groups, simulation, releases, failover] = [
+  'log',
+  'groups',
+  'simulation',
+  'releases.system',
+  'failover',
+].map((name) => `test/services/stream/${name}.test.ts`) as [string, string, string, string, string];
 
 const bug = (name: string, suite: string, file: string, find: string, replace: string): Mutant => ({
   ...{ name, suite, find, replace },
@@ -91,7 +95,7 @@ export const streamMutants: readonly Mutant[] = [
   ),
   bug(
     'the id of a dead letter lacks the partition',
-    'test/services/stream/partitions.test.ts',
+    'test/services/stream/partitions.system.test.ts',
     'groups/partition-run',
     '${partition}.${record.offset}',
     '${record.offset}',

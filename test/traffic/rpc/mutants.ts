@@ -77,7 +77,7 @@ const bugs: Readonly<Record<string, readonly (readonly [string, string, string, 
     ['a retry may go to the server that failed', 'attempts.ts', '        nodes.note(this.#lease.node);\n', ''],
     ['rounds of all servers have no pause', 'attempts.ts', 'backoffMs: 10,', 'backoffMs: 0,'],
   ],
-  'what-the-caller-got': [
+  'what-the-caller-got.system': [
     [
       'a reply that was dropped counts as sent',
       'endpoint.ts',

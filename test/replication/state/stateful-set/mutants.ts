@@ -1,7 +1,7 @@
 import type { Mutant } from '../../../mutants.js';
 
 const pods = 'test/replication/state/stateful-set/pods.system.test.ts';
-const volumes = 'test/replication/state/stateful-set/volumes.test.ts';
+const volumes = 'test/replication/state/stateful-set/volumes.system.test.ts';
 const clones = 'test/replication/state/stateful-set/clones.test.ts';
 const folder = 'replication/state/stateful-set';
 

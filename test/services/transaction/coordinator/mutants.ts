@@ -1,6 +1,6 @@
 import type { Mutant } from '../../../mutants.js';
 
-const [saga, coordinator, crashes] = ['saga', 'coordinator', 'crashes'].map(
+const [saga, coordinator, crashes] = ['saga', 'coordinator', 'crashes.system'].map(
   (name) => `test/services/transaction/coordinator/${name}.test.ts`,
 ) as [string, string, string];
 

@@ -4,7 +4,7 @@ import type { Mutant } from '../../../mutants.js';
 export const requestsMutants: readonly Mutant[] = [
   {
     name: 'a layer around limits loses their queue',
-    suite: 'test/traffic/balancer/layers/pairs.test.ts',
+    suite: 'test/traffic/balancer/layers/pairs.system.test.ts',
     file: 'traffic/balancer/layers/layer.ts',
     find: 'shareQueue(this, inner);',
     replace: '',
@@ -32,7 +32,7 @@ export const requestsMutants: readonly Mutant[] = [
   },
   {
     name: 'closed limits serve a request that need not wait',
-    suite: 'test/traffic/balancer/layers/pairs.test.ts',
+    suite: 'test/traffic/balancer/layers/pairs.system.test.ts',
     file: 'traffic/balancer/layers/server-queue.ts',
     find: 'this.checkOpen();',
     replace: '',
