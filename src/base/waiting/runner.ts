@@ -63,6 +63,11 @@ export class Attempt {
     this.#stop?.abort(reason);
   }
 
+  throwIfAborted(): void {
+    // eslint-disable-next-line @typescript-eslint/only-throw-error -- a signal's reason is passed on as it is
+    if (this.reason !== undefined) throw this.reason;
+  }
+
   /** Aborts, and gives up the key after the grace period: the lease has ended, or the owner closes. */
   release(reason: unknown): void {
     (this.#release ??= new AbortController()).abort();
@@ -132,7 +137,7 @@ export class Runner {
     const { clock, timeoutMs, tooLong } = this.#options;
     const { what, signal } = terms;
     if (signal?.aborted === true) attempt.abort(signal.reason);
-    if (attempt.reason !== undefined) throw attempt.reason;
+    attempt.throwIfAborted();
     const unwatch = signal && onAbort(signal, () => attempt.abort(signal.reason));
     let timeout: Error | undefined;
     const cancel = onDeadline(clock, timeoutMs, () => {

@@ -56,7 +56,8 @@ export function forCall(database: Database, signal?: AbortSignal): Database {
 /** Resolves when the statements that were given up so far have left the server. */
 export async function untilEnded(database: Database): Promise<void> {
   const pool = knownPoolOf(database);
-  await Promise.all((pool && shares.get(pool)?.inPool.watches) ?? []);
+  const share = pool && shares.get(pool)?.inPool;
+  if (share) await Promise.all(share.watches);
 }
 
 /** A limited number of connections. One whose call was given up counts until its statement has left the server. */

@@ -350,7 +350,7 @@ export class Worker implements AsyncDisposable {
     const { id, key, input: text } = run.stored;
     const { input: schema, limits } = this.#rules;
     const call = (input: unknown): unknown => {
-      if (run.reason !== undefined) throw run.reason;
+      run.throwIfAborted();
       return this.#handler(run.jobWith(input, this.#link, (run) => this.#leases.write(run)));
     };
     const start = (): unknown =>

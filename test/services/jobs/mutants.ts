@@ -73,7 +73,7 @@ export const jobsMutants: readonly Mutant[] = [
     name: 'a handler starts after its attempt is over',
     suite: worker,
     file: 'services/jobs/worker.ts',
-    find: 'if (run.reason !== undefined) throw run.reason;',
+    find: 'run.throwIfAborted();',
     replace: '',
   },
   {

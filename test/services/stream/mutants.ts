@@ -5,7 +5,7 @@ const [log, groups, simulation, releases, failover] = [
   'groups',
   'simulation',
   'releases.system',
-  'failover',
+  'failover.system',
 ].map((name) => `test/services/stream/${name}.test.ts`) as [string, string, string, string, string];
 
 const bug = (name: string, suite: string, file: string, find: string, replace: string): Mutant => ({

@@ -5,7 +5,7 @@ import { digits, isInLine, named, rowAt, tallyOf, within, type Readable } from '
 type Cursor = string | null;
 
 /** Jobs in a fixed order, each with the cursor that continues behind it. `null` stands for a job that is not listed. */
-type Scan = Iterable<readonly [cursor: string, number: number | null]>;
+type Scan = Iterable<readonly [cursor: string, number: number | null], void>;
 
 /** How many jobs one query looks at for a list. */
 const MOST_SCANNED = 10_000;
