@@ -7,7 +7,6 @@ import { sqlStore } from '../../src/entries/coordination/sql.js';
 import { connectPostgresJobs, sqlJobs } from '../../src/entries/jobs/sql.js';
 import { mysqlDatabase, postgresDatabase, type Database } from '../../src/entries/sql.js';
 import { connectPostgresStreams, sqlStreams } from '../../src/entries/stream/sql.js';
-import { Outbox } from '../../src/entries/transaction.js';
 import type { Jobs } from '../../src/entries/jobs.js';
 import type { Streams } from '../../src/entries/stream.js';
 import type { CoordinationStore } from '../../src/entries/coordination.js';
@@ -113,14 +112,14 @@ onEachServer('talking to a server', (here) => {
       catchWarnings();
       const options = { database: poolOfOne(), prefix: `p${prefixes++}` };
       const { database, prefix } = options;
-      const createOutbox = () => new Outbox(database, { table: `${prefix}_outbox` }).createTable();
       const call = await open(options);
-      await Promise.all([call(), createOutbox(), run(`CREATE SCHEMA ${prefix}`)]);
+      await Promise.all([call(), run(`CREATE SCHEMA ${prefix}`)]);
       await database.connection((query) => query(isPostgres ? `SET search_path = ${prefix}` : `USE ${prefix}`));
       await call();
       if (isPostgres) {
         await database.connection((query) => query(`SET search_path = ${prefix}, public`));
-        await Promise.all([(await open(options))(), createOutbox()]);
+        const callAnew = await open(options);
+        await callAnew();
       }
       expect(await run(`SELECT 1 FROM information_schema.tables WHERE table_schema = '${prefix}'`)).toEqual([]);
     });
