@@ -156,7 +156,7 @@ export class Runner {
       warnIfUndone('a handler', result);
       return result;
     } catch (thrown) {
-      throw (attempt.reason as unknown) ?? thrown;
+      throw attempt.reason ?? thrown;
     } finally {
       attempt.onAbort = undefined;
       cancel();

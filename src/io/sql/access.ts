@@ -68,6 +68,8 @@ export interface Connections {
   readonly listen: Listen | undefined;
   /** The schema of the tables, if their prefix has none. @defaultValue what `locate` finds */
   readonly schema?: string | undefined;
+  /** @deprecated is not called: the client watches its own connections */
+  readonly follow?: (signal: AbortSignal) => () => void;
   readonly close?: () => Promise<void>;
 }
 

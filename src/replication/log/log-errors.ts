@@ -145,7 +145,7 @@ export function applyError(cause: unknown, commands: readonly CommittedCommand[]
 const MEMORY_IS_LOST = '(a MemoryJournal does not outlast its process or page: see docs/guide/storage.md)';
 
 /** Another member remembers a different journal for this member. Code `journal-lost`. */
-export function journalLostError(id: NodeId, by: NodeId, hasWrittenAlone: boolean): QuorateError {
+export function journalLostError(id: NodeId, by: NodeId, hasWrittenAlone = false): QuorateError {
   const found = `${id} has a new journal, but ${by} remembers a different journal for it`;
   const why = 'the old journal holds votes and acknowledgements that the member must not forget';
   const remedy = `put that journal back ${MEMORY_IS_LOST}; if it is lost, ${rejoinRemedy(id, 'lost-disk')}`;

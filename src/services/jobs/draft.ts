@@ -13,10 +13,8 @@ import { parseInput, type Meta } from './values.js';
 
 /**
  * Options of a job.
- *
- * @typeParam Time - the type of `runAt`. The methods of a queue also take a string
  */
-export interface JobOptions<Time = Date | number> {
+export interface JobOptions {
   /**
    * The job's id, up to 255 bytes. While the queue keeps a job with this id, adding another one with the same id does
    * nothing.
@@ -36,12 +34,12 @@ export interface JobOptions<Time = Date | number> {
   /** The delay before the job may start, in milliseconds. Later jobs of its key wait behind it. @defaultValue 0 */
   readonly delayMs?: number | undefined;
   /**
-   * When the job may start, by the clock of the engine: a `Date`, milliseconds since the Unix epoch, or an ISO 8601
-   * time with its offset, such as `2027-07-01T09:00:00Z`.
+   * When the job may start, by the clock of the engine: a `Date`, or milliseconds since the Unix epoch. A queue also
+   * takes {@link WithIsoTime | text}.
    *
    * @defaultValue at once
    */
-  readonly runAt?: Time | undefined;
+  readonly runAt?: Date | number | undefined;
   /**
    * Jobs that must finish before this job starts. Create them with `child` of any queue. They are added together with
    * this job, up to 999 in all.
@@ -50,6 +48,16 @@ export interface JobOptions<Time = Date | number> {
    */
   readonly children?: Iterable<JobDraft> | undefined;
 }
+
+/**
+ * Options of a job as the methods of a queue take them: `runAt` may also be text.
+ *
+ * @typeParam Options - the options that have `runAt`
+ */
+export type WithIsoTime<Options> = Omit<Options, 'runAt'> & {
+  /** As {@link JobOptions.runAt}, or an ISO 8601 time with its offset, such as `2027-07-01T09:00:00Z`. */
+  readonly runAt?: Date | number | string | undefined;
+};
 
 export const JOB_KEYS = 'id key priority delayMs runAt children';
 
@@ -88,7 +96,7 @@ export function draftOf(
   link: Link,
   rules: QueueRules,
   input: unknown,
-  options: JobOptions<Date | number | string>,
+  options: WithIsoTime<JobOptions>,
   meta?: Meta,
 ): JobDraft {
   const { id, key, priority = 0, delayMs = 0 } = options;
@@ -140,7 +148,7 @@ function asksToWait(value: unknown, clock: Clock): boolean {
 }
 
 /** Reads `runAt`, and refuses times that would start the job earlier than was meant. */
-function runAtOf(options: JobOptions<Date | number | string>, clock: Clock): number {
+function runAtOf(options: WithIsoTime<JobOptions>, clock: Clock): number {
   const { runAt, delayMs } = options;
   if (runAt === undefined) {
     const name =

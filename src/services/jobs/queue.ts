@@ -7,12 +7,12 @@ import { checkCallOptions, type CallOptions } from '../../io/requests/call-optio
 import type { DriverQuery } from '../../io/sql/query.js';
 import { weightOfJob, type Adder } from './adder.js';
 import type { Answers } from './delivery.js';
-import { checkAll, draftOf, JOB_KEYS, type JobDraft, type JobOptions } from './draft.js';
+import { checkAll, draftOf, JOB_KEYS, type JobDraft, type JobOptions, type WithIsoTime } from './draft.js';
 import { MAX_BATCH, type JobCounts, type JobEngine, type JobPage, type JobState, type NewJob } from './engine.js';
 import { healthOf, reasonsOf, type QueueHealth, type WaitReason } from './health.js';
 import type { Link } from './link.js';
 import { allIds, pageOf, pageOfKey } from './listing.js';
-import type { OptionConflicts } from './option-conflicts.js';
+import { OptionConflicts } from './option-conflicts.js';
 import { removeJobs } from './removal.js';
 import { resultsOf } from './results.js';
 import type { QueueRules } from './rules.js';
@@ -88,7 +88,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
   readonly #conflicts: OptionConflicts;
 
   /** @internal */
-  constructor(link: Link, adder: Adder, rules: QueueRules, conflicts: OptionConflicts) {
+  constructor(link: Link, adder: Adder, rules: QueueRules, conflicts = new OptionConflicts(link.reporting)) {
     this.name = rules.name;
     this.#link = link;
     this.#adder = adder;
@@ -103,7 +103,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
    * @throws QuorateError with code `invalid-input` (the schema refuses the input), `not-encodable`, `too-large` or
    * `queue-full`; InvalidOptionError; OverloadedError if too many jobs in this process are waiting to be sent
    */
-  async add(input: Input, options: JobOptions<Date | number | string> & SendOptions = {}): Promise<AddedJob> {
+  async add(input: Input, options: WithIsoTime<JobOptions> & SendOptions = {}): Promise<AddedJob> {
     checkOptionKeys('add', checkOptions('options', options), `${JOB_KEYS} signal query ifWaiting`);
     const drafts = [draftOf(this.#link, this.#rules, input, options)];
     this.#checkIfWaiting(drafts, options);
@@ -119,7 +119,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
    * @throws the same errors as {@link Queue.add}
    */
   async addMany(
-    jobs: Iterable<JobOptions<Date | number | string> & { readonly input: Input }>,
+    jobs: Iterable<WithIsoTime<JobOptions> & { readonly input: Input }>,
     options: SendOptions = {},
   ): Promise<AddedJob[]> {
     checkOptionKeys('addMany', checkOptions('options', options), 'signal query ifWaiting');
@@ -147,7 +147,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
    *
    * @throws QuorateError with code `not-encodable` or `too-large`; InvalidOptionError
    */
-  child(input: Input, options: Omit<JobOptions<Date | number | string>, 'id'> = {}): JobDraft {
+  child(input: Input, options: WithIsoTime<Omit<JobOptions, 'id'>> = {}): JobDraft {
     checkOptionKeys('child', checkOptions('options', options), 'key priority delayMs runAt children');
     return draftOf(this.#link, this.#rules, input, options);
   }
