@@ -50,7 +50,7 @@ export class Attempt {
     return this.#last?.error;
   }
 
-  /** Aborts when the attempt no longer keeps its key. */
+  /** Aborts when the attempt gives up its key. */
   get released(): AbortSignal {
     return (this.#release ??= new AbortController()).signal;
   }

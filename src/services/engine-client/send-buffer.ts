@@ -34,7 +34,7 @@ export class SendBuffer {
 }
 
 /**
- * Makes one request for several callers, and aborts it when none of them waits any more.
+ * Makes one request for several callers, and aborts it when all of them have left.
  *
  * @param waits - what each caller awaits; it rejects when the caller gives up
  */

@@ -10,8 +10,8 @@ const BUSY_MS = 1000;
 const IDLE_MS = 60_000;
 
 /**
- * Sweeps before an `add`, if one of its ids belongs to a done job that `keep` may no longer cover. Only a very
- * short retention needs this: the time until a worker's next sweep would lengthen it many times.
+ * Sweeps before an `add`, if one of its ids belongs to a done job that may have expired. Without this, a very short
+ * `keep` would block the id until a worker's next sweep.
  */
 export async function freeIds(
   link: Link,
