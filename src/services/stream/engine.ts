@@ -87,7 +87,15 @@ export type Appended =
       readonly version: number | null;
     }
   /** Nothing of it was written. The error is one of `versionConflict`, `keyErased` and `streamFull`. */
-  | { readonly refused: QuorateError };
+  | {
+      readonly refused: QuorateError;
+      /**
+       * Present if the append may succeed later: an open transaction holds one of its keys or ids, or it shares one
+       * with an earlier such append of the call. `refused` has the code `conflict` then. The function resolves when
+       * no transaction holds them, and delays no other append. It rejects when the signal aborts or the engine fails.
+       */
+      readonly untilFree?: (signal: AbortSignal) => Promise<void>;
+    };
 
 /** The range of offsets in a partition. */
 export interface Bounds {

@@ -10,13 +10,14 @@ import type { CoordinationStore } from '../../coordination/store.js';
 import * as Seam from '../engine.js';
 import { positionSchemaOf } from '../groups/position-table.js';
 import { storeGroups } from '../groups/store-groups.js';
-import { appendDirectly, appendInOneStatement, appendPending, pathsOf } from './append.js';
+import { appendDirectly, appendInOneStatement, appendPending } from './append.js';
 import * as catalog from './catalog.js';
+import { HeldKeys } from './held-keys.js';
 import { Backlog, Locked } from './partitions.js';
 import * as reads from './reads.js';
 import { beyondRetention, drop, dueParts, erase, type Rule } from './removal.js';
 import { partOf, partsOf, schemaOf, type Session } from './tables.js';
-import { Held, lockVersions, type Patience } from './versions.js';
+import { unlessHeld } from './versions.js';
 
 /** How long `close` waits for the last wakes to be sent. */
 const CLOSE_MS = 1000;
@@ -36,6 +37,7 @@ export class SqlStreamEngine implements Seam.StreamEngine {
   readonly #connections: Connections;
   readonly #ownStore: CoordinationStore | undefined;
   readonly #wakes: Wakes;
+  readonly #heldKeys: HeldKeys;
   #closing: Promise<void> | undefined;
 
   /** @param isOwn - whether the store has its tables under the same prefix, and is closed with the engine */
@@ -65,6 +67,7 @@ export class SqlStreamEngine implements Seam.StreamEngine {
     });
     this.#connections = connections;
     this.#ownStore = isOwn ? store : undefined;
+    this.#heldKeys = new HeldKeys(this.access);
     this.#wakes = new Wakes(connections, prefix);
   }
 
@@ -113,17 +116,16 @@ export class SqlStreamEngine implements Seam.StreamEngine {
 
   /** An append whose key stays with an open transaction is refused, so that it does not hold up the others of its call. */
   async #appendDirectly(stream: Seam.StreamInfo, appends: readonly Seam.Append[], signal: Signal): Answer<'append'> {
-    const attempt = (held: readonly Seam.Append[]): Answer<'append'> =>
-      this.#change(stream, signal, (session) => appendDirectly(session, stream, appends, new Set(held)));
-    const heldOf = async (some: readonly Seam.Append[], patience: Patience): Promise<readonly Seam.Append[]> => {
-      const paths = some.flatMap((append) => pathsOf(stream, append));
-      const lock = this.access.transaction(signal, (session) => lockVersions(session, paths, patience));
-      if ((await unlessHeld(lock)) !== undefined) return [];
-      if (some.length === 1) return some;
-      const half = some.length >> 1;
-      return [...(await heldOf(some.slice(0, half), 'never')), ...(await heldOf(some.slice(half), 'never'))];
-    };
-    return (await unlessHeld(attempt([]))) ?? attempt(await heldOf(appends, 'briefly'));
+    const attempt = (held: ReadonlySet<Seam.Append>): Answer<'append'> =>
+      this.#change(stream, signal, (session) => appendDirectly(session, stream, appends, held));
+    const answers = await unlessHeld(attempt(new Set()));
+    if (answers !== undefined) return answers;
+    const held = await this.#heldKeys.among(stream, appends, signal);
+    return (await attempt(held)).map((answer, at) =>
+      'refused' in answer && held.has(appends[at]!)
+        ? { ...answer, untilFree: (until) => this.#heldKeys.untilFree(stream, appends[at]!, until) }
+        : answer,
+    );
   }
 
   read(
@@ -241,11 +243,4 @@ export class SqlStreamEngine implements Seam.StreamEngine {
       }
     }
   }
-}
-
-function unlessHeld<Result>(call: Promise<Result>): Promise<Result | undefined> {
-  return call.catch((error: unknown) => {
-    if (error instanceof Held) return undefined;
-    throw error;
-  });
 }

@@ -15,14 +15,19 @@ export class Held extends QuorateError {
   }
 }
 
-/**
- * How long to wait for a row: hardly at all; about a second; or as the transaction of the user says. Under the lock of a partition it is
- * `never`, so that no reader waits for a user.
- */
-export type Patience = 'never' | 'briefly' | 'as-set';
+/** `undefined` if the call throws {@link Held}. */
+export function unlessHeld<Result>(call: Promise<Result>): Promise<Result | undefined> {
+  return call.catch((error: unknown) => {
+    if (error instanceof Held) return undefined;
+    throw error;
+  });
+}
 
-/** Below the second after which PostgreSQL looks for deadlocks, so that it is not the user who must give way. */
-const LOCK_MS = { never: '10', briefly: '800' };
+/** How long to wait for a row: our own transactions hardly wait, and those of users keep their setting. */
+type Patience = 'never' | 'as-set';
+
+/** PostgreSQL has no NOWAIT for an insertion, so this short wait stands for `never`. */
+const LOCK_MS = '10';
 
 /** What MySQL answers to NOWAIT. MariaDB says that the time is over. */
 const WOULD_WAIT = 3572;
@@ -46,7 +51,7 @@ export async function lockVersions(
     );
   try {
     if (session.dialect === 'postgres' && patience !== 'as-set')
-      await session.run`SELECT set_config('lock_timeout', ${LOCK_MS[patience]}, true)`;
+      await session.run`SELECT set_config('lock_timeout', ${LOCK_MS}, true)`;
     if (session.dialect === 'mysql') {
       if (patience === 'never') await session.each(paths, (some) => sql`${select(some)} FOR UPDATE NOWAIT`);
       // First the rows, since the lock of a missing one would be that of the gap around it.

@@ -144,7 +144,6 @@ describe('on servers', () => {
 
   it.each([
     ['postgres', 'never', [['10'], ['a', 'b']], /lock_timeout', \$1, true.*DO UPDATE/],
-    ['postgres', 'briefly', [['800'], ['a', 'b']], /lock_timeout/],
     ['postgres', 'as-set', [['a', 'b']], /^INSERT/],
     ['mysql', 'never', Array(3).fill(['a', 'b']), /NOWAIT,INSERT.*FOR UPDATE$/],
     ['mysql', 'as-set', Array(2).fill(['a', 'b']), /^INSERT.*path = path.*FOR UPDATE$/],
@@ -155,7 +154,7 @@ describe('on servers', () => {
   });
 
   it.each([
-    [1205, 'briefly', true],
+    [1205, 'never', true],
     [3572, 'never', true],
     [1213, 'never', false],
     [1205, 'as-set', false],

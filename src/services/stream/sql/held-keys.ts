@@ -1,0 +1,53 @@
+import { Batch, deferred, pause, unlessAborted } from '../../../base/waiting/index.js';
+import type { Access } from '../../../io/sql/access.js';
+import type { Append, StreamInfo } from '../engine.js';
+import { pathsOf } from './append.js';
+import type { Session } from './tables.js';
+import { lockVersions, unlessHeld } from './versions.js';
+
+/** The pause before each check of a held key. */
+const CHECK_MS = 20;
+
+/** Finds and awaits the keys and ids that open transactions hold, without the lock of a partition. */
+export class HeldKeys {
+  readonly #access: Access<Session>;
+  /** Waiting appends take turns, so that any number of them uses one connection. */
+  readonly #checks = new Batch<() => Promise<void>>(1, ([check]) => check!());
+
+  constructor(access: Access<Session>) {
+    this.#access = access;
+  }
+
+  /** The appends that must wait: those with a held key or id, and later ones that must not overtake them. */
+  async among(stream: StreamInfo, appends: readonly Append[], signal?: AbortSignal): Promise<Set<Append>> {
+    const held = new Set<Append>();
+    const blocked = new Set<string>();
+    const search = async (some: readonly Append[]): Promise<void> => {
+      const paths = some.flatMap((append) => pathsOf(stream, append));
+      if (!paths.some((path) => blocked.has(path)) && (await this.#areFree(paths, signal))) return;
+      if (some.length > 1) {
+        await search(some.slice(0, some.length >> 1));
+        return search(some.slice(some.length >> 1));
+      }
+      held.add(some[0]!);
+      for (const path of paths) blocked.add(path);
+    };
+    await search(appends);
+    return held;
+  }
+
+  /** @throws the reason of the signal; the errors of the database */
+  async untilFree(stream: StreamInfo, append: Append, signal: AbortSignal): Promise<void> {
+    for (;;) {
+      await pause(this.#access.database.clock, CHECK_MS, signal);
+      const { promise, resolve, reject } = deferred<boolean>();
+      void this.#checks.add(() => this.#areFree(pathsOf(stream, append), signal).then(resolve, reject));
+      if (await unlessAborted(promise, signal)) return;
+    }
+  }
+
+  async #areFree(paths: readonly string[], signal: AbortSignal | undefined): Promise<boolean> {
+    const locking = this.#access.transaction(signal, (session) => lockVersions(session, paths, 'never'));
+    return (await unlessHeld(locking)) !== undefined;
+  }
+}
