@@ -191,6 +191,12 @@ export interface StreamEngine {
   /** Lists the first 1,000 streams, sorted by name. */
   list(options?: CallOptions): Promise<readonly StreamInfo[]>;
   /**
+   * Returns the stream with this name, or `undefined` if there is none. Creates nothing.
+   *
+   * @defaultValue none: `list` is used instead, and reading a missing stream creates it
+   */
+  find?(name: string, options?: CallOptions): Promise<StreamInfo | undefined>;
+  /**
    * Performs the appends in order, and returns the result of each. After an error, any of them may have been applied.
    * But a record is never stored without the earlier records of this call that have its key and partition.
    *
@@ -217,6 +223,12 @@ export interface StreamEngine {
    * at or after `time`.
    */
   offsetAt(stream: StreamInfo, partition: number, time: number, options?: CallOptions): Promise<number>;
+  /**
+   * Returns the time of the newest record that was trimmed from a partition, or `null` if the engine does not know it.
+   *
+   * @defaultValue none: a read from any time before the oldest record of a trimmed partition is reported
+   */
+  trimmedTime?(stream: StreamInfo, partition: number, options?: CallOptions): Promise<number | null>;
   /**
    * Reads the records of a key in a versioned stream after a version, and the key's current version. The cost must not
    * depend on the records of other keys. With `query`, the result includes the records that this transaction has

@@ -1,4 +1,5 @@
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/core/errors.js';
+import { reporter, type Report } from '../../base/core/report.js';
 import type { DriverQuery } from '../../io/sql/query.js';
 import type { Link } from '../engine-client/link.js';
 import { HASH, shardOf } from '../shards/layout.js';
@@ -37,12 +38,17 @@ export class Log {
   /** Merges equal requests, so that a thousand readers in a process cost the engine about as much as one reader. */
   readonly shared = new SharedRequests();
   readonly #wanted: Wanted;
+  readonly #reportTrimmed: Report;
   #opened: Opened | undefined;
 
   constructor(link: StreamLink, name: string, wanted: Wanted) {
     this.link = link;
     this.name = name;
     this.#wanted = wanted;
+    this.#reportTrimmed = reporter(
+      { ...link.reporting, clock: link.clock },
+      `a reader of the stream ${name} starts late`,
+    );
   }
 
   /**
@@ -53,7 +59,25 @@ export class Log {
   async open(signal: AbortSignal): Promise<Opened> {
     if (this.#opened !== undefined) return this.#opened;
     const info = await this.#define({ signal });
-    return (this.#opened ??= { info, tail: new Tail(this.link, info), sweeper: new Sweeper(this.link, info) });
+    return (this.#opened ??= { info, tail: new Tail(this.link, info), sweeper: new Sweeper(this, info) });
+  }
+
+  /** Reads the stream's current settings in one attempt; `undefined` if it does not exist. Creates nothing. */
+  async stored(signal: AbortSignal): Promise<StreamInfo | undefined> {
+    const { engine } = this.link;
+    if (engine.find !== undefined) return engine.find(this.name, { signal });
+    return (await engine.list({ signal })).find(({ name }) => name === this.name);
+  }
+
+  /**
+   * Whether the stream does not exist, and this handle has no options that define it. Calls that only look or remove ask
+   * this first: opening the stream would give it the default layout for ever.
+   */
+  async isMissing(given: AbortSignal | undefined): Promise<boolean> {
+    if (this.#opened !== undefined || Object.keys(this.#wanted).length > 0) return false;
+    const { engine } = this.link;
+    // A list may be incomplete, so only `find` proves that a stream is missing.
+    return engine.find !== undefined && (await this.link.call(given, (signal) => this.stored(signal))) === undefined;
   }
 
   /** Makes one attempt at a request, without retries. */
@@ -145,6 +169,23 @@ export class Log {
     );
   }
 
+  /** Like `offsetsOf`, for a reader. Reports it if `from` is a time, and records since then were trimmed. */
+  async startsOf(info: StreamInfo, from: From, signal: AbortSignal, partitions?: readonly number[]): Promise<Offsets> {
+    const offsets = await this.offsetsOf(info, from, signal, partitions);
+    if (typeof from === 'string') return offsets;
+    const bounds = await this.bounds(info, signal);
+    for (const [partition, offset] of offsets) {
+      if (offset === 0 || offset > bounds[partition]!.start) continue;
+      const time = (await this.link.engine.trimmedTime?.(info, partition, { signal })) ?? null;
+      if (time !== null && time < from.getTime()) continue;
+      const what = `records since ${from.toISOString()} ${time === null ? 'may have been' : 'were'} removed`;
+      const where = `from partition ${partition} of the stream ${info.name}, so reading begins at offset ${offset}`;
+      this.#reportTrimmed(new QuorateError('trimmed', `${what} ${where}; read from 'start', or keep records longer`));
+      break;
+    }
+    return offsets;
+  }
+
   async #define(options: { readonly signal?: AbortSignal; readonly query?: DriverQuery }): Promise<StreamInfo> {
     const { name, link } = this;
     const { partitions = 1, versioned = false, ...limits } = this.#wanted;
@@ -187,5 +228,9 @@ export function beyondEnd(info: StreamInfo, partition: number, offset: number): 
 /** @throws QuorateError with code `not-supported` */
 export function requireVersioned(info: StreamInfo, what: string): StreamInfo {
   if (info.versioned) return info;
-  throw new QuorateError('not-supported', `${what} needs a stream with versioned: true, and ${info.name} is not one`);
+  throw notVersioned(info.name, what);
+}
+
+export function notVersioned(name: string, what: string): QuorateError {
+  return new QuorateError('not-supported', `${what} needs a stream with versioned: true, and ${name} is not one`);
 }

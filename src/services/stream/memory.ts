@@ -26,6 +26,7 @@ class Partition {
   start = 0;
   end = 0;
   bytes = 0;
+  trimmedTime: number | null = null;
   records: Seam.StoredRecord[] = [];
   /** The oldest first. */
   readonly known = new Map<string, Pick<Seam.StoredRecord, 'time' | 'version'>>();
@@ -78,6 +79,7 @@ class Partition {
 
   trim(before: number): void {
     this.start = Math.max(this.start, Math.min(before, this.end));
+    this.trimmedTime = this.records[this.indexOf(this.start) - 1]?.time ?? this.trimmedTime;
     this.keep(({ offset }) => offset >= this.start);
   }
 }
@@ -131,6 +133,10 @@ export class MemoryStreamEngine implements Seam.StreamEngine {
     return Array.from(this.#all().values(), ({ info }) => info).sort((a, b) => (a.name < b.name ? -1 : 1));
   }
 
+  async find(name: string): Promise<Seam.StreamInfo | undefined> {
+    return this.#all().get(name)?.info;
+  }
+
   async append(stream: Seam.StreamInfo, appends: readonly Seam.Append[]): Answer<'append'> {
     const { info, partitions } = this.#find(stream);
     const time = Math.floor(this.#clock.wall());
@@ -154,6 +160,10 @@ export class MemoryStreamEngine implements Seam.StreamEngine {
   async offsetAt(stream: Seam.StreamInfo, partition: number, time: number): Promise<number> {
     const { records, end } = this.#find(stream).partitions[partition]!;
     return records.find((record) => record.time >= time)?.offset ?? end;
+  }
+
+  async trimmedTime(stream: Seam.StreamInfo, partition: number): Promise<number | null> {
+    return this.#find(stream).partitions[partition]!.trimmedTime;
   }
 
   async readKey(stream: Seam.StreamInfo, place: Parameters<Seam.StreamEngine['readKey']>[1]): Answer<'readKey'> {

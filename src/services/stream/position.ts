@@ -38,7 +38,7 @@ export function parsePosition(stream: StreamInfo, position: Position): Offsets {
   throw foreignPosition(stream, position, 'belongs to another stream, or to a deleted one with this name');
 }
 
-export function foreignPosition({ name }: StreamInfo, position: Position, why: string): QuorateError {
+export function foreignPosition({ name }: Pick<StreamInfo, 'name'>, position: Position, why: string): QuorateError {
   const message = `the position ${position.slice(0, 200)} ${why}; read the stream ${name} from 'start' or from a time`;
   return new QuorateError('foreign-position', message);
 }

@@ -5,8 +5,8 @@ import type { CallOptions } from '../../io/requests/call-options.js';
 import type { DriverQuery } from '../../io/sql/query.js';
 import { Cursor, type PartitionPage } from './cursor.js';
 import type { InTransaction, StoredRecord, StreamInfo } from './engine.js';
-import { checkFrom, requireVersioned, type From, type Log, type Opened } from './log.js';
-import { positionHead, type Offsets } from './position.js';
+import { checkFrom, notVersioned, requireVersioned, type From, type Log, type Opened } from './log.js';
+import { foreignPosition, positionHead, type Offsets } from './position.js';
 import { parseRecord, toRecord, type StreamRecord } from './record.js';
 import { Trail } from './trail.js';
 
@@ -44,6 +44,10 @@ export async function* readBatches(
   { from = 'start', partition, follow = false }: ReadOptions,
   signal: AbortSignal,
 ): AsyncGenerator<readonly StreamRecord[], void> {
+  if (!follow && (await log.isMissing(signal))) {
+    if (from === 'start' || from === 'end' || typeof from !== 'string') return;
+    throw foreignPosition(log, from, 'belongs to a stream that does not exist');
+  }
   const begin = (signal: AbortSignal): Promise<readonly [Opened, Offsets]> =>
     log.use(signal, async (opened) => {
       const { info } = opened;
@@ -51,7 +55,7 @@ export async function* readBatches(
         partition === undefined
           ? Array.from({ length: info.partitions }, (_, each) => each)
           : [checkNumber('partition', partition, { min: 0, max: info.partitions - 1 })];
-      return [opened, await log.offsetsOf(info, from, signal, partitions)];
+      return [opened, await log.startsOf(info, from, signal, partitions)];
     });
   const [opened, first] = await log.link.call(signal, begin);
   const offsets = new Map(first);
@@ -109,6 +113,7 @@ export async function* readKey(
   given: AbortSignal | undefined,
   query?: DriverQuery,
 ): AsyncGenerator<readonly StreamRecord[], void> {
+  if (query === undefined && (await log.isMissing(given))) throw notVersioned(log.name, 'readKey');
   const read = async (info: StreamInfo, options: InTransaction) => {
     const partition = log.partitionOf(requireVersioned(info, 'readKey'), key);
     const page = await log.link.engine.readKey(info, { partition, key, afterVersion }, options);

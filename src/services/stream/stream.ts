@@ -13,7 +13,7 @@ import type { Bounds, StreamInfo } from './engine.js';
 import { Consumer } from './groups/consumer.js';
 import { checkGroupName, Group } from './groups/group.js';
 import type { ConsumeInOptions, ConsumeOptions, Delivery, DeliveryIn } from './groups/rules.js';
-import { checkFrom, requireVersioned, type From, type Log } from './log.js';
+import { checkFrom, notVersioned, requireVersioned, type From, type Log } from './log.js';
 import { toPosition, type Position } from './position.js';
 import { checkReadOptions, eachOf, readBatches, readKey, type ReadOptions } from './read.js';
 import { parseData, toNewRecord, type RecordDraft, type StreamRecord } from './record.js';
@@ -181,14 +181,23 @@ export class Stream<Input = unknown, Data = Input> {
   /** Lists the names of the stream's consumer groups, up to 1,000. */
   async groups(options?: CallOptions): Promise<readonly string[]> {
     const { groups } = this.#log.link.engine;
-    return this.#log.call(signalOf('groups', options), (info, signal) => groups.list(info, { signal }));
+    const given = signalOf('groups', options);
+    if (await this.#log.isMissing(given)) return [];
+    return this.#log.call(given, (info, signal) => groups.list(info, { signal }));
   }
 
-  /** Returns the stream's layout, limits and offsets. */
+  /** Returns the stream's layout, limits and offsets. Creates the stream if it is missing, since `end` needs its id. */
   async status(options?: CallOptions): Promise<StreamStatus> {
     return this.#log.call(signalOf('status', options), async (info, signal) => {
       const bounds = await this.#log.link.engine.bounds(info, { signal });
-      return { ...info, bounds, end: toPosition(info, new Map(bounds.map(({ end }, partition) => [partition, end]))) };
+      const { maxBytes, maxAgeMs } = (await this.#log.stored(signal)) ?? info;
+      return {
+        ...info,
+        maxBytes,
+        maxAgeMs,
+        bounds,
+        end: toPosition(info, new Map(bounds.map(({ end }, partition) => [partition, end]))),
+      };
     });
   }
 
@@ -197,6 +206,7 @@ export class Stream<Input = unknown, Data = Input> {
     const log = this.#log;
     checkFrom('before', before);
     const signal = signalOf('trim', options);
+    if (await log.isMissing(signal)) return;
     const offsets = await log.call(signal, (info, signal) => {
       if (!info.versioned) return log.offsetsOf(info, before, signal);
       throw new QuorateError(
@@ -212,7 +222,9 @@ export class Stream<Input = unknown, Data = Input> {
   async erase(key: string, options?: CallOptions): Promise<void> {
     const log = this.#log;
     checkLabel('key', key);
-    await log.call(signalOf('erase', options), (info, signal) =>
+    const given = signalOf('erase', options);
+    if (await log.isMissing(given)) throw notVersioned(log.name, 'erase');
+    await log.call(given, (info, signal) =>
       log.link.engine.erase(info, log.partitionOf(requireVersioned(info, 'erase'), key), key, { signal }),
     );
   }
@@ -224,6 +236,7 @@ export class Stream<Input = unknown, Data = Input> {
    */
   async delete(options?: CallOptions): Promise<void> {
     const signal = signalOf('delete', options);
+    if (await this.#log.isMissing(signal)) return;
     const groups = (await this.groups(options)).map((name) => this.group(name));
     for (const group of groups) await group.requireUnused(signal);
     for (const group of groups) await group.delete(options);

@@ -75,7 +75,7 @@ export class Streams implements AsyncDisposable {
 
   /**
    * Returns a stream whose data is validated by a schema. This makes no request: the first call of one of the stream's
-   * methods creates the stream if it is missing.
+   * methods creates the stream if it is missing. Without a layout or limits, calls that only look or remove do not.
    *
    * @param name - up to 64 letters, digits and `_.-`
    * @throws InvalidOptionError; QuorateError with code `not-supported` if the engine does not support `versioned`,

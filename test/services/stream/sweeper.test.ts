@@ -11,7 +11,8 @@ function open() {
   const sweep = vi.fn(async () => false);
   const engine = { name: 'the engine', caps: { wakes: false, administers: true }, async close() {}, sweep };
   const link = new Link('Streams', engine, { clock, onError() {} });
-  return { clock, sweep, start: () => new Sweeper(link as never, { ...infoOf(), maxBytes: 1600 }) };
+  const info = { ...infoOf(), maxBytes: 1600 };
+  return { clock, sweep, start: () => new Sweeper({ link, stored: async () => info } as never, info) };
 }
 
 it('sweeps each time that small appends add up to a sixteenth of maxBytes', async () => {

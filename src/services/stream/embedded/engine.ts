@@ -65,6 +65,12 @@ export class EmbeddedEngine implements Seam.StreamEngine {
     return this.#ask({ $stream: 'list' }, options);
   }
 
+  async find(name: string, options?: CallOptions): Promise<Seam.StreamInfo | undefined> {
+    // A member of 0.2.0 ignores `only`.
+    const listed = await this.#ask<Seam.StreamInfo[]>({ $stream: 'list', only: name }, options);
+    return listed.find((info) => info.name === name);
+  }
+
   async append(stream: Seam.StreamInfo, all: readonly Seam.Append[], options?: CallOptions): Answer<'append'> {
     const { name, id, versioned } = stream;
     const [appends, records]: [number[], Seam.NewRecord[]] = [[], []];
@@ -92,6 +98,11 @@ export class EmbeddedEngine implements Seam.StreamEngine {
 
   offsetAt({ name, id }: Seam.StreamInfo, partition: number, time: number, options?: CallOptions): Promise<number> {
     return this.#ask({ $stream: 'offsetAt', name, id, partition, time }, options);
+  }
+
+  async trimmedTime({ name, id }: Seam.StreamInfo, partition: number, options?: CallOptions): Promise<number | null> {
+    const bounds = await this.#ask<{ time?: number }[]>({ $stream: 'bounds', name, id, withTimes: true }, options);
+    return bounds[partition]!.time ?? null; // a member of 0.2.0 sends none
   }
 
   async readKey(

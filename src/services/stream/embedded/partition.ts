@@ -138,11 +138,12 @@ export class Partition {
     const passed = countWhile(this.#marks.length, (at) => !isWanted(this.#marks[at]!, 0));
     if (passed === 0) return this.start;
     const end = { ...this.end };
-    let { counted, position } = this.#marks[passed - 1]!;
+    let { counted, position, time } = this.#marks[passed - 1]!;
     let found: Mark = end;
     await this.scan(position, end.position, (frame) => {
       const mark = { offset: frame.offset, position, counted, time: frame.time };
-      if (isWanted(mark, frame.counted)) found = mark;
+      if (isWanted(mark, frame.counted)) found = { ...mark, time }; // so a trim keeps the time of its last record
+      time = frame.time;
       counted += frame.counted;
       position += frame.end - frame.at;
       return found === end;

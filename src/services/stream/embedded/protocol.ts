@@ -28,8 +28,8 @@ export type Change =
 /** What engines ask the leader for. */
 export type Request =
   | Change
-  | { readonly $stream: 'list' }
-  | ({ readonly $stream: 'bounds' } & OfStream)
+  | { readonly $stream: 'list'; readonly only?: string }
+  | ({ readonly $stream: 'bounds'; readonly withTimes?: boolean } & OfStream)
   | ({ readonly $stream: 'sweep' } & OfStream)
   | ({ readonly $stream: 'read'; readonly from: number } & OfPartition & WithRoom)
   | ({ readonly $stream: 'offsetAt'; readonly time: number } & OfPartition)

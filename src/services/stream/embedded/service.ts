@@ -79,6 +79,10 @@ export class StreamsService {
 
   async #query(request: Query): Promise<unknown> {
     const { state } = this.#parts.machine;
+    if (request.$stream === 'list' && request.only !== undefined) {
+      const info = state.streams.get(request.only)?.info;
+      return info === undefined ? [] : [info];
+    }
     if (request.$stream === 'list')
       return Array.from(state.streams.values(), ({ info }) => info).sort((a, b) => (a.name < b.name ? -1 : 1));
     if (request.$stream === 'open') {
@@ -90,7 +94,12 @@ export class StreamsService {
     const partition = (of: OfPartition): Partition => partitionOf(stream, of.partition);
     switch (request.$stream) {
       case 'bounds':
-        return partitions.map(({ start, end, bytes }) => ({ start: start.offset, end: end.offset, bytes }));
+        return partitions.map(({ start, end, bytes }) => ({
+          start: start.offset,
+          end: end.offset,
+          bytes,
+          ...(request.withTimes === true && { time: start.time }),
+        }));
       case 'read':
         return readPage(info, partition(request), request.partition, request.from, request.roomBytes);
       case 'readKey':

@@ -233,7 +233,7 @@ function sourceOf(
 ): Omit<Source, 'origin' | 'skipsTrimmed' | 'until'> {
   const first = async (partition: number, signal: AbortSignal): Promise<number> => {
     if (starts !== undefined) return starts.get(partition)!;
-    const offsets = log.link.call(signal, (signal) => log.offsetsOf(opened.info, from, signal, [partition]));
+    const offsets = log.link.call(signal, (signal) => log.startsOf(opened.info, from, signal, [partition]));
     return (await log.noticing(opened, offsets)).get(partition)!;
   };
   const trail = new Trail(log.link.engine, opened.info);

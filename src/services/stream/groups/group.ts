@@ -81,6 +81,7 @@ export class Group<Data = unknown> {
   /** Returns the group's members, its lag and its number of dead letters. */
   async status(options?: CallOptions): Promise<GroupStatus> {
     const given = signalOf('status', options);
+    if (await this.#log.isMissing(given)) return unusedStatus(this.#log.name, this.name);
     const [info, stored, bounds] = await this.#log.call(given, async (info, signal) => [
       info,
       await this.#groups.get(info, this.name, { signal }),
@@ -127,7 +128,7 @@ export class Group<Data = unknown> {
    */
   async seek(to: From, options?: CallOptions): Promise<void> {
     checkFrom('to', to);
-    const offsets = await this.#call('seek', options, (info, signal) => this.#log.offsetsOf(info, to, signal));
+    const offsets = await this.#call('seek', options, (info, signal) => this.#log.startsOf(info, to, signal));
     const id = this.#log.link.newId();
     await this.#call('seek', options, (info, signal) => this.#groups.seek(info, this.name, offsets, { id, signal }));
   }
@@ -174,6 +175,7 @@ export class Group<Data = unknown> {
    */
   async delete(options?: CallOptions): Promise<void> {
     const given = signalOf('delete', options);
+    if (await this.#log.isMissing(given)) return;
     await this.requireUnused(given);
     if ((await deadLogOf(this.#dead, this.name, given)) !== undefined) {
       await this.#dead.call(given, async (info, signal) => {
@@ -203,10 +205,18 @@ export class Group<Data = unknown> {
   #until(call: string, place: From, options: GroupWaitOptions, usualMs: number): Promise<void> {
     const log = this.#log;
     return withinWait(log, { call, options, usualMs, whom: `the group ${this.name}` }, async (given) => {
+      if (place === 'end')
+        await untilFound(log, given, async (signal) => ((await log.isMissing(signal)) ? undefined : true));
       const offsets = await log.call(given, (info, signal) => log.offsetsOf(info, place, signal));
       await untilAt(log, this.name, offsets, given);
     });
   }
+}
+
+/** The status of a group whose stream does not exist. */
+function unusedStatus(stream: string, group: string): GroupStatus {
+  const partitions = [{ partition: 0, offset: null, end: 0, lag: 0, owner: null, isTrimmed: false }];
+  return { stream, group, isPaused: false, members: [], lag: 0, dead: 0, partitions };
 }
 
 /** How far a group is, from what its engine says. */
@@ -289,8 +299,7 @@ export async function deadLogOf(
   given: AbortSignal | undefined,
 ): Promise<DeadRange | undefined> {
   const { engine } = dead.link;
-  const streams = await dead.link.call(given, (signal) => engine.list({ signal }));
-  if (!streams.some(({ name }) => name === dead.name)) return undefined;
+  if ((await dead.link.call(given, (signal) => dead.stored(signal))) === undefined) return undefined;
   return dead.call(given, (info, signal) => deadRange(engine, info, group, signal));
 }
 

@@ -68,6 +68,10 @@ class KafkaStreamEngine implements Seam.StreamEngine {
     return this.#topics.list(options?.signal);
   }
 
+  find(name: string, options?: CallOptions): Promise<Seam.StreamInfo | undefined> {
+    return this.#topics.find(name, options?.signal);
+  }
+
   append(stream: Seam.StreamInfo, appends: readonly Seam.Append[], options?: CallOptions): Answer<'append'> {
     return this.#writer.append(stream, appends, options?.signal);
   }

@@ -55,6 +55,11 @@ export class Topics {
     throw new QuorateError('layout-differs', `${what}; use another topic`);
   }
 
+  async find(name: string, signal?: AbortSignal): Promise<StreamInfo | undefined> {
+    const partitions = await this.#look(name, signal);
+    return partitions === null ? undefined : infoOf(name, partitions);
+  }
+
   async list(signal?: AbortSignal): Promise<StreamInfo[]> {
     const { topics } = await this.admin.use((admin) => admin.fetchTopicMetadata(), signal);
     return topics

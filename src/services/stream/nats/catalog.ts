@@ -5,7 +5,7 @@ import { risksOf } from '../../coordination/nats/bucket.js';
 import { isAnswer } from '../../coordination/nats/errors.js';
 import type { CoordinationStore } from '../../coordination/store.js';
 import { KNOWN_MS, MAX_STREAMS, streamFull, type StreamDefinition, type StreamInfo } from '../engine.js';
-import { describeLimits, type Partition } from './partition.js';
+import { describeLimits, hasLimits, type Partition } from './partition.js';
 import { damaged, NANOS_PER_MS, type Server, type Signal } from './server.js';
 
 /** What a {@link Catalog} is made with. */
@@ -64,6 +64,11 @@ export class Catalog {
     return entries.map(parse).flatMap(({ info, state }) => (state === 'ready' ? [info] : []));
   }
 
+  /** Also finds a stream that is partly created or deleted, so that the caller opens it and finishes that. */
+  async find(name: string, signal: Signal): Promise<StreamInfo | undefined> {
+    return (await this.#get(name, signal))?.info;
+  }
+
   async delete({ name, id }: StreamInfo, signal: Signal): Promise<void> {
     for (;;) {
       const listed = await this.#get(name, signal);
@@ -80,7 +85,7 @@ export class Catalog {
       const config = { name, subjects: [filter], num_replicas: replicas, allow_direct: false, ...settingsOf(info) };
       await server
         .run(signal, 'failed', ({ manager }) =>
-          manager.streams.add({ ...config, duplicate_window: KNOWN_MS * NANOS_PER_MS }),
+          manager.streams.add({ ...config, deny_purge: info.versioned, duplicate_window: KNOWN_MS * NANOS_PER_MS }),
         )
         .catch((error: unknown) => {
           if (isAnswer(error, 'too-many-streams'))
@@ -105,6 +110,7 @@ export class Catalog {
       if (found === undefined) return void missing.push(partition.name);
       requireSafe(partition, found.config);
       for (const risk of risksOf(found.config, this.#options.replicas)) this.#options.warn(risk);
+      if (info.versioned && !found.config.deny_purge) await this.#denyPurge(partition, signal);
       if (found.config.description === describeLimits(info)) return;
       await partition.run(signal, 'failed', ({ manager }) => manager.streams.update(partition.name, settingsOf(info)));
       isChanged = true;
@@ -115,6 +121,17 @@ export class Catalog {
     else if ((await this.#get(info.name, signal))?.revision === listed.revision)
       throw damaged(`${missing[0]} is missing; restore it, or delete the other partitions of ${info.name} too`);
     return false;
+  }
+
+  /** For a partition that 0.2.0 has created. A user without the right to update it can still use it. */
+  async #denyPurge(partition: Partition, signal: Signal): Promise<void> {
+    const { name } = partition;
+    const changes: Partial<StreamConfig> = { deny_purge: true };
+    await partition
+      .run(signal, 'failed', ({ manager }) => manager.streams.update(name, changes))
+      .catch(() =>
+        this.#options.warn(`a purge of the stream ${name} would make its keys look new; set deny_purge in NATS`),
+      );
   }
 
   async #remove(listed: Listed, signal: Signal): Promise<void> {
@@ -178,7 +195,6 @@ function settingsOf(info: StreamInfo): Pick<StreamConfig, 'description' | 'max_a
 
 /** @throws QuorateError with code `not-supported` for settings that would lose or double records */
 function requireSafe({ name, filter, stream }: Partition, config: StreamConfig): void {
-  const drops = config.max_age > 0 || Math.max(config.max_bytes, config.max_msgs, config.max_msgs_per_subject) > 0;
   const needs: readonly (readonly [boolean, string])[] = [
     [config.subjects.join() === filter, `only the subject ${filter}`],
     [config.no_ack !== true, 'no_ack turned off, or appends get no answer'],
@@ -186,7 +202,7 @@ function requireSafe({ name, filter, stream }: Partition, config: StreamConfig):
       config.duplicate_window >= KNOWN_MS * NANOS_PER_MS,
       'a duplicate_window of 2 minutes, or retries duplicate records',
     ],
-    [!(stream.versioned && drops), 'no limit on age, bytes or messages, since it is versioned'],
+    [!(stream.versioned && hasLimits(config)), 'no limit on age, bytes or messages, since it is versioned'],
   ];
   const wanted = needs.find(([isMet]) => !isMet)?.[1];
   if (wanted !== undefined)

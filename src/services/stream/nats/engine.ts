@@ -68,6 +68,10 @@ export class NatsStreamEngine implements StreamEngine {
     return this.#catalog.list(options?.signal);
   }
 
+  find(name: string, options?: CallOptions): Promise<StreamInfo | undefined> {
+    return this.#catalog.find(name, options?.signal);
+  }
+
   async append(stream: StreamInfo, appends: readonly Append[], options?: CallOptions): Promise<readonly Appended[]> {
     options?.signal?.throwIfAborted();
     const numbers = [...new Set(appends.map(({ partition }) => partition))];

@@ -1,4 +1,4 @@
-import type { StreamInfo as JetStreamInfo } from '@nats-io/jetstream';
+import type { StreamConfig, StreamInfo as JetStreamInfo } from '@nats-io/jetstream';
 import { QuorateError, type Outcome } from '../../../base/core/errors.js';
 import { unavailableError } from '../../../io/client/errors.js';
 import type { JetStream } from '../../coordination/nats/connection.js';
@@ -6,7 +6,7 @@ import { hadNoResponders, isAnswer } from '../../coordination/nats/errors.js';
 import { encodePart } from '../../coordination/nats/keys.js';
 import { MAX_PAGE_BYTES, streamDeleted, type StreamInfo, type StreamRetention } from '../engine.js';
 import { headerBytes, type Draft, type Message, type Slot } from './format.js';
-import { toMap, type Range, type Server, type Signal } from './server.js';
+import { damaged, toMap, type Range, type Server, type Signal } from './server.js';
 
 /** What the leader of a partition says of it. */
 export interface State extends StreamRetention {
@@ -83,6 +83,10 @@ export class Partition {
   async state(signal: Signal): Promise<State> {
     const { config, state } = await this.info(signal);
     const { messages, last_seq: last } = state;
+    if (this.stream.versioned && messages < last && hasLimits(config))
+      throw damaged(
+        `${this.name} is versioned, but has a limit that drops messages; remove the limit, and restore them`,
+      );
     const added =
       this.subject.length + headerBytes([this.#guard]) + (this.stream.versioned ? VERSIONED_BYTES : PLAIN_BYTES);
     const bytes = Math.max(0, state.bytes - messages * added);
@@ -190,6 +194,11 @@ export class Partition {
       throw names.includes(this.name) ? error : streamDeleted(this.stream);
     }
   }
+}
+
+/** Whether JetStream drops messages by itself. */
+export function hasLimits(config: StreamConfig): boolean {
+  return [config.max_age, config.max_bytes, config.max_msgs, config.max_msgs_per_subject].some((limit) => limit > 0);
 }
 
 /** The description of a stream of JetStream has the limits, so that they come with its state. */

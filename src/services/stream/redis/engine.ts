@@ -74,16 +74,21 @@ export class RedisStreamEngine implements Seam.StreamEngine {
 
   async list(options?: CallOptions): Answer<'list'> {
     const names = (await this.#client.run(['names', Seam.MAX_STREAMS], options?.signal)) as readonly string[];
-    const found = await Promise.all(
-      names.map(async (name) => {
-        const running = this.#client.run(['info'], options?.signal, keysOf(this.#prefix, name));
-        const row = (await running.catch((error: unknown) => {
-          throw layoutErrorOf(error) ?? error;
-        })) as InfoRow | null;
-        return row === null ? [] : [infoOf(name, row)];
-      }),
-    );
-    return found.flat();
+    const found = await Promise.all(names.map((name) => this.#info('info', name, options)));
+    return found.filter((info) => info !== undefined);
+  }
+
+  find(name: string, options?: CallOptions): Promise<Seam.StreamInfo | undefined> {
+    return this.#info('find', name, options);
+  }
+
+  async #info(operation: string, name: string, options?: CallOptions): Promise<Seam.StreamInfo | undefined> {
+    const keys = [...keysOf(this.#prefix, name), partitionKey(this.#prefix, name, 0)];
+    const running = this.#client.run([operation], options?.signal, keys);
+    const row = (await running.catch((error: unknown) => {
+      throw layoutErrorOf(error) ?? error;
+    })) as InfoRow | null;
+    return row === null ? undefined : infoOf(name, row);
   }
 
   async append(stream: Seam.StreamInfo, appends: readonly Seam.Append[], options?: CallOptions): Answer<'append'> {
@@ -121,6 +126,10 @@ export class RedisStreamEngine implements Seam.StreamEngine {
 
   offsetAt(stream: Seam.StreamInfo, partition: number, time: number, options?: CallOptions): Promise<number> {
     return this.#run(stream, [partition], ['offset_at', stream.id, time], options);
+  }
+
+  trimmedTime(stream: Seam.StreamInfo, partition: number, options?: CallOptions): Promise<number | null> {
+    return this.#run(stream, [partition], ['trimmed_time', stream.id], options);
   }
 
   async readKey(

@@ -22,6 +22,7 @@ export function partitionKey(prefix: string, name: string, partition: number): s
  * | ------------------------- | -------------------------------------------------------------------------- |
  * | `format`, and each option | as the stream was defined                                                  |
  * | `PARTITION`               | the numbers of `load`                                                      |
+ * | `PARTITION trimmed`       | the start after the last trim, and the time of the record before it        |
  * | `PARTITION key KEY`       | the version of the key; once it is erased, -1 less the records that remain |
  * | `PARTITION VERSION KEY`   | the id of that entry, and its bytes                                        |
  */
@@ -80,6 +81,7 @@ local function read_info()
   return { row = row, id = row[1], versioned = row[4] == '1', share = share, max_age = tonumber(row[6]) or math.huge }
 end
 
+local function trimmed_field(partition) return partition.name .. ' trimmed' end
 local function key_field(partition, key) return partition.name .. ' key ' .. key end
 local function version_field(partition, version, key) return partition.name .. ' ' .. digits(version) .. ' ' .. key end
 

@@ -22,10 +22,19 @@ function operations.info()
   return stream and stream.row or false
 end
 
-local function create(id, partitions, hash, versioned)
+-- A stream without its hash is new only if it has no records.
+local function require_new()
   for at = FIRST_PARTITION, #KEYS do
     if call('EXISTS', KEYS[at]) == 1 then refuse('KEYSLOST ' .. META) end
   end
+end
+
+function operations.find()
+  return operations.info() or require_new()
+end
+
+local function create(id, partitions, hash, versioned)
+  require_new()
   if not begin_adding() then refuse('OOM of streams') end
   call('HSET', META, 'id', id, 'partitions', partitions, 'hash', hash, 'versioned', versioned, 'maxBytes', '', 'maxAgeMs', '')
   call('UNLINK', IDS[0], IDS[1])
@@ -224,6 +233,13 @@ function operations.bounds()
   return all
 end
 
+function operations.trimmed_time()
+  require_stream()
+  local partition = load_bounds(1)
+  local start, time = string.match(call('HGET', META, trimmed_field(partition)) or '', '(%d+) (%d+)')
+  return tonumber(start) == partition.start and tonumber(time)
+end
+
 function operations.offset_at()
   require_stream()
   local partition, time = load_checked(1), number()
@@ -239,6 +255,8 @@ local function trim(partition, before, is_kept)
   local high = math.min(before, head.offset + STEP_RECORDS)
   local place = search(partition, high, function(place) return place.before - head.before >= STEP_BYTES or is_kept(place) end)
   begin_removing()
+  local time = math.min(place_at(partition, place.offset - 1).time, partition.time)
+  call('HSET', META, trimmed_field(partition), string.format('%d %d', place.offset, time))
   start_at(partition, place)
   save(partition)
   call('XTRIM', partition.key, 'MINID', digits(place.offset))

@@ -37,6 +37,18 @@ export async function removeBelow(session: Session, part: string, offset: number
   await session.run`DELETE FROM ${session.table('records')} WHERE part = ${part} AND place < ${offset}`;
 }
 
+/** Two rows of `versions` describe the last trim: the start that it set, and the time of the record before that. */
+const trimPath = (part: string, what: 'start' | 'time'): string => `${part}/t${what}`;
+
+/** `null` if a release that keeps no time has trimmed the partition last. */
+export async function trimmedTime(session: Session, part: string): Promise<number | null> {
+  const noted = (what: 'start' | 'time'): Sql =>
+    sql`(SELECT version FROM ${session.table('versions')} WHERE path = ${trimPath(part, what)})`;
+  const [row] = await session.run`SELECT ${noted('time')} AS newest FROM ${session.table('partitions')}
+    WHERE part = ${part} AND start_at = ${noted('start')}`;
+  return row === undefined ? null : Number(row['newest']);
+}
+
 /** Raises the start of a partition, and says whether there may be more to drop. A row stays below it while its id must be known. */
 export async function drop(session: Session, stream: StreamInfo, part: string, rule: Rule): Promise<boolean> {
   const locked = await Locked.take(session, stream, [part]);
@@ -56,11 +68,17 @@ export async function drop(session: Session, stream: StreamInfo, part: string, r
     );
   const { start } = head;
   let dropped = 0;
-  for (const row of await oldest(sql`place >= ${head.start}`, goes)) {
+  const rows = await oldest(sql`place >= ${head.start}`, goes);
+  for (const row of rows) {
     if (!goes(row)) break;
     [head.start, head.bytes, dropped] = [Number(row['place']) + 1, head.bytes - Number(row['bytes']), dropped + 1];
   }
   await locked.save();
+  if (dropped > 0)
+    await saveVersions(session, [
+      [trimPath(part, 'start'), head.start],
+      [trimPath(part, 'time'), Number(rows[dropped - 1]!['appended_at'])],
+    ]);
   const isForgotten = (row: Row): boolean => Number(row['appended_at']) < locked.now - KNOWN_MS;
   const forgotten = (await oldest(sql`place < ${head.start}`, isForgotten)).filter(isForgotten);
   if (forgotten.length > 0) await removeBelow(session, part, Number(forgotten.at(-1)!['place']) + 1);

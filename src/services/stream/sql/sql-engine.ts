@@ -15,7 +15,7 @@ import * as catalog from './catalog.js';
 import { HeldKeys } from './held-keys.js';
 import { Backlog, Locked } from './partitions.js';
 import * as reads from './reads.js';
-import { beyondRetention, drop, dueParts, erase, type Rule } from './removal.js';
+import { beyondRetention, drop, dueParts, erase, trimmedTime, type Rule } from './removal.js';
 import { partOf, partsOf, schemaOf, type Session } from './tables.js';
 import { unlessHeld } from './versions.js';
 
@@ -95,6 +95,10 @@ export class SqlStreamEngine implements Seam.StreamEngine {
     return this.access.read(signal, catalog.list);
   }
 
+  find(name: string, options?: CallOptions): Promise<Seam.StreamInfo | undefined> {
+    return this.access.read(options?.signal, (session) => catalog.find(session, name));
+  }
+
   async append(
     stream: Seam.StreamInfo,
     appends: readonly Seam.Append[],
@@ -145,6 +149,10 @@ export class SqlStreamEngine implements Seam.StreamEngine {
     return this.#look(stream, signal, (session, mayLag) =>
       reads.offsetAt(session, stream, { partition, time }, mayLag),
     );
+  }
+
+  trimmedTime(stream: Seam.StreamInfo, partition: number, options?: CallOptions): Promise<number | null> {
+    return this.access.read(options?.signal, (session) => trimmedTime(session, partOf(stream, partition)));
   }
 
   readKey(
