@@ -121,7 +121,11 @@ export default defineConfig(
   },
   { linterOptions: { reportUnusedDisableDirectives: 'error' } },
   tseslint.configs.recommendedTypeChecked,
-  { languageOptions: { parserOptions: { projectService: true, tsconfigRootDir: import.meta.dirname } } },
+  { languageOptions: { parserOptions: { project: 'tsconfig.lint.json', tsconfigRootDir: import.meta.dirname } } },
+  {
+    files: ['docs/.vitepress/**/*.ts'],
+    languageOptions: { parserOptions: { project: 'docs/.vitepress/tsconfig.json' } },
+  },
   {
     rules: {
       eqeqeq: 'error',
