@@ -151,7 +151,7 @@ export class Appender {
     if (expected !== null) requireVersioned(info, 'expected');
     if (info.versioned && records.some(({ key }) => key === null))
       throw new InvalidOptionError('key', undefined, `given, since the stream ${info.name} is versioned`);
-    const partitionOf = ({ key, id }: NewRecord): number => this.log.partitionOf(info, key ?? id);
+    const partitionOf = ({ key, id, headers }: NewRecord): number => this.log.partitionOf(info, key ?? id, headers);
     if (records.length === 1 || expected !== null) return [{ partition: partitionOf(records[0]!), records, expected }];
     const appends = new Set<Append & { readonly records: NewRecord[]; bytes: number }>();
     const open = new Map<number, Append & { readonly records: NewRecord[]; bytes: number }>();

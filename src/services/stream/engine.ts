@@ -49,7 +49,10 @@ export interface NewRecord {
   readonly id: string;
   /** The record's key, up to 255 bytes; never `null` in a versioned stream. */
   readonly key: string | null;
-  /** The record's data, as a JSON string. */
+  /**
+   * The record's data, as a JSON string. With the capability `bytes` it is any string but the empty one: `null` stands
+   * for no value, `base64:...` for those bytes, and any other string for its UTF-8.
+   */
   readonly data: string;
   /** The record's headers. Names have up to 64 letters, digits and `_.-`. Values may be empty, or have line breaks. */
   readonly headers: Readonly<Record<string, string>>;
@@ -140,6 +143,12 @@ export interface StreamCapabilities {
    * again to detect the loss.
    */
   readonly reusesOffsets?: boolean;
+  /**
+   * Whether the engine returns each record's `data` unchanged, even if it is not JSON. `format: 'bytes'` requires this.
+   *
+   * @defaultValue `false`
+   */
+  readonly bytes?: boolean;
 }
 
 /** Options of engine calls that may be a part of the user's transaction. */
@@ -169,9 +178,10 @@ export interface StreamEngine {
   /**
    * Returns the partition of a key. Implement it if the engine has its own hash function.
    *
+   * @param headers - the record's headers, if the call is for an append
    * @defaultValue none: the `murmur3` hash of the key decides
    */
-  partitionOf?(key: string, partitions: number): number;
+  partitionOf?(key: string, partitions: number, headers?: NewRecord['headers']): number;
   /**
    * Returns how many offsets count as one record when the lag and the number of records are computed. Implement it if
    * the engine leaves wide gaps between offsets.

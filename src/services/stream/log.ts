@@ -134,8 +134,8 @@ export class Log {
     );
   }
 
-  partitionOf({ partitions }: StreamInfo, key: string): number {
-    return this.link.engine.partitionOf?.(key, partitions) ?? shardOf(key, partitions);
+  partitionOf({ partitions }: StreamInfo, key: string, headers?: Readonly<Record<string, string>>): number {
+    return this.link.engine.partitionOf?.(key, partitions, headers) ?? shardOf(key, partitions);
   }
 
   /**

@@ -101,7 +101,14 @@ type Answer<Name extends 'open' | 'list' | 'append' | 'read' | 'bounds' | 'readK
 /** What each call of a `StreamEngine` means, without files or servers. */
 export class MemoryStreamEngine implements Seam.StreamEngine {
   readonly name = 'memory';
-  readonly caps = { wakes: true, versions: true, transactions: false, deduplicates: true, administers: true };
+  readonly caps = {
+    wakes: true,
+    versions: true,
+    transactions: false,
+    deduplicates: true,
+    administers: true,
+    bytes: true,
+  };
   readonly groups: Seam.GroupEngine;
   readonly #clock: Clock;
   readonly #store: CoordinationStore;

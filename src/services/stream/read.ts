@@ -1,13 +1,12 @@
 import { checkBoolean, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { reporter } from '../../base/core/report.js';
-import type { StandardSchema } from '../../base/core/standard-schema.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
 import type { DriverQuery } from '../../io/sql/query.js';
 import { Cursor, type PartitionPage } from './cursor.js';
 import type { InTransaction, StoredRecord, StreamInfo } from './engine.js';
 import { checkFrom, notVersioned, requireVersioned, type From, type Log, type Opened } from './log.js';
 import { foreignPosition, positionHead, type Offsets } from './position.js';
-import { parseRecord, toRecord, type StreamRecord } from './record.js';
+import { parseRecord, toRecord, type Decoding, type StreamRecord } from './record.js';
 import { Trail } from './trail.js';
 
 /** Options of `read` and `readBatches`. */
@@ -40,7 +39,7 @@ export function checkReadOptions(call: string, options: ReadOptions): ReadOption
 /** The records of a stream, in batches that are not empty. */
 export async function* readBatches(
   log: Log,
-  schema: StandardSchema | undefined,
+  decoding: Decoding,
   { from = 'start', partition, follow = false }: ReadOptions,
   signal: AbortSignal,
 ): AsyncGenerator<readonly StreamRecord[], void> {
@@ -60,7 +59,7 @@ export async function* readBatches(
   const [opened, first] = await log.link.call(signal, begin);
   const offsets = new Map(first);
   for await (const page of (follow ? following : untilEnd)(log, opened, first, signal)) {
-    yield* decoded(page.records, page.partition, positionHead(opened.info, page.partition, offsets), schema);
+    yield* decoded(page.records, page.partition, positionHead(opened.info, page.partition, offsets), decoding);
     offsets.set(page.partition, page.next);
   }
 }
@@ -108,7 +107,7 @@ async function* untilEnd(log: Log, opened: Opened, from: Offsets, signal: AbortS
 /** The records of a key in a versioned stream, in batches that are not empty. */
 export async function* readKey(
   log: Log,
-  schema: StandardSchema | undefined,
+  decoding: Decoding,
   { key, afterVersion }: { readonly key: string; readonly afterVersion: number },
   given: AbortSignal | undefined,
   query?: DriverQuery,
@@ -123,7 +122,7 @@ export async function* readKey(
     const { records, version, partition, head } = await (query === undefined
       ? log.call(given, (info, signal) => read(info, { signal }))
       : log.useIn(query, (info) => read(info, { query })));
-    yield* decoded(records, partition, head, schema);
+    yield* decoded(records, partition, head, decoding);
     afterVersion = records.at(-1)?.version ?? version;
     hasMore = afterVersion < version;
   }
@@ -134,12 +133,12 @@ async function* decoded(
   stored: readonly StoredRecord[],
   partition: number,
   head: string,
-  schema: StandardSchema | undefined,
+  { schema, format }: Decoding,
 ): AsyncGenerator<readonly StreamRecord[], void> {
   const records: StreamRecord[] = [];
   try {
     for (const one of stored) {
-      const record = toRecord(one, partition, head);
+      const record = toRecord(one, partition, head, format);
       records.push(schema === undefined ? record : await parseRecord(schema, record));
     }
   } catch (error) {
@@ -147,9 +146,4 @@ async function* decoded(
     throw error;
   }
   if (records.length > 0) yield records;
-}
-
-/** The items of batches, one by one. */
-export async function* eachOf<Item>(batches: AsyncIterable<readonly Item[]>): AsyncGenerator<Item, void> {
-  for await (const batch of batches) for (const item of batch) yield item;
 }

@@ -1,14 +1,18 @@
 import { isWellFormed } from '../../base/codec/utf8.js';
+import { isBytes } from '../../base/core/bytes.js';
 import { InvalidOptionError, MalformedError, QuorateError } from '../../base/core/errors.js';
 import { checkOptionKeys, checkOptions, checkRecord } from '../../base/core/options.js';
+import { warnOnce } from '../../base/core/report.js';
 import { describeIssues, type StandardSchema } from '../../base/core/standard-schema.js';
+import { JSON_TOKENS } from '../../traffic/rpc/json.js';
 import { checkLabel, encode } from '../engine-client/texts.js';
+import { textOfData, withoutExact } from './bytes.js';
 import { recordBytes, type NewRecord, type StoredRecord } from './engine.js';
 import type { Position } from './position.js';
 
 /** A record to append. */
 export interface RecordDraft<Data = unknown> {
-  /** The record's data, stored as JSON. */
+  /** The record's data, stored as JSON unless the stream has another `format`. On Kafka, `null` is a tombstone. */
   readonly data: Data;
   /**
    * The record's key, up to 255 bytes. Records with the same key go to the same partition, and are handled in order.
@@ -37,6 +41,11 @@ export interface StreamRecord<Data = unknown> {
   readonly id: string;
   readonly key: string | null;
   readonly data: Data;
+  /**
+   * The record's JSON as it was written. Present only if another program wrote a number that is too long for
+   * JavaScript, such as a 64-bit id: `data` has that number rounded.
+   */
+  readonly json?: string;
   readonly headers: Readonly<Record<string, string>>;
   /** When the record was appended, in milliseconds since the Unix epoch, by the clock of the engine. */
   readonly time: number;
@@ -58,16 +67,63 @@ const [MAX_HEADERS, MAX_HEADER_BYTES] = [32, 8192];
 
 const NO_HEADERS = /* @__PURE__ */ Object.freeze({});
 
+/** The names of headers that every engine stores. */
+export const HEADER_NAME = /^(?!__proto__$)[\w.-]{1,64}$/i;
+
+/** The part of a record that depends on the format. */
+export type Content = Pick<StreamRecord, 'key' | 'data' | 'json' | 'headers'>;
+
+/** Converts between the user's records and the strings that engines store. */
+export interface Format {
+  /** The key as engines know it. @throws InvalidOptionError */
+  keyOf(key: string): string;
+  encode(draft: RecordDraft, id: string): NewRecord;
+  /** @throws SyntaxError */
+  decode(record: NewRecord): Content;
+}
+
+/** How the records of a stream are read. */
+export interface Decoding {
+  readonly schema: StandardSchema | undefined;
+  /** JSON by default. */
+  readonly format?: Format;
+}
+
+export const JSON_FORMAT: Format = {
+  keyOf: (key) => checkLabel('key', key),
+  encode({ key = null, data, headers }, id) {
+    if (key === '') throw new InvalidOptionError('key', key, `a string that is not empty${TO_COPY}`);
+    return {
+      id,
+      key: key === null ? null : checkLabel('key', key),
+      data: encode('the data of a record', data, MAX_RECORD_BYTES),
+      headers: headers === undefined ? NO_HEADERS : checkHeaders(headers),
+    };
+  },
+  decode({ key, data, headers }) {
+    const json = textOfData(data);
+    const content = { key, data: JSON.parse(json) as unknown, headers: withoutExact(headers) };
+    if (!hasLongNumber(json)) return content;
+    warnOnce(ROUNDED, 'not-encodable', () => ROUNDED);
+    return { ...content, json };
+  },
+};
+
+const TO_COPY = "; to copy the records of other programs, open both streams with format: 'bytes'";
+const ROUNDED =
+  "a record has a number that is too long for JavaScript, so its data is rounded; parse record.json yourself, or open the stream with format: 'bytes'";
+
+/** Whether JSON has a number with 16 or more digits before the point that JavaScript would write differently. */
+function hasLongNumber(json: string): boolean {
+  if (!/(?:^|[\s:,[-])\d{16}/.test(json)) return false;
+  return json.match(JSON_TOKENS)!.some((token) => /^-?\d{16}/.test(token) && String(Number(token)) !== token);
+}
+
 /** @throws InvalidOptionError; QuorateError with code `too-large` or `not-encodable` */
-export function toNewRecord(draft: RecordDraft, newId: () => string): NewRecord {
+export function toNewRecord(draft: RecordDraft, newId: () => string, format = JSON_FORMAT): NewRecord {
   checkOptionKeys('append', checkOptions('record', draft, 'an object with data'), 'data key id headers');
   if (draft.data === undefined) throw new InvalidOptionError('data', undefined, 'given, as in append({ key, data })');
-  const record = {
-    id: draft.id === undefined ? newId() : checkLabel('id', draft.id),
-    key: draft.key === undefined || draft.key === null ? null : checkLabel('key', draft.key),
-    data: encode('the data of a record', draft.data, MAX_RECORD_BYTES),
-    headers: draft.headers === undefined ? NO_HEADERS : checkHeaders(draft.headers),
-  };
+  const record = format.encode(draft, draft.id === undefined ? newId() : checkLabel('id', draft.id));
   const isSmall = 4 * record.data.length < MAX_RECORD_BYTES;
   if (isSmall || recordBytes(record) <= MAX_RECORD_BYTES) return record;
   const what = `a record has ${recordBytes(record)} bytes with its id, key and headers, but the limit is ${MAX_RECORD_BYTES}`;
@@ -78,33 +134,40 @@ export function toNewRecord(draft: RecordDraft, newId: () => string): NewRecord 
 export function checkHeaders(given: Readonly<Record<string, string>>): NewRecord['headers'] {
   const entries = checkRecord('headers', given, 'an object of strings');
   for (const [name, value] of entries) {
-    if (!/^(?!quorate-|__proto__$)[\w.-]{1,64}$/i.test(name))
+    if (!HEADER_NAME.test(name) || /^quorate-/i.test(name))
       throw new InvalidOptionError(
         'the name of a header',
         name,
-        '1 to 64 letters, digits and _ . -, not starting with quorate-',
+        `1 to 64 letters, digits and _ . -, not starting with quorate-${TO_COPY}`,
       );
     if (typeof value !== 'string' || !isWellFormed(value) || value.includes('\0'))
       throw new InvalidOptionError(`headers.${name}`, value, 'a string without NUL or lone surrogates');
   }
-  const headers = Object.fromEntries(entries);
+  return checkHeaderSize(Object.fromEntries(entries));
+}
+
+/** @throws QuorateError with code `too-large` */
+export function checkHeaderSize(headers: NewRecord['headers']): NewRecord['headers'] {
+  const count = Object.keys(headers).length;
   const bytes = recordBytes({ id: '', key: null, data: '', headers });
-  if (entries.length <= MAX_HEADERS && bytes <= MAX_HEADER_BYTES) return headers;
+  if (count <= MAX_HEADERS && bytes <= MAX_HEADER_BYTES) return headers;
   const limit = `the limit is ${MAX_HEADERS} headers or ${MAX_HEADER_BYTES} bytes`;
   throw new QuorateError(
     'too-large',
-    `a record has ${entries.length} headers of ${bytes} bytes, but ${limit}; move some into data`,
+    `a record has ${count} headers of ${bytes} bytes, but ${limit}; move some into data`,
   );
 }
 
 /** @param head - of `positionHead` @throws MalformedError for data that another program wrote */
-export function toRecord(stored: StoredRecord, partition: number, head: string): StreamRecord {
-  const { id, key, headers, time, version, offset } = stored;
+export function toRecord(stored: StoredRecord, partition: number, head: string, format = JSON_FORMAT): StreamRecord {
+  const { id, time, version, offset } = stored;
   const position = head + (offset + 1);
   try {
-    return { id, key, data: JSON.parse(stored.data), headers, time, version, partition, offset, position };
+    const { key, data, json, headers } = format.decode(stored);
+    const record = { id, key, data, headers, time, version, partition, offset, position };
+    return json === undefined ? record : { ...record, json };
   } catch (cause) {
-    const message = `the data at offset ${offset} of partition ${partition} is not JSON; to skip it, read from position ${position}`;
+    const message = `the data at offset ${offset} of partition ${partition} is not JSON; open the stream with format: 'bytes', or to skip it, read from position ${position}`;
     throw new MalformedError(message, { cause });
   }
 }
@@ -115,7 +178,7 @@ export async function parseData(schema: StandardSchema, data: unknown, which: st
   if (result.issues === undefined) return result.value;
   throw new QuorateError(
     'invalid-input',
-    `the data of ${which}, read as JSON, fails the schema: ${describeIssues(result.issues)}`,
+    `the data of ${which}, read as ${isBytes(data) ? 'bytes' : 'JSON'}, fails the schema: ${describeIssues(result.issues)}`,
   );
 }
 

@@ -7,16 +7,16 @@ import type { CallOptions } from '../../io/requests/call-options.js';
 import type { DriverQuery } from '../../io/sql/query.js';
 import { stoppable } from '../coordination/recipes/stoppable.js';
 import { signalOf } from '../coordination/waits.js';
-import { checkLabel } from '../engine-client/texts.js';
 import type { Appender, AppendResult } from './appender.js';
+import { eachOf } from './each-of.js';
 import type { Bounds, StreamInfo } from './engine.js';
 import { Consumer } from './groups/consumer.js';
 import { checkGroupName, Group } from './groups/group.js';
 import type { ConsumeInOptions, ConsumeOptions, Delivery, DeliveryIn } from './groups/rules.js';
 import { checkFrom, notVersioned, requireVersioned, type From, type Log } from './log.js';
 import { toPosition, type Position } from './position.js';
-import { checkReadOptions, eachOf, readBatches, readKey, type ReadOptions } from './read.js';
-import { parseData, toNewRecord, type RecordDraft, type StreamRecord } from './record.js';
+import { checkReadOptions, readBatches, readKey, type ReadOptions } from './read.js';
+import { parseData, toNewRecord, type Format, type RecordDraft, type StreamRecord } from './record.js';
 import { traceAppend } from './traced.js';
 
 /** Options of {@link Stream.append}. */
@@ -48,6 +48,7 @@ export interface StreamStatus extends StreamInfo {
 export interface StreamParts {
   readonly appender: Appender;
   readonly schema: StandardSchema | undefined;
+  readonly format: Format;
   /** The stream with the dead letters of a group. */
   readonly deadOf: (group: string) => Appender;
 }
@@ -95,18 +96,18 @@ export class Stream<Input = unknown, Data = Input> {
     given: RecordDraft<Input> | readonly RecordDraft<Input>[],
     options?: AppendOptions & { readonly query?: DriverQuery },
   ): Promise<AppendResult<Position | null>> {
-    const { appender, schema } = this.#parts;
+    const { appender, schema, format } = this.#parts;
     if (options !== undefined) checkOptionKeys('append', checkOptions('options', options), 'expected query signal');
     const signal = checkSignal(options?.signal);
     const drafts = (Array.isArray(given) ? given : [given]) as readonly RecordDraft[];
-    const records = drafts.map((draft) => toNewRecord(draft, () => this.#log.link.newId()));
+    const records = drafts.map((draft) => toNewRecord(draft, () => this.#log.link.newId(), format));
     if (records.length === 0) throw new InvalidOptionError('records', given, 'at least one record');
     const expected = options?.expected === undefined ? null : checkNumber('expected', options.expected, { min: 0 });
     const other = expected === null ? undefined : records.find(({ key }) => key !== records[0]!.key);
     if (other !== undefined)
       throw new InvalidOptionError('key', other.key, 'the same in all records when expected is given');
     const query = options !== undefined && 'query' in options ? checkFunction('query', options.query) : undefined;
-    const checked = schema && Promise.all(records.map(({ data }) => parseData(schema, JSON.parse(data), 'a record')));
+    const checked = schema && Promise.all(records.map((one) => parseData(schema, format.decode(one).data, 'a record')));
     checked?.catch(() => null); // the append rejects with it, unless it fails earlier
     return traceAppend<AppendResult<Position | null>>(this.name, records, (records) => {
       const request = { records, expected, checked, signal };
@@ -123,7 +124,7 @@ export class Stream<Input = unknown, Data = Input> {
    */
   read(options: ReadOptions = {}): AsyncIterableIterator<StreamRecord<Data>> {
     checkReadOptions('read', options);
-    return stoppable(options.signal, (signal) => eachOf(this.#batches(options, signal)));
+    return eachOf(stoppable(options.signal, (signal) => this.#batches(options, signal)));
   }
 
   /** Reads like {@link Stream.read}, but yields batches of up to 1,000 records from one partition. This is faster. */
@@ -139,10 +140,12 @@ export class Stream<Input = unknown, Data = Input> {
    */
   readKey(key: string, options: ReadKeyOptions = {}): AsyncIterableIterator<StreamRecord<Data>> {
     const { afterVersion = 0 } = checkOptionKeys('readKey', checkOptions('options', options), 'afterVersion signal');
-    const place = { key: checkLabel('key', key), afterVersion: checkNumber('afterVersion', afterVersion, { min: 0 }) };
-    return stoppable(options.signal, (signal) =>
-      eachOf(readKey(this.#log, this.#parts.schema, place, signal) as AsyncIterable<readonly StreamRecord<Data>[]>),
-    );
+    const place = {
+      key: this.#parts.format.keyOf(key),
+      afterVersion: checkNumber('afterVersion', afterVersion, { min: 0 }),
+    };
+    const batches = stoppable(options.signal, (signal) => readKey(this.#log, this.#parts, place, signal));
+    return eachOf(batches) as AsyncIterableIterator<StreamRecord<Data>>;
   }
 
   /**
@@ -221,11 +224,11 @@ export class Stream<Input = unknown, Data = Input> {
   /** Removes the records of a key from a versioned stream, and refuses the key from now on. Copies stay in backups and projections. */
   async erase(key: string, options?: CallOptions): Promise<void> {
     const log = this.#log;
-    checkLabel('key', key);
+    const stored = this.#parts.format.keyOf(key);
     const given = signalOf('erase', options);
     if (await log.isMissing(given)) throw notVersioned(log.name, 'erase');
     await log.call(given, (info, signal) =>
-      log.link.engine.erase(info, log.partitionOf(requireVersioned(info, 'erase'), key), key, { signal }),
+      log.link.engine.erase(info, log.partitionOf(requireVersioned(info, 'erase'), stored), stored, { signal }),
     );
   }
 
@@ -245,6 +248,6 @@ export class Stream<Input = unknown, Data = Input> {
   }
 
   #batches(options: ReadOptions, signal: AbortSignal): AsyncGenerator<readonly StreamRecord<Data>[], void> {
-    return readBatches(this.#log, this.#parts.schema, options, signal) as AsyncGenerator<StreamRecord<Data>[], void>;
+    return readBatches(this.#log, this.#parts, options, signal) as AsyncGenerator<StreamRecord<Data>[], void>;
   }
 }

@@ -12,9 +12,11 @@ import { signalOf } from '../coordination/waits.js';
 import { Link, LINK_KEYS, type LinkOptions } from '../engine-client/link.js';
 import { checkName } from '../engine-client/texts.js';
 import { Appender } from './appender.js';
+import { BYTES_FORMAT } from './bytes-format.js';
 import { MAX_PARTITIONS, MAX_STREAMS, type StreamEngine, type StreamInfo } from './engine.js';
 import { deadName } from './groups/group.js';
 import { Log, type StreamLink, type Wanted } from './log.js';
+import { JSON_FORMAT, type Format } from './record.js';
 import { Stream } from './stream.js';
 
 /** Options of {@link Streams}. Consumers report to `onError` and `log` unless they have their own. */
@@ -51,6 +53,14 @@ export interface StreamOptions<Schema extends StandardSchema = StandardSchema> {
   readonly maxAgeMs?: number;
   /** Checks the data when it is appended and when it is read. @defaultValue none */
   readonly schema?: Schema;
+  /**
+   * How this handle reads and writes records; it is not stored. With `'bytes'`, `data` is a `Uint8Array`, or `null` for
+   * no value, and any key and header name is allowed. A key or header value that is not plain text is `base64:...`.
+   * Use it for the records of other programs, and to copy records exactly. Not for aggregates and projections.
+   *
+   * @defaultValue `'json'`
+   */
+  readonly format?: 'json' | 'bytes';
 }
 
 /**
@@ -79,19 +89,22 @@ export class Streams implements AsyncDisposable {
    *
    * @param name - up to 64 letters, digits and `_.-`
    * @throws InvalidOptionError; QuorateError with code `not-supported` if the engine does not support `versioned`,
-   * `maxBytes` or `maxAgeMs` and you set that option
+   * `maxBytes`, `maxAgeMs` or `format` and you set that option
    */
   stream<Schema extends StandardSchema>(
     name: string,
     options: StreamOptions<Schema> & { readonly schema: Schema },
   ): Stream<SchemaInput<Schema>, SchemaOutput<Schema>>;
+  /** Returns a stream whose data is bytes, or `null` for a record without a value. */
+  stream(name: string, options: StreamOptions & { readonly format: 'bytes' }): Stream<Uint8Array | null>;
   /** Returns a stream whose data is not validated at run time. */
   stream<Data = unknown>(name: string, options?: StreamOptions): Stream<Data>;
   stream(name: string, options: StreamOptions = {}): Stream {
-    checkOptionKeys('stream', checkOptions('options', options), 'partitions versioned maxBytes maxAgeMs schema');
+    checkOptionKeys('stream', checkOptions('options', options), 'partitions versioned maxBytes maxAgeMs schema format');
     const appender = this.#appenderOf(checkStreamName(name), wantedOf(this.engine, options));
     const schema = options.schema === undefined ? undefined : checkSchema('schema', options.schema);
-    return new Stream({ appender, schema, deadOf: (group) => this.#appenderOf(deadName(name, group), {}) });
+    const format = formatOf(this.engine, options.format);
+    return new Stream({ appender, schema, format, deadOf: (group) => this.#appenderOf(deadName(name, group), {}) });
   }
 
   /** Lists the engine's streams, up to 1,000. */
@@ -124,6 +137,16 @@ export class Streams implements AsyncDisposable {
 function checkStreamName(name: string): string {
   const isOfDead = typeof name === 'string' && /^[\w.-]{1,64}\.[\w-]{1,48}\.dead$/.test(name);
   return isOfDead ? name : checkName('name', name);
+}
+
+function formatOf({ name, caps }: StreamEngine, format: unknown = 'json'): Format {
+  if (format === 'json') return JSON_FORMAT;
+  if (format !== 'bytes') throw new InvalidOptionError('format', format, "'json' or 'bytes'");
+  if (caps.bytes === true) return BYTES_FORMAT;
+  throw new QuorateError(
+    'not-supported',
+    `${name} stores only JSON; leave out format, or use an engine with caps.bytes`,
+  );
 }
 
 function wantedOf({ name, caps }: StreamEngine, { partitions, versioned, maxBytes, maxAgeMs }: StreamOptions): Wanted {

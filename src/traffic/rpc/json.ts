@@ -21,7 +21,7 @@ export const json: Codec = {
 };
 
 /** Texts, which are passed over, and numbers. */
-const TOKENS = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
+export const JSON_TOKENS = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 
 /** The same for callers in other languages: it refuses a 64-bit integer that `JSON.parse` would round. */
 export const exactJson: Codec = {
@@ -29,7 +29,7 @@ export const exactJson: Codec = {
   decode(bytes) {
     const [value, text] = [json.decode(bytes), decoder.decode(bytes)];
     if (!/\d{16}/.test(text)) return value;
-    for (const [token] of text.matchAll(TOKENS)) {
+    for (const [token] of text.matchAll(JSON_TOKENS)) {
       const isRounded = /^-?\d{16,20}$/.test(token) && BigInt(Number(token)) !== BigInt(token);
       if (isRounded)
         throw new MalformedError('the JSON has an integer that is too large for a number; send it as a string');

@@ -38,7 +38,14 @@ const BACK_OFF = { backoffMs: 20, maxBackoffMs: 1000 };
 /** The engine whose members keep the records in their own files. */
 export class EmbeddedEngine implements Seam.StreamEngine {
   readonly name = 'the embedded engine';
-  readonly caps = { wakes: true, versions: true, transactions: false, deduplicates: true, administers: true };
+  readonly caps = {
+    wakes: true,
+    versions: true,
+    transactions: false,
+    deduplicates: true,
+    administers: true,
+    bytes: true,
+  };
   readonly groups: Seam.GroupEngine;
   readonly roomBytes: number | undefined;
   readonly #access: StreamsAccess;

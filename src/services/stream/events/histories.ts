@@ -131,7 +131,7 @@ export class Histories<State, Event> {
   }
 
   #batches(key: string, afterVersion: number, options: InTransaction): AsyncIterable<readonly StreamRecord<Event>[]> {
-    const batches = readKey(this.#log, this.#schema, { key, afterVersion }, options.signal, options.query);
+    const batches = readKey(this.#log, { schema: this.#schema }, { key, afterVersion }, options.signal, options.query);
     return batches as AsyncIterable<readonly StreamRecord<Event>[]>;
   }
 

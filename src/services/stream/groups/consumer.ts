@@ -87,6 +87,7 @@ export class Consumer implements AsyncDisposable {
       group,
       rules,
       schema,
+      format: parts.format,
       handler: handler as never,
       dead,
       report,

@@ -1,14 +1,18 @@
 import { reasonWithCauses } from '../../../base/core/reason.js';
 import { storableReason } from '../../../io/sql/table.js';
+import { textOfData, withoutExact } from '../bytes.js';
 import type { NewRecord, StoredRecord } from '../engine.js';
+import type { Content, Format } from '../record.js';
 
 /** A record that a group stopped retrying, with its last error. */
 export interface DeadLetter<Data = unknown> {
   /** The record's id. */
   readonly id: string;
   readonly key: string | null;
-  /** The record's data as it was appended, or the raw text if that is not JSON. */
+  /** The record's data as it was appended, or the raw text if JSON was expected and it is not JSON. */
   readonly data: Data;
+  /** The record's JSON as it was written. Present only if `data` has a rounded number. */
+  readonly json?: string;
   readonly headers: Readonly<Record<string, string>>;
   /** The partition that the record came from. */
   readonly partition: number;
@@ -55,16 +59,16 @@ export function openLetter(letter: StoredRecord): Original & Death {
   return { record: { ...letter, ...origin, headers }, partition, attempts, error };
 }
 
-export function toDeadLetter(letter: StoredRecord): DeadLetter {
+export function toDeadLetter(letter: StoredRecord, format: Format): DeadLetter {
   const { record, partition, attempts, error } = openLetter(letter);
-  const { id, key, headers, offset } = record;
-  return { id, key, data: jsonOrText(record.data), headers, partition, offset, attempts, error, deadAt: letter.time };
+  const { id, offset } = record;
+  return { id, ...decodedOrText(record, format), partition, offset, attempts, error, deadAt: letter.time };
 }
 
-function jsonOrText(text: string): unknown {
+function decodedOrText(record: NewRecord, format: Format): Content {
   try {
-    return JSON.parse(text);
+    return format.decode(record);
   } catch {
-    return text;
+    return { key: record.key, data: textOfData(record.data), headers: withoutExact(record.headers) };
   }
 }

@@ -7,6 +7,7 @@ import { countBetween, groupInUse, MAX_PAGE_BYTES, MAX_RECORDS, recordBytes } fr
 import type { Bounds, GroupEngine, StoredGroup, StoredRecord, StreamEngine, StreamInfo } from '../engine.js';
 import { checkFrom, type From, type Log } from '../log.js';
 import { checkPosition, type Offsets, type Position } from '../position.js';
+import type { Format } from '../record.js';
 import type { StreamParts } from '../stream.js';
 import { toDeadLetter, type DeadLetter } from './dead-letters.js';
 
@@ -68,12 +69,14 @@ export class Group<Data = unknown> {
   readonly name: string;
   readonly #log: Log;
   readonly #dead: Log;
+  readonly #format: Format;
   readonly #groups: GroupEngine;
 
   /** @internal */
   constructor(parts: StreamParts, name: string) {
     this.name = name;
     this.#log = parts.appender.log;
+    this.#format = parts.format;
     this.#dead = parts.deadOf(name).log;
     this.#groups = this.#log.link.engine.groups;
   }
@@ -151,7 +154,7 @@ export class Group<Data = unknown> {
       bytes = page.records.reduce((sum, record) => sum + recordBytes(record), bytes);
       from = page.next > from ? page.next : dead.until;
     }
-    return letters.slice(0, limit).map(toDeadLetter) as DeadLetter<Data>[];
+    return letters.slice(0, limit).map((letter) => toDeadLetter(letter, this.#format)) as DeadLetter<Data>[];
   }
 
   /** Deletes the group's dead letters, and returns their number. */

@@ -2,7 +2,6 @@ import { LinkedMap } from '../../../base/collections/linked-map.js';
 import { isQuorateError } from '../../../base/core/errors.js';
 import { causesOf } from '../../../base/core/reason.js';
 import type { Report } from '../../../base/core/report.js';
-import type { StandardSchema } from '../../../base/core/standard-schema.js';
 import { unlessAborted } from '../../../base/waiting/index.js';
 import type { Runner } from '../../../base/waiting/runner.js';
 import { verdictOf } from '../../../base/waiting/verdict.js';
@@ -12,20 +11,19 @@ import type { Appender } from '../appender.js';
 import type { StreamInfo } from '../engine.js';
 import type { StreamLink } from '../log.js';
 import { positionHead } from '../position.js';
-import { parseRecord, toRecord, type StreamRecord } from '../record.js';
+import { parseRecord, toRecord, type Decoding, type StreamRecord } from '../record.js';
 import { handlings } from '../traced.js';
 import { deathOf, toLetter, type Death, type Original } from './dead-letters.js';
 import { Intake } from './intake.js';
 import type { ConsumerRules, Delivery, FailedRecord } from './rules.js';
 
 /** What a {@link Handling} is made with. */
-interface HandlingParts {
+interface HandlingParts extends Decoding {
   readonly link: StreamLink;
   readonly stream: string;
   readonly group: string;
   /** A projection may not give up, since a dead letter would be a gap. */
   readonly rules: ConsumerRules & { readonly mayGiveUp: boolean };
-  readonly schema: StandardSchema | undefined;
   readonly handler: (record: StreamRecord, delivery: Delivery) => unknown;
   readonly dead: Appender;
   readonly report: Report<[FailedRecord]>;
@@ -83,7 +81,7 @@ export class Handling {
   ): Promise<void> {
     const { stream, group, rules, schema, handler, runner } = this.parts;
     const copy = { ...original.record, headers: { ...original.record.headers } }; // the handler may change it
-    const plain = toRecord(copy, original.partition, positionHead(info, original.partition));
+    const plain = toRecord(copy, original.partition, positionHead(info, original.partition), this.parts.format);
     const record = schema === undefined ? plain : await unlessAborted(parseRecord(schema, plain), hold.holdUntil);
     const what = `the handler of the group ${group} for the record ${record.id}`;
     // A rollback undoes the work of a stuck handler, and its open transaction would hold up the whole partition.

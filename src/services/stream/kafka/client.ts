@@ -69,10 +69,13 @@ export interface KafkaAdmin extends KafkaConnection {
 
 /** The producer of a {@link KafkaClient}. */
 export interface KafkaProducer extends KafkaConnection {
-  /** Sends the records of several partitions in one request. */
+  /**
+   * Sends the records of several partitions in one request. A key or value is a string, a `Buffer` or `null`. A header
+   * is a string, a `Buffer`, or an array of them.
+   */
   readonly send: (batch: {
     topic: string;
-    messages: { partition: number; key: string | null; value: string; headers: Record<string, string> }[];
+    messages: { partition: number; key: any; value: any; headers: Record<string, any> }[];
   }) => Promise<{ partition: number; baseOffset?: string }[]>;
 }
 

@@ -43,7 +43,14 @@ type Answer<Name extends 'open' | 'list' | 'append' | 'read' | 'bounds'> = Retur
 
 class KafkaStreamEngine implements Seam.StreamEngine {
   readonly name = 'Kafka';
-  readonly caps = { wakes: false, versions: false, transactions: false, deduplicates: false, administers: false };
+  readonly caps = {
+    wakes: false,
+    versions: false,
+    transactions: false,
+    deduplicates: false,
+    administers: false,
+    bytes: true,
+  };
   readonly groups: KafkaGroups;
   readonly partitionOf = partitionOf;
   readonly #clock: Clock;

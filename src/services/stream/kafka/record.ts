@@ -1,15 +1,17 @@
-import { toBase64 } from '../../../base/core/binary-text.js';
-import { createDecoder } from '../../../base/core/utf8.js';
-import { bytesOf, hashKey128 } from '../../../base/hashing/key.js';
+import { warnOnce } from '../../../base/core/report.js';
+import { bytesOf } from '../../../base/hashing/key.js';
+import * as Bytes from '../bytes.js';
 import type { NewRecord, StoredRecord, StreamInfo } from '../engine.js';
 import type { KafkaMessage, KafkaProducer } from './client.js';
 
 type OutgoingMessage = Parameters<KafkaProducer['send']>[0]['messages'][number];
 
 const ID_HEADER = 'quorate-id';
-const MAX_LABEL_BYTES = 255;
 
-const decoder = /* @__PURE__ */ createDecoder({ ignoreBOM: true });
+/** What `shortKey` makes of a binary or a long key. */
+const STAND_IN = /^base64:|^hash:[\da-f]{32}$/;
+const WRITTEN_AS_TEXT =
+  "a key such as base64:... or hash:... is written to Kafka as that text; to copy binary or long keys, open both streams with format: 'bytes'";
 
 /** MurmurHash2 with the seed of Kafka's Java client, as a signed integer. */
 export function murmur2(bytes: Uint8Array): number {
@@ -23,38 +25,54 @@ export function murmur2(bytes: Uint8Array): number {
   return hash ^ (hash >>> 15);
 }
 
-/** The partition that Kafka's Java client chooses for a key in UTF-8. */
-export function partitionOf(key: string, partitions: number): number {
-  return (murmur2(bytesOf(key)) & 0x7fff_ffff) % partitions;
+/** The partition that Kafka's Java client chooses for the exact bytes of a key. */
+export function partitionOf(key: string, partitions: number, headers: NewRecord['headers'] = {}): number {
+  const exact = Bytes.EXACT in headers ? Bytes.unescapeValue(Bytes.exactOf({ key, headers }).key!) : key;
+  return (murmur2(bytesOf(exact)) & 0x7fff_ffff) % partitions;
 }
 
-export function toMessage(partition: number, { id, key, data, headers }: NewRecord): OutgoingMessage {
-  return { partition, key, value: data, headers: { ...headers, [ID_HEADER]: id } };
+export function toMessage(partition: number, record: NewRecord): OutgoingMessage {
+  const { key, headers } = keyAndHeaders(record);
+  const value = toSent(Bytes.fromData(record.data));
+  return { partition, key, value, headers: { ...headers, [ID_HEADER]: record.id } };
+}
+
+function keyAndHeaders(record: NewRecord): { readonly key: Bytes.Value | null; readonly headers: object } {
+  if (!(Bytes.EXACT in record.headers)) {
+    if (STAND_IN.test(record.key ?? '')) warnOnce(WRITTEN_AS_TEXT, 'not-encodable', () => WRITTEN_AS_TEXT);
+    return record;
+  }
+  const { key, headers } = Bytes.exactOf(record);
+  const lists = Object.entries(headers).map(([name, text]) => [name, Bytes.unescapeValues(text).map(toSent)] as const);
+  return { key: key && toSent(Bytes.unescapeValue(key)), headers: Object.fromEntries(lists) };
+}
+
+/** kafkajs would write a plain `Uint8Array` as a list of numbers. Wherever it runs, there is a `Buffer`. */
+function toSent(value: Bytes.Value | null): Bytes.Value | null {
+  if (value === null || typeof value === 'string') return value;
+  const platform = globalThis as { readonly Buffer?: { from(bytes: Uint8Array): Uint8Array } };
+  return platform.Buffer?.from(value) ?? value;
 }
 
 /** Also for a record of another producer, which may lack an id or a value, and may repeat a header. */
 export function toStored(stream: StreamInfo, partition: number, message: KafkaMessage): StoredRecord {
-  const all = Object.entries(message.headers ?? {}).map(([name, values]) => {
-    const last = (Array.isArray(values) ? values.at(-1) : values) ?? '';
-    return [name, typeof last === 'string' ? last : decoder.decode(last)] as const;
+  const exact: Bytes.ExactHeader[] = [];
+  const all = Object.entries(message.headers ?? {}).map(([name, given]) => {
+    // kafkajs reads a header without a value, but cannot write one.
+    const values = (Array.isArray(given) ? given : [given]).map((value) => value ?? '');
+    const text = values.length === 1 && name !== Bytes.EXACT ? Bytes.plainText(values[0]!) : undefined;
+    if (text === undefined && name !== ID_HEADER) exact.push([name, Bytes.escapeValues(values)]);
+    return [name, text ?? Bytes.lossyText(values.at(-1) ?? '')] as const;
   });
   const { [ID_HEADER]: id = '', ...headers } = Object.fromEntries(all);
+  const key = message.key && Bytes.shortKey(message.key);
   return {
     id: id === '' ? `${stream.id}:${partition}.${message.offset}` : id,
-    key: message.key === null ? null : keyOf(message.key),
-    data: message.value === null ? 'null' : decoder.decode(message.value),
-    headers,
+    key,
+    data: Bytes.toData(message.value),
+    headers: Bytes.withExact(headers, STAND_IN.test(key ?? '') ? message.key : null, exact),
     offset: Number(message.offset),
     time: Number(message.timestamp),
     version: null,
   };
-}
-
-/** Different keys stay different, so that each keeps its own order. */
-function keyOf(bytes: Uint8Array): string {
-  const text = decoder.decode(bytes);
-  const isText = !text.includes('\0') && (!text.includes('\ufffd') || toBase64(text) === toBase64(bytes));
-  if (isText && bytes.length <= MAX_LABEL_BYTES) return text;
-  const encoded = `base64:${toBase64(bytes)}`;
-  return encoded.length <= MAX_LABEL_BYTES ? encoded : `hash:${hashKey128(bytes)}`;
 }

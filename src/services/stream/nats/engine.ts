@@ -41,6 +41,7 @@ export class NatsStreamEngine implements StreamEngine {
     transactions: false,
     deduplicates: true,
     administers: true,
+    bytes: true,
     reusesOffsets: true,
   };
   readonly groups: GroupEngine;

@@ -1,6 +1,7 @@
 import { encoder } from '../../../base/core/utf8.js';
 import { decoder } from '../../coordination/entry.js';
 import { decodeKey } from '../../coordination/nats/keys.js';
+import { escapeValues, toData, unescapeValue, withExact, type ExactHeader } from '../bytes.js';
 import { MAX_RECORDS, type NewRecord, type StoredRecord } from '../engine.js';
 
 type Header = readonly [name: string, value: string];
@@ -17,6 +18,7 @@ export interface Message {
   readonly subject: string;
   readonly sequence: number;
   readonly time: number;
+  /** A header that is repeated has one line for each value. */
   readonly headers: ReadonlyMap<string, string>;
   readonly payload: Uint8Array;
 }
@@ -34,6 +36,9 @@ const VERSION = 'Quorate-Version';
 const PREVIOUS = 'Quorate-Previous';
 const COUNT = 'Quorate-Records';
 const ERASED = 'Quorate-Erased';
+/** NATS has no tombstones, so the payload `null` stands for no value, unless the message has this header. */
+const LITERAL = 'Quorate-Literal';
+const LITERAL_NULL = 'base64:bnVsbA==';
 
 /** Each message of a versioned stream has this many offsets, and its records have the last ones. */
 export const VERSIONED_STRIDE = MAX_RECORDS;
@@ -45,7 +50,9 @@ function quote(text: string): string {
   return NEEDS_QUOTES.test(text) ? JSON.stringify(text).replaceAll('Nats-', 'Nats\\u002d') : text;
 }
 
-function unquote(value: string): string {
+/** The first value of a header. */
+function unquote(lines: string): string {
+  const value = lines.includes('\n') ? lines.split('\n')[0]! : lines;
   try {
     return value.startsWith('"') ? (JSON.parse(value) as string) : value;
   } catch {
@@ -55,18 +62,24 @@ function unquote(value: string): string {
 
 const RESERVED = /Nats-|^Quorate-/;
 
-function headersOf({ headers }: NewRecord): Header[] {
-  return Object.entries(headers).map(([name, value]) => [
+function headersOf({ headers, data }: NewRecord): Header[] {
+  const own = Object.entries(headers).map(([name, value]): Header => [
     RESERVED.test(name) ? name.replaceAll('-', '~') : name,
     quote(value),
   ]);
+  return data === LITERAL_NULL ? [...own, [LITERAL, 'true']] : own;
+}
+
+function payloadOf({ data }: NewRecord): Uint8Array {
+  const value = unescapeValue(data);
+  return typeof value === 'string' ? encoder.encode(value) : value;
 }
 
 /** A record of a stream that is not versioned. */
 export function plainDraft(subject: string, record: NewRecord): Draft {
   const headers: Header[] = [[ID, quote(record.id)], ...headersOf(record)];
   if (record.key !== null) headers.push([KEY, quote(record.key)]);
-  return { subject, headers, payload: encoder.encode(record.data) };
+  return { subject, headers, payload: payloadOf(record) };
 }
 
 /** The header with which a message is stored only directly after another one. */
@@ -99,8 +112,7 @@ export function versionedDraft(slot: Slot, records: readonly NewRecord[], versio
   const first = records[0]!;
   const headers = claim(slot, first.id);
   headers.push([PREVIOUS, String(previous)], [VERSION, String(version + records.length)]);
-  if (records.length === 1)
-    return { subject, headers: [...headers, ...headersOf(first)], payload: encoder.encode(first.data) };
+  if (records.length === 1) return { subject, headers: [...headers, ...headersOf(first)], payload: payloadOf(first) };
   const fields = records.flatMap(({ id, data, headers }) => {
     const entries = Object.entries(headers);
     return [entries.length, id, data, ...entries.flat()];
@@ -144,10 +156,19 @@ type Content = Omit<NewRecord, 'key'>;
 
 function contentOf({ subject, sequence, headers, payload }: Message): Content {
   const own: Header[] = [];
-  for (const [name, value] of headers)
-    if (!RESERVED.test(name) && /^[\w.~-]{1,64}$/.test(name)) own.push([name.replaceAll('~', '-'), unquote(value)]);
+  const exact: ExactHeader[] = [];
+  for (const [name, lines] of headers) {
+    if (RESERVED.test(name)) continue;
+    const value = unquote(lines);
+    const hasPlainName = /^[\w.~-]{1,64}$/.test(name);
+    if (hasPlainName) own.push([name.replaceAll('~', '-'), value]);
+    const isWhole = hasPlainName && (value === lines || quote(value) === lines);
+    if (!isWhole) exact.push([name, escapeValues(lines.split('\n'))]);
+  }
+  const literal = toData(payload);
+  const data = literal === LITERAL_NULL && !headers.has(LITERAL) ? toData(null) : literal;
   const id = unquote(headers.get(OWN_ID) ?? headers.get(ID) ?? '') || `${subject}:${sequence}`;
-  return { id, data: decoder.decode(payload), headers: Object.fromEntries(own) };
+  return { id, data, headers: withExact(Object.fromEntries(own), null, exact) };
 }
 
 function contentsOf({ payload }: Message): Content[] {

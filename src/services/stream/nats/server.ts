@@ -128,7 +128,7 @@ export class Server {
 /** The first value of each header. */
 export function toMap(headers: MsgHdrs | undefined): ReadonlyMap<string, string> {
   const map = new Map<string, string>();
-  for (const [name, values] of headers ?? []) map.set(name, values[0]!);
+  for (const [name, values] of headers ?? []) map.set(name, values.length === 1 ? values[0]! : values.join('\n'));
   return map;
 }
 

@@ -43,6 +43,7 @@ export class RedisStreamEngine implements Seam.StreamEngine {
     transactions: false,
     deduplicates: true,
     administers: true,
+    bytes: true,
     reusesOffsets: true,
   };
   readonly groups: Seam.GroupEngine;

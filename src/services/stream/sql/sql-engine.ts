@@ -51,6 +51,7 @@ export class SqlStreamEngine implements Seam.StreamEngine {
       transactions: true,
       deduplicates: true,
       administers: true,
+      bytes: true,
       reusesOffsets: true,
     };
     this.groups = storeGroups(store);

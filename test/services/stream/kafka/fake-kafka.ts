@@ -87,7 +87,7 @@ export class FakeKafka implements Kafka.KafkaClient {
       const answers = used.map((partition) => ({ partition, baseOffset: `${partitions[partition]!.end}` }));
       for (const { partition, key, value, headers } of messages) {
         const [offset, timestamp] = [`${partitions[partition]!.end++}`, `${Math.floor(this.clock.wall())}`];
-        const bytes = { key: key === null ? null : Buffer.from(key), value: Buffer.from(value) };
+        const bytes = { key: asSent(key), value: asSent(value) };
         partitions[partition]!.messages.push({ offset, timestamp, headers, ...bytes });
       }
       return answers;
@@ -193,4 +193,9 @@ class FakeConsumer {
     for (const partition of this.kafka.topics.get(this.#topic)?.keys() ?? [])
       if (!this.#paused.has(partition)) this.deliver(partition, this.#at(partition));
   }
+}
+
+/** kafkajs writes all but a `Buffer` and `null` as a string. */
+function asSent(value: unknown): Buffer | null {
+  return value === null || Buffer.isBuffer(value) ? value : Buffer.from((value as string).toString());
 }

@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import type { StreamInfo } from '../../../../src/entries/stream.js';
 import type { KafkaMessage } from '../../../../src/entries/stream/kafka.js';
 import { murmur2, partitionOf, toStored } from '../../../../src/services/stream/kafka/record.js';
+import { toRecord } from '../../../../src/services/stream/record.js';
 
 describe('the partition of a key on Kafka', () => {
   // From the tests of Kafka's Java client.
@@ -36,7 +37,7 @@ describe('a record of another producer', () => {
 
   it('has the last value of a repeated header', () => {
     const headers = { twice: [Buffer.from('1'), Buffer.from('2')], none: undefined };
-    expect(read({ headers }).headers).toEqual({ twice: '2', none: '' });
+    expect(toRecord(read({ headers }), 2, '').headers).toEqual({ twice: '2', none: '' });
   });
 
   it('has a text of up to 255 bytes for each key', () => {

@@ -13,7 +13,8 @@ it.each([' a', 'a ', '"a"', 'a\rb', 'a\nb', 'a Nats-Rollup'])('quotes %j in ids,
 
 it('reads a message of another program', () => {
   const message = { ...MESSAGE, headers: new Map(Object.entries({ open: '"a', 'not/valid': 'b' })) };
-  const content = { id: 's.k:3', data: '1', headers: { open: '"a' }, time: 5, version: null };
+  const headers = { open: '"a', 'quorate-exact': '[null,["not/valid","b"]]' };
+  const content = { id: 's.k:3', data: '1', headers, time: 5, version: null };
   expect(plainRecord(message)).toEqual({ ...content, key: null, offset: 2 });
   expect(versionedRecords(message)).toEqual([{ ...content, key: 'k', offset: 2999 }]);
 });

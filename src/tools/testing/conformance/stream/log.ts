@@ -17,6 +17,21 @@ const ODD = [
   'ü'.repeat(127),
 ];
 
+export function byteCases(test: StreamTest): ConformanceCase[] {
+  const run = async (bench: StreamBench): Promise<void> => {
+    const stream = await bench.open();
+    const texts = ['{ "id": 1234567890123456789 }', '\ufeff not JSON\r\n', 'null'];
+    const all = [...texts, 'base64:', 'base64:AP8=', 'base64:bnVsbA=='];
+    await bench.append(
+      stream,
+      all.map((data, at) => ({ id: `r${at}`, data })),
+    );
+    const read = (await bench.all(stream)).map(({ data }) => data);
+    same('the data', read, all);
+  };
+  return [test('data that is not JSON comes back as it was', run, 'bytes')];
+}
+
 export function recordCases(test: StreamTest): ConformanceCase[] {
   return [
     test('a new stream is empty', async (bench) => {

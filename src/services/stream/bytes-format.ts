@@ -1,0 +1,45 @@
+import { isWellFormed } from '../../base/codec/utf8.js';
+import { isBytes } from '../../base/core/bytes.js';
+import { InvalidOptionError } from '../../base/core/errors.js';
+import { checkRecord } from '../../base/core/options.js';
+import { encoder } from '../../base/core/utf8.js';
+import * as Bytes from './bytes.js';
+import { checkHeaderSize, HEADER_NAME, type Format } from './record.js';
+
+/** `format: 'bytes'`: data is bytes or `null`, and keys and headers are escaped. */
+export const BYTES_FORMAT: Format = {
+  keyOf,
+  encode({ key = null, data, headers = {} }, id) {
+    if (data !== null && !isBytes(data))
+      throw new InvalidOptionError('data', data, "a Uint8Array or null, since the stream has format: 'bytes'");
+    const plain: Record<string, string> = {};
+    const exact: Bytes.ExactHeader[] = [];
+    for (const [name, escaped] of checkRecord('headers', headers, 'an object of strings')) {
+      if (checkText('the name of a header', name) === 'quorate-id')
+        throw new InvalidOptionError('the name of a header', name, 'another name; give the id of a record as id');
+      const values = Bytes.unescapeValues(checkText(`headers.${name}`, escaped));
+      const fits = values.length === 1 && HEADER_NAME.test(name) && name !== Bytes.EXACT;
+      const text = fits ? Bytes.plainText(values[0]!) : undefined;
+      if (text === undefined) exact.push([name, Bytes.escapeValues(values)]);
+      else plain[name] = text;
+    }
+    const short = key === null ? null : keyOf(key);
+    const value = key === null ? null : Bytes.unescapeValue(key);
+    const all = Bytes.withExact(plain, value === short ? null : value, exact);
+    return { id, key: short, data: Bytes.toData(data), headers: checkHeaderSize(all) };
+  },
+  decode(record) {
+    const value = Bytes.fromData(record.data);
+    return { ...Bytes.exactOf(record), data: typeof value === 'string' ? encoder.encode(value) : value };
+  },
+};
+
+/** Some engines take an empty key for none. */
+function keyOf(key: string): string {
+  return Bytes.shortKey(Bytes.unescapeValue(checkText('key', key))) || 'base64:';
+}
+
+function checkText(option: string, text: unknown): string {
+  if (typeof text === 'string' && isWellFormed(text)) return text;
+  throw new InvalidOptionError(option, text, 'a string without lone surrogates; write bytes as "base64:..."');
+}

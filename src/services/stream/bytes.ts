@@ -1,0 +1,103 @@
+/** How the strings of a `NewRecord` carry any bytes. See decision 38. */
+import { fromBase64, toBase64 } from '../../base/core/binary-text.js';
+import { equalBytes } from '../../base/core/bytes.js';
+import { byteLength, createDecoder, encoder } from '../../base/core/utf8.js';
+import { hashKey128 } from '../../base/hashing/key.js';
+import type { NewRecord } from './engine.js';
+
+/** Bytes, or a text that stands for its UTF-8. */
+export type Value = string | Uint8Array;
+
+type Headers = NewRecord['headers'];
+
+const PREFIX = 'base64:';
+const NO_VALUE = 'null';
+const MAX_KEY_BYTES = 255;
+
+const decoder = /* @__PURE__ */ createDecoder({ ignoreBOM: true });
+
+/** A value as text, with U+FFFD for bytes that are not UTF-8. */
+export function lossyText(value: Value): string {
+  return typeof value === 'string' ? value : decoder.decode(value);
+}
+
+/** A value as text, if that loses nothing and every engine can store it. */
+export function plainText(value: Value): string | undefined {
+  const text = lossyText(value);
+  const isWhole = typeof value === 'string' || !text.includes('\ufffd') || equalBytes(encoder.encode(text), value);
+  return isWhole && !text.includes('\0') ? text : undefined;
+}
+
+/** Escapes a key, or the values of a header. One plain text stays as it is; all else is `base64:` and a list. */
+export function escapeValues(values: readonly Value[]): string {
+  const text = values.length === 1 ? plainText(values[0]!) : undefined;
+  return text === undefined || text.startsWith(PREFIX) ? PREFIX + values.map(toBase64).join(',') : text;
+}
+
+/** Reverses {@link escapeValues}. A text that it cannot have made stands for itself. */
+export function unescapeValues(text: string): readonly Value[] {
+  if (!text.startsWith(PREFIX)) return [text];
+  try {
+    return text.slice(PREFIX.length).split(',').map(fromBase64);
+  } catch {
+    return [text];
+  }
+}
+
+/** The same as {@link unescapeValues} for a key or data, which is never a list. */
+export function unescapeValue(text: string): Value {
+  const values = unescapeValues(text);
+  return values.length === 1 ? values[0]! : text;
+}
+
+/** The `data` of a record with this value. */
+export function toData(value: Uint8Array | null): string {
+  if (value === null) return NO_VALUE;
+  const text = escapeValues([value]);
+  return text === NO_VALUE || text === '' ? PREFIX + toBase64(value) : text;
+}
+
+/** Reverses {@link toData}. */
+export function fromData(data: string): Value | null {
+  return data === NO_VALUE ? null : unescapeValue(data);
+}
+
+/** The text in which a reader of JSON looks for JSON. */
+export function textOfData(data: string): string {
+  return data.startsWith(PREFIX) ? lossyText(unescapeValue(data)) : data;
+}
+
+/** A text of up to 255 bytes for any key, so that each key keeps its own order. */
+export function shortKey(key: Value): string {
+  const text = plainText(key);
+  if (text !== undefined && byteLength(key) <= MAX_KEY_BYTES) return text;
+  const encoded = PREFIX + toBase64(key);
+  return encoded.length <= MAX_KEY_BYTES ? encoded : `hash:${hashKey128(key)}`;
+}
+
+/**
+ * The header with the exact key and headers of a record, where its fields cannot hold them. It is a JSON array: the
+ * escaped key or `null`, and then a pair for each header. Readers never see it.
+ */
+export const EXACT = 'quorate-exact';
+
+/** The name of a header, and its escaped values. */
+export type ExactHeader = readonly [name: string, escaped: string];
+
+/** Adds {@link EXACT}, if the record needs it. @param key - `null` if the field `key` is exact */
+export function withExact(headers: Headers, key: Value | null, exact: readonly ExactHeader[]): Headers {
+  if (key === null && exact.length === 0) return headers;
+  return { ...headers, [EXACT]: JSON.stringify([key === null ? null : escapeValues([key]), ...exact]) };
+}
+
+export function withoutExact(headers: Headers): Headers {
+  if (headers[EXACT] === undefined) return headers;
+  return Object.fromEntries(Object.entries(headers).filter(([name]) => name !== EXACT));
+}
+
+/** The exact key and headers of a record, escaped. */
+export function exactOf({ key, headers }: Pick<NewRecord, 'key' | 'headers'>): Pick<NewRecord, 'key' | 'headers'> {
+  const [exactKey, ...exact] = JSON.parse(headers[EXACT] ?? '[null]') as [string | null, ...ExactHeader[]];
+  const plain = Object.entries(withoutExact(headers)).map(([name, text]) => [name, escapeValues([text])] as const);
+  return { key: exactKey ?? (key && escapeValues([key])), headers: Object.fromEntries([...plain, ...exact]) };
+}

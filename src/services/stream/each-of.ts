@@ -1,0 +1,30 @@
+/** The items of batches, one by one. A generator would take several turns of the microtask queue for each item. */
+export function eachOf<Item>(batches: AsyncIterableIterator<readonly Item[]>): AsyncIterableIterator<Item> {
+  let batch: readonly Item[] = [];
+  let at = 0;
+  let isDone = false;
+  let filling: Promise<void> | undefined;
+  const fill = async (): Promise<void> => {
+    const result = await batches.next().finally(() => (filling = undefined));
+    if (result.done === true) isDone = true;
+    else batch = result.value;
+    at = 0;
+  };
+  const next = (): Promise<IteratorResult<Item>> => {
+    if (isDone) return Promise.resolve({ done: true, value: undefined });
+    if (at < batch.length) return Promise.resolve({ done: false, value: batch[at++]! });
+    // If several calls wait, only the first gets the error, as from a generator.
+    return filling === undefined ? (filling = fill()).then(next) : filling.then(next, next);
+  };
+  return {
+    next,
+    async return() {
+      isDone = true;
+      await batches.return?.();
+      return next();
+    },
+    [Symbol.asyncIterator]() {
+      return this;
+    },
+  };
+}
