@@ -8,6 +8,8 @@ const [log, groups, simulation, releases, failover] = [
   'failover.system',
 ].map((name) => `test/services/stream/${name}.test.ts`) as [string, string, string, string, string];
 
+const bytes = 'test/services/stream/bytes.test.ts';
+
 const bug = (name: string, suite: string, file: string, find: string, replace: string): Mutant => ({
   ...{ name, suite, find, replace },
   file: `services/stream/${file}.ts`,
@@ -16,6 +18,9 @@ const bug = (name: string, suite: string, file: string, find: string, replace: s
 /** Bugs of logs and consumer groups, above any engine. */
 export const streamMutants: readonly Mutant[] = [
   bug('the position of another stream is taken', log, 'position', 'id === stream.id && ', ''),
+  bug('the four bytes null become a tombstone', bytes, 'bytes', "text === NO_VALUE || text === ''", "text === ''"),
+  bug('text that looks like base64 is decoded', bytes, 'bytes', ' || text.startsWith(PREFIX) ?', ' ?'),
+  bug('a binary key is partitioned by its text', bytes, 'kafka/record', 'bytesOf(exact)', 'bytesOf(key)'),
   bug('a changed layout is taken', log, 'log', 'wanted === undefined || wanted === info[option]', 'true'),
   bug(
     'a wake during a read is lost',

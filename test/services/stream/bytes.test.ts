@@ -1,0 +1,206 @@
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { toStream } from '../../../src/entries/stream.js';
+import { BYTES_FORMAT } from '../../../src/services/stream/bytes-format.js';
+import { eachOf } from '../../../src/services/stream/each-of.js';
+import { murmur2, toMessage } from '../../../src/services/stream/kafka/record.js';
+import { plainDraft, plainRecord } from '../../../src/services/stream/nats/format.js';
+import { toMap } from '../../../src/services/stream/nats/server.js';
+import { JSON_FORMAT, toNewRecord } from '../../../src/services/stream/record.js';
+import { test as onKafka } from './kafka/engine-fixtures.js';
+import { collect, dataIn, World } from './world.js';
+
+const format = 'bytes';
+const bytes = (text: string): Uint8Array => new Uint8Array(Buffer.from(text, 'latin1'));
+const VALUES = [null, ...['', 'null', '\xff\xfe', 'a\0', 'base64:YQ==', '\xef\xbb\xbf1', '\xef\xbf\xbd'].map(bytes)];
+const KEYS = [
+  null,
+  '',
+  'k',
+  'base64:/w==',
+  'base64:/g==',
+  `base64:${btoa('base64:YQ==')}`,
+  'k'.repeat(256),
+  'base64:AA==',
+];
+const HEADERS = {
+  plain: 'é',
+  'a:b': '1',
+  binary: 'base64:AP8=',
+  twice: 'base64:MQ==,Mg==',
+  prefixed: `base64:${btoa('base64:YQ==')}`,
+  'quorate-exact': '{',
+};
+const DRAFTS = VALUES.map((data, at) => ({ key: KEYS[at], data, headers: at % 3 === 0 ? HEADERS : {} }));
+
+const contentOf = ({ key, data, headers }: Record<'key' | 'data' | 'headers', unknown>) => ({ key, data, headers });
+
+function fail(): never {
+  throw new Error('no');
+}
+
+function spyOnWarnings() {
+  const spy = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  onTestFinished(() => spy.mockRestore());
+  return () => spy.mock.calls.map(([warning]) => String(warning)).join();
+}
+
+describe('a stream of bytes', () => {
+  it('keeps each record in a read, a dead letter and its replay', async () => {
+    const world = new World();
+    const stream = world.open().stream('s', { format });
+    await world.end(stream.append(DRAFTS));
+    expect((await collect(stream.read())).map(contentOf)).toEqual(DRAFTS);
+    const handler = vi.fn<(content: unknown) => void>(fail);
+    const consumer = stream.consume('g', (record) => handler(contentOf(record)), { maxAttempts: 1 });
+    await world.end(consumer.group.untilCaughtUp());
+    expect((await consumer.group.deadLetters()).map(contentOf)).toEqual(DRAFTS);
+    handler.mockClear().mockReturnValue();
+    await world.end(consumer.replayDead());
+    expect(handler.mock.calls.flat()).toEqual(DRAFTS);
+  });
+
+  it('reads and erases each key by itself', async () => {
+    const world = new World();
+    const stream = world.open().stream('s', { format, versioned: true, partitions: 3 });
+    await world.end(stream.append(DRAFTS.slice(1)));
+    for (const { key, data } of DRAFTS.slice(1)) {
+      expect(await dataIn(stream.readKey(key!))).toEqual([data]);
+      await stream.erase(key!);
+    }
+    expect(await collect(stream.read())).toEqual([]);
+  });
+
+  it('gives a schema the bytes', async () => {
+    const world = new World();
+    const validate = (data: unknown) => ({ value: (data as Uint8Array).length });
+    const schema = { '~standard': { version: 1, vendor: 'test', validate } } as const;
+    const stream = world.open().stream('s', { format, schema });
+    await world.end(stream.append({ data: bytes('\xff\0a') }));
+    expect(await dataIn(stream.read())).toEqual([3]);
+  });
+
+  it('can be read as JSON, without the header of the exact key', async () => {
+    const world = new World();
+    const streams = world.open();
+    const drafts = [null, bytes('null'), bytes('"\xff"')].map((data) => ({ key: '', data, headers: { h: '1' } }));
+    await world.end(streams.stream('s', { format }).append(drafts));
+    const read = (await collect(streams.stream('s').read())).map(contentOf);
+    expect(read).toEqual([null, null, '\ufffd'].map((data) => ({ key: 'base64:', data, headers: { h: '1' } })));
+  });
+
+  it.each(['base64:?', 'base64:YQ==,Yg=='])('takes the key %s as text', (key) => {
+    expect(BYTES_FORMAT.keyOf(key)).toBe(key);
+  });
+
+  it.each([
+    [{ data: 'text' }, 'a Uint8Array or null'],
+    [{ key: bytes('k') as never }, 'base64:'],
+    [{ headers: { h: '\ud800' } }, 'headers.h'],
+    [{ headers: { 'quorate-id': '1' } }, 'as id'],
+    [{ key: 'k'.repeat(8192) }, '8192 bytes'],
+    [{ data: new Uint8Array(384 * 1024) }, 'the limit is 524288'],
+  ])('refuses wrong record %#', (draft, message) => {
+    expect(() => toNewRecord({ data: null, ...draft }, () => 'id', BYTES_FORMAT)).toThrow(message);
+  });
+
+  it('is refused where only JSON works', () => {
+    const world = new World();
+    expect(() => world.open().stream('s', { format: 'raw' as never })).toThrow("'json' or 'bytes'");
+    expect(() => toStream(world.open().stream('s', { format }))).toThrow('format');
+    const caps = { ...world.engine.caps, bytes: false };
+    expect(() => world.open({ caps }).stream('s', { format })).toThrow('stores only JSON');
+  });
+});
+
+describe('a long number in JSON', () => {
+  const decode = (data: string) => JSON_FORMAT.decode({ id: 'i', key: null, headers: {}, data });
+
+  it('comes with the exact text and a warning if it is rounded', async () => {
+    const warnings = spyOnWarnings();
+    const all = ['9007199254740993', '{"id":-1234567890123456789}', '[1, 12345678901234567.89]'];
+    const world = new World();
+    const streams = world.open();
+    await world.end(streams.stream('s', { format }).append(all.map((text) => ({ data: bytes(text) }))));
+    expect((await collect(streams.stream('s').read())).map(({ json }) => json)).toEqual(all);
+    expect(warnings()).toContain('record.json');
+  });
+
+  it.each(['[1.0,9007199254740992]', `${2 ** 62}`, '"a 9007199254740993"', '0.30000000000000004'])(
+    'is exact in %s',
+    (text) => {
+      expect(decode(text)).not.toHaveProperty('json');
+    },
+  );
+});
+
+describe('on Kafka', () => {
+  onKafka('bytes are written as they are, also to dead letters of JSON', async ({ streams, kafka, orders }) => {
+    const raw = streams.stream('orders', { format });
+    await raw.append(DRAFTS);
+    const { messages } = kafka.partitionsOf('orders')[0]!;
+    expect(messages.map(({ value }) => value && new Uint8Array(value))).toEqual(VALUES);
+    expect(messages[3]).toMatchObject({
+      key: Buffer.of(255),
+      headers: { twice: [Buffer.from('1'), Buffer.from('2')] },
+    });
+    await orders.consume('g', fail, { maxAttempts: 1 }).group.untilCaughtUp();
+    const letters = [...(await raw.group('g').deadLetters())].sort((a, b) => a.offset - b.offset);
+    expect(letters.map(contentOf)).toEqual(DRAFTS);
+  });
+
+  onKafka('a key goes to the partition of its bytes', async ({ streams, kafka }) => {
+    await streams.stream('s', { format, partitions: 7 }).append(DRAFTS.slice(1));
+    for (const [partition, { messages }] of kafka.partitionsOf('s').entries())
+      for (const { key } of messages) expect((murmur2(key!) & 0x7fff_ffff) % 7).toBe(partition);
+  });
+
+  it('JSON writes null as a tombstone, and warns of a key that stands for bytes', () => {
+    const warnings = spyOnWarnings();
+    const key = 'base64:/w==';
+    expect(
+      toMessage(
+        0,
+        toNewRecord({ key, data: null }, () => 'i'),
+      ),
+    ).toMatchObject({ key, value: null });
+    expect(warnings()).toContain("format: 'bytes'");
+  });
+});
+
+describe('on NATS', () => {
+  const message = { subject: 's', sequence: 1, time: 0, payload: bytes('1') };
+
+  it.each(DRAFTS)('record %# has its bytes as the payload', (draft) => {
+    const { headers, payload } = plainDraft('s', BYTES_FORMAT.encode(draft, 'i'));
+    expect(payload).toEqual(draft.data ?? bytes('null'));
+    expect(BYTES_FORMAT.decode(plainRecord({ ...message, payload, headers: new Map(headers) }))).toEqual(draft);
+  });
+
+  it('the headers of another program are read exactly', () => {
+    const headers = toMap(Object.entries({ etag: ['"a"'], 'a/b': ['c'], twice: ['1', '2'] }) as never);
+    const record = plainRecord({ ...message, headers });
+    expect(BYTES_FORMAT.decode(record).headers).toEqual({ etag: '"a"', 'a/b': 'c', twice: HEADERS.twice });
+    expect(JSON_FORMAT.decode(record).headers).toEqual({ etag: 'a', twice: '1' });
+  });
+});
+
+describe('records one by one', () => {
+  async function* batches(): AsyncGenerator<number[]> {
+    yield* [[1, 2], [3], [4, 5]];
+    fail();
+  }
+
+  it('go in order to calls that wait together, and one gets the error', async () => {
+    const items = eachOf(batches());
+    const calls = Array.from({ length: 7 }, () => items.next().then(({ value }) => value as unknown, String));
+    expect(await Promise.all(calls)).toEqual([1, 2, 3, 4, 5, 'Error: no', undefined]);
+  });
+
+  it('end within a batch, and so does their source', async () => {
+    const source = batches();
+    const items = eachOf(source);
+    await items.next();
+    await items.return!();
+    expect([await items.next(), await source.next()]).toMatchObject([{ done: true }, { done: true }]);
+  });
+});
