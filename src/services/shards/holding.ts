@@ -36,6 +36,8 @@ export interface HoldingRules {
   readonly drainMs: number;
   readonly clock: Clock;
   readonly report: Report;
+  /** Called after `run` has failed. */
+  readonly failed: () => void;
 }
 
 /** How long a shard whose `run` has failed rests, in milliseconds. */
@@ -136,7 +138,7 @@ export class Holding {
     await this.#rest.wait(REST_MS); // skipped unless it was a failure of `run` alone that ended it
   }
 
-  async #run({ run, report }: HoldingRules): Promise<void> {
+  async #run({ run, report, failed }: HoldingRules): Promise<void> {
     const { releasing } = this.owned;
     await Promise.resolve(); // `run` finds its shard in `owned`
     try {
@@ -144,7 +146,10 @@ export class Holding {
       else this.#stop();
     } catch (error) {
       const hasObeyed = releasing.aborted && [error, (Object(error) as Error).cause].includes(releasing.reason);
-      if (!hasObeyed && !isQuorateError(error, 'session-lost')) report(error);
+      if (!hasObeyed && !isQuorateError(error, 'session-lost')) {
+        report(error);
+        failed();
+      }
       this.#stop();
     }
   }

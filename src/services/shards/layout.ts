@@ -4,6 +4,7 @@ import type { CallOptions } from '../../io/requests/call-options.js';
 import { checkName } from '../coordination/checks.js';
 import type { Entry } from '../coordination/entry.js';
 import type { CoordinationStore, WatchEvent } from '../coordination/store.js';
+import type { Preferences } from './plan.js';
 
 /** A process that can own shards. */
 export interface ShardMember {
@@ -15,6 +16,8 @@ export interface ShardMember {
 /** What the key of a member and those of its shards hold. `term` is new for each session, so two processes may have one id. */
 export interface Tenure extends ShardMember {
   readonly term: string;
+  /** Only in the key of a member, and not from release 0.2.0. */
+  readonly prefers?: Preferences | undefined;
 }
 
 /** The name of {@link shardOf} in what is stored, so that a later version can refuse or keep it. */
@@ -64,7 +67,7 @@ export async function agreeOnLayout(store: CoordinationStore, layout: Layout, op
 /** What a store says of one set of shards. */
 export class ShardView {
   /** By term. */
-  readonly members = new Map<string, Tenure>();
+  readonly members = new Map<string, Tenure & { readonly revision: bigint }>();
   /** By shard. */
   readonly owners = new Map<number, Tenure & { readonly token: bigint }>();
   layout: string | undefined;
@@ -94,7 +97,7 @@ export class ShardView {
     const [kind, name = ''] = key.slice(this.#prefix.length).split('/');
     if (kind === 'layout') this.layout = entry?.text;
     else if (kind === 'members') {
-      const tenure = entry && tenureOf(entry);
+      const tenure = entry && { ...tenureOf(entry), revision: entry.revision };
       if (tenure?.term === name) this.members.set(name, tenure);
       else this.members.delete(name);
     } else if (kind === 'owners') {
@@ -104,11 +107,21 @@ export class ShardView {
   }
 }
 
+function preferencesOf(stored: unknown): Preferences | undefined {
+  const { declines } = Object(stored) as { declines?: unknown };
+  return typeof declines === 'object' && declines !== null ? (stored as Preferences) : undefined;
+}
+
 /** A value that we did not write is of no term: it is not a member, and blocks a shard until it is deleted. */
 function tenureOf({ text }: Entry): Tenure {
   try {
-    const { id, address, term } = JSON.parse(text) as Partial<Record<keyof Tenure, unknown>>;
-    return { id: String(id), address: typeof address === 'string' ? address : null, term: String(term) };
+    const { id, address, term, prefers } = JSON.parse(text) as Partial<Record<keyof Tenure, unknown>>;
+    return {
+      id: String(id),
+      address: typeof address === 'string' ? address : null,
+      term: String(term),
+      prefers: preferencesOf(prefers),
+    };
   } catch {
     return { id: '', address: null, term: '' };
   }

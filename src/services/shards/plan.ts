@@ -1,18 +1,34 @@
+/** What a member asks of the plan. It is stored in the member's key. */
+export interface Preferences {
+  /** The shards that keep failing in this member, each with the time of its first failure. */
+  readonly declines: Readonly<Record<number, number>>;
+  /** Whether it stays out of the plan while all shards have an owner. */
+  readonly waits: boolean;
+  /** As in {@link plan}. */
+  readonly spreads: boolean;
+}
+
+type Owners = (string | undefined)[];
+
 /**
  * Who is to own each shard: as evenly as can be, and with as few moves. All members compute this from the same lists, and get the same.
  * A step towards the result never changes it, so members that have seen more or fewer steps still agree.
  *
  * @param owners - by shard; `undefined` for one that is free
  * @param members - those who take shards. An owner that is not among them is leaving
+ * @param spreads - gives the larger shares by the members' names alone. Names are random, so many small sets of shards
+ * spread over the processes, and do not all stay with the first
  * @returns by shard; `undefined` while there are no members
  */
-export function plan(owners: readonly (string | undefined)[], members: readonly string[]): (string | undefined)[] {
+export function plan(owners: Owners, members: readonly string[], spreads = false): Owners {
   const counts = new Map(members.map((member) => [member, 0]));
   for (const owner of owners) if (owner !== undefined && counts.has(owner)) counts.set(owner, counts.get(owner)! + 1);
   const [share, larger] = [Math.floor(owners.length / members.length), owners.length % members.length];
   const byName = [...members].sort();
   // The larger shares go first to those who have one already.
-  const ranked = [...byName].sort((a, b) => Number(counts.get(b)! > share) - Number(counts.get(a)! > share));
+  const ranked = spreads
+    ? byName
+    : [...byName].sort((a, b) => Number(counts.get(b)! > share) - Number(counts.get(a)! > share));
   const room = new Map(ranked.map((member, rank) => [member, share + Number(rank < larger)]));
   const take = (member: string | undefined): string | undefined => {
     if (member === undefined || (room.get(member) ?? 0) === 0) return undefined;
@@ -22,4 +38,34 @@ export function plan(owners: readonly (string | undefined)[], members: readonly 
   const kept = owners.map(take);
   const places = byName.flatMap((member) => Array<string>(room.get(member)!).fill(member));
   return kept.map((owner) => owner ?? places.pop());
+}
+
+/**
+ * As {@link plan}, with the preferences of the members. They count only if all members state some: release 0.2.0 knows
+ * none, and members with different plans would leave shards without an owner.
+ */
+export function planPreferred(
+  owners: Owners,
+  members: readonly { readonly term: string; readonly prefers?: Preferences | undefined }[],
+): Owners {
+  const termsOf = (some: typeof members): string[] => some.map(({ term }) => term).sort();
+  const all = members.flatMap(({ term, prefers }) => (prefers === undefined ? [] : [{ ...prefers, term }]));
+  const terms = termsOf(members);
+  if (all.length < members.length) return plan(owners, terms);
+  const hasOrphans = owners.some((owner) => owner === undefined || !terms.includes(owner));
+  const active = all.filter(({ term, waits }) => !waits || hasOrphans || owners.includes(term));
+  const declining = owners.map((_, shard) =>
+    all
+      .filter(({ declines }) => shard in declines)
+      .sort((a, b) => a.declines[shard]! - b.declines[shard]! || (a.term < b.term ? -1 : 1))
+      .map(({ term }) => term),
+  );
+  // A shard stays in the share of the member that declined it first, so no healthy shard moves there in exchange.
+  const charged = owners.map((owner, shard) => declining[shard]![0] ?? owner);
+  const spreads = all.every((member) => member.spreads);
+  return plan(charged, termsOf(active), spreads).map((planned, shard) => {
+    if (planned === undefined || !declining[shard]!.includes(planned)) return planned;
+    const willing = terms.filter((term) => !declining[shard]!.includes(term));
+    return willing.find((term) => term === owners[shard]) ?? willing[shard % willing.length] ?? planned;
+  });
 }

@@ -29,7 +29,7 @@ export interface ShardsOptions extends ReportOptions, CallOptions {
   /**
    * Called for each shard that this process gets, to do the shard's work. It should return soon after the shard's
    * `releasing` signal aborts. If it returns earlier, this process keeps the shard. If it throws, the error is
-   * reported, and the shard is released and assigned again.
+   * reported, and the shard is released and assigned again. A shard that keeps failing goes to another process.
    *
    * @defaultValue a function that does nothing
    */
@@ -48,6 +48,13 @@ export interface ShardsOptions extends ReportOptions, CallOptions {
   readonly ttlMs?: number;
   /** How long a shard that moves waits for `run` and for calls under way, in milliseconds. @defaultValue 8000 */
   readonly drainMs?: number;
+  /**
+   * How long this process waits for another one to leave before it takes shards from running processes, in
+   * milliseconds. In a rolling deploy, each shard then moves only once.
+   *
+   * @defaultValue 0
+   */
+  readonly joinDelayMs?: number;
   /** Accepts a store without fencing tokens, where a shard may have two owners after a failover. @defaultValue `false` */
   readonly unsafe?: boolean;
 }
@@ -91,17 +98,26 @@ const REST_MS = 100;
  * if the store gives no fencing tokens and `unsafe` is not set; TimeoutError if the store does not answer within 30 s;
  * InvalidOptionError
  */
-export async function openShards(store: CoordinationStore, options: ShardsOptions): Promise<Shards> {
+export function openShards(store: CoordinationStore, options: ShardsOptions): Promise<Shards> {
+  return joinShards(store, options, false);
+}
+
+/** As {@link openShards}. @param spreads - as in `Preferences` */
+export async function joinShards(store: CoordinationStore, options: ShardsOptions, spreads: boolean): Promise<Shards> {
   if (typeof (store as Partial<CoordinationStore> | undefined)?.openSession !== 'function')
     throw new InvalidOptionError('store', store, 'a CoordinationStore');
-  const keys = 'name count run owns id address ttlMs drainMs unsafe signal onError log';
+  const keys = 'name count run owns id address ttlMs drainMs joinDelayMs unsafe signal onError log';
   checkOptionKeys('openShards', checkOptions('options', options, 'an object with name and count'), keys);
   const owns = checkBoolean('owns', options.owns ?? true);
   if (owns) requireFencing(store, options.unsafe === true);
   const { name, run = () => {}, drainMs = 8000, id = labelOf(store), address } = options;
   const { clock } = store;
   const rules = {
-    ...{ store, clock, name },
+    store,
+    clock,
+    name,
+    spreads,
+    waitsUntil: clock.now() + checkNumber('joinDelayMs', options.joinDelayMs ?? 0, { min: 0, integer: false }),
     view: new ShardView(name),
     count: checkNumber('count', options.count, { min: 1, max: MAX_SHARDS }),
     run: checkFunction('run', run),
@@ -252,6 +268,11 @@ export class Shards implements AsyncDisposable {
     const isLocal = this.owned(shard)?.token === token;
     const leadsHere = term === this.#term?.tenure.term || (address !== null && address === this.#address);
     return leadsHere && !isLocal ? undefined : { id, address, shard, token, isLocal };
+  }
+
+  /** Counts a failure that `run` has caught, as if it had thrown. @internal */
+  failed(shard: number): void {
+    this.#term?.failed(shard);
   }
 
   /** @internal */

@@ -5,14 +5,19 @@ import { notHeldError } from '../coordination/errors.js';
 import type { Session } from '../coordination/session.js';
 import type { CoordinationStore } from '../coordination/store.js';
 import { isFollowed } from '../coordination/watches.js';
+import { Failures } from './failures.js';
 import { Holding, type HoldingRules } from './holding.js';
 import { prefixOf, requireLayout, type Layout, type ShardView, type Tenure } from './layout.js';
-import { plan } from './plan.js';
+import { planPreferred } from './plan.js';
 
 /** What all terms of a member share. */
-export interface TermRules extends HoldingRules, Layout {
+export interface TermRules extends Omit<HoldingRules, 'failed'>, Layout {
   readonly store: CoordinationStore;
   readonly view: ShardView;
+  /** When `joinDelayMs` ends, by the clock. */
+  readonly waitsUntil?: number;
+  /** As in `Preferences`. */
+  readonly spreads?: boolean;
   /** Called when the view or the holdings may have changed. */
   readonly changed: () => void;
 }
@@ -49,6 +54,7 @@ export class Term {
   readonly #pause: WakeablePause;
   /** By shard, the last token that was held or given back. Its key may be gone though the view still shows it. */
   readonly #spentTokens = new Map<number, bigint>();
+  readonly #failures: Failures;
   #isLeaving = false;
 
   constructor(rules: TermRules, session: Session, tenure: Tenure) {
@@ -57,6 +63,7 @@ export class Term {
     this.tenure = tenure;
     this.#prefix = prefixOf(rules.name);
     this.#pause = new WakeablePause(rules.clock);
+    this.#failures = new Failures(rules.clock);
   }
 
   /** Takes and gives shards until the session ends. @throws what ends the watch */
@@ -87,6 +94,12 @@ export class Term {
     await this.#session.close();
   }
 
+  /** Counts a failure of the work on a shard. */
+  failed(shard: number): void {
+    this.#failures.add(shard);
+    this.#pause.wake();
+  }
+
   /** An operator has deleted a key, or a failover has lost it. */
   #dropLost(): void {
     for (const [shard, holding] of this.holdings) {
@@ -104,10 +117,11 @@ export class Term {
       if (!signal.aborted && !isQuorateError(error, 'conflict')) unlessAway(report)(error);
     };
     for (let rounds = 1; !signal.aborted; rounds++) {
+      const unchangedMs = Math.min(this.#failures.leftMs, this.#delayLeftMs() || Infinity);
       const writes = this.#follow().slice(0, MAX_WRITES);
       if (writes.length === 0) rounds = 0;
       await Promise.all(writes.map((write) => withLimit(limit, write).catch(failed)));
-      await this.#pause.wait(rounds === 0 ? Infinity : backOffMs(BACK_OFF, rounds, randomOf(store)), signal);
+      await this.#pause.wait(rounds === 0 ? unchangedMs : backOffMs(BACK_OFF, rounds, randomOf(store)), signal);
     }
   }
 
@@ -115,11 +129,9 @@ export class Term {
   #follow(): Write[] {
     const { count, view, changed } = this.#rules;
     const { term } = this.tenure;
-    const writes = [];
-    if (!view.members.has(term) && !this.#isLeaving) writes.push(this.#create(`members/${term}`));
-    if (view.members.has(term) && this.#isLeaving) writes.push(this.#delete(`members/${term}`));
+    const writes = this.#steerMember();
     const owners = Array.from({ length: count }, (_, shard) => view.owners.get(shard)?.term);
-    for (const [shard, planned] of plan(owners, [...view.members.keys()]).entries()) {
+    for (const [shard, planned] of planPreferred(owners, [...view.members.values()]).entries()) {
       const write = this.#steerShard(shard, planned === term && !this.#isLeaving);
       if (write !== undefined) writes.push(write);
     }
@@ -127,10 +139,25 @@ export class Term {
     return writes;
   }
 
+  #delayLeftMs(): number {
+    const { clock, waitsUntil = -Infinity } = this.#rules;
+    return Math.max(0, waitsUntil - clock.now());
+  }
+
+  #steerMember(): Write[] {
+    const { view, spreads = false } = this.#rules;
+    const key = `members/${this.tenure.term}`;
+    const stored = view.members.get(this.tenure.term);
+    if (this.#isLeaving) return stored === undefined ? [] : [this.#delete(key)];
+    const prefers = { declines: this.#failures.declined(), waits: this.#delayLeftMs() > 0, spreads };
+    if (JSON.stringify(prefers) === JSON.stringify(stored?.prefers)) return [];
+    return [this.#put(key, { ...this.tenure, prefers }, stored?.revision)];
+  }
+
   #steerShard(shard: number, isDue: boolean): Write | undefined {
     const [owner, holding] = [this.#rules.view.owners.get(shard), this.holdings.get(shard)];
     if (holding !== undefined) return void (isDue || holding.release());
-    if (owner === undefined) return isDue ? this.#create(`owners/${shard}`) : undefined;
+    if (owner === undefined) return isDue ? this.#put(`owners/${shard}`, this.tenure) : undefined;
     if (owner.term !== this.tenure.term) return undefined;
     const isFresh = this.#spentTokens.get(shard) !== owner.token;
     this.#spentTokens.set(shard, owner.token);
@@ -138,10 +165,9 @@ export class Term {
     return this.#delete(`owners/${shard}`, { ifRevision: owner.token });
   }
 
-  #create(key: string): Write {
-    const conditions = { session: this.#session, ifRevision: 0n };
-    return (signal) =>
-      this.#rules.store.put(this.#prefix + key, JSON.stringify(this.tenure), { ...conditions, signal });
+  #put(key: string, tenure: Tenure, ifRevision = 0n): Write {
+    const conditions = { session: this.#session, ifRevision };
+    return (signal) => this.#rules.store.put(this.#prefix + key, JSON.stringify(tenure), { ...conditions, signal });
   }
 
   #delete(key: string, conditions?: { readonly ifRevision: bigint }): Write {
@@ -149,7 +175,8 @@ export class Term {
   }
 
   #hold(shard: number, token: bigint): void {
-    const holding = new Holding({ shard, token, key: `${this.#prefix}owners/${shard}` }, this.#session, this.#rules);
+    const rules = { ...this.#rules, failed: () => this.failed(shard) };
+    const holding = new Holding({ shard, token, key: `${this.#prefix}owners/${shard}` }, this.#session, rules);
     this.holdings.set(shard, holding);
     void holding.ended.then(() => {
       this.holdings.delete(shard);

@@ -1,5 +1,5 @@
 import type { Cancel } from '../../base/core/clock.js';
-import { QuorateError } from '../../base/core/errors.js';
+import { isQuorateError, QuorateError } from '../../base/core/errors.js';
 import { byteLength } from '../../base/core/utf8.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
 import type { DriverQuery } from '../../io/sql/query.js';
@@ -406,6 +406,11 @@ export function recordBytes({ id, key, data, headers }: NewRecord): number {
   let bytes = 32 + byteLength(id) + byteLength(key ?? '') + byteLength(data);
   for (const name in headers) bytes += 8 + name.length + byteLength(headers[name]!);
   return bytes;
+}
+
+/** Whether an error says that records are gone. Moving their partition to another process does not help. */
+export function isLossOfRecords(error: unknown): boolean {
+  return isQuorateError(error, 'trimmed') || isQuorateError(error, 'foreign-position');
 }
 
 /** About how many records lie between two offsets. */

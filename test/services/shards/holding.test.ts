@@ -6,7 +6,7 @@ import { Holding } from '../../../src/services/shards/holding.js';
 
 function hold(run: () => unknown = () => {}) {
   const session = new AbortController();
-  const rules = { run, drainMs: 100, clock: new VirtualClock(), report: vi.fn() };
+  const rules = { run, drainMs: 100, clock: new VirtualClock(), report: vi.fn(), failed: vi.fn() };
   const holding = new Holding(
     { shard: 1, key: 'k', token: 1n },
     { signal: session.signal, requireValid: () => {} } as never,

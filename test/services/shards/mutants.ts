@@ -10,6 +10,13 @@ const [plan, shards, calls] = ['plan', 'shards', 'calls'].map((name) => `test/se
 /** Bugs of shard ownership, and of calls to owners. */
 export const shardsMutants: readonly Mutant[] = [
   {
+    name: 'a failing member gets healthy shards in exchange for those that it declines',
+    suite: 'test/services/shards/preferences.test.ts',
+    file: 'services/shards/plan.ts',
+    find: 'declining[shard]![0] ?? owner',
+    replace: 'owner',
+  },
+  {
     name: 'members that have seen different steps plan differently',
     suite: plan,
     file: 'services/shards/plan.ts',
@@ -27,7 +34,7 @@ export const shardsMutants: readonly Mutant[] = [
     name: 'a shard is taken from its owner',
     suite: shards,
     file: 'services/shards/term.ts',
-    find: 'session: this.#session, ifRevision: 0n }',
+    find: 'session: this.#session, ifRevision }',
     replace: 'session: this.#session }',
   },
   {

@@ -8,9 +8,10 @@ import { inBackground, retryCall } from '../../coordination/waits.js';
 import { ATTEMPT_MS } from '../../engine-client/link.js';
 import type { OwnedShard } from '../../shards/holding.js';
 import { prefixOf, ShardView } from '../../shards/layout.js';
-import { labelOf, openShards } from '../../shards/shards.js';
+import { joinShards, labelOf } from '../../shards/shards.js';
 import {
   groupInUse,
+  isLossOfRecords,
   MAX_STREAMS,
   type Assignment,
   type GroupEngine,
@@ -77,12 +78,15 @@ export function storeGroups(store: CoordinationStore): GroupEngine {
       isDone = text === entry?.text || (await unlessConflict(store.put(key, text, conditions))) !== null;
     }
   };
+  /** The first group of a process stays where it runs. Further groups spread over the processes. */
+  let firstGroup: string | undefined;
   return {
     async join(stream, group, member, options) {
       const keys = keysOf(stream, group);
+      const spreads = (firstGroup ??= keys.shards) !== keys.shards;
       const starts = member.starts && Object.fromEntries(member.starts);
       await change(keys.control, (control) => ({ ...control, starts: control.starts ?? starts }), options);
-      return Membership.open(store, { ...keys, count: stream.partitions }, member, options);
+      return Membership.open(store, { ...keys, count: stream.partitions, spreads }, member, options);
     },
     async list(stream, options) {
       const prefix = keysOf(stream, '').control;
@@ -144,7 +148,7 @@ function ask<Result>(
   return retryCall(store, signal, () => withLimit(limit, request));
 }
 
-type Place = ReturnType<typeof keysOf> & { readonly count: number };
+type Place = ReturnType<typeof keysOf> & { readonly count: number; readonly spreads: boolean };
 
 /** One process in one group. */
 class Membership {
@@ -168,10 +172,10 @@ class Membership {
   ): Promise<{ close(): Promise<void> }> {
     const membership = new Membership(store, place, member);
     const { id, ttlMs, drainMs, report } = member;
-    const run = (shard: OwnedShard): Promise<void> => membership.#own(shard);
+    const run = (shard: OwnedShard): Promise<void> => membership.#own(shard, () => shards.failed(shard.shard));
     // Tokens that go back in a failover do no harm: the positions that hold them go back too.
     const rules = { id, ttlMs, drainMs, run, onError: report, unsafe: true, ...options };
-    const shards = await openShards(store, { name: place.shards, count: place.count, ...rules });
+    const shards = await joinShards(store, { name: place.shards, count: place.count, ...rules }, place.spreads);
     const closing = new AbortController();
     const { signal } = closing;
     // It rejects only when this or the store is closed.
@@ -197,9 +201,13 @@ class Membership {
   }
 
   /** Works on a partition, and begins again after each pause, seek and failure. */
-  async #own(shard: OwnedShard): Promise<void> {
+  async #own(shard: OwnedShard, failed: () => void): Promise<void> {
     const options = inBackground(this.#store, shard.releasing);
-    for (;;) await retryForever(options, () => this.#work(shard), this.#member.report);
+    const report = (error: unknown): void => {
+      this.#member.report(error);
+      if (!isLossOfRecords(error)) failed();
+    };
+    for (;;) await retryForever(options, () => this.#work(shard), report);
   }
 
   async #work(shard: OwnedShard): Promise<void> {

@@ -1,0 +1,69 @@
+import type { Clock } from '../../base/core/clock.js';
+import { doubled } from '../../base/waiting/index.js';
+
+/** A shard is declined after this many failures in a row, if they span this many milliseconds. */
+const MIN_FAILURES = 3;
+const MIN_FAILING_MS = 5000;
+
+/** Two failures that are further apart are not in a row. */
+const MAX_GAP_MS = 60_000;
+
+/** How long a shard is declined. The time doubles while the process keeps failing. */
+const FIRST_PAUSE_MS = 60_000;
+const MAX_PAUSE_MS = 480_000;
+
+interface Streak {
+  readonly firstAt: number;
+  /** `firstAt` by the wall clock, for other processes. */
+  readonly since: number;
+  readonly pauseMs: number;
+  count: number;
+  lastAt: number;
+  declinedUntil: number;
+}
+
+/** Counts the failures of one process, and decides which shards it leaves to others for a while. */
+export class Failures {
+  readonly #clock: Clock;
+  readonly #streaks = new Map<number, Streak>();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  add(shard: number): void {
+    const now = this.#clock.now();
+    let streak = this.#streaks.get(shard);
+    if (streak === undefined || now >= Math.max(streak.lastAt + MAX_GAP_MS, streak.declinedUntil))
+      this.#streaks.set(shard, (streak = this.#newStreak(now)));
+    streak.lastAt = now;
+    if (++streak.count >= MIN_FAILURES && now - streak.firstAt >= MIN_FAILING_MS)
+      streak.declinedUntil = now + streak.pauseMs;
+  }
+
+  /** The shards that are declined, each with the time of its first failure. */
+  declined(): Record<number, number> {
+    return Object.fromEntries(this.#current().map(([shard, { since }]) => [shard, since]));
+  }
+
+  /** The time until a declined shard is accepted again; `Infinity` if none is declined. */
+  get leftMs(): number {
+    const now = this.#clock.now();
+    return Math.min(...this.#current().map(([, { declinedUntil }]) => declinedUntil - now));
+  }
+
+  #current(): [number, Streak][] {
+    const now = this.#clock.now();
+    return [...this.#streaks].filter(([, { declinedUntil }]) => now < declinedUntil);
+  }
+
+  /** After a pause the process may get other shards than before, so the pauses of all shards count. */
+  #newStreak(now: number): Streak {
+    let pauseMs = FIRST_PAUSE_MS;
+    for (const earlier of this.#streaks.values())
+      if (earlier.declinedUntil <= now && now < earlier.declinedUntil + MAX_GAP_MS)
+        pauseMs = Math.max(pauseMs, doubled(earlier.pauseMs, 1, MAX_PAUSE_MS));
+    const since = Math.floor(this.#clock.wall());
+    return { firstAt: now, since, pauseMs, count: 0, lastAt: now, declinedUntil: -Infinity };
+  }
+}
