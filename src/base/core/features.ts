@@ -6,5 +6,6 @@
  * - `first-command`: the node understands the command with which a new log begins.
  * - `state-updates`: the node understands state logs whose entries hold the changes that commands made.
  * - `leader-news`: the node tells clients about a new leader.
+ * - `streams-2`: the node understands encrypted records of streams, and more than 1,000 streams.
  */
-export const FEATURES: readonly string[] = ['first-command', 'state-updates', 'leader-news'];
+export const FEATURES: readonly string[] = ['first-command', 'state-updates', 'leader-news', 'streams-2'];

@@ -50,15 +50,23 @@ export class Peers {
 
   /** Whether a member is connected whose version of quorate lacks a feature. */
   lack(feature: string): boolean {
-    const { all } = this;
-    const { peers } = this.#transport.status();
-    return peers.some(
-      ({ id, connected, features }) => connected && all.includes(id) && features?.includes(feature) === false,
-    );
+    return membersLacking(feature, this.all, this.#transport).length > 0;
   }
 
   /** Asks a member once. That does not keep the process alive. */
   ask(member: NodeId, body: unknown, options?: RequestOptions): Promise<unknown> {
     return this.#requests.inBackground(() => this.#requests.request(member, body, options));
   }
+}
+
+/** The connected members whose version of quorate lacks a feature. */
+export function membersLacking(
+  feature: string,
+  members: readonly NodeId[],
+  transport: Pick<Transport, 'status'>,
+): NodeId[] {
+  const lacking = transport
+    .status()
+    .peers.filter(({ connected, features }) => connected && features?.includes(feature) === false);
+  return lacking.map(({ id }) => id).filter((id) => members.includes(id));
 }

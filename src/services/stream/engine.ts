@@ -198,7 +198,7 @@ export interface StreamEngine {
    * 1,000 or more
    */
   open(definition: StreamDefinition, options?: InTransaction): Promise<StreamInfo>;
-  /** Lists the first 1,000 streams, sorted by name. */
+  /** Lists the streams, sorted by name. It may stop after 1,000. */
   list(options?: CallOptions): Promise<readonly StreamInfo[]>;
   /**
    * Returns the stream with this name, or `undefined` if there is none. Creates nothing.

@@ -8,6 +8,7 @@ import type { CoordinationStore } from '../coordination/store.js';
 import { LINK_KEYS } from '../engine-client/link.js';
 import * as Seam from './engine.js';
 import { storeGroups } from './groups/store-groups.js';
+import { hasRoomFor, tooManyStreams } from './stream-count.js';
 import { Streams, type StreamsOptions } from './streams.js';
 
 /**
@@ -126,8 +127,7 @@ export class MemoryStreamEngine implements Seam.StreamEngine {
   async open(definition: Seam.StreamDefinition): Answer<'open'> {
     const streams = this.#all();
     if (!streams.has(definition.name)) {
-      if (streams.size >= Seam.MAX_STREAMS)
-        throw Seam.streamFull(definition, `there may be ${Seam.MAX_STREAMS} streams; delete some`);
+      if (!hasRoomFor(definition.name, streams)) throw tooManyStreams(definition);
       const partitions = Array.from({ length: definition.partitions }, () => new Partition());
       streams.set(definition.name, { info: { ...definition, maxBytes: null, maxAgeMs: null }, partitions });
     }

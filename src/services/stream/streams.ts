@@ -107,7 +107,7 @@ export class Streams implements AsyncDisposable {
     return new Stream({ appender, schema, format, deadOf: (group) => this.#appenderOf(deadName(name, group), {}) });
   }
 
-  /** Lists the engine's streams, up to 1,000. */
+  /** Lists the engine's streams, with those of dead letters: up to 11,000, and on Kafka up to 1,000. */
   async streams(options?: CallOptions): Promise<readonly StreamInfo[]> {
     return this.#link.call(signalOf('streams', options), (signal) => this.engine.list({ signal }));
   }

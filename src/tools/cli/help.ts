@@ -11,6 +11,7 @@ const CLUSTER = `  quorate cluster start --id ID --directory DIRECTORY --member 
       --stateful-set SERVICE  in a pod, instead of --id and --member: its headless Service, or SERVICE:PORT
       --founders NUMBER       how many pods create the cluster; never scale below this; default 3
       --max-bytes NUMBER      how large the store may grow; default: what fits into the heap
+      --max-keys NUMBER       with --group streams: how many keys all versioned streams may have; default 1000000
       --http-port PORT        serves the page, /livez, /readyz and /metrics, on loopback
       --http-host ADDRESS     serves them on this address, such as 0.0.0.0; needs --token-file
       --etcd-port PORT        also serves etcd clients, by gRPC and JSON, on loopback

@@ -26,6 +26,7 @@ it.each([
   ['stream list --follow', '--follow is not an option of stream list'],
   ['stream dead a b --drop --limit 1', 'leave out --limit'],
   ['stream list --store etcd://x', 'must be redis://HOST or nats://HOST'],
+  ['cluster start --max-keys 1 --member a=x:1', '--max-keys needs --group streams'],
   ['cluster start --group streams --max-bytes 1 --member a=x:1', 'give each stream its maxBytes'],
 ])('quorate %s is a wrong call', async (call, message) => {
   expect(await quorate(call)).toEqual([2, expect.stringContaining(message)]);

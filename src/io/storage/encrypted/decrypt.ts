@@ -8,12 +8,14 @@ import { RecordCipher } from './record-cipher.js';
 export class Ciphers {
   readonly records: RecordCipher;
   readonly checkpoints: CheckpointCipher;
+  readonly newestKeyId: string;
 
   /** @param call - the public call that got the options */
   constructor(call: string, options: EncryptionOptions) {
     const keys = new Keyring(checkOptionKeys(call, options, 'keys acceptPlain'));
     this.records = new RecordCipher(keys);
     this.checkpoints = new CheckpointCipher(keys);
+    this.newestKeyId = keys.newestId;
   }
 
   /** What a journal replays, decrypted. */

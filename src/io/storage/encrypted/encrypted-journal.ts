@@ -41,6 +41,11 @@ export class EncryptedJournal implements Journal {
   }
 
   /** @internal */
+  get newestKeyId(): string {
+    return this.#ciphers.newestKeyId;
+  }
+
+  /** @internal */
   groupsWithData(): string[] {
     return this.#journal.groupsWithData?.() ?? [];
   }

@@ -16,7 +16,7 @@ const MAX_DERIVED = 64;
 /** A key of one purpose, made from a key of the user's and a salt. */
 export interface DerivedKey {
   /** The name of the user's key, and the salt: what must be stored to derive it again. */
-  readonly head: Buffer;
+  readonly head: Uint8Array;
   readonly key: Buffer;
 }
 
@@ -58,6 +58,11 @@ export class Keyring {
     if (newest === undefined) throw new InvalidOptionError('keys', '[]', 'one or more keys, the newest first');
     this.#keys = new Map(checked.map((key) => [latin1(idOf(key)), key]));
     this.#newest = idOf(newest);
+  }
+
+  /** The id of the key that encrypts new data. */
+  get newestId(): string {
+    return this.#newest.toString('hex');
   }
 
   /** Derives a key for encrypting new data. */

@@ -33,13 +33,29 @@ export class RecordCipher {
   }
 
   seal(record: JournalRecord): JournalRecord {
+    return this.#seal(record, this.#own, this.#sealed++);
+  }
+
+  /** Sets numbers aside for {@link sealReserved}, here or in other processes. Each may encrypt one record only. */
+  reserve(count: number): { readonly head: Uint8Array; readonly first: number } {
+    const first = this.#sealed;
+    this.#sealed += count;
+    return { head: this.#own.head, first };
+  }
+
+  /** Gives the same bytes in each process that has the key. */
+  sealReserved(record: JournalRecord, head: Uint8Array, number: number): JournalRecord {
+    return this.#seal(record, { head, key: this.#keys.find(PURPOSE, head) }, number);
+  }
+
+  #seal(record: JournalRecord, { head, key }: DerivedKey, number: number): JournalRecord {
     const { group, index, data } = record;
     const sealed = allocateBytes(data.length + RECORD_OVERHEAD);
-    this.#nonce.writeUIntBE(this.#sealed++, 0, COUNTER_BYTES);
+    this.#nonce.writeUIntBE(number, 0, COUNTER_BYTES);
     sealed.set(SEALED);
-    sealed.set(this.#own.head, HEAD);
+    sealed.set(head, HEAD);
     sealed.set(this.#nonce.subarray(0, COUNTER_BYTES), COUNTER);
-    const cipher = createCipheriv('aes-256-gcm', this.#own.key, this.#nonce).setAAD(place(record));
+    const cipher = createCipheriv('aes-256-gcm', key, this.#nonce).setAAD(place(record));
     sealed.set(cipher.update(data), BODY);
     cipher.final();
     sealed.set(cipher.getAuthTag(), BODY + data.length);

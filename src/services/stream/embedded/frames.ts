@@ -1,5 +1,5 @@
 import { decodeText, encodeText } from '../../../base/codec/utf8.js';
-import { allocateBytes } from '../../../base/core/bytes.js';
+import { allocateBytes, joinBytes } from '../../../base/core/bytes.js';
 import { MalformedError } from '../../../base/core/errors.js';
 import { mix32, withWord, wordAt } from '../../../base/hashing/mix.js';
 import { recordBytes, type NewRecord, type StoredRecord } from '../engine.js';
@@ -10,12 +10,14 @@ import { recordBytes, type NewRecord, type StoredRecord } from '../engine.js';
  * head: checksum, bytes of the body, `recordBytes` (u32 each); offset, time (f64 each). In a versioned stream three more f64: the version,
  *       the position of the key's previous record, and that of its last earlier record whose version is a multiple of `LEAP`.
  * body: checksum (u32), kind (u8), and in UTF-8, divided by NUL: id, key, data, and the name and the value of each header.
+ *       An encrypted body: checksum, the kind `ENCRYPTED`, and the ciphertext of a whole body. So it is checked without a key.
  *
  * The caller of an append makes the body, and sends it behind its two sizes. Readers get whole frames. An erased record keeps its head.
  */
 const [BODY_BYTES, COUNTED, OFFSET, TIME, VERSION, PREVIOUS, LEAP_TO] = [4, 8, 12, 20, 28, 36, 44];
 const [KIND, TEXT] = [4, 5];
 const [ERASED, KEYLESS, KEYED] = [0, 1, 2];
+const ENCRYPTED = 255;
 const SIZES_BYTES = 8;
 
 /** How many records of its key a reader can skip at once. */
@@ -92,7 +94,16 @@ export function sentRecords(bytes: Uint8Array): SentRecord[] {
 }
 
 export function isIntact(bytes: Uint8Array, { body, end }: SentRecord): boolean {
-  return bytes[body + KIND] !== ERASED && isSealed(bytes, body, end, BODY_SEED);
+  const kind = bytes[body + KIND];
+  return kind !== ERASED && kind !== ENCRYPTED && isSealed(bytes, body, end, BODY_SEED);
+}
+
+export function encryptedBody(ciphertext: Uint8Array): Uint8Array {
+  const body = allocateBytes(TEXT + ciphertext.length);
+  body[KIND] = ENCRYPTED;
+  body.set(ciphertext, TEXT);
+  viewOf(body).setUint32(0, checksum(body, KIND, body.length, BODY_SEED), true);
+  return body;
 }
 
 /** What links a record of a versioned stream with the earlier ones of its key. */
@@ -138,6 +149,19 @@ export class Frame {
 
   get isErased(): boolean {
     return this.bytes[this.at + this.headBytes + KIND] === ERASED;
+  }
+
+  /** `undefined` for a plain or erased record. */
+  get ciphertext(): Uint8Array | undefined {
+    const body = this.at + this.headBytes;
+    return this.bytes[body + KIND] === ENCRYPTED ? this.bytes.subarray(body + TEXT, this.end) : undefined;
+  }
+
+  /** A copy with another body, for a reader. Readers do not check the head, so its checksum stays as it is. */
+  withBody(body: Uint8Array): Uint8Array {
+    const copy = joinBytes([this.bytes.subarray(this.at, this.at + this.headBytes), body]);
+    viewOf(copy).setUint32(BODY_BYTES, body.length, true);
+    return copy;
   }
 
   #number(field: number): number {

@@ -3,6 +3,7 @@ import { ClosedError, isQuorateError, QuorateError } from '../../../base/core/er
 import type { CommittedCommand, StateMachine } from '../../../replication/log/state-machine.js';
 import { SnapshotReader } from '../../../replication/sessions/snapshot-reader.js';
 import { fillGap, findGaps, missingFile, parsePieceRequest, type Gap, type Sources } from './catch-up.js';
+import type { Cryptography } from './data-keys.js';
 import { Disk } from './disk.js';
 import type { SegmentFiles } from './files.js';
 import type { Segment } from './partition.js';
@@ -24,6 +25,7 @@ export class StreamsMachine<Answer> implements StateMachine<Answer> {
   readonly #store: StateMachine<Answer>;
   readonly #disk: Disk;
   readonly #sources: Sources;
+  readonly #cryptography: Cryptography | undefined;
   readonly #over = new AbortController();
   /** Until the files have all that the state names; `null` from then on. */
   #settling: Promise<void> | null = null;
@@ -37,11 +39,17 @@ export class StreamsMachine<Answer> implements StateMachine<Answer> {
   /** How many of the dropped files the last snapshot that was begun does not need. */
   #unneeded = 0;
 
-  constructor(store: StateMachine<Answer>, files: SegmentFiles, sources: Omit<Sources, 'signal'>) {
+  constructor(
+    store: StateMachine<Answer>,
+    files: SegmentFiles,
+    sources: Omit<Sources, 'signal'>,
+    cryptography?: Cryptography,
+  ) {
+    this.#cryptography = cryptography;
     this.#store = store;
     this.#disk = new Disk(files);
     this.#sources = { ...sources, signal: this.#over.signal };
-    this.state = new StreamsState(this.#disk);
+    this.state = new StreamsState(this.#disk, undefined, cryptography);
   }
 
   /** Resolves when the files can be read; `null` if they can. */
@@ -131,7 +139,10 @@ export class StreamsMachine<Answer> implements StateMachine<Answer> {
     { head, tables }: SavedState,
     store: ReturnType<StateMachine['snapshot']>,
   ): AsyncGenerator<Uint8Array> {
-    const blocks = [encodeStored(head), ...tables.map((rows) => new Uint8Array(rows.buffer, 0, rows.byteLength))];
+    const blocks = [
+      encodeStored(head, head.encrypted ? 2 : 1),
+      ...tables.map((rows) => new Uint8Array(rows.buffer, 0, rows.byteLength)),
+    ];
     yield countOf(blocks.length);
     for (const block of blocks) {
       yield countOf(block.length);
@@ -151,7 +162,7 @@ export class StreamsMachine<Answer> implements StateMachine<Answer> {
 
   async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
     const reader = new SnapshotReader(chunks);
-    const state = new StreamsState(this.#disk, await readSaved(reader));
+    const state = new StreamsState(this.#disk, await readSaved(reader), this.#cryptography);
     if (this.#isRunning) await this.#install(state);
     else await this.#recover(state);
     await this.#store.restore(reader.rest());

@@ -3,6 +3,7 @@ import { isBytes, joinBytes } from '../../../base/core/bytes.js';
 import { MalformedError, QuorateError } from '../../../base/core/errors.js';
 import type { WithRoom } from '../../../replication/state/client.js';
 import { MAX_PARTITIONS, type StreamDefinition } from '../engine.js';
+import type { Nonces } from './data-keys.js';
 import { isIntact, sentRecords } from './frames.js';
 import type { Mark } from './partition.js';
 
@@ -28,6 +29,8 @@ export type Change =
 /** What engines ask the leader for. */
 export type Request =
   | Change
+  /** A member asks for a new data key. */
+  | { readonly $stream: 'rekey'; readonly madeFor: string }
   | { readonly $stream: 'list'; readonly only?: string }
   | ({ readonly $stream: 'bounds'; readonly withTimes?: boolean } & OfStream)
   | ({ readonly $stream: 'sweep' } & OfStream)
@@ -47,7 +50,19 @@ export interface Stamp {
   readonly segmentBytes: number;
 }
 
-export type Command = (Change | Cut) & Stamp;
+export type AppendChange = Extract<Change, { $stream: 'append' }>;
+
+/** The commands of format 2. Release 0.2.0 stops at them, so the leader uses them only where format 1 cannot serve. */
+export type NewerChange =
+  | { readonly $stream: 'addKey'; readonly madeFor: string; readonly key: Uint8Array }
+  | ({ readonly $stream: 'appendEncrypted'; readonly nonces: Nonces } & Omit<AppendChange, '$stream'>)
+  /** As `open`, but streams of dead letters have their own limit. */
+  | ({ readonly $stream: 'openMore' } & StreamDefinition);
+
+/** Members that read format 2 announce this feature. */
+export const NEWER_FEATURE = 'streams-2';
+
+export type Command = (Change | Cut | NewerChange) & Stamp;
 
 /** The result of an append. */
 export type Outcome = readonly [added: number, next: number, version: number] | { code: string; message: string };
@@ -86,6 +101,7 @@ const FIELDS: Readonly<Record<Request['$stream'], Readonly<Record<string, Test>>
   erase: { ...OF_PARTITION, key: isText },
   delete: OF_STREAM,
   list: {},
+  rekey: { madeFor: isText },
   bounds: OF_STREAM,
   sweep: OF_STREAM,
   read: { ...OF_PARTITION, from: isCount, roomBytes: isLimit },
@@ -126,8 +142,8 @@ function checkAppend(appends: readonly number[], bytes: Uint8Array): void {
 
 /** The first byte of a command for the records. No entry of the store of the groups begins with it. */
 const TAG = 0xe5;
-const FORMAT = 1;
-const PREFIX = /* @__PURE__ */ Uint8Array.of(TAG, FORMAT);
+
+export type Format = 1 | 2;
 
 const codec = /* @__PURE__ */ messagePackCodec();
 
@@ -136,13 +152,13 @@ export function isCommand(entry: Uint8Array): boolean {
 }
 
 /** A command or the head of a snapshot. */
-export function encodeStored(value: object): Uint8Array {
-  return joinBytes([PREFIX, codec.encode(value)]);
+export function encodeStored(value: object, format: Format = 1): Uint8Array {
+  return joinBytes([Uint8Array.of(TAG, format), codec.encode(value)]);
 }
 
 /** @throws QuorateError with code `unknown-format` */
 export function decodeStored(bytes: Uint8Array): unknown {
-  if (bytes[0] === TAG && bytes[1] === FORMAT) return codec.decode(bytes.subarray(PREFIX.length));
+  if (bytes[0] === TAG && (bytes[1] === 1 || bytes[1] === 2)) return codec.decode(bytes.subarray(2));
   const remedy = 'check directory and group, or install the version of quorate that wrote it';
-  throw new QuorateError('unknown-format', `the journal does not have streams of format ${FORMAT}; ${remedy}`);
+  throw new QuorateError('unknown-format', `the journal does not have streams of format 1 or 2; ${remedy}`);
 }

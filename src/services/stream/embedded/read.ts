@@ -1,10 +1,11 @@
 import { evictOldest } from '../../../base/collections/evict.js';
 import { joinBytes } from '../../../base/core/bytes.js';
 import { keyErased, MAX_PAGE_BYTES, MAX_RECORDS, trimmed, type StreamInfo } from '../engine.js';
+import type { Cipher } from './data-keys.js';
 import { headBytes, LEAP, type Frame } from './frames.js';
 import type { Mark, Partition } from './partition.js';
 import type { KeyPage, Page } from './protocol.js';
-import { digestOfKey, shareOf } from './state.js';
+import { cipherGroup, digestOfKey, partitionOf, shareOf, type StoredStream } from './state.js';
 
 /** How many readers are remembered for each partition. */
 const MOST_BOOKMARKS = 64;
@@ -15,6 +16,27 @@ const USUAL_BYTES = 1024;
 /** The positions of the offsets at which recent pages ended, so that a reader who goes on needs no search. */
 const bookmarks = new WeakMap<Partition, Map<number, number>>();
 
+/** Returns a checked frame as a reader gets it. @throws QuorateError with code `journal-corrupt` */
+type Decrypt = (frame: Frame, position: number) => Uint8Array;
+
+/** Treats a record as damaged if it cannot be decrypted, or is plain where all records were encrypted. */
+export function decrypting(cipher: Cipher, stream: StoredStream, number: number): Decrypt {
+  const partition = partitionOf(stream, number);
+  const group = cipherGroup(stream.info, number);
+  return (frame, position) => {
+    const { ciphertext, offset } = frame;
+    if (ciphertext === undefined) {
+      if (position >= stream.plainEnds[number]! && !frame.isErased) throw partition.damaged(position);
+      return frame.bytes.subarray(frame.at, frame.end);
+    }
+    try {
+      return frame.withBody(cipher.open({ group, index: offset, data: ciphertext }).data);
+    } catch {
+      throw partition.damaged(position);
+    }
+  };
+}
+
 /** @throws `trimmed`; QuorateError with code `journal-corrupt` */
 export async function readPage(
   info: StreamInfo,
@@ -22,6 +44,7 @@ export async function readPage(
   number: number,
   from: number,
   roomBytes = Infinity,
+  decrypt?: Decrypt,
 ): Promise<Page> {
   const { offset: end, position: to } = partition.end;
   const gaps = info.gaps?.filter((gap) => gap.partition === number) ?? [];
@@ -38,8 +61,9 @@ export async function readPage(
   await partition.scan(position, to, (frame) => {
     if (frame.offset !== next || !frame.hasBody()) throw partition.damaged(position);
     if (count > 0 && position + frame.end - frame.at > last) return false;
-    if (frame.at === 0) pieces.push({ bytes: frame.bytes, to: 0 });
-    pieces.at(-1)!.to = frame.end;
+    if (decrypt !== undefined) pieces.push({ bytes: decrypt(frame, position), to: Infinity });
+    else if (frame.at === 0) pieces.push({ bytes: frame.bytes, to: frame.end });
+    else pieces.at(-1)!.to = frame.end;
     position += frame.end - frame.at;
     counted += frame.counted;
     next = pastGaps(next + 1);
@@ -57,6 +81,7 @@ export async function readKey(
   key: string,
   after: number,
   roomBytes = Infinity,
+  decrypt?: Decrypt,
 ): Promise<KeyPage> {
   const { version, last, erasedAt } = partition.keys.get(digestOfKey(partition, key));
   if (erasedAt > 0) throw keyErased(info, key);
@@ -79,7 +104,7 @@ export async function readKey(
     const frame = head.end > head.bytes.length ? await partition.frameAt(position, head.end) : head;
     if (!frame.hasBody()) throw partition.damaged(position);
     if (frame.isErased) throw keyErased(info, key);
-    frames.push(frame.bytes.subarray(0, frame.end));
+    frames.push(decrypt?.(frame, position) ?? frame.bytes.subarray(0, frame.end));
     counted += frame.counted;
   }
   return { frames: joinBytes(frames), version };

@@ -13,19 +13,23 @@ import { CLIENT_KEYS, openClient } from '../../../replication/state/client.js';
 import type { ClientOptions, StateClient, WithNews, WithRoom } from '../../../replication/state/client.js';
 import { clusterCallsOf, type ClusterCalls } from '../../../replication/state/cluster/calls.js';
 import type { CollectionMachine } from '../../../replication/state/machine.js';
+import { membersLacking } from '../../../replication/state/peers.js';
 import { LOG_REPLICA_KEYS, openReplicaOn, REPLICA_KEYS } from '../../../replication/state/replica.js';
 import type { NodeParts, Replica, ReplicaOptions } from '../../../replication/state/replica.js';
 import { storeOf } from '../../coordination/embedded/client.js';
 import { openMemberBy, type StoreSettings, type WithoutState } from '../../coordination/embedded/replica.js';
 import { storeState } from '../../coordination/embedded/state.js';
-import { LINK_KEYS } from '../../engine-client/link.js';
+import { ATTEMPT_MS, LINK_KEYS } from '../../engine-client/link.js';
 import { operated } from '../../engine-client/member.js';
 import { Streams, type StreamsOptions } from '../streams.js';
+import type { Sources } from './catch-up.js';
+import type { Cryptography } from './data-keys.js';
 import { EmbeddedEngine, type StreamsAccess } from './engine.js';
 import type { SegmentFiles } from './files.js';
 import { StreamsMachine } from './machine.js';
-import { isOfStreams, parseRequest } from './protocol.js';
+import { isOfStreams, NEWER_FEATURE, parseRequest } from './protocol.js';
 import { StreamsService } from './service.js';
+import { runUpkeep, type UpkeepParts } from './upkeep.js';
 
 /** The group of the streams, so that another state can use the same transport and journal. */
 export const GROUP = 'streams';
@@ -42,13 +46,16 @@ export interface StreamsLimits {
   readonly segmentBytes?: number;
 }
 
+/** The highest `maxKeys`. */
+export const MOST_KEYS = 2 ** 26;
+
 export const LIMIT_KEYS = 'maxKeys segmentBytes';
 
 /** Options of {@link openStreamsReplica}: the options of `Streams`, and those of `openReplica` except `state`. */
 export type StreamsReplicaOptions = WithoutState<ReplicaOptions> &
   StreamsOptions &
   StreamsLimits & {
-    /** Where the records are. An encrypted journal does not encrypt them. */
+    /** Where the records are. An encrypted journal does not encrypt them: only `openStreams` can. */
     readonly files: SegmentFiles;
   };
 
@@ -83,7 +90,7 @@ export async function openStreamsReplica(options: StreamsReplicaOptions): Promis
   if (typeof (files as Partial<SegmentFiles> | undefined)?.sync !== 'function')
     throw new InvalidOptionError('files', files, 'SegmentFiles, such as memorySegmentFiles()');
   const tuning = pickOptions(options, `${RAFT_TUNING_KEYS} incarnation`);
-  return openMemberStreams(options, files, (settings, openNode) =>
+  return openMemberStreams(options, { files }, (settings, openNode) =>
     openReplicaOn({ ...pickOptions(options, LOG_REPLICA_KEYS), ...settings }, (parts) =>
       openNode({ ...tuning, ...parts }),
     ),
@@ -133,16 +140,22 @@ type Options = Omit<StreamsReplicaOptions, 'transport' | 'journal' | 'files' | '
 /** The files have the records, so the log may be short: that makes a start quick, and a member small. */
 const LOG_DEFAULTS = { snapshotEveryBytes: 32 * 1024 ** 2, logMemoryBytes: 8 * 1024 ** 2 };
 
+/** What a member's records need of the platform. */
+interface Platform {
+  readonly files: SegmentFiles;
+  readonly cryptography?: Cryptography;
+}
+
 /** The streams on a replica that a function opens. */
 export async function openMemberStreams(
   options: Options,
-  files: SegmentFiles,
+  platform: Platform,
   open: (
     settings: StoreSettings,
     openNode: (parts: NodeParts) => Promise<Node>,
   ) => Promise<Replica<typeof storeState, Node>>,
 ): Promise<MemberStreams> {
-  const records = new Records(options, files);
+  const records = new Records(options, platform);
   let replica: Replica<typeof storeState, Node> | undefined;
   try {
     const storeOptions = { group: GROUP, ...pickOptions(options, 'clock random group onError log') };
@@ -161,6 +174,7 @@ export async function openMemberStreams(
       close: () => store.close().finally(() => records.close()),
     };
     const streams = new Streams(new EmbeddedEngine(access, options), pickOptions(options, LINK_KEYS));
+    records.startUpkeep(access);
     return Object.assign(streams, { member: operated(replica!) });
   } catch (error) {
     await replica?.close();
@@ -172,18 +186,19 @@ export async function openMemberStreams(
 /** What a member of streams has beyond a member of a store. */
 class Records {
   readonly #options: Options;
-  readonly #files: SegmentFiles;
+  readonly #platform: Platform;
   readonly #limits: Required<StreamsLimits>;
   readonly #opened: { close(): unknown }[] = [];
   #service: StreamsService | undefined;
+  #upkeep: Omit<UpkeepParts, 'askLeader'> | undefined;
   #closing: Promise<unknown> | undefined;
 
   /** @throws InvalidOptionError */
-  constructor(options: Options, files: SegmentFiles) {
+  constructor(options: Options, platform: Platform) {
     this.#options = options;
-    this.#files = files;
+    this.#platform = platform;
     this.#limits = {
-      maxKeys: checkNumber('maxKeys', options.maxKeys ?? 1_000_000, { min: 1, max: 2 ** 26 }),
+      maxKeys: checkNumber('maxKeys', options.maxKeys ?? 1_000_000, { min: 1, max: MOST_KEYS }),
       segmentBytes: checkNumber('segmentBytes', options.segmentBytes ?? 16 * 1024 ** 2, { min: 1, max: 2 ** 30 }),
     };
   }
@@ -202,7 +217,8 @@ class Records {
     const report = reporter({ ...pickOptions(parts, 'onError log'), clock }, 'the files of the streams need attention');
     const channel = transport.channel(`${group}/files`);
     const requests = new ChannelRequests(channel, pickOptions(parts, 'clock onError log'));
-    const machine = new StreamsMachine(store, this.#files, {
+    const { files, cryptography } = this.#platform;
+    const sources: Omit<Sources, 'signal'> = {
       ...{ clock, random, report },
       // Followers first, so that the leader is spared. A new member knows only the leader until it has the files.
       others: () => {
@@ -212,7 +228,8 @@ class Records {
       },
       maxBytesFrom: (member) => advisedPayloadBytes(channel, member),
       ask: (member, request) => requests.request(member, request),
-    });
+    };
+    const machine = new StreamsMachine(store, files, sources, cryptography);
     this.#opened.push(machine, requests);
     const node: Node = await RaftNode.open({ ...LOG_DEFAULTS, ...parts, stateMachine: machine });
     this.#opened.unshift(node);
@@ -220,12 +237,29 @@ class Records {
     machine.start();
     requests.serve((body) => machine.piece(body));
     const stamp = () => ({ time: (store as CollectionMachine).time.read(), ...this.#limits });
-    const service = (this.#service = new StreamsService({ node, machine, clock, report, stamp }));
-    this.#opened.push(service);
+    const keyWanted = (): string | undefined => {
+      const keyId = cryptography?.keyIdOf(parts.journal);
+      const madeFor = `${transport.id} ${keyId}`;
+      return keyId === undefined || machine.state.dataKeys.has(madeFor) ? undefined : madeFor;
+    };
+    const outdated = (): string[] => membersLacking(NEWER_FEATURE, Object.keys(node.status().addresses), transport);
+    const service = (this.#service = new StreamsService({ node, machine, clock, report, stamp, keyWanted, outdated }));
+    const over = new AbortController();
+    this.#opened.push(service, { close: () => over.abort() });
+    const isLeader = (): boolean => node.status().leader === transport.id;
+    const reporting = pickOptions(parts, 'onError log');
+    this.#upkeep = { clock, signal: over.signal, reporting, machine, isLeader, keyWanted };
     node.on('leader', () => service.release());
     node.on('snapshot', () => service.snapshotStored());
     onNodeFailure(node, () => void this.close());
     return node;
+  }
+
+  /** Call it once the node is open. */
+  startUpkeep(access: StreamsAccess): void {
+    const parts = this.#upkeep!;
+    const limit = { signal: parts.signal, timeoutMs: ATTEMPT_MS, idempotent: true };
+    void runUpkeep({ ...parts, askLeader: (request) => access.ask(request, limit) });
   }
 
   close(): Promise<unknown> {

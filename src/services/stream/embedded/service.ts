@@ -4,12 +4,24 @@ import type { Report } from '../../../base/core/report.js';
 import { unlessAborted, WakeablePause } from '../../../base/waiting/index.js';
 import { NotLeaderError } from '../../../replication/log/log-errors.js';
 import type { ReplicatedLog } from '../../../replication/log/replicated-log.js';
-import type { StreamInfo } from '../engine.js';
+import { MAX_STREAMS, streamFull, type StreamDefinition, type StreamInfo } from '../engine.js';
+import { hasRoomFor } from '../stream-count.js';
 import type { StreamsMachine } from './machine.js';
 import type { Mark, Partition } from './partition.js';
 import { encodeStored, WATCH_MS } from './protocol.js';
-import type { Change, Cut, News, OfPartition, OfStream, Request, Stamp } from './protocol.js';
-import { firstKept, readKey, readPage } from './read.js';
+import type {
+  AppendChange,
+  Change,
+  Cut,
+  Format,
+  NewerChange,
+  News,
+  OfPartition,
+  OfStream,
+  Request,
+  Stamp,
+} from './protocol.js';
+import { decrypting, firstKept, readKey, readPage } from './read.js';
 import { partitionOf, withLimits } from './state.js';
 
 /** What a {@link StreamsService} stands on. */
@@ -19,9 +31,13 @@ export interface ServiceParts {
   readonly clock: Clock;
   readonly report: Report;
   readonly stamp: () => Stamp;
+  /** What a data key must still be made for, if this member has a new journal key. */
+  readonly keyWanted: () => string | undefined;
+  /** The connected members that cannot read format 2. */
+  readonly outdated: () => readonly string[];
 }
 
-type Query = Exclude<Request, { $stream: 'append' | 'erase' | 'delete' | 'watch' }>;
+type Query = Exclude<Request, { $stream: 'append' | 'erase' | 'delete' | 'rekey' | 'watch' }>;
 
 /** How long dropped files wait for a snapshot that is due anyway, in milliseconds. */
 export const RECLAIM_MS = 10_000;
@@ -33,6 +49,8 @@ export class StreamsService {
   /** The watches of clients. */
   readonly #waiting = new Set<WakeablePause>();
   #cancelReclaim: Cancel | undefined;
+  /** Appends share this wait, so that they keep their order. */
+  #ownKey: Promise<unknown> | undefined;
 
   constructor(parts: ServiceParts) {
     this.#parts = parts;
@@ -47,8 +65,9 @@ export class StreamsService {
     const { node, machine } = this.#parts;
     const { id, leader } = node.status();
     if (leader !== id) throw new NotLeaderError(leader);
-    if (request.$stream === 'append' || request.$stream === 'erase' || request.$stream === 'delete')
-      return this.#propose(request);
+    if (request.$stream === 'append') return this.#append(request);
+    if (request.$stream === 'rekey') return this.#addKey(request.madeFor);
+    if (request.$stream === 'erase' || request.$stream === 'delete') return this.#propose(request);
     if (request.$stream === 'watch') return this.#news(request, signal);
     await node.read({ signal });
     try {
@@ -62,6 +81,38 @@ export class StreamsService {
       const damage = new QuorateError(error.code, `on the member ${id}, ${error.message}`);
       this.#parts.report(damage);
       throw damage;
+    }
+  }
+
+  async #append(request: AppendChange): Promise<unknown> {
+    const madeFor = this.#parts.keyWanted();
+    if (madeFor !== undefined) this.#ownKey ??= this.#addKey(madeFor).finally(() => (this.#ownKey = undefined));
+    if (this.#ownKey !== undefined) await this.#ownKey;
+    const { cipher } = this.#parts.machine.state.dataKeys;
+    if (cipher === undefined) return this.#propose(request);
+    const count = request.appends.reduce((sum, number, at) => (at % 3 === 2 ? sum + number : sum), 0);
+    return this.#propose({ ...request, $stream: 'appendEncrypted', nonces: cipher.reserve(count) }, 2);
+  }
+
+  async #addKey(madeFor: string): Promise<unknown> {
+    const outdated = this.#parts.outdated().join(', ');
+    if (outdated !== '') {
+      const what = `the version of quorate on ${outdated} cannot encrypt records`;
+      throw new QuorateError('not-supported', `${what}; upgrade all members before you set the option encryption`);
+    }
+    return this.#propose({ $stream: 'addKey', madeFor, key: this.#parts.machine.state.dataKeys.generate() }, 2);
+  }
+
+  /** Format 1 has one limit for all streams. Beyond it, a stream is created only if all members read format 2. */
+  async #open(definition: StreamDefinition): Promise<unknown> {
+    const { machine, outdated } = this.#parts;
+    try {
+      return await this.#propose({ ...definition, $stream: 'open' });
+    } catch (error) {
+      if (!isQuorateError(error, 'stream-full') || !hasRoomFor(definition.name, machine.state.streams)) throw error;
+      if (outdated().length === 0) return this.#propose({ ...definition, $stream: 'openMore' }, 2);
+      const what = `the version of quorate on ${outdated().join(', ')} allows ${MAX_STREAMS} streams with those of dead letters`;
+      throw streamFull(definition, `${what}; upgrade all members, or delete some streams`);
     }
   }
 
@@ -87,11 +138,13 @@ export class StreamsService {
       return Array.from(state.streams.values(), ({ info }) => info).sort((a, b) => (a.name < b.name ? -1 : 1));
     if (request.$stream === 'open') {
       const info = state.streams.get(request.name)?.info;
-      return info !== undefined && hasLimits(info, withLimits(info, request)) ? info : this.#propose(request);
+      return info !== undefined && hasLimits(info, withLimits(info, request)) ? info : this.#open(request);
     }
     const stream = state.find(request);
     const { info, partitions } = stream;
     const partition = (of: OfPartition): Partition => partitionOf(stream, of.partition);
+    const { cipher } = state.dataKeys;
+    const decrypt = (of: OfPartition) => cipher && decrypting(cipher, stream, of.partition);
     switch (request.$stream) {
       case 'bounds':
         return partitions.map(({ start, end, bytes }) => ({
@@ -101,9 +154,16 @@ export class StreamsService {
           ...(request.withTimes === true && { time: start.time }),
         }));
       case 'read':
-        return readPage(info, partition(request), request.partition, request.from, request.roomBytes);
+        return readPage(info, partition(request), request.partition, request.from, request.roomBytes, decrypt(request));
       case 'readKey':
-        return readKey(info, partition(request), request.key, request.afterVersion, request.roomBytes);
+        return readKey(
+          info,
+          partition(request),
+          request.key,
+          request.afterVersion,
+          request.roomBytes,
+          decrypt(request),
+        );
       case 'offsetAt':
         return (await partition(request).find(({ time }) => time >= request.time)).offset;
       case 'trim':
@@ -131,8 +191,8 @@ export class StreamsService {
     return null;
   }
 
-  async #propose(change: Change | Cut): Promise<unknown> {
-    const answer = await this.#parts.node.propose(encodeStored({ ...change, ...this.#parts.stamp() }));
+  async #propose(change: Change | Cut | NewerChange, format?: Format): Promise<unknown> {
+    const answer = await this.#parts.node.propose(encodeStored({ ...change, ...this.#parts.stamp() }, format));
     if (answer instanceof QuorateError) throw answer;
     return answer;
   }

@@ -2,8 +2,10 @@ import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { decoder } from '../../../base/core/utf8.js';
 import { bytesOf, hashKey32 } from '../../../base/hashing/key.js';
 import * as Seam from '../engine.js';
+import { hasRoomFor, tooManyStreams } from '../stream-count.js';
+import { DataKeys, type Cryptography, type DataKey, type Nonces } from './data-keys.js';
 import type { Disk } from './disk.js';
-import { sentRecords, type SentRecord } from './frames.js';
+import { encryptedBody, sentRecords, type Links, type SentRecord } from './frames.js';
 import { Partition, type SavedPartition, type Segment } from './partition.js';
 import type { Command, OfStream, Outcome, Stamp } from './protocol.js';
 import { digestOf, KnownIds, NEW_KEY, type Digest, type Span } from './tables.js';
@@ -14,6 +16,8 @@ export interface StoredStream {
   /** Of the command that created it. */
   readonly index: number;
   readonly partitions: readonly Partition[];
+  /** For each partition, the position behind its last record that is not encrypted. */
+  readonly plainEnds: number[];
 }
 
 /** What a snapshot has. The tables are those of the generations of ids, and then the keys of each partition that is versioned. */
@@ -23,6 +27,8 @@ export interface SavedState {
     readonly time: number;
     readonly spans: readonly Span[];
     readonly streams: readonly (readonly [Seam.StreamInfo, index: number, readonly SavedPartition[]])[];
+    /** Only in format 2. `plainEnds` has the order of `streams`. */
+    readonly encrypted?: { readonly keys: readonly DataKey[]; readonly plainEnds: readonly number[][] };
   };
   readonly tables: readonly Uint32Array[];
 }
@@ -35,10 +41,13 @@ export interface Erasure {
 
 /** One append of a command. */
 interface Part {
+  readonly number: number;
   readonly partition: Partition;
   readonly expected: number;
   readonly bytes: Uint8Array;
   readonly records: readonly SentRecord[];
+  /** For its records, if they are to be encrypted. */
+  readonly nonces: Nonces | undefined;
 }
 
 /** Files of a stream with a small `maxBytes` are smaller than `segmentBytes`, down to this. */
@@ -53,18 +62,22 @@ export class StreamsState {
   /** Files that the last snapshot may still need, and this state does not. */
   readonly dropped: string[] = [];
   readonly erasures: Erasure[] = [];
+  readonly dataKeys: DataKeys;
   readonly #disk: Disk;
   readonly #known: KnownIds;
   #keys = 0;
 
-  constructor(disk: Disk, saved?: SavedState) {
+  constructor(disk: Disk, saved?: SavedState, cryptography?: Cryptography) {
     const tables = [...(saved?.tables ?? [])].reverse();
+    this.dataKeys = new DataKeys(cryptography, saved?.head.encrypted?.keys);
     this.#disk = disk;
     this.#known = new KnownIds(saved?.head.spans.map((span) => [span, tables.pop()!]));
     if (saved === undefined) return;
     ({ index: this.index, time: this.time } = saved.head);
-    for (const [info, index, partitions] of saved.head.streams)
-      this.#create(info, index, partitions, () => (info.versioned ? tables.pop() : undefined));
+    for (const [at, [info, index, partitions]] of saved.head.streams.entries()) {
+      const nextKeys = (): Uint32Array | undefined => (info.versioned ? tables.pop() : undefined);
+      this.#create(info, index, partitions, nextKeys, saved.head.encrypted?.plainEnds[at]);
+    }
   }
 
   save(): SavedState {
@@ -75,8 +88,18 @@ export class StreamsState {
     const keys = all.flatMap(({ info, partitions }) =>
       info.versioned ? partitions.map((one) => one.keys.save()) : [],
     );
+    const encrypted = this.dataKeys.cipher && {
+      keys: this.dataKeys.save(),
+      plainEnds: all.map((one) => [...one.plainEnds]),
+    };
     return {
-      head: { index: this.index, time: this.time, spans: known.map(([span]) => span), streams },
+      head: {
+        index: this.index,
+        time: this.time,
+        spans: known.map(([span]) => span),
+        streams,
+        ...(encrypted && { encrypted }),
+      },
       tables: [...known.map(([, rows]) => rows), ...keys],
     };
   }
@@ -110,6 +133,10 @@ export class StreamsState {
     this.index = index;
     this.time = Math.max(this.time, command.time);
     this.#known.expire(this.time);
+    if (command.$stream === 'addKey') {
+      this.dataKeys.add(command.madeFor, command.key); // an error is this member's own, and must stop it
+      return null;
+    }
     try {
       return this.#run(command) ?? null;
     } catch (error) {
@@ -118,12 +145,13 @@ export class StreamsState {
     }
   }
 
-  #run(command: Command): unknown {
-    if (command.$stream === 'open') return this.#open(command);
+  #run(command: Exclude<Command, { $stream: 'addKey' }>): unknown {
+    if (command.$stream === 'open' || command.$stream === 'openMore') return this.#open(command);
     const stream = this.find(command);
     switch (command.$stream) {
       case 'append':
-        return partsOf(stream, command).map((part) => this.#append(stream.info, part, command));
+      case 'appendEncrypted':
+        return partsOf(stream, command).map((part) => this.#append(stream, part, command));
       case 'erase':
         return this.#erase(stream.info, partitionOf(stream, command.partition), command.key, command);
       case 'cut':
@@ -142,11 +170,12 @@ export class StreamsState {
     for (const name of names) this.dropped.push(name);
   }
 
-  #open(definition: Seam.StreamDefinition): Seam.StreamInfo {
+  #open(definition: Command & { $stream: 'open' | 'openMore' }): Seam.StreamInfo {
     const { name, id, partitions, hash, versioned } = definition;
     if (!this.streams.has(name)) {
-      if (this.streams.size >= Seam.MAX_STREAMS)
-        throw Seam.streamFull(definition, `there may be ${Seam.MAX_STREAMS} streams; delete some`);
+      const hasRoom =
+        definition.$stream === 'open' ? this.streams.size < Seam.MAX_STREAMS : hasRoomFor(name, this.streams);
+      if (!hasRoom) throw tooManyStreams(definition);
       this.#create({ name, id, partitions, hash, versioned, maxBytes: null, maxAgeMs: null }, this.index);
     }
     const stream = this.streams.get(name)!;
@@ -158,6 +187,7 @@ export class StreamsState {
     index: number,
     saved?: readonly SavedPartition[],
     nextKeys?: () => Uint32Array | undefined,
+    savedPlainEnds?: number[],
   ): void {
     const origin = { index, seed: hashKey32(`${index} ${info.id}`), isVersioned: info.versioned };
     const partitions = Array.from(
@@ -165,10 +195,12 @@ export class StreamsState {
       (_, number) => new Partition(this.#disk, origin, number, saved?.[number], nextKeys?.()),
     );
     for (const { keys } of partitions) this.#keys += keys.size;
-    this.streams.set(info.name, { info, index, partitions });
+    const plainEnds = savedPlainEnds ?? partitions.map(({ end }) => end.position);
+    this.streams.set(info.name, { info, index, partitions, plainEnds });
   }
 
-  #append(info: Seam.StreamInfo, part: Part, stamp: Stamp): Outcome {
+  #append(stream: StoredStream, part: Part, stamp: Stamp): Outcome {
+    const { info } = stream;
     const { partition, bytes, records } = part;
     const { end, keys, seed } = partition;
     const refused = info.versioned ? this.#refusal(info, part, stamp) : undefined;
@@ -176,17 +208,35 @@ export class StreamsState {
     const segmentBytes = Math.min(stamp.segmentBytes, Math.max(shareOf(info) / 4, SMALL_SEGMENT_BYTES));
     const [before, keysBefore] = [end.offset, keys.size];
     let version: number | undefined;
-    for (const record of records) {
+    for (let at = 0; at < records.length; at++) {
+      const record = records[at]!;
       const id = digestOf(bytes, record.id, record.key - 1, seed);
       version = this.#known.versionOf(id);
       if (version !== undefined) continue;
       const links = info.versioned ? keys.extend(keyDigest(part, record), end.position, record.counted) : null;
-      partition.append(bytes, record, this.time, links, segmentBytes);
+      this.#write(stream, part, at, links, segmentBytes);
       partition.changedAt = this.index;
       this.#known.add(id, (version = links?.version ?? 0), this.time);
     }
     this.#keys += keys.size - keysBefore;
     return [end.offset - before, end.offset, version!];
+  }
+
+  #write({ info, plainEnds }: StoredStream, part: Part, at: number, links: Links | null, segmentBytes: number): void {
+    const { number, partition, bytes, nonces } = part;
+    const record = part.records[at]!;
+    if (nonces === undefined) {
+      partition.append(bytes, record, this.time, links, segmentBytes);
+      plainEnds[number] = partition.end.position;
+      return;
+    }
+    const plain = {
+      group: cipherGroup(info, number),
+      index: partition.end.offset,
+      data: bytes.subarray(record.body, record.end),
+    };
+    const body = encryptedBody(this.dataKeys.cipher!.sealReserved(plain, nonces.head, nonces.first + at).data);
+    partition.append(body, { ...record, body: 0, end: body.length }, this.time, links, segmentBytes);
   }
 
   #refusal(info: Seam.StreamInfo, part: Part, { maxKeys }: Stamp): QuorateError | undefined {
@@ -227,6 +277,11 @@ export function withLimits(info: Seam.StreamInfo, definition: Seam.StreamDefinit
   return { ...info, maxBytes, maxAgeMs: info.versioned ? null : maxAgeMs };
 }
 
+/** The cipher authenticates this text and the offset, so a record cannot be decrypted in another place. */
+export function cipherGroup({ id }: Seam.StreamInfo, partition: number): string {
+  return `${id}/${partition}`;
+}
+
 /** How many bytes a partition may have. */
 export function shareOf({ maxBytes, partitions }: Seam.StreamInfo): number {
   return (maxBytes ?? Infinity) / partitions;
@@ -247,16 +302,23 @@ function keyDigest({ bytes, partition }: Part, { key, keyEnd }: SentRecord): Dig
   return digestOf(bytes, key, keyEnd, partition.seed);
 }
 
-function partsOf(stream: StoredStream, { appends, records: bytes }: Command & { $stream: 'append' }): Part[] {
+function partsOf(stream: StoredStream, command: Command & { $stream: 'append' | 'appendEncrypted' }): Part[] {
+  const { appends, records: bytes } = command;
+  const reserved = command.$stream === 'append' ? undefined : command.nonces;
   const all = sentRecords(bytes);
   const parts: Part[] = [];
   for (let at = 0, first = 0; at < appends.length; at += 3) {
+    const number = appends[at]!;
+    const nonces = reserved && { head: reserved.head, first: reserved.first + first };
     const records = all.slice(first, (first += appends[at + 2]!));
-    parts.push({ partition: partitionOf(stream, appends[at]!), expected: appends[at + 1]!, bytes, records });
+    parts.push({ number, partition: partitionOf(stream, number), expected: appends[at + 1]!, bytes, records, nonces });
   }
   return parts;
 }
 
 function tooManyKeys(info: Seam.StreamInfo, maxKeys: number): QuorateError {
-  return Seam.streamFull(info, `all versioned streams together may have ${maxKeys} keys; raise maxKeys on all members`);
+  return Seam.streamFull(
+    info,
+    `all versioned streams together may have ${maxKeys} keys; raise maxKeys, or --max-keys, on all members`,
+  );
 }

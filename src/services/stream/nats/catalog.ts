@@ -4,7 +4,8 @@ import type { Entry } from '../../coordination/entry.js';
 import { risksOf } from '../../coordination/nats/bucket.js';
 import { isAnswer } from '../../coordination/nats/errors.js';
 import type { CoordinationStore } from '../../coordination/store.js';
-import { KNOWN_MS, MAX_STREAMS, streamFull, type StreamDefinition, type StreamInfo } from '../engine.js';
+import { KNOWN_MS, streamFull, type StreamDefinition, type StreamInfo } from '../engine.js';
+import { MAX_LISTED } from '../stream-count.js';
 import { describeLimits, hasLimits, type Partition } from './partition.js';
 import { damaged, NANOS_PER_MS, type Server, type Signal } from './server.js';
 
@@ -60,7 +61,7 @@ export class Catalog {
   }
 
   async list(signal: Signal): Promise<readonly StreamInfo[]> {
-    const { entries } = await this.#options.store.list(PREFIX, { signal, limit: MAX_STREAMS });
+    const { entries } = await this.#options.store.list(PREFIX, { signal, limit: MAX_LISTED });
     return entries.map(parse).flatMap(({ info, state }) => (state === 'ready' ? [info] : []));
   }
 

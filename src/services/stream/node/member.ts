@@ -1,4 +1,3 @@
-import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkOptions, checkProtectedKeys, pickOptions } from '../../../base/core/options.js';
 import { checkDirectory } from '../../../io/storage/file/options.js';
 import { clusterCallsOf, type ClusterCalls } from '../../../replication/state/cluster/calls.js';
@@ -18,11 +17,12 @@ import { stopping } from '../../engine-client/node/stopping.js';
 import { clientStreams, GROUP, LIMIT_KEYS, openMemberStreams } from '../embedded/replica.js';
 import type { ClientStreams, MemberStreams, StreamsLimits } from '../embedded/replica.js';
 import type { StreamsOptions } from '../streams.js';
+import { nodeCryptography } from './cryptography.js';
 import { DirectoryFiles } from './files.js';
 
 /**
  * Options of {@link openStreams}: the options of `Streams`, and those of `openMember` except `state`. The option
- * `encryption` is not supported.
+ * `encryption` covers the records too: give it to all members.
  */
 export type OpenStreamsOptions = WithoutState<MemberOptions> & StreamsOptions & StreamsLimits;
 
@@ -44,15 +44,9 @@ export async function openStreams(
   options: OpenStreamsOptions | InStatefulSet<OpenStreamsOptions>,
 ): Promise<MemberStreams> {
   checkProtectedKeys('openStreams', checkOptions('options', options), `${MEMBER_KEYS} ${LINK_KEYS} ${LIMIT_KEYS}`);
-  if (options.encryption !== undefined)
-    throw new InvalidOptionError(
-      'encryption',
-      'given',
-      'left out, since it would not cover the records; encrypt the disk',
-    );
   const files = new DirectoryFiles(checkDirectory('directory', options.directory));
   const known = { ...pickMemberOptions(options), stopOnSignals: false };
-  const streams = await openMemberStreams(options, files, (settings, openNode) =>
+  const streams = await openMemberStreams(options, { files, cryptography: nodeCryptography }, (settings, openNode) =>
     openMemberOn({ ...known, ...settings }, openNode),
   );
   return stopping(streams, options);

@@ -7,6 +7,7 @@ import type { CallOptions } from '../../../io/requests/call-options.js';
 import type { CoordinationStore } from '../../coordination/store.js';
 import * as Seam from '../engine.js';
 import { storeGroups } from '../groups/store-groups.js';
+import { MAX_LISTED, tooManyStreams } from '../stream-count.js';
 import { keysOf, NAMES, partitionKey } from './layout.js';
 import { SCRIPT } from './script.js';
 
@@ -74,7 +75,7 @@ export class RedisStreamEngine implements Seam.StreamEngine {
   }
 
   async list(options?: CallOptions): Answer<'list'> {
-    const names = (await this.#client.run(['names', Seam.MAX_STREAMS], options?.signal)) as readonly string[];
+    const names = (await this.#client.run(['names', MAX_LISTED], options?.signal)) as readonly string[];
     const found = await Promise.all(names.map((name) => this.#info('info', name, options)));
     return found.filter((info) => info !== undefined);
   }
@@ -216,7 +217,7 @@ function refusalOf(stream: Seam.StreamInfo, error: unknown): QuorateError | unde
   const [word, ...rest] = wordsOf(error).split(/[ ;]/);
   if (word === 'DELETED') return Seam.streamDeleted(stream);
   if (word === 'TRIMMED') return Seam.trimmed(stream, Number(rest[0]), Number(rest[1]), Number(rest[2]));
-  if (word === 'TOOMANY') return Seam.streamFull(stream, `a prefix may have ${Seam.MAX_STREAMS} streams; delete some`);
+  if (word === 'TOOMANY') return tooManyStreams(stream);
   return word === 'OOM' ? Seam.streamFull(stream, MAXMEMORY) : undefined;
 }
 

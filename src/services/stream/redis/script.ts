@@ -1,4 +1,5 @@
 import { KNOWN_MS, MAX_PAGE_BYTES, MAX_RECORDS, MAX_STREAMS } from '../engine.js';
+import { DEAD_SUFFIX, MAX_DEAD_STREAMS } from '../stream-count.js';
 import { LAYOUT } from './layout.js';
 
 /** Lua: the limits of one call. */
@@ -41,11 +42,24 @@ local function create(id, partitions, hash, versioned)
   return read_info()
 end
 
+local function is_of_dead_letters(name)
+  return name:sub(-${DEAD_SUFFIX.length}) == '${DEAD_SUFFIX}'
+end
+
+local function has_room_for(name)
+  local room = is_of_dead_letters(name) and ${MAX_DEAD_STREAMS} or MAX_STREAMS
+  if call('ZLEXCOUNT', NAMES, '-', '+') < room then return true end
+  for _, other in ipairs(call('ZRANGEBYLEX', NAMES, '-', '+')) do
+    if is_of_dead_letters(other) == is_of_dead_letters(name) then room = room - 1 end
+  end
+  return room > 0
+end
+
 function operations.open()
   local name, stream = text(), read_info()
   local id, partitions, hash, versioned, max_bytes, max_age = text(), text(), text(), text(), text(), text()
   local is_listed = call('ZSCORE', NAMES, name)
-  if not stream and not is_listed and call('ZLEXCOUNT', NAMES, '-', '+') >= MAX_STREAMS then refuse('TOOMANY streams') end
+  if not stream and not is_listed and not has_room_for(name) then refuse('TOOMANY streams') end
   stream = stream or create(id, partitions, hash, versioned)
   local row = stream.row
   max_bytes, max_age = max_bytes or row[5], not stream.versioned and max_age or row[6]

@@ -1,7 +1,8 @@
 import type { Row } from '../../../io/sql/query.js';
 import { NOTHING } from '../../../io/sql/session.js';
 import { numberOrNull, raw, sql, textOf } from '../../../io/sql/template.js';
-import { MAX_STREAMS, streamDeleted, streamFull, type StreamDefinition, type StreamInfo } from '../engine.js';
+import { streamDeleted, type StreamDefinition, type StreamInfo } from '../engine.js';
+import { DEAD_SUFFIX, isOfDeadLetters, MAX_LISTED, mostStreamsLike, tooManyStreams } from '../stream-count.js';
 import { removeBelow } from './removal.js';
 import { partsOf, type Session } from './tables.js';
 
@@ -32,7 +33,7 @@ export async function find(session: Session, name: string, isLatest = false): Pr
 
 export async function list(session: Session): Promise<StreamInfo[]> {
   const rows =
-    await session.run`SELECT * FROM ${session.table('streams')} WHERE name < ${DELETED} ORDER BY name LIMIT ${MAX_STREAMS}`;
+    await session.run`SELECT * FROM ${session.table('streams')} WHERE name < ${DELETED} ORDER BY name LIMIT ${MAX_LISTED}`;
   return rows.map(infoOf);
 }
 
@@ -64,13 +65,16 @@ export async function seesLaterCommits(session: Session): Promise<boolean> {
   return (await session.run`SELECT 1 WHERE current_setting('transaction_isolation') = 'read committed'`).length > 0;
 }
 
+const DEAD_NAMES = `%${DEAD_SUFFIX}`;
+
 export async function open(session: Session, definition: StreamDefinition): Promise<StreamInfo> {
   const streams = session.table('streams');
   let stream = await find(session, definition.name);
   while (stream === undefined) {
-    const [row] = await session.run`SELECT count(*) AS streams FROM ${streams} WHERE name < ${DELETED}`;
-    if (Number(row!['streams']) >= MAX_STREAMS)
-      throw streamFull(definition, `there may be ${MAX_STREAMS} streams; delete some`);
+    const like = raw(isOfDeadLetters(definition.name) ? 'LIKE' : 'NOT LIKE');
+    const [row] =
+      await session.run`SELECT count(*) AS streams FROM ${streams} WHERE name < ${DELETED} AND name ${like} ${DEAD_NAMES}`;
+    if (Number(row!['streams']) >= mostStreamsLike(definition.name)) throw tooManyStreams(definition);
     stream = await insert(session, definition);
     const partitions = stream?.id === definition.id ? partsOf(stream).map((part) => ({ part })) : [];
     await session.upsert('partitions', 'part', 'part', partitions);

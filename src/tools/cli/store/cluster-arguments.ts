@@ -1,6 +1,6 @@
 import type { StatefulSetOptions } from '../../../replication/state/node/stateful-set.js';
 import { GROUP as JOBS } from '../../../services/jobs/embedded/replica.js';
-import { GROUP as STREAMS } from '../../../services/stream/embedded/replica.js';
+import { GROUP as STREAMS, MOST_KEYS } from '../../../services/stream/embedded/replica.js';
 import { journalKeysOf, KEY_OPTIONS, type JournalKeys } from '../journal-keys.js';
 import { numberOf, parseOptions, shown, wrong } from '../shell.js';
 import { memberOf, STORE_OPTIONS, storeChoice, type StoreChoice } from './choice.js';
@@ -18,6 +18,7 @@ const START_OPTIONS = {
   moved: { type: 'boolean' },
   failback: { type: 'string' },
   'max-bytes': { type: 'string' },
+  'max-keys': { type: 'string' },
   'etcd-port': { type: 'string' },
   ...ETCD_OPTIONS,
   'http-port': { type: 'string' },
@@ -55,6 +56,7 @@ export interface StartCommand {
   /** The id of the preferred leader. */
   readonly failback: string | null;
   readonly maxBytes: number | null;
+  readonly maxKeys: number | null;
   readonly etcdPort: number | null;
   readonly etcd: EtcdAccess;
   /** Where the page, the probes and the metrics are served. */
@@ -166,9 +168,13 @@ function startCommand(values: Values, environment: NodeJS.ProcessEnv): StartComm
   if (who.statefulSet === undefined && !Object.hasOwn(store.members, id))
     throw wrong(`--member must name this member too, such as --member ${id}=10.0.0.1:4100`);
   if (rejoin && Object.keys(store.members).length === 1) throw wrong('--rejoin needs --member for the others too');
-  const number = (option: 'max-bytes' | 'etcd-port', max: number, min = 0): number | null =>
+  const number = (option: 'max-bytes' | 'max-keys' | 'etcd-port', max: number, min = 0): number | null =>
     values[option] === undefined ? null : numberOf(`--${option}`, values[option], max, min);
-  const limits = { maxBytes: number('max-bytes', Number.MAX_SAFE_INTEGER, 1), etcdPort: number('etcd-port', 65_535) };
+  const limits = {
+    maxBytes: number('max-bytes', Number.MAX_SAFE_INTEGER, 1),
+    maxKeys: number('max-keys', MOST_KEYS, 1),
+    etcdPort: number('etcd-port', 65_535),
+  };
   const guards = { hosts: values['allow-host'] ?? [], tokenFile: values['token-file'] ?? null };
   const http = httpOf(values);
   if (http === null && limits.etcdPort === null && (guards.hosts.length > 0 || guards.tokenFile !== null))
@@ -178,6 +184,7 @@ function startCommand(values: Values, environment: NodeJS.ProcessEnv): StartComm
 }
 
 function keptBy(values: Values): StartCommand['keeps'] {
+  if (values.group !== STREAMS && values['max-keys'] !== undefined) throw wrong(`--max-keys needs --group ${STREAMS}`);
   if (values.group === undefined) return 'store';
   const group = KEPT.find((name) => name === values.group);
   if (group === undefined) throw wrong(`cluster start accepts only --group ${KEPT.join(' or --group ')}`);

@@ -74,7 +74,7 @@ export async function runMember(call: StartCommand, { out, error }: Streams): Pr
 }
 
 async function open(call: StartCommand): Promise<Kept> {
-  const { keeps, id, directory, keys, join, rejoin, moved, store, listen, maxBytes, statefulSet } = call;
+  const { keeps, id, directory, keys, join, rejoin, moved, store, listen, maxBytes, maxKeys, statefulSet } = call;
   const { members, ...connection } = await connectionOf(store);
   const options = {
     ...(statefulSet === undefined ? { id, members, join, rejoin, moved } : { statefulSet }),
@@ -83,6 +83,7 @@ async function open(call: StartCommand): Promise<Kept> {
     ...(listen !== null && { listen: parseAddress('--listen', listen) }),
     ...(call.failback !== null && { failback: { to: call.failback } }),
     ...(maxBytes !== null && { maxBytes }),
+    ...(maxKeys !== null && { maxKeys }),
   };
   return { store: openStore, [JOBS]: openJobs, [STREAMS]: openStreams }[keeps](options);
 }

@@ -8,6 +8,7 @@ import { StreamsMachine } from '../../../../src/services/stream/embedded/machine
 import type { Request } from '../../../../src/services/stream/embedded/protocol.js';
 import { StreamsService } from '../../../../src/services/stream/embedded/service.js';
 import type { StreamDefinition } from '../../../../src/services/stream/engine.js';
+import { nodeCryptography } from '../../../../src/services/stream/node/cryptography.js';
 
 export const LAYOUT = { name: 's', id: 'i', hash: 'murmur3', partitions: 3, versioned: false };
 
@@ -17,7 +18,12 @@ export async function bareMember(definition: Partial<StreamDefinition> = {}) {
   const files = memorySegmentFiles();
   const report = vi.fn();
   const sources = { clock, report, random: () => 0.5, others: () => ['b', 'c'], ask: vi.fn<Sources['ask']>() };
-  const machine = new StreamsMachine<unknown>({ snapshot: () => [], restore: () => {} } as never, files, sources);
+  const machine = new StreamsMachine<unknown>(
+    { snapshot: () => [], restore: () => {} } as never,
+    files,
+    sources,
+    nodeCryptography,
+  );
   let index = 0;
   const apply = async (...commands: Uint8Array[]) =>
     machine.apply(commands.map((data) => ({ data, index: ++index })) as never);
@@ -27,7 +33,8 @@ export async function bareMember(definition: Partial<StreamDefinition> = {}) {
     propose: vi.fn(async (command: Uint8Array) => (await apply(command))[0]),
   };
   const stamp = { time: 0, maxKeys: 3, segmentBytes: 2 ** 24 };
-  const service = new StreamsService({ node: node as never, machine, clock, report, stamp: () => stamp });
+  const cluster = { keyWanted: vi.fn<() => string | undefined>(), outdated: vi.fn((): string[] => []) };
+  const service = new StreamsService({ node: node as never, machine, clock, report, stamp: () => stamp, ...cluster });
   const ask = vi.fn((request: Request, { signal }: { signal?: AbortSignal | undefined }) =>
     service.answer(request, signal),
   );
@@ -39,5 +46,5 @@ export async function bareMember(definition: Partial<StreamDefinition> = {}) {
   let ids = 0;
   const append = (partition: number, key = 'k', data = '1') =>
     engine.append(info, [{ partition, expected: null, records: [{ id: `${ids++}`, key, data, headers: {} }] }]);
-  return { clock, files, report, sources, machine, apply, node, stamp, service, ask, engine, info, append };
+  return { clock, files, report, sources, machine, apply, node, stamp, service, ask, engine, info, append, ...cluster };
 }

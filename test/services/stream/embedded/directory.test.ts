@@ -86,7 +86,3 @@ it('closes the least recently used file when too many are open', async () => {
   for (const name of '012') lengths.push((await files.read(name, 0, 1)).length);
   expect(lengths).toEqual([1, 0, 1]);
 });
-
-it('refuses encryption, which would not cover the records', async () => {
-  await expect(openStreams({ encryption: {} } as never)).rejects.toThrow('encrypt the disk');
-});

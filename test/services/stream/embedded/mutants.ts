@@ -5,6 +5,20 @@ const suite = 'test/services/stream/embedded/files.test.ts';
 /** Bugs by which the embedded engine loses records in a crash, gives wrong ones, or keeps erased ones. */
 export const embeddedStreamMutants: readonly Mutant[] = [
   {
+    name: 'encrypts two appends of a command with the same nonces',
+    suite: 'test/services/stream/embedded/encryption.test.ts',
+    file: 'services/stream/embedded/state.ts',
+    find: 'reserved.first + first',
+    replace: 'reserved.first',
+  },
+  {
+    name: 'replaces a data key when a request is repeated',
+    suite: 'test/services/stream/embedded/encryption.test.ts',
+    file: 'services/stream/embedded/data-keys.ts',
+    find: 'if (!this.has(madeFor)) ',
+    replace: '',
+  },
+  {
     name: 'stores a snapshot before its files are synced',
     suite,
     file: 'services/stream/embedded/disk.ts',

@@ -88,11 +88,6 @@ it('loses nothing when its process is killed during and after snapshots', async 
   }
 }, 240_000);
 
-it('refuses encryption, which would leave the records plain', async () => {
-  const options = { id: 'a', members: await addresses('a'), directory: join(folder, 'encrypted') };
-  await expect(openStreams({ ...options, encryption: { keys: [] } })).rejects.toThrow(/encryption.*records/);
-});
-
 it.skipIf(process.platform !== 'linux')('keeps only so many files open', async () => {
   const files = new DirectoryFiles(mkdtempSync(join(folder, 'many')));
   const before = readdirSync('/proc/self/fd').length;

@@ -124,13 +124,16 @@ describe('in SQLite', () => {
     await expect(engine.sweep({ ...stream, id: 's0' })).rejects.toMatchObject({ code: 'stream-deleted' });
   });
 
-  it('there is room for 1000 streams beside deleted ones', async () => {
+  it('there is room for 1000 streams beside deleted ones and those of dead letters', async () => {
     const { sqlite, engine } = await open();
     sqlite.exec(
       `${numbers(999)} INSERT INTO p_streams SELECT iif(n = 0, '~0', n), n, 1, '', 0, NULL, NULL FROM numbers`,
     );
+    await engine.open({ ...infoOf(), name: 'a.g.dead', id: 's4' });
     await engine.open({ ...infoOf(), name: 'last', id: 's2' });
     await expect(engine.open({ ...infoOf(), name: 'more', id: 's3' })).rejects.toMatchObject({ code: 'stream-full' });
+    await engine.open({ ...infoOf(), name: 'b.g.dead', id: 's5' });
+    expect(await engine.list()).toHaveLength(1002);
   });
 });
 

@@ -1,0 +1,78 @@
+import { QuorateError } from '../../../base/core/errors.js';
+import type { Journal, JournalRecord } from '../../../base/core/journal.js';
+
+/** The nonces for the records of one command. The leader reserves them, so that all members write the same ciphertext. */
+export interface Nonces {
+  /** The id of the data key, and the leader's salt. */
+  readonly head: Uint8Array;
+  readonly first: number;
+}
+
+/** The journal's `RecordCipher`, which only Node.js can import. */
+export interface Cipher {
+  reserve(count: number): Nonces;
+  sealReserved(record: JournalRecord, head: Uint8Array, number: number): JournalRecord;
+  open(record: JournalRecord): JournalRecord;
+}
+
+/** What the platform provides to encrypt records. */
+export interface Cryptography {
+  newKey(): Uint8Array;
+  /** @param keys - the newest first */
+  cipherOf(keys: readonly Uint8Array[]): Cipher;
+  /** The id of the key that encrypts new data of a journal; `undefined` for a plain journal. */
+  keyIdOf(journal: Journal): string | undefined;
+}
+
+/** A data key, and what it was made for: the id of a member together with the id of its journal's key. */
+export type DataKey = readonly [madeFor: string, key: Uint8Array];
+
+/**
+ * The keys that encrypt records. They are stored in the log and in snapshots, where each member's journal key protects
+ * them. One is added whenever a member has a new journal key. See decision 37.
+ */
+export class DataKeys {
+  /** The oldest first. */
+  readonly #keys = new Map<string, Uint8Array>();
+  readonly #cryptography: Cryptography | undefined;
+  #cipher: Cipher | undefined;
+
+  constructor(cryptography: Cryptography | undefined, saved: readonly DataKey[] = []) {
+    this.#cryptography = cryptography;
+    if (saved.length > 0) this.#use(saved);
+  }
+
+  /** `undefined` until the first key is added. */
+  get cipher(): Cipher | undefined {
+    return this.#cipher;
+  }
+
+  has(madeFor: string): boolean {
+    return this.#keys.has(madeFor);
+  }
+
+  /** @throws QuorateError with code `not-supported` */
+  generate(): Uint8Array {
+    return this.#platform().newKey();
+  }
+
+  /** A repeated request keeps the first key, which may have encrypted records. @throws as {@link generate} */
+  add(madeFor: string, key: Uint8Array): void {
+    if (!this.has(madeFor)) this.#use([[madeFor, key]]);
+  }
+
+  #use(added: readonly DataKey[]): void {
+    for (const [madeFor, key] of added) this.#keys.set(madeFor, Uint8Array.from(key));
+    this.#cipher = this.#platform().cipherOf([...this.#keys.values()].reverse());
+  }
+
+  save(): DataKey[] {
+    return [...this.#keys];
+  }
+
+  #platform(): Cryptography {
+    if (this.#cryptography !== undefined) return this.#cryptography;
+    const what = 'a member has the option encryption, but openStreamsReplica cannot encrypt records';
+    throw new QuorateError('not-supported', `${what}; open all members with openStreams`);
+  }
+}

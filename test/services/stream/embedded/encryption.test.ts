@@ -1,0 +1,117 @@
+import { Readable } from 'node:stream';
+import { expect, it } from 'vitest';
+import { Disk } from '../../../../src/services/stream/embedded/disk.js';
+import { encryptedBody, Frame } from '../../../../src/services/stream/embedded/frames.js';
+import { StreamsState } from '../../../../src/services/stream/embedded/state.js';
+import { collect } from '../world.js';
+import { bareMember } from './bare-member.js';
+import { readAll, record } from './world.js';
+
+async function open(versioned = false) {
+  const member = await bareMember({ versioned });
+  const { service, machine, files, engine, info } = member;
+  const rekey = (madeFor: string) => service.answer({ $stream: 'rekey', madeFor }, undefined);
+  const file = async (partition = 0) => {
+    await collect(machine.snapshot()); // writes all records
+    return Buffer.from(await files.read(`1-${partition}-0.records`, 0, Infinity));
+  };
+  const frames = async (partition = 0) => {
+    const all: Frame[] = [];
+    for (let rest = await file(partition); rest.length > 0; rest = rest.subarray(all.at(-1)!.end))
+      all.push(new Frame(rest, versioned));
+    return all;
+  };
+  const data = async () => (await readAll(engine, info)).map(({ data }) => data);
+  return { ...member, rekey, file, frames, data };
+}
+
+const bodyOf = ({ bytes, headBytes, end }: Frame) => bytes.subarray(headBytes, end);
+const hex = (frame: Frame, bytes: number) => Buffer.from(frame.ciphertext!).toString('hex', 0, bytes);
+
+it('hides ids, keys, data and headers, and reads and erases by key', async () => {
+  const { engine, info, rekey, file } = await open(true);
+  await rekey('a 1');
+  const records = [0, 1, 2].map((n) => ({ ...record(`secret${n}`, `secret${n % 2}`), headers: { secret: 'secret' } }));
+  await engine.append(info, [{ partition: 2, expected: null, records }]);
+  expect((await file(2)).includes('secret')).toBe(false);
+  const page = await engine.readKey(info, { partition: 2, key: 'secret0', afterVersion: 0 });
+  expect(page.records).toMatchObject([records[0], records[2]]);
+  await engine.erase(info, 2, 'secret0');
+  expect(await readAll(engine, info, 2)).toMatchObject([records[1]]);
+});
+
+it('encrypts with the newest key, and reads older records after a restart', async () => {
+  const { append, rekey, machine, frames, data } = await open();
+  await append(0, 'k', '0');
+  for (const n of '112') await rekey(`a ${n}`).then(() => append(0, 'k', n));
+  await machine.restore(Readable.from(await collect(machine.snapshot())));
+  await append(0, 'k', '3');
+  expect(await data()).toEqual([...'01123']);
+  const keyIds = (await frames()).slice(1).map((frame) => hex(frame, 6));
+  expect(keyIds.map((id) => keyIds.indexOf(id))).toEqual([0, 0, 2, 2]);
+});
+
+it('uses each nonce once, and writes the same bytes on each member', async () => {
+  const leader = await open();
+  await leader.rekey('a 1');
+  for (const call of 'xyz') {
+    const records = [...'123'].map((n) => record(call + n));
+    await leader.engine.append(
+      leader.info,
+      [0, 1].map((partition) => ({ partition, expected: null, records })),
+    );
+  }
+  const frames = [...(await leader.frames(0)), ...(await leader.frames(1))];
+  expect(new Set(frames.map((frame) => hex(frame, 24))).size).toBe(18);
+  const follower = await open();
+  await follower.apply(...leader.node.propose.mock.calls.slice(1).map(([command]) => command));
+  expect(await follower.file(1)).toEqual(await leader.file(1));
+});
+
+it.each(['changed', 'of another offset', 'of another partition', 'plain'] as const)(
+  'takes a record for damaged that is %s, though its checksum holds',
+  async (how) => {
+    const { append, rekey, frames, files, machine, data } = await open();
+    await append(2, 'k', '1'.repeat(46)); // as long as the encrypted ones
+    await rekey('a 1');
+    for (const partition of [0, 0, 1]) await append(partition);
+    await machine.restore(Readable.from(await collect(machine.snapshot())));
+    const [first, second] = await frames();
+    const body = {
+      changed: encryptedBody(first!.ciphertext!.map((byte, at) => (at === 30 ? ~byte : byte))),
+      'of another offset': bodyOf(second!),
+      'of another partition': bodyOf((await frames(1))[0]!),
+      plain: bodyOf((await frames(2))[0]!),
+    }[how];
+    expect(body).toHaveLength(bodyOf(first!).length);
+    await files.write('1-0-0.records', first!.headBytes, body);
+    await expect(data()).rejects.toMatchObject({ code: 'journal-corrupt' });
+  },
+);
+
+it('has a leader with a new journal key add one data key before its appends, in format 2', async () => {
+  const { append, keyWanted, node, machine, data } = await open();
+  const snapshotFormat = async () => (await collect(machine.snapshot()))[2]![1];
+  await append(0, 'k', '0');
+  expect(await snapshotFormat()).toBe(1);
+  keyWanted.mockReturnValue('a 1');
+  await Promise.all([...'123'].map((n) => append(0, 'k', n)));
+  expect(node.propose.mock.calls.map(([command]) => command[1])).toEqual([1, 1, 2, 2, 2, 2]);
+  expect(await snapshotFormat()).toBe(2);
+  expect(await data()).toEqual([...'0123']);
+});
+
+it('refuses appends that it must encrypt until all members can', async () => {
+  const { append, keyWanted, outdated, data } = await open();
+  keyWanted.mockReturnValue('a 1');
+  outdated.mockReturnValueOnce(['b']);
+  await expect(append(0)).rejects.toThrow('on b cannot encrypt');
+  await append(0, 'k', '2');
+  expect(await data()).toEqual(['2']);
+});
+
+it('stops a member without a cipher at the first key', async () => {
+  const { files, stamp } = await open();
+  const command = { $stream: 'addKey', madeFor: 'a 1', key: new Uint8Array(32), ...stamp } as const;
+  expect(() => new StreamsState(new Disk(files)).apply(command, 1)).toThrow('open all members with openStreams');
+});

@@ -1,0 +1,32 @@
+import { expect, it } from 'vitest';
+import { memoryStreams } from '../../../src/entries/stream.js';
+import { hasRoomFor } from '../../../src/services/stream/stream-count.js';
+import { bareMember, LAYOUT } from './embedded/bare-member.js';
+
+const names = (count: number, suffix = '') => Array.from({ length: count }, (_, n) => `${n}${suffix}`);
+
+it.each([
+  [999, 10_000, [true, false]],
+  [1000, 9999, [false, true]],
+  [1000, 0, [false, true]],
+])('counts %i streams and %i of dead letters apart', (own, dead, expected) => {
+  const streams = new Map([...names(own), ...names(dead, '.g.dead')].map((name) => [name, null]));
+  expect(['s', 's.g.dead'].map((name) => hasRoomFor(name, streams))).toEqual(expected);
+});
+
+it('has room for dead letters in a full memory engine', async () => {
+  await using streams = memoryStreams();
+  for (const name of [...names(1000), '0.g.dead']) await streams.engine.open({ ...LAYOUT, name });
+  await expect(streams.engine.open(LAYOUT)).rejects.toThrow('there may be 1000 streams;');
+});
+
+it('has room for dead letters on full members, once all of them read format 2', async () => {
+  const { engine, info, machine, outdated, node } = await bareMember();
+  for (const name of names(999)) machine.state.streams.set(name, machine.state.find(info));
+  await expect(engine.open({ ...LAYOUT, name: 'more' })).rejects.toThrow('there may be 1000 streams;');
+  outdated.mockReturnValue(['b']);
+  await expect(engine.open({ ...LAYOUT, name: 's.g.dead' })).rejects.toThrow('upgrade all members');
+  outdated.mockReturnValue([]);
+  await engine.open({ ...LAYOUT, name: 's.g.dead' });
+  expect(node.propose.mock.calls.map(([command]) => command[1])).toEqual([1, 1, 1, 1, 2]);
+});
