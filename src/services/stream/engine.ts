@@ -289,6 +289,11 @@ export interface Assignment {
    * the handled records after `offset` are handled again.
    */
   readonly passed?: { readonly offset: number; readonly id: string; readonly open: readonly number[] } | undefined;
+  /**
+   * The `note` argument of the last commit, also after a seek: up to 2,000 characters for the next owner. If an engine
+   * does not store it, crashes are not counted, and a restored database gets the records that a seek has skipped.
+   */
+  readonly note?: string | undefined;
   /** The last seek of this partition, for consumers that keep positions elsewhere. `offset` already reflects it. */
   readonly seek: { readonly id: string; readonly offset: number } | null;
   /**
@@ -310,7 +315,7 @@ export interface Assignment {
    * @param isCopy - `true` if this offset is only a copy of the position in the handler's database; `false` by default
    * @throws QuorateError with code `not-held` if a newer owner has taken the partition; the abort reason of `signal`
    */
-  commit(offset: number, isCopy?: boolean, passed?: Assignment['passed']): Promise<void>;
+  commit(offset: number, isCopy?: boolean, passed?: Assignment['passed'], note?: string): Promise<void>;
   /**
    * Reads as the engine's `read` does, but waits for a page whose `next` is above `from`.
    *
@@ -347,6 +352,12 @@ export interface StoredGroup {
   readonly members: readonly string[];
   /** The group's offset and owner for each partition, indexed by partition number. */
   readonly partitions: readonly { readonly offset: number | null; readonly owner: string | null }[];
+  /**
+   * The `isCopy` argument of each partition's last commit; `undefined` where the offset is not from a commit.
+   *
+   * @defaultValue none: waits trust the offsets, and `from` holds for each partition without an offset
+   */
+  readonly copies?: readonly (boolean | undefined)[];
 }
 
 /**

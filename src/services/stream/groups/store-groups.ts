@@ -28,7 +28,7 @@ interface Control {
   readonly starts?: Readonly<Record<number, number>> | undefined;
 }
 
-type Committed = Pick<Assignment, 'offset' | 'isCopy' | 'passed'>;
+type Committed = Pick<Assignment, 'offset' | 'isCopy' | 'passed' | 'note'>;
 
 /** What the owner of a partition writes. */
 interface Progress extends Committed {
@@ -103,14 +103,17 @@ export function storeGroups(store: CoordinationStore): GroupEngine {
       ]);
       const { isPaused, seeks, starts } = parse<Control>(entry) ?? UNTOUCHED;
       const byKey = new Map(entries.map((position) => [position.key, position]));
-      const partitions = Array.from({ length: stream.partitions }, (_, partition) => ({
-        offset:
-          offsetOf(parse<Progress>(byKey.get(keys.positions + partition)), seeks[partition]) ??
-          starts?.[partition] ??
-          null,
+      const stored = Array.from({ length: stream.partitions }, (_, at) =>
+        parse<Progress>(byKey.get(keys.positions + at)),
+      );
+      const copies = stored.map((progress, at) =>
+        progress?.offset === offsetOf(progress, seeks[at]) && progress.offset !== null ? progress.isCopy : undefined,
+      );
+      const partitions = stored.map((progress, partition) => ({
+        offset: offsetOf(progress, seeks[partition]) ?? starts?.[partition] ?? null,
         owner: view.owners.get(partition)?.id ?? null,
       }));
-      return { isPaused, members: Array.from(view.members.values(), ({ id }) => id), partitions };
+      return { isPaused, members: Array.from(view.members.values(), ({ id }) => id), partitions, copies };
     },
     setPaused: (stream, group, isPaused, options) =>
       change(keysOf(stream, group).control, (control) => ({ ...control, isPaused }), options),
@@ -237,8 +240,8 @@ class Membership {
         ...{ partition, token, signal, releasing: releasing.signal, seek: position.seek },
         requireValid: () => shard.requireValid(),
         ...(await position.claim(control.starts?.[partition])),
-        commit: async (offset, isCopy = false, passed) =>
-          void (await position.write(() => ({ offset, isCopy, passed }))),
+        commit: async (offset, isCopy = false, passed, note) =>
+          void (await position.write(() => ({ offset, isCopy, passed, note }))),
       });
     } finally {
       this.#listeners.delete(listener);
@@ -274,7 +277,8 @@ class StoredPosition {
     return this.write((progress) => {
       const offset = offsetOf(progress, this.seek);
       const passed = (this.seek?.id ?? null) === progress?.seek ? progress.passed : undefined;
-      if (offset !== null || start === undefined) return { offset, isCopy: progress?.isCopy ?? false, passed };
+      if (offset !== null || start === undefined)
+        return { offset, isCopy: progress?.isCopy ?? false, passed, note: progress?.note };
       return { offset: start, isCopy: true }; // nobody has handled what is before it, so a position in a database holds
     });
   }

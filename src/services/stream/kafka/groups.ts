@@ -76,7 +76,11 @@ export class KafkaGroups implements GroupEngine {
       ...here.map(({ member }) => member.id),
       ...others.map((id) => marks.find(({ member }) => member === id)?.owner ?? id),
     ];
-    return { isPaused: this.#local.get(groupIdOf(stream, group))?.isPaused ?? false, members, partitions };
+    // The commits of other programs have neither `isCopy` nor `seek`.
+    const copies = marks.map(
+      ({ offset, isCopy, seek }) => isCopy ?? (offset !== null && seek === null ? false : undefined),
+    );
+    return { isPaused: this.#local.get(groupIdOf(stream, group))?.isPaused ?? false, members, partitions, copies };
   }
 
   async setPaused(stream: StreamInfo, group: string, isPaused: boolean, options?: CallOptions): Promise<void> {

@@ -93,13 +93,13 @@ export class Holding {
     const releasing = (this.#releasing = new AbortController());
     const unlink = linkAbort(releasing, [signal]);
     try {
-      const { offset, isCopy = false, seek, token } = await this.#write((mark) => mark);
+      const { offset, isCopy = false, note, seek, token } = await this.#write((mark) => mark);
       if (releasing.signal.aborted) return;
       const running = member.run({
-        ...{ partition, offset, isCopy, seek, signal, token: BigInt(token), releasing: releasing.signal },
+        ...{ partition, offset, isCopy, note, seek, signal, token: BigInt(token), releasing: releasing.signal },
         requireValid: () => this.#requireValid(),
-        commit: async (offset, isCopy = false) =>
-          void (await this.#write((mark) => (mark.seek === seek ? { ...mark, offset, isCopy } : mark))),
+        commit: async (offset, isCopy = false, _passed, note) =>
+          void (await this.#write((mark) => (mark.seek === seek ? { ...mark, offset, isCopy, note } : mark))),
         read: (from, given) => this.#persist(given, () => reader.read(partition, from, given)),
       });
       this.#running = Promise.allSettled([running]);

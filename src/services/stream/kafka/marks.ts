@@ -5,6 +5,7 @@ import { entryOf, type Topics } from './topics.js';
 export interface Mark {
   readonly offset: number | null;
   readonly isCopy?: boolean;
+  readonly note?: string | undefined;
   readonly token: number;
   readonly seek: Assignment['seek'];
   /** Who wrote it: the id of the consumer, and the id that Kafka has given it. */
@@ -17,8 +18,8 @@ export function groupIdOf(stream: StreamInfo, group: string): string {
   return `${stream.name}.${group}`;
 }
 
-export function toMetadata({ token, seek, isCopy, owner, member }: Mark): string {
-  return JSON.stringify({ quorate: 1, token, seek, isCopy, owner, member });
+export function toMetadata({ token, seek, isCopy, note, owner, member }: Mark): string {
+  return JSON.stringify({ quorate: 1, token, seek, isCopy, note, owner, member });
 }
 
 /** Other programs and Kafka's tools write other metadata, or none. */
