@@ -524,6 +524,13 @@ export const coordinationMutants: readonly Mutant[] = [
     replace: '',
   },
   {
+    name: 'lets two writes of one SQL transaction create the same key',
+    suite: 'test/services/coordination/sql/together.test.ts',
+    file: 'services/coordination/sql/writes.ts',
+    find: 'revisions.set(key, revision);',
+    replace: '',
+  },
+  {
     name: 'renews a session in SQL after its end',
     suite: 'test/services/coordination/sql/sessions.test.ts',
     file: 'services/coordination/sql/tables.ts',

@@ -1,15 +1,24 @@
 import { toBase64 } from '../../../base/core/binary-text.js';
 import type { Clock } from '../../../base/core/clock.js';
+import { Batch, deferred } from '../../../base/waiting/index.js';
 import { EngineCalls } from '../../../io/client/engine-calls.js';
 import { Access, type Connections } from '../../../io/sql/access.js';
-import { raw, sql } from '../../../io/sql/template.js';
+import { sql } from '../../../io/sql/template.js';
 import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../engine.js';
 import type { Entry } from '../entry.js';
-import { SessionLostError } from '../errors.js';
 import { rangeOf, type KeyRange } from '../key-range.js';
 import { Lookout } from '../lookout.js';
 import { USUAL_CAPS, type Listing } from '../store.js';
-import { storeSchemaOf, StoreTables } from './tables.js';
+import { storeSchemaOf, StoreTables, type Search } from './tables.js';
+import { sendTogether, type Call } from './together.js';
+import { applyWrites, NothingWritten, type Write, type Written } from './writes.js';
+
+/** How many reads share a statement. */
+const MAX_READS = 32;
+
+/** How many writes share a transaction, and the size of their values. */
+const MAX_WRITES = 200;
+const MAX_WRITE_BYTES = 2 * 1024 ** 2;
 
 /** What a {@link SqlStoreEngine} is made with. */
 interface Settings {
@@ -25,7 +34,10 @@ interface Settings {
 
 type Work<Result> = (tables: StoreTables) => Promise<Result>;
 
-/** A store in three tables of any `Database`. Writers take turns, and the first call that meets an expired session ends it. */
+/**
+ * A store in three tables of any `Database`. Writers take turns, so a process has one transaction of writes under way,
+ * and those that come meanwhile share the next. The first call that meets an expired session ends it.
+ */
 export class SqlStoreEngine implements StoreEngine {
   readonly name: string;
   readonly caps = USUAL_CAPS;
@@ -33,6 +45,8 @@ export class SqlStoreEngine implements StoreEngine {
   readonly access: Access<StoreTables>;
   readonly #calls: EngineCalls;
   readonly #lookout: Lookout;
+  readonly #reads: Batch<Search & Call<Listing>>;
+  readonly #writes: Batch<Write & Call<Written>>;
 
   constructor(
     connections: Connections,
@@ -51,6 +65,12 @@ export class SqlStoreEngine implements StoreEngine {
     });
     this.#calls = new EngineCalls({ engine: dialect, clock, timeoutMs: callTimeoutMs });
     this.#lookout = new Lookout({ clock, pollMs, look: async () => (await this.#list(['', ''], 0)).revision });
+    // Reads do not wait for earlier ones.
+    this.#reads = new Batch(MAX_READS, async (calls) => void sendTogether(calls, this.#listAll.bind(this)), { clock });
+    this.#writes = new Batch(MAX_WRITES, (calls) => sendTogether(calls, this.#writeAll.bind(this)), {
+      clock,
+      weightOf: ({ base64 }) => Math.max(1, ((base64?.length ?? 0) * MAX_WRITES) / MAX_WRITE_BYTES),
+    });
   }
 
   async openSession(ttlMs: number, signal?: AbortSignal): Promise<EngineSession> {
@@ -76,39 +96,53 @@ export class SqlStoreEngine implements StoreEngine {
     return this.#list(rangeOf(prefix), limit, signal);
   }
 
-  async #list(range: KeyRange, limit: number, given?: AbortSignal): Promise<Listing> {
-    const list = (): ReturnType<StoreTables['list']> =>
-      this.#calls.run(given, (signal) => this.access.read(signal, (tables) => tables.list(range, limit)));
-    let listing = await list();
-    if (listing.isStale) listing = await this.#transaction(given, (tables) => tables.begin()).then(list);
-    return { entries: listing.entries, revision: listing.revision };
+  #list(range: KeyRange, limit: number, given?: AbortSignal): Promise<Listing> {
+    return this.#calls.run(given, (signal) => {
+      const result = deferred<Listing>();
+      void this.#reads.add({ range, limit, signal, result });
+      return result.promise;
+    });
+  }
+
+  async #listAll(searches: readonly Search[], signal: AbortSignal): Promise<readonly Listing[]> {
+    const list = (): ReturnType<StoreTables['list']> => this.access.read(signal, (tables) => tables.list(searches));
+    const { listings, isStale } = await list();
+    if (!isStale) return listings;
+    await this.access.transaction(signal, (tables) => tables.begin());
+    return (await list()).listings;
   }
 
   async put(key: string, value: string | Uint8Array, conditions: PutConditions, signal?: AbortSignal): Promise<bigint> {
-    const { session: owner = null } = conditions;
-    const base64 = toBase64(value);
-    const written = await this.#transaction(signal, async (tables) => {
-      const revision = await tables.begin();
-      await tables.require(key, conditions);
-      if (owner !== null && !(await tables.hasSession(owner))) throw new SessionLostError('the engine has ended it');
-      const row = { path: key, revision: raw(String(revision)), owner, base64 };
-      await tables.upsert('entries', 'path', 'revision, owner, base64', [row]);
-      return revision;
-    });
-    this.#lookout.hint(`${written} ${key}`);
-    return written;
+    return (await this.#write(key, toBase64(value), conditions, signal))!;
   }
 
   async delete(key: string, conditions: WriteConditions, signal?: AbortSignal): Promise<boolean> {
-    const written = await this.#transaction(signal, async (tables) => {
-      const revision = await tables.begin();
-      if ((await tables.revisionOf(key)) === 0n) return null;
-      await tables.require(key, conditions);
-      await tables.delete('entries', 'path', [key]);
-      return revision;
+    return (await this.#write(key, null, conditions, signal)) !== null;
+  }
+
+  async #write(
+    key: string,
+    base64: string | null,
+    conditions: PutConditions,
+    given?: AbortSignal,
+  ): Promise<bigint | null> {
+    const written = await this.#calls.run(given, (signal) => {
+      const result = deferred<Written>();
+      void this.#writes.add({ key, base64, conditions, signal, result });
+      return result.promise;
     });
+    if (written instanceof Error) throw written;
     if (written !== null) this.#lookout.hint(`${written} ${key}`);
-    return written !== null;
+    return written;
+  }
+
+  async #writeAll(writes: readonly Write[], signal: AbortSignal): Promise<readonly Written[]> {
+    try {
+      return await this.access.transaction(signal, (tables) => applyWrites(tables, writes));
+    } catch (error) {
+      if (error instanceof NothingWritten) return error.results;
+      throw error;
+    }
   }
 
   changed(prefix: string, { revision }: Listing, signal: AbortSignal): Promise<void> {

@@ -4,10 +4,8 @@ import type { SqlDialect } from '../../../io/sql/database.js';
 import { creationOf, exactTypes } from '../../../io/sql/schema.js';
 import { NOTHING, SqlSession } from '../../../io/sql/session.js';
 import { MICROS } from '../../../io/sql/time.js';
-import { raw, sql, textOf } from '../../../io/sql/template.js';
-import type { WriteConditions } from '../engine.js';
+import { joined, raw, sql, textOf } from '../../../io/sql/template.js';
 import { StoredEntry } from '../entry.js';
-import { conflictError, notHeldError } from '../errors.js';
 import type { KeyRange } from '../key-range.js';
 import { USUAL_CAPS, type Listing } from '../store.js';
 
@@ -30,39 +28,49 @@ export function storeSchemaOf(dialect: SqlDialect, prefix: string): readonly str
 
 const toRevision = (value: unknown): bigint => BigInt(value as string | number);
 
+/** Asks for the first entries of a range. */
+export interface Search {
+  readonly range: KeyRange;
+  readonly limit: number;
+}
+
 /** The tables of a store by one connection. */
 export class StoreTables extends SqlSession<'head' | 'sessions' | 'entries'> {
-  /** Entries in a range and the revision, of one moment. `isStale`: a session has expired, and its keys are still there. */
-  async list([from, to]: KeyRange, limit: number): Promise<Listing & { readonly isStale: boolean }> {
+  /** A listing for each search, all of one moment. `isStale`: a session has expired, and its keys are still there. */
+  async list(searches: readonly Search[]): Promise<{ readonly listings: Listing[]; readonly isStale: boolean }> {
     const expired = sql`SELECT count(*) FROM ${this.table('sessions')} WHERE ends_at <= ${this.now}`;
-    const rows = await this.run`SELECT * FROM (
-        SELECT path, base64, revision, 0 AS expired FROM ${this.table('entries')}
-        WHERE path >= ${from} AND path < ${to} ORDER BY path LIMIT ${limit}) found
-      UNION ALL SELECT NULL, NULL, coalesce(max(revision), 0), (${expired}) FROM ${this.table('head')}`;
+    const found = searches.map(
+      ({ range: [from, to], limit }, at) => sql`SELECT * FROM (
+        SELECT ${at} AS listing, path, base64, revision, 0 AS expired FROM ${this.table('entries')}
+        WHERE path >= ${from} AND path < ${to} ORDER BY path LIMIT ${limit}) found`,
+    );
+    const rows = await this.run`${joined(found, ' UNION ALL ')}
+      UNION ALL SELECT NULL, NULL, NULL, coalesce(max(revision), 0), (${expired}) FROM ${this.table('head')}`;
     const head = rows.find((row) => row['path'] === null)!;
-    const entries = rows
-      .filter((row) => row !== head)
-      .map(
-        (row) => new StoredEntry(textOf(row['path']), fromBase64(textOf(row['base64'])), toRevision(row['revision'])),
-      )
-      .sort((a, b) => compareKeys(a.key, b.key));
-    return { entries, revision: toRevision(head['revision']), isStale: Number(head['expired']) > 0 };
+    const listings = searches.map(() => ({ entries: [] as StoredEntry[], revision: toRevision(head['revision']) }));
+    for (const { listing, path, base64, revision } of rows.filter((row) => row !== head)) {
+      const entry = new StoredEntry(textOf(path), fromBase64(textOf(base64)), toRevision(revision));
+      listings[Number(listing)]!.entries.push(entry);
+    }
+    for (const { entries } of listings) entries.sort((a, b) => compareKeys(a.key, b.key));
+    return { listings, isStale: Number(head['expired']) > 0 };
   }
 
   /**
-   * Takes the lock of the writers, ends the sessions that have expired, and gives the revision of this transaction. That is at least the
-   * time in microseconds, so it also grows across a restore.
+   * Takes the lock of the writers, ends the sessions that have expired, and returns the first of `count` new revisions. That is at least
+   * the time in microseconds, so it also grows across a restore.
    */
-  async begin(): Promise<bigint> {
+  async begin(count = 1): Promise<bigint> {
+    const further = count - 1;
     const [head, time] = [this.table('head'), raw(MICROS[this.dialect])];
     const otherwise = raw(this.dialect === 'mysql' ? 'ON DUPLICATE KEY UPDATE' : 'ON CONFLICT (id) DO UPDATE SET');
     const greatest = raw(this.dialect === 'sqlite' ? 'max' : 'greatest');
-    await this.run`INSERT INTO ${head} (id, revision) VALUES (1, ${time})
-      ${otherwise} revision = ${greatest}(${head}.revision + 1, ${time})`;
+    await this.run`INSERT INTO ${head} (id, revision) VALUES (1, ${time} + ${further})
+      ${otherwise} revision = ${greatest}(${head}.revision + 1, ${time}) + ${further}`;
     const rows =
       await this.run`SELECT revision, s.id FROM ${head} LEFT JOIN ${this.table('sessions')} s ON ends_at <= ${this.now}`;
     for (const { id } of rows) if (id !== null) await this.#expire(textOf(id));
-    return toRevision(rows[0]!['revision']);
+    return toRevision(rows[0]!['revision']) - BigInt(further);
   }
 
   /** A renewal that is under way may have come in time. */
@@ -82,22 +90,24 @@ export class StoreTables extends SqlSession<'head' | 'sessions' | 'entries'> {
   async renew(id: string, ttlMs: number): Promise<boolean> {
     const isAlive = sql`AND ends_at > ${this.now}`;
     await this.run`UPDATE ${this.table('sessions')} SET ends_at = ${this.now} + ${ttlMs} WHERE id = ${id} ${isAlive}`;
-    return this.hasSession(id, isAlive);
+    return (await this.sessionsAmong([id], isAlive)).has(id);
   }
 
-  async hasSession(id: string, condition = NOTHING): Promise<boolean> {
-    return (await this.run`SELECT id FROM ${this.table('sessions')} WHERE id = ${id} ${condition}`).length > 0;
+  /** Those of the sessions that exist. */
+  async sessionsAmong(ids: readonly string[], condition = NOTHING): Promise<Set<string>> {
+    const rows = await this.each(
+      ids,
+      (some) => sql`SELECT id FROM ${this.table('sessions')} WHERE id IN (${some}) ${condition}`,
+    );
+    return new Set(rows.map((row) => textOf(row['id'])));
   }
 
-  /** `0n` if there is no such key. */
-  async revisionOf(key: string): Promise<bigint> {
-    const [row] = await this.run`SELECT revision FROM ${this.table('entries')} WHERE path = ${key}`;
-    return toRevision(row?.['revision'] ?? 0);
-  }
-
-  /** Follows `begin`. @throws QuorateError with code `not-held` or `conflict` */
-  async require(key: string, { ifRevision, guard }: WriteConditions): Promise<void> {
-    if (guard !== undefined && (await this.revisionOf(guard.key)) !== guard.token) throw notHeldError(guard);
-    if (ifRevision !== undefined && (await this.revisionOf(key)) !== ifRevision) throw conflictError(key, ifRevision);
+  /** The revisions of those keys that exist. */
+  async revisionsOf(keys: readonly string[]): Promise<Map<string, bigint>> {
+    const rows = await this.each(
+      keys,
+      (some) => sql`SELECT path, revision FROM ${this.table('entries')} WHERE path IN (${some})`,
+    );
+    return new Map(rows.map((row) => [textOf(row['path']), toRevision(row['revision'])]));
   }
 }

@@ -27,7 +27,7 @@ export interface Source {
   readonly until: number;
 }
 
-/** The least time between two commits of a partition, in milliseconds. */
+/** Busy partitions commit at the multiples of this time, so that a store can write their positions together. */
 const COMMIT_MS = 100;
 
 /** One assignment of a partition: reads its pages, and commits how far the work has come. */
@@ -214,11 +214,12 @@ export class PartitionRun {
 
   async #commit(finished: AbortSignal): Promise<void> {
     const { assignment } = this;
+    const { clock } = this.source.log.link;
     for (let committed = assignment.offset, passed; !assignment.signal.aborted;) {
       if (this.offset !== null && (this.offset !== committed || this.passed !== passed)) {
         [committed, passed] = [this.offset, this.passed];
         await assignment.commit(committed, this.handling.parts.rules.table !== undefined, passed);
-        await pauseInBackground(this.source.log.link.clock, COMMIT_MS, finished);
+        await pauseInBackground(clock, COMMIT_MS - (clock.now() % COMMIT_MS), finished);
       } else if (finished.aborted) return;
       else await this.#moved.wait(Infinity, finished);
     }

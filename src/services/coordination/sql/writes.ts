@@ -1,0 +1,65 @@
+import type { Columns } from '../../../io/sql/session.js';
+import { raw } from '../../../io/sql/template.js';
+import type { PutConditions } from '../engine.js';
+import { conflictError, notHeldError, SessionLostError } from '../errors.js';
+import type { StoreTables } from './tables.js';
+
+/** A put, or a delete if `base64` is `null`. */
+export interface Write {
+  readonly key: string;
+  readonly base64: string | null;
+  readonly conditions: PutConditions;
+  /** Aborts when the caller has given up. */
+  readonly signal: AbortSignal;
+}
+
+/** The revision of a write; `null` if it was left out; or why it was refused. */
+export type Written = bigint | null | Error;
+
+/** Rolls back a transaction in which no write applied, so that it neither waits for the disk nor wakes watches. */
+export class NothingWritten extends Error {
+  readonly results: readonly Written[];
+
+  constructor(results: readonly Written[]) {
+    super('no write was applied');
+    this.results = results;
+  }
+}
+
+/**
+ * Applies writes in one transaction as if they ran one after another, each with its own revision. Leaves out writes that
+ * were given up, and deletes of missing keys.
+ *
+ * @throws NothingWritten
+ */
+export async function applyWrites(tables: StoreTables, writes: readonly Write[]): Promise<readonly Written[]> {
+  const first = await tables.begin(writes.length);
+  const revisions = await tables.revisionsOf(
+    writes.flatMap(({ key, conditions: { guard } }) => [key, guard?.key ?? key]),
+  );
+  const sessions = await tables.sessionsAmong(writes.flatMap(({ conditions }) => conditions.session ?? []));
+  const revisionOf = (key: string): bigint => revisions.get(key) ?? 0n;
+  const rows = new Map<string, Columns>();
+  const deleted = new Set<string>();
+  const results = writes.map(({ key, base64, conditions, signal }, at): Written => {
+    const { guard, ifRevision, session: owner = null } = conditions;
+    if (signal.aborted || (base64 === null && !revisions.has(key))) return null;
+    if (guard !== undefined && revisionOf(guard.key) !== guard.token) return notHeldError(guard);
+    if (ifRevision !== undefined && revisionOf(key) !== ifRevision) return conflictError(key, ifRevision);
+    if (owner !== null && !sessions.has(owner)) return new SessionLostError('the engine has ended it');
+    const revision = first + BigInt(at);
+    if (base64 === null) {
+      revisions.delete(key);
+      rows.delete(key);
+      deleted.add(key);
+    } else {
+      revisions.set(key, revision);
+      rows.set(key, { path: key, revision: raw(String(revision)), owner, base64 });
+    }
+    return revision;
+  });
+  if (rows.size + deleted.size === 0) throw new NothingWritten(results);
+  await tables.delete('entries', 'path', [...deleted]);
+  await tables.upsert('entries', 'path', 'revision, owner, base64', [...rows.values()]);
+  return results;
+}

@@ -1,0 +1,97 @@
+import Sqlite from 'libsql';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { deferred } from '../../../../src/base/waiting/index.js';
+import { sqliteDatabase } from '../../../../src/entries/sql.js';
+import { VirtualClock } from '../../../../src/entries/testing.js';
+import { SqlStoreEngine } from '../../../../src/services/coordination/sql/engine.js';
+
+function open() {
+  const handle = new Sqlite(':memory:');
+  onTestFinished(() => void handle.close());
+  const connections = { database: sqliteDatabase(handle), listen: undefined };
+  const engine = new SqlStoreEngine(connections, { prefix: 'shop', clock: new VirtualClock() });
+  const contents = async () => (await engine.list('')).entries.map(({ key, text }) => key + text);
+  const transactions = vi.spyOn(engine.access, 'transaction');
+  return { handle, engine, contents, transactions, reads: vi.spyOn(engine.access, 'read') };
+}
+
+const outcomesOf = (calls: Promise<unknown>[]) =>
+  Promise.all(calls.map((call) => call.catch((error: { code: string }) => error.code)));
+
+it('writes that share a transaction see each other, fail alone, and have their own revisions', async () => {
+  const { handle, engine, contents, transactions } = open();
+  const guard = { key: 'lock', token: await engine.put('lock', '', {}) };
+  const last = 9_000_000_000_000_000n;
+  handle.exec(`UPDATE shop_head SET revision = ${last}`);
+  const writes: [Promise<unknown>, unknown][] = [
+    [engine.put('a', '1', { ifRevision: 0n, guard }), last + 1n],
+    [engine.put('a', '2', { ifRevision: 0n }), 'conflict'],
+    [engine.delete('lock', {}), true],
+    [engine.delete('lock', {}), false],
+    [engine.put('a', '3', { guard }), 'not-held'],
+    [engine.put('a', '4', { session: '1' }), 'session-lost'],
+    [engine.put('b', '5', {}), last + 7n],
+    [engine.delete('b', {}), true],
+    [engine.put('lock', '6', { ifRevision: 0n }), last + 9n],
+  ];
+  expect(await outcomesOf(writes.map(([call]) => call))).toEqual(writes.map(([, outcome]) => outcome));
+  expect(transactions).toHaveBeenCalledTimes(2);
+  expect(await contents()).toEqual(['a1', 'lock6']);
+  expect(await engine.put('c', '', {})).toBe(last + 10n);
+});
+
+it('refused writes leave the revision as it is', async () => {
+  const { engine } = open();
+  const revision = await engine.put('a', '', {});
+  await outcomesOf([engine.put('a', '', { ifRevision: 0n }), engine.delete('b', {})]);
+  expect(await engine.list('')).toMatchObject({ revision });
+});
+
+it.each([
+  [200, 1, 1],
+  [201, 1, 2],
+  [3, 500_000, 1],
+  [3, 550_000, 2],
+])('%i writes of %i bytes take %i transactions', async (length, bytes, count) => {
+  const { engine, transactions } = open();
+  await Promise.all(Array.from({ length }, () => engine.put('a', new Uint8Array(bytes), {})));
+  expect(transactions).toHaveBeenCalledTimes(count);
+});
+
+it.each([
+  [2, ['2'], false],
+  [3, [], true],
+])('if %i of 3 writers give up during their transaction, it stores %j', async (count, stored, isAborted) => {
+  const { engine, contents, transactions } = open();
+  const callers = [0, 1, 2].map(() => new AbortController());
+  transactions.mockImplementationOnce((signal, work) => {
+    for (const caller of callers.slice(0, count)) caller.abort();
+    return engine.access.transaction(signal, work);
+  });
+  await outcomesOf(callers.map(({ signal }, at) => engine.put(`${at}`, '', {}, signal)));
+  expect([await contents(), transactions.mock.calls[0]![0]!.aborted]).toEqual([stored, isAborted]);
+});
+
+it('a failed transaction rejects all its writes, and no later one', async () => {
+  const { engine, transactions } = open();
+  transactions.mockRejectedValueOnce({ code: 'unavailable' });
+  expect(await outcomesOf([...'abc'].map((key) => engine.put(key, '', {})))).toEqual(Array(3).fill('unavailable'));
+  expect(await engine.delete('a', {})).toBe(false);
+});
+
+it('reads share a statement, each with its own range and limit', async () => {
+  const { engine, reads } = open();
+  await Promise.all(['a1', 'a2', 'b'].map((key) => engine.put(key, '', {})));
+  const listings = await Promise.all([engine.list('a', undefined, 1), engine.list('c'), engine.list('')]);
+  expect(listings.map(({ entries }) => entries.map(({ key }) => key).join())).toEqual(['a1', '', 'a1,a2,b']);
+  expect(reads).toHaveBeenCalledTimes(1);
+});
+
+it('a read without an answer delays no later read', async () => {
+  const { engine, reads } = open();
+  const sent = deferred();
+  reads.mockImplementationOnce(() => (sent.resolve(), deferred().promise));
+  void engine.get('a');
+  await sent.promise;
+  expect(await engine.get('a')).toBeNull();
+});
