@@ -4,7 +4,7 @@ import { channelOf } from '../../../io/sql/wakes.js';
 import * as Seam from '../engine.js';
 import { find, requireStream } from './catalog.js';
 import { knownIn, Locked } from './partitions.js';
-import { additionOf, CONTENT, ERASED, lineOf, partOf, pathOf, type Addition, type Session } from './tables.js';
+import { additionOf, ERASED, lineOf, partOf, pathOf, type Addition, type Session } from './tables.js';
 import { lockVersions, readVersions, saveVersions } from './versions.js';
 
 type Answers = readonly Seam.Appended[];
@@ -16,14 +16,15 @@ export function pathsOf(stream: Seam.StreamInfo, { partition, records }: Seam.Ap
 }
 
 /** Decides which records of a call are written, and with which versions. */
-class Admission {
+export class Admission {
   readonly additions: Addition[] = [];
+  /** The new versions, by path. */
+  readonly changed = new Map<string, number>();
   readonly #stream: Seam.StreamInfo;
   /** By path. Above 0 for each id that is known, also in a stream without versions. */
   readonly #versions: Map<string, number>;
   /** By part. */
   readonly #bytes: Map<string, number>;
-  readonly #changed = new Map<string, number>();
 
   constructor(stream: Seam.StreamInfo, versions: Map<string, number>, bytes = new Map<string, number>()) {
     this.#stream = stream;
@@ -57,7 +58,7 @@ class Admission {
   /** Stores the versions, and removes the rows that were only locks. */
   async save(session: Session): Promise<void> {
     if (!this.#stream.versioned) return;
-    await saveVersions(session, this.#changed);
+    await saveVersions(session, this.changed);
     const unused = [...this.#versions.keys()].filter((path) => this.#versionOf(path) === 0);
     await session.delete('versions', 'path', unused);
   }
@@ -86,7 +87,7 @@ class Admission {
 
   #set(path: string, version: number): void {
     this.#versions.set(path, version);
-    this.#changed.set(path, version);
+    this.changed.set(path, version);
   }
 }
 
@@ -188,42 +189,4 @@ export async function appendPending(
   if (session.dialect === 'postgres')
     await session.run`SELECT pg_notify(${channelOf(session.prefix)}::text, ${stream.id}::text)`;
   return answers;
-}
-
-/** What `appendDirectly` does, in one statement of PostgreSQL for a stream without versions. `undefined` if records are pending, or it is deleted. */
-export async function appendInOneStatement(
-  session: Session,
-  stream: Seam.StreamInfo,
-  appends: readonly Seam.Append[],
-): Promise<Answers | undefined> {
-  const [records, partitions] = [session.table('records'), session.table('partitions')];
-  const parts = [...new Set(appends.map(({ partition }) => partOf(stream, partition)))];
-  const admission = new Admission(stream, new Map());
-  for (const append of appends) admission.admit(append);
-  const rows = await session.run`WITH locked AS MATERIALIZED (
-      SELECT part, end_at, greatest(last_at, ${session.now}) AS time FROM ${partitions}
-      WHERE part IN (${parts}) AND (SELECT min(part) FROM ${session.table('pending')} WHERE part IN (${parts})) IS NULL
-      ORDER BY part FOR UPDATE),
-    added AS (
-      INSERT INTO ${records} (place, appended_at, ${CONTENT})
-      SELECT end_at + row_number() OVER (PARTITION BY part ORDER BY turn) - 1, time, ${CONTENT}
-      FROM ROWS FROM (json_to_recordset(${JSON.stringify(admission.additions)}::text::json)
-        AS (version bigint, bytes integer, part text, id text, record_key text, line text, headers text, data text))
-        WITH ORDINALITY given (${CONTENT}, turn) JOIN locked USING (part)
-      WHERE (SELECT 1 FROM ${records} r WHERE r.id = given.id AND r.part = given.part) IS NULL
-      ON CONFLICT (id, part) DO NOTHING RETURNING part, id, place, bytes, appended_at),
-    sums AS (SELECT part, max(place) + 1 AS end_at, sum(bytes) AS bytes, max(appended_at) AS time, json_agg(id)::text AS ids FROM added GROUP BY part),
-    moved AS (UPDATE ${partitions} p SET end_at = sums.end_at, bytes = p.bytes + sums.bytes, last_at = time FROM sums WHERE p.part = sums.part)
-    SELECT part, coalesce(sums.end_at, locked.end_at) AS end_at, coalesce(ids, '[]') AS ids FROM locked LEFT JOIN sums USING (part)`;
-  if (rows.length < parts.length) return undefined;
-  const byPart = new Map(
-    rows.map((row) => [
-      textOf(row['part']),
-      { next: Number(row['end_at']), ids: new Set(JSON.parse(textOf(row['ids'])) as string[]) },
-    ]),
-  );
-  return appends.map(({ partition, records }) => {
-    const { next, ids } = byPart.get(partOf(stream, partition))!;
-    return { added: records.filter(({ id }) => ids.delete(id)).length, next, version: null };
-  });
 }

@@ -1,9 +1,10 @@
 import { QuorateError } from '../../../base/core/errors.js';
+import type { Row } from '../../../io/sql/query.js';
+import { NOTHING } from '../../../io/sql/session.js';
 import { raw, sql, textOf, type Sql } from '../../../io/sql/template.js';
 import * as Seam from '../engine.js';
 import { Backlog } from './partitions.js';
 import { ERASED, lineOf, partOf, RECORD, recordOf, type Session } from './tables.js';
-import { readVersions } from './versions.js';
 
 type KeyPlace = Parameters<Seam.StreamEngine['readKey']>[1];
 
@@ -11,9 +12,22 @@ type KeyPlace = Parameters<Seam.StreamEngine['readKey']>[1];
 export const hasPending = (session: Session): Sql =>
   sql`(SELECT min(seq) FROM ${session.table('pending', 'by_order')} WHERE part = p.part) AS pending`;
 
-/** The values of a column `turn` that make a page, of a query that gives them with `bytes`. */
-const turnsOfPage = (sizes: Sql): Sql =>
-  sql`(SELECT turn, sum(bytes) OVER (ORDER BY turn) - bytes AS earlier FROM (${sizes}) sizes) sums WHERE earlier <= ${Seam.MAX_PAGE_BYTES}`;
+/** Begins a statement with `turns`: the offsets or versions that fit into a page. `sizes` selects `turn` and `bytes`. */
+const withTurns = (sizes: Sql): Sql =>
+  sql`WITH turns AS (SELECT turn FROM (
+    SELECT turn, sum(bytes) OVER (ORDER BY turn ROWS UNBOUNDED PRECEDING) - bytes AS earlier FROM (${sizes}) sizes) sums
+    WHERE earlier <= ${Seam.MAX_PAGE_BYTES})`;
+
+/** Selects the records that `turns` names. MySQL gets a join, since a subquery does not end its scan of an index. */
+function pageOf(session: Session, place: Sql, source: Sql, turn: Sql): Sql {
+  if (session.dialect === 'mysql')
+    return sql`SELECT ${place}, ${RECORD} FROM turns STRAIGHT_JOIN ${source} AND ${turn} = turn`;
+  const rows = sql`SELECT ${place}, ${RECORD} FROM ${source} AND ${turn} <= (SELECT max(turn) FROM turns) ORDER BY ${turn}`;
+  return sql`SELECT * FROM (${session.first(Seam.MAX_RECORDS, rows)}) page`;
+}
+
+const PLACE = raw('place');
+const VERSION = raw('version');
 
 /** @param mayLag - whether pending records are left out @throws Backlog */
 export async function bounds(
@@ -42,26 +56,24 @@ export async function read(
   mayLag: boolean,
 ): Promise<Seam.RecordPage> {
   const part = partOf(stream, partition);
-  const rest = sql`FROM ${session.table('records', 'PRIMARY')} WHERE part = ${part} AND place >= ${from}`;
-  const sizes = session.first(Seam.MAX_RECORDS, sql`SELECT place AS turn, bytes ${rest} ORDER BY place`);
-  for (;;) {
-    const [head] =
-      await session.run`SELECT start_at, end_at, amount, last_turn, ${hasPending(session)} FROM ${session.table('partitions')} p,
-      (SELECT count(*) AS amount, max(turn) AS last_turn FROM ${turnsOfPage(sizes)}) page WHERE part = ${part}`;
-    if (head === undefined) throw Seam.streamDeleted(stream);
-    if (head['pending'] !== null && !mayLag) throw new Backlog([part]);
-    const [start, end, count, last] = [
-      Number(head['start_at']),
-      Number(head['end_at']),
-      Number(head['amount']),
-      Number(head['last_turn']),
-    ];
-    if (from < start) throw Seam.trimmed(stream, partition, from, start);
-    if (count === 0) return { records: [], next: Math.max(from, end), end };
-    const rows = await session.run`SELECT place, ${RECORD} ${rest} AND place <= ${last} AND bytes > 0`;
-    const records = rows.map(recordOf).sort((a, b) => a.offset - b.offset);
-    if (records.length === count) return { records, next: last + 1, end }; // otherwise some were removed in between
-  }
+  const rest = sql`${session.table('records', 'PRIMARY')} WHERE part = ${part} AND place >= ${from}`;
+  const sizes = session.first(Seam.MAX_RECORDS, sql`SELECT place AS turn, bytes FROM ${rest} ORDER BY place`);
+  // One more row, without an id, carries the state of the partition at the same moment.
+  const rows = await session.run`${withTurns(sizes)} ${pageOf(session, PLACE, rest, PLACE)}
+    UNION ALL SELECT start_at, end_at, ${hasPending(session)}, NULL, NULL, NULL, NULL
+    FROM ${session.table('partitions')} p WHERE part = ${part}`;
+  const head = rows.find((row) => row['id'] === null);
+  if (head === undefined) throw Seam.streamDeleted(stream);
+  const { place: start, appended_at: endAt, version: pending } = head;
+  if (pending !== null && !mayLag) throw new Backlog([part]);
+  if (from < Number(start)) throw Seam.trimmed(stream, partition, from, Number(start));
+  const records = recordsAmong(rows).sort((a, b) => a.offset - b.offset);
+  const end = Number(endAt);
+  return { records, next: records.length === 0 ? Math.max(from, end) : records.at(-1)!.offset + 1, end };
+}
+
+function recordsAmong(rows: readonly Row[]): Seam.StoredRecord[] {
+  return rows.filter((row) => row['id'] !== null).map(recordOf);
 }
 
 /** Halves the offsets, so that times need no index. @throws Backlog */
@@ -92,26 +104,24 @@ export async function readKey(
 ): ReturnType<Seam.StreamEngine['readKey']> {
   const part = partOf(stream, partition);
   const line = lineOf(part, key);
-  const versionNow = async (): Promise<number> => {
-    const version = (await readVersions(session, [line])).get(line) ?? 0;
-    if (version === ERASED) throw Seam.keyErased(stream, key);
-    if (!isForeign) await bounds(session, stream, [part], true);
-    return version;
-  };
-  const version = await versionNow();
+  const where = sql`WHERE line = ${line} AND version > ${afterVersion} AND version <= ${afterVersion + Seam.MAX_RECORDS}`;
+  const placed = sql`${session.table('records', 'by_line')} ${where}`;
+  const pending = sql`${session.table('pending', 'by_line')} ${where}`;
+  const sizes = sql`SELECT version AS turn, bytes FROM ${placed} UNION ALL SELECT version, bytes FROM ${pending}`;
+  const ifStreamExists = isForeign ? NOTHING : sql`FROM ${session.table('partitions')} WHERE part = ${part}`;
+  // One more row, without an id, carries the version of the key.
+  const rows = await session.run`${withTurns(sizes)} ${pageOf(session, PLACE, placed, VERSION)}
+    UNION ALL ${pageOf(session, raw('-1'), pending, VERSION)}
+    UNION ALL SELECT NULL, NULL, (SELECT version FROM ${session.table('versions')} WHERE path = ${line}), NULL, NULL, NULL, NULL
+    ${ifStreamExists}`;
+  const head = rows.find((row) => row['id'] === null);
+  if (head === undefined) throw Seam.streamDeleted(stream);
+  const version = Number(head['version'] ?? 0);
+  if (version === ERASED) throw Seam.keyErased(stream, key);
   if (version <= afterVersion) return { records: [], version };
-  const both = (columns: Sql, last: Sql | number): Sql => {
-    const where = sql`WHERE line = ${line} AND version > ${afterVersion} AND version <= ${last}`;
-    return sql`SELECT place, ${columns} FROM ${session.table('records', 'by_line')} ${where}
-      UNION ALL SELECT -1, ${columns} FROM ${session.table('pending', 'by_line')} ${where}`;
-  };
-  const sizes = both(raw('version AS turn, bytes'), Math.min(version, afterVersion + Seam.MAX_RECORDS));
-  const [page] = await session.run`SELECT max(turn) AS last_turn FROM ${turnsOfPage(sizes)}`;
-  const rows = await session.run`${both(RECORD, Number(page!['last_turn']))}`;
-  const records = rows.map(recordOf).sort((a, b) => a.version! - b.version!);
+  const records = recordsAmong(rows).sort((a, b) => a.version! - b.version!);
   if (!isForeign && records.some(({ offset }) => offset < 0)) throw new Backlog([part]);
   if (records.at(-1)?.version === afterVersion + records.length) return { records, version };
-  await versionNow(); // it may have been erased or deleted in between
   const what = `your transaction does not see all records of the key ${JSON.stringify(key)} of the stream ${stream.name}`;
   throw new QuorateError('conflict', `${what}, since another writer appended after it began; restart the transaction`);
 }

@@ -10,7 +10,8 @@ import type { CoordinationStore } from '../../coordination/store.js';
 import * as Seam from '../engine.js';
 import { positionSchemaOf } from '../groups/position-table.js';
 import { storeGroups } from '../groups/store-groups.js';
-import { appendDirectly, appendInOneStatement, appendPending } from './append.js';
+import { appendInOneStatement } from './append-postgres.js';
+import { appendDirectly, appendPending } from './append.js';
 import * as catalog from './catalog.js';
 import { HeldKeys } from './held-keys.js';
 import { Backlog, Locked } from './partitions.js';
@@ -110,10 +111,10 @@ export class SqlStreamEngine implements Seam.StreamEngine {
       afterCommit(query, () => this.#wakes.wake(stream.id));
       return answers;
     }
-    const isOneStatement = this.name === 'postgres' && !stream.versioned;
-    let answers = isOneStatement
-      ? await this.access.alone(signal, (session) => appendInOneStatement(session, stream, appends))
-      : undefined;
+    let answers =
+      this.name === 'postgres'
+        ? await unlessHeld(this.access.alone(signal, (session) => appendInOneStatement(session, stream, appends)))
+        : undefined;
     answers ??= await this.#appendDirectly(stream, appends, signal);
     this.#wakes.announce(stream.id);
     return answers;

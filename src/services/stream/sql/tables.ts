@@ -95,11 +95,12 @@ export function additionOf(part: string, record: NewRecord, version: number | nu
 export const RECORD = raw('appended_at, version, id, record_key, headers, data');
 
 export function recordOf(row: Row): StoredRecord {
+  const headers = textOf(row['headers']);
   return {
     id: textOf(row['id']),
     key: textOrNull(row['record_key']),
     data: textOf(row['data']),
-    headers: JSON.parse(textOf(row['headers'])) as StoredRecord['headers'],
+    headers: headers === '{}' ? {} : (JSON.parse(headers) as StoredRecord['headers']),
     offset: Number(row['place']),
     time: Number(row['appended_at']),
     version: numberOrNull(row['version']),

@@ -27,7 +27,7 @@ export function unlessHeld<Result>(call: Promise<Result>): Promise<Result | unde
 type Patience = 'never' | 'as-set';
 
 /** PostgreSQL has no NOWAIT for an insertion, so this short wait stands for `never`. */
-const LOCK_MS = '10';
+export const LOCK_MS = '10';
 
 /** What MySQL answers to NOWAIT. MariaDB says that the time is over. */
 const WOULD_WAIT = 3572;

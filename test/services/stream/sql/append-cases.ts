@@ -51,7 +51,7 @@ export function appendCases(here: DatabasesHere): void {
     const stream = await streamOn(here.database);
     await stream.append({ data: 'a' });
     const overtaken = intercepted(here.open(), (text, send) =>
-      text.includes('AND place <= ') ? stream.trim('end').then(send) : send(),
+      text.includes('turns AS') ? stream.trim('end').then(send) : send(),
     );
     await expect(dataOf(await streamOn(overtaken, stream.name))).rejects.toMatchObject({ code: 'trimmed' });
   });

@@ -5,7 +5,8 @@ import { sqliteDatabase, type Database } from '../../../../src/entries/sql.js';
 import { borrowed } from '../../../../src/io/sql/access.js';
 import { SqlSession } from '../../../../src/io/sql/session.js';
 import type { Append, StreamInfo } from '../../../../src/services/stream/engine.js';
-import { appendInOneStatement, appendPending } from '../../../../src/services/stream/sql/append.js';
+import { appendInOneStatement } from '../../../../src/services/stream/sql/append-postgres.js';
+import { appendPending } from '../../../../src/services/stream/sql/append.js';
 import { requireStream, seesLaterCommits } from '../../../../src/services/stream/sql/catalog.js';
 import { SqlStreamEngine } from '../../../../src/services/stream/sql/sql-engine.js';
 import type { Session } from '../../../../src/services/stream/sql/tables.js';
@@ -83,15 +84,34 @@ describe('in SQLite', () => {
     ]);
   });
 
-  it('a key that a transaction holds blocks neither other keys nor its own repeats', async () => {
-    const { sqlite, append, ids } = await open({ versioned: true });
-    await append(appendOf('a', 'held'));
+  /** Makes the lock of a key fail as on a server, `left` more times. */
+  function hold(key: string) {
+    const failures = { left: Infinity };
     const { insertion } = SqlSession.prototype;
     const locks = vi.spyOn(SqlSession.prototype, 'insertion').mockImplementation(function (this: Session, table, rows) {
-      if (rows.some((row) => row['path'] === 's1/0/kheld')) throw refusal('55P03');
+      if (rows.some((row) => row['path'] === `s1/0/k${key}`) && failures.left-- > 0) throw refusal('55P03');
       return insertion.call(this, table, rows);
     });
     onTestFinished(() => locks.mockRestore());
+    return failures;
+  }
+
+  it('an append can wait for its held key, and is not overtaken on its other keys', async () => {
+    const { append, ids } = await open({ versioned: true });
+    const failures = hold('held');
+    const both = { ...appendOf(''), records: [...appendOf('b', 'held').records, ...appendOf('c', 'k').records] };
+    const answers = await append(appendOf('a', 'k'), both, appendOf('d', 'k'), { ...appendOf('e', 'n'), expected: 1 });
+    const waits = answers.map((answer) => ('refused' in answer ? answer.untilFree : undefined));
+    expect([await ids(), waits.map(Boolean)]).toEqual(['a', [false, true, true, false]]);
+    failures.left = 2;
+    await waits[1]!(new AbortController().signal);
+    expect(failures.left).toBe(-1);
+  });
+
+  it('a key that a transaction holds blocks neither other keys nor its own repeats', async () => {
+    const { sqlite, append, ids } = await open({ versioned: true });
+    await append(appendOf('a', 'held'));
+    hold('held');
     expect(
       await append(appendOf('b', 'k'), appendOf('c', 'held'), appendOf('d', 'k'), appendOf('a', 'held')),
     ).toMatchObject([
@@ -206,14 +226,44 @@ describe('on servers', () => {
     expect(await appendInOneStatement(session, infoOf(), [...appends, appendOf('e', null, 1)])).toBeUndefined();
   });
 
-  it.each([
-    [false, 1],
-    [true, 0],
-  ])('with versioned: %s, PostgreSQL tries %i single statements before a transaction', async (versioned, calls) => {
-    const engine = engineOn(on('postgres').database);
-    const alone = vi.spyOn(engine.access, 'alone').mockResolvedValue(undefined);
-    vi.spyOn(engine.access, 'transaction').mockResolvedValue([{ added: 1 }]);
-    expect(await engine.append({ ...infoOf(), versioned }, [appendOf('a', 'k')])).toEqual([{ added: 1 }]);
-    expect(alone).toHaveBeenCalledTimes(calls);
+  describe('one statement for a versioned stream', () => {
+    const stream = { ...infoOf(), versioned: true };
+    const versions = [
+      { path: 's1/0/kk', version: 3 },
+      { path: 's1/0/rz', version: 3 },
+    ];
+    const answering = (written: Answers[string]) => on('postgres', { 'WITH locked': written, 'SELECT path': versions });
+
+    it('compares with the versions that it has read, and counts on from them', async () => {
+      const { session, values } = answering([{ part: 's1/0', end_at: '7', ids: '["a","b","c"]' }]);
+      expect(await appendInOneStatement(session, stream, [appendOf('ab', 'k'), appendOf('c', 'n')])).toEqual([
+        { added: 2, next: 7, version: 5 },
+        { added: 1, next: 7, version: 1 },
+      ]);
+      expect(values[1]).toContain('{"s1/0/kk":3,"s1/0/rz":3}');
+      expect(values[1]).toContain('{"s1/0/ra":4,"s1/0/kk":5,"s1/0/rb":5,"s1/0/rc":1,"s1/0/kn":1}');
+    });
+
+    it.each([
+      ['a conflict', { ...appendOf('b', 'k'), expected: 2 }],
+      ['a repeated id', appendOf('bz', 'k')],
+    ])('is not sent with %s', async (_, append) => {
+      const { session, sent } = answering([]);
+      expect(await appendInOneStatement(session, stream, [appendOf('a', 'n'), append])).toBeUndefined();
+      expect(sent).toHaveLength(1);
+    });
+
+    it.each([
+      ['55P03', 1],
+      ['23502', 1],
+      ['08006', 0],
+    ])('is followed after the error %s by %i transactions', async (code, count) => {
+      const { database, session } = answering(refusal(code));
+      const engine = engineOn(database);
+      vi.spyOn(engine.access, 'alone').mockImplementation((_, work) => work(session));
+      const transaction = vi.spyOn(engine.access, 'transaction').mockResolvedValue([]);
+      await Promise.allSettled([engine.append(stream, [appendOf('a', 'k')])]);
+      expect(transaction).toHaveBeenCalledTimes(count);
+    });
   });
 });

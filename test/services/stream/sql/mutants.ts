@@ -6,6 +6,13 @@ const folder = 'services/stream/sql';
 /** Bugs of streams in tables. */
 export const sqlStreamMutants: readonly Mutant[] = [
   {
+    name: 'an append overtakes one that waits for a held key',
+    suite: 'test/services/stream/sql/engine.test.ts',
+    file: `${folder}/held-keys.ts`,
+    find: 'for (const path of paths) blocked.add(path);',
+    replace: '',
+  },
+  {
     name: 'an append passes records that were committed before it',
     suite,
     file: `${folder}/append.ts`,

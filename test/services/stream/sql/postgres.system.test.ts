@@ -5,7 +5,7 @@ import { postgresDatabase } from '../../../../src/entries/sql.js';
 import { connectPostgresStreams, sqlStreams } from '../../../../src/entries/stream/sql.js';
 import { isInstalled } from '../../../engines/installed.js';
 import { administer, postgresUrl, startPostgres, type PostgresServer } from '../../../engines/postgres.js';
-import { begin, dataOf, newName, streamOn } from './bench.js';
+import { begin, dataOf, intercepted, newName, streamOn } from './bench.js';
 
 describe.runIf(isInstalled('postgres'))('streams on PostgreSQL', () => {
   let server: PostgresServer;
@@ -46,6 +46,20 @@ describe.runIf(isInstalled('postgres'))('streams on PostgreSQL', () => {
     expect(await direct).toMatchObject({ code: 'conflict' });
     await commit();
     expect(await dataOf(stream)).toEqual(['b', 'a']);
+  });
+
+  it.each([0, 2])('writes nothing if version %i changes between its read and its write', async (expected) => {
+    const database = open('pg', 2);
+    const other = await streamOn(database, newName(), { versioned: true });
+    await other.status();
+    const draft = { key: 'k', data: 'other' };
+    for (let version = 0; version < expected; version++) await other.append(draft);
+    const overtaken = intercepted(open('pg', 2), (text, send) =>
+      text.includes('swapped AS') ? other.append(draft).then(send) : send(),
+    );
+    const late = (await streamOn(overtaken, other.name)).append({ key: 'k', data: 'late' }, { expected });
+    await expect(late).rejects.toMatchObject({ code: 'conflict' });
+    expect(await dataOf(other)).toEqual(Array(expected + 1).fill('other'));
   });
 
   it('works in a schema with the rights to rows alone', async () => {

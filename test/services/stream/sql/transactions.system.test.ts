@@ -128,7 +128,8 @@ onEachServer('streams and open transactions', (here) => {
     const [stream, other] = [await streamOn(freezing, name, versioned), await streamOn(here.database, name)];
     await stream.status();
     isArmed = true;
-    const late = stream.append({ key: 'k', data: 'late' });
+    const draft = { id: 'late', key: 'k', data: 'late' };
+    const late = stream.append([draft, draft]); // with a repeated id, PostgreSQL needs a transaction too
     await frozen.promise;
     await other.append({ key: 'k', data: 'other' });
     thawed.resolve();

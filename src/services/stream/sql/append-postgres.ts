@@ -1,0 +1,90 @@
+import { hasCode, isLockTimeout } from '../../../io/sql/errors.js';
+import { NOTHING } from '../../../io/sql/session.js';
+import { sql, textOf, type Sql } from '../../../io/sql/template.js';
+import type { Append, Appended, StreamInfo } from '../engine.js';
+import { Admission, pathsOf } from './append.js';
+import { CONTENT, partOf, type Addition, type Session } from './tables.js';
+import { Held, LOCK_MS, readVersions } from './versions.js';
+
+const NOT_NULL_VIOLATION = '23502';
+
+/**
+ * Appends with one writing statement of PostgreSQL. Returns `undefined` and writes nothing if the call needs
+ * `appendDirectly`: records are pending, the stream is deleted, or a versioned stream may not take every record.
+ *
+ * @throws Held if another writer holds a key or an id, or has just changed it
+ */
+export async function appendInOneStatement(
+  session: Session,
+  stream: StreamInfo,
+  appends: readonly Append[],
+): Promise<readonly Appended[] | undefined> {
+  const { versioned } = stream;
+  const parts = [...new Set(appends.map(({ partition }) => partOf(stream, partition)))];
+  const known = await readVersions(session, versioned ? appends.flatMap((append) => pathsOf(stream, append)) : []);
+  const admission = new Admission(stream, new Map(known));
+  const versions: (number | null)[] = [];
+  for (const append of appends) {
+    const answer = admission.admit(append);
+    if ('refused' in answer || (versioned && answer.added < append.records.length)) return undefined;
+    versions.push(answer.version);
+  }
+  const { additions, changed } = admission;
+  const rows = await session.run`WITH locked AS MATERIALIZED (
+      SELECT part, end_at, bytes AS used, greatest(last_at, ${session.now}) AS time FROM ${session.table('partitions')}
+      WHERE part IN (${parts}) AND (SELECT min(part) FROM ${session.table('pending')} WHERE part IN (${parts})) IS NULL
+      ORDER BY part FOR UPDATE),
+    heads AS (SELECT * FROM locked ${versioned ? ifAllFit(session, stream, additions) : NOTHING}),
+    ${versioned ? swapVersions(session, known, changed) : NOTHING}
+    ${addRecords(session, additions)}`.catch((error: unknown) => {
+    throw versioned && (isLockTimeout(error) || hasCode(error, NOT_NULL_VIOLATION)) ? new Held() : error;
+  });
+  if (rows.length < parts.length) return undefined;
+  const byPart = new Map(
+    rows.map((row) => [
+      textOf(row['part']),
+      { next: Number(row['end_at']), ids: new Set(JSON.parse(textOf(row['ids'])) as string[]) },
+    ]),
+  );
+  return appends.map(({ partition, records }, at) => {
+    const { next, ids } = byPart.get(partOf(stream, partition))!;
+    return { added: records.filter(({ id }) => ids.delete(id)).length, next, version: versions[at] ?? null };
+  });
+}
+
+/** The condition that each `locked` partition has room for the whole call, by the stored limit. */
+function ifAllFit(session: Session, { name }: StreamInfo, additions: readonly Addition[]): Sql {
+  const bytes = additions.reduce((sum, addition) => sum + addition.bytes, 0);
+  return sql`WHERE NOT EXISTS (
+    SELECT 1 FROM locked, ${session.table('streams')} WHERE name = ${name} AND used + ${bytes} > max_bytes / parts)`;
+}
+
+/**
+ * Compares and sets versions, if there are `heads`. A version other than the known one becomes NULL, which fails the
+ * whole statement. The count makes the short lock timeout begin only after all partitions are locked.
+ */
+function swapVersions(session: Session, known: ReadonlyMap<string, number>, changed: ReadonlyMap<string, number>): Sql {
+  const json = (versions: ReadonlyMap<string, number>): Sql =>
+    sql`(SELECT ${JSON.stringify(Object.fromEntries(versions))}::text::jsonb)`;
+  return sql`swapped AS (
+    INSERT INTO ${session.table('versions')} AS v (path, version) SELECT key, value::bigint FROM jsonb_each_text(${json(changed)})
+    WHERE (SELECT set_config('lock_timeout', ${LOCK_MS}, true) FROM heads HAVING count(*) > 0) IS NOT NULL
+    ON CONFLICT (path) DO UPDATE
+    SET version = CASE WHEN v.version = coalesce((${json(known)} ->> v.path)::bigint, 0) THEN excluded.version END),`;
+}
+
+/** Writes the records with new ids at the ends of `heads`, and selects the end and the new ids of each partition. */
+function addRecords(session: Session, additions: readonly Addition[]): Sql {
+  const records = session.table('records');
+  return sql`added AS (
+      INSERT INTO ${records} (place, appended_at, ${CONTENT})
+      SELECT end_at + row_number() OVER (PARTITION BY part ORDER BY turn) - 1, time, ${CONTENT}
+      FROM ROWS FROM (json_to_recordset(${JSON.stringify(additions)}::text::json)
+        AS (version bigint, bytes integer, part text, id text, record_key text, line text, headers text, data text))
+        WITH ORDINALITY given (${CONTENT}, turn) JOIN heads USING (part)
+      WHERE (SELECT 1 FROM ${records} r WHERE r.id = given.id AND r.part = given.part) IS NULL
+      ON CONFLICT (id, part) DO NOTHING RETURNING part, id, place, bytes, appended_at),
+    sums AS (SELECT part, max(place) + 1 AS end_at, sum(bytes) AS bytes, max(appended_at) AS time, json_agg(id)::text AS ids FROM added GROUP BY part),
+    moved AS (UPDATE ${session.table('partitions')} p SET end_at = sums.end_at, bytes = p.bytes + sums.bytes, last_at = time FROM sums WHERE p.part = sums.part)
+    SELECT part, coalesce(sums.end_at, heads.end_at) AS end_at, coalesce(ids, '[]') AS ids FROM heads LEFT JOIN sums USING (part)`;
+}
