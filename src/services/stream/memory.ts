@@ -45,10 +45,13 @@ class Partition {
     if (refused !== undefined) return { refused };
     for (const record of fresh) {
       const ofKey = info.versioned ? (this.keys.get(record.key!) ?? []) : undefined;
-      const stored = { ...record, offset: this.end++, time, version: ofKey === undefined ? null : ofKey.length + 1 };
+      const { id, key, data, headers } = record;
+      const version = ofKey === undefined ? null : ofKey.length + 1;
+      // With a spread, Node.js 20 reads the fields of each record several times more slowly.
+      const stored = { id, key, data, headers, offset: this.end++, time, version };
       if (ofKey !== undefined) this.keys.set(record.key!, (ofKey.push(stored), ofKey));
       this.records.push(stored);
-      this.known.set(record.id, { time, version: stored.version });
+      this.known.set(record.id, { time, version });
       this.bytes += Seam.recordBytes(record);
     }
     return { added: fresh.length, next: this.end, version: this.known.get(records.at(-1)!.id)!.version };

@@ -197,9 +197,9 @@ export function versionedRecords(message: Message): StoredRecord[] {
   const key = decodeKey(subject.slice(subject.lastIndexOf('.') + 1));
   const last = versionOf(message);
   const contents = message.headers.has(COUNT) ? contentsOf(message) : [contentOf(message)];
-  return contents.map((content, at) => {
+  return contents.map(({ id, data, headers }, at) => {
     const later = contents.length - 1 - at;
     const offset = sequence * VERSIONED_STRIDE - 1 - later;
-    return { ...content, key, offset, time, version: last === null ? null : last - later };
+    return { id, key, data, headers, offset, time, version: last === null ? null : last - later };
   });
 }

@@ -43,17 +43,23 @@ export function groupText(status: GroupStatus): string {
 }
 
 /** A record as a line with tabs: more may follow, so columns cannot be measured. */
-export function recordText({ time, partition, offset, key, data }: StreamRecord): string {
-  return `${[timeText(time), `${partition}.${offset}`, key ?? '', JSON.stringify(data)].map(asText).join('\t')}\n`;
+export function recordText({ time, partition, offset, key, data, json }: StreamRecord): string {
+  return `${[timeText(time), `${partition}.${offset}`, key ?? '', json ?? JSON.stringify(data)].map(asText).join('\t')}\n`;
 }
 
 /** Dead letters, for people. */
 export function deadText(letters: readonly DeadLetter[]): string {
   if (letters.length === 0) return 'there are no dead letters\n';
-  const rows = letters.map(({ id, key, partition, offset, attempts, deadAt, data, error }) =>
-    [id, key, `${partition}.${offset}`, attempts, timeText(deadAt), cell(JSON.stringify(data)), cell(error)].map(
-      textOf,
-    ),
+  const rows = letters.map(({ id, key, partition, offset, attempts, deadAt, data, json, error }) =>
+    [
+      id,
+      key,
+      `${partition}.${offset}`,
+      attempts,
+      timeText(deadAt),
+      cell(json ?? JSON.stringify(data)),
+      cell(error),
+    ].map(textOf),
   );
   return table([['id', 'key', 'at', 'attempts', 'dead since', 'data', 'error'], ...rows]);
 }
