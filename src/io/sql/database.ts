@@ -100,6 +100,7 @@ export class Database {
   readonly #connect: DatabaseOptions['connect'];
   readonly #maxRetries: number;
   readonly #random: () => number;
+  #openTransaction: Query | undefined;
 
   /** @throws InvalidOptionError */
   constructor(options: DatabaseOptions) {
@@ -111,6 +112,11 @@ export class Database {
     this.#maxRetries = checkNumber('maxRetries', maxRetries, { min: 0, integer: true });
     this.clock = checkClock(clock);
     this.#random = checkFunction('random', random);
+  }
+
+  /** The transaction that is open on SQLite, which has one at a time. @internal */
+  get openTransaction(): Query | undefined {
+    return this.#openTransaction;
   }
 
   /**
@@ -139,8 +145,10 @@ export class Database {
         try {
           await bounds.begin(connection.query);
           statements = new Statements(connection, this.dialect, bounds);
+          if (this.dialect === 'sqlite') this.#openTransaction = statements.run;
           return await runToEnd(statements, connection.query, work, bounds);
         } finally {
+          this.#openTransaction = undefined;
           if (bounds.closes === true) connection.isBroken = true;
         }
       });

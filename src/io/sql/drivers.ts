@@ -1,12 +1,18 @@
 import { InvalidOptionError } from '../../base/core/errors.js';
 import { checkOptionKeys, pickOptions } from '../../base/core/options.js';
-import { deferred } from '../../base/waiting/index.js';
+import { warn } from '../../base/core/report.js';
+import { after, deferred } from '../../base/waiting/index.js';
 import { Database, SETTINGS, type DatabaseOptions, type SqlConnection, type SqlDialect } from './database.js';
 import { escaperOf, warnOfOldPostgres } from './old-drivers.js';
 import { closeConnectionOf, connectOnce, copyMysqlPool, copyPgPool, ofPool, sharedPool } from './pools.js';
 import type { Connect, DriverPool } from './pools.js';
 import { queryPg } from './prepared.js';
 import type { DriverQuery } from './query.js';
+
+const BLOCKED_MS = 3000;
+const BLOCKED =
+  'calls wait for a transaction that has held the only connection of SQLite for seconds; ' +
+  'if that transaction awaits one of them, it waits for itself: pass its query to the call';
 
 /** Options that all databases share. */
 export type DatabaseSettings = Omit<DatabaseOptions, 'dialect' | 'connect'>;
@@ -188,9 +194,17 @@ export function sqliteDatabase(handle: SqliteHandle, settings: DatabaseSettings 
     const [before, released] = [last, deferred()];
     last = released.promise;
     await before;
-    return { driver: handle, query, release: () => released.resolve() };
+    const cancel = after(database.clock, BLOCKED_MS, () => {
+      if (last !== released.promise) warn({}, 'sqlite-blocked', BLOCKED);
+    });
+    const release = (): void => {
+      cancel();
+      released.resolve();
+    };
+    return { driver: handle, query, release };
   };
-  return databaseOf('sqlite', connect, settings);
+  const database = databaseOf('sqlite', connect, settings);
+  return database;
 }
 
 function databaseOf(dialect: SqlDialect, connect: DatabaseOptions['connect'], settings: DatabaseSettings): Database {

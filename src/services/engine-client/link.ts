@@ -103,6 +103,11 @@ export class Link<Engine extends LinkedEngine> {
     return `${this.#idPrefix}-${(this.#ids++).toString(36)}`;
   }
 
+  /** Whether `newId` of this link made an id. @internal */
+  hasMade(id: string): boolean {
+    return id.startsWith(this.#idPrefix);
+  }
+
   /**
    * Registers a part to be closed before the engine. Returns a function that unregisters the part.
    *

@@ -25,11 +25,15 @@ export class SendBuffer {
 
   /** Takes room until `sent` resolves. */
   async hold(items: number, bytes: number, sent: Promise<void>): Promise<void> {
+    this.count(items, bytes);
+    await sent;
+    this.count(-items, -bytes);
+  }
+
+  /** Takes room, or frees it with negative numbers. */
+  count(items: number, bytes: number): void {
     this.#items += items;
     this.#bytes += bytes;
-    await sent;
-    this.#items -= items;
-    this.#bytes -= bytes;
   }
 }
 

@@ -1,9 +1,10 @@
-import { withUnknownOutcome } from '../../base/core/error-meaning.js';
+import { meaningOf, withUnknownOutcome } from '../../base/core/error-meaning.js';
 import { ClosedError, InvalidOptionError, QuorateError } from '../../base/core/errors.js';
-import { Batch, deferred, unlessAborted, type Deferred } from '../../base/waiting/index.js';
+import { deferred, unlessAborted, withLimit, type Deferred } from '../../base/waiting/index.js';
 import type { DriverQuery } from '../../io/sql/query.js';
 import type { WithRoom } from '../../replication/state/client.js';
 import { SendBuffer, whileAnyWaits } from '../engine-client/send-buffer.js';
+import { AppendQueue, SLOW_MS, type Queued } from './append-queue.js';
 import {
   MAX_APPEND_BYTES,
   MAX_CALL_BYTES,
@@ -14,7 +15,7 @@ import {
   type NewRecord,
   type StreamInfo,
 } from './engine.js';
-import { requireVersioned, type Log } from './log.js';
+import { requireVersioned, type Log, type Opened, type StreamLink } from './log.js';
 import { toPosition, type Position } from './position.js';
 
 /** What `append` resolves with. */
@@ -39,13 +40,34 @@ export interface Request {
   readonly signal?: AbortSignal | undefined;
 }
 
-interface Waiting extends Request {
+interface Waiting extends Request, Queued {
   readonly bytes: number;
   readonly since: number;
   readonly result: Deferred<AppendResult>;
   /** What the caller awaits: the result, unless its signal aborts first. */
   readonly awaited: Promise<AppendResult>;
+  /** Whether it was sent before, so that a part of it may be written. */
+  wasSent: boolean;
+  /** How many of its records were written while others were held. */
+  added: number;
+  heldSince: number | undefined;
 }
+
+/** A call in one attempt. */
+interface Divided {
+  readonly call: Waiting;
+  readonly appends: readonly Append[];
+  readonly isRepeat: boolean;
+}
+
+/** How long a call waits for a transaction that holds its key. */
+const HELD_MS = 1000;
+
+/**
+ * The links whose user has given ids to events in a transaction. After a rollback, such an id may come back with another
+ * event.
+ */
+export const mayReuseIds = /* @__PURE__ */ new WeakSet<StreamLink>();
 
 /** How large the records of one stream that wait in a process may be together. */
 const MAX_WAITING_MIB = 64;
@@ -56,18 +78,20 @@ const CALL_BYTES = 1024;
 /** Sends the records of all callers in the order of their calls, many in one request. */
 export class Appender {
   readonly log: Log;
-  readonly #batch: Batch<Waiting>;
-  readonly #unsent: Set<Promise<void>>;
+  readonly #queue: AppendQueue<Waiting>;
+  readonly #unsent: Set<Promise<unknown>>;
   readonly #buffer = new SendBuffer('records', MAX_WAITING_MIB);
+  readonly #requestBytes: number;
+  /** The stream as the last request found it. Before that, all calls count as one partition. */
+  #info: StreamInfo | undefined;
 
   /** @param unsent - has each append until its answer, so that `close` can wait */
-  constructor(log: Log, unsent: Set<Promise<void>>) {
+  constructor(log: Log, unsent: Set<Promise<unknown>>) {
     this.log = log;
     this.#unsent = unsent;
-    const callBytes = Math.min(MAX_CALL_BYTES, ((log.link.engine as WithRoom).roomBytes ?? Infinity) / 2);
-    const weightOf = ({ records, bytes }: Waiting): number =>
-      Math.max(records.length, (bytes * MAX_RECORDS) / callBytes);
-    this.#batch = new Batch(MAX_RECORDS, (requests) => this.#send(requests), { clock: log.link.clock, weightOf });
+    this.#requestBytes = Math.min(MAX_CALL_BYTES, ((log.link.engine as WithRoom).roomBytes ?? Infinity) / 2);
+    const partitionOf = (record: NewRecord): number => (this.#info ? this.#partitionOf(this.#info, record) : 0);
+    this.#queue = new AppendQueue(log.link.clock, (calls) => this.#send(calls), partitionOf);
   }
 
   /** @throws OverloadedError, TimeoutError, ClosedError; the reason of the signal; what refuses it */
@@ -79,10 +103,23 @@ export class Appender {
     const result = deferred<AppendResult>();
     checked?.catch(result.reject);
     const awaited = unlessAborted(result.promise, signal);
-    const since = this.log.link.clock.now();
-    const sent = this.#batch.add({ records, expected, checked, signal, bytes, since, result, awaited });
-    this.#unsent.add(sent);
-    void this.#buffer.hold(records.length, bytes + CALL_BYTES, sent).then(() => this.#unsent.delete(sent));
+    this.#unsent.add(result.promise);
+    this.#buffer.count(records.length, bytes + CALL_BYTES);
+    this.#queue.add({
+      records,
+      expected,
+      checked,
+      signal,
+      bytes,
+      result,
+      awaited,
+      since: this.log.link.clock.now(),
+      weight: Math.max(records.length, (bytes * MAX_RECORDS) / this.#requestBytes),
+      state: 'ready',
+      wasSent: false,
+      added: 0,
+      heldSince: undefined,
+    });
     return awaited;
   }
 
@@ -97,53 +134,117 @@ export class Appender {
     if (closed.aborted) throw new ClosedError('Streams');
     return log.useIn(query, async (info) => {
       const appends = this.#divide(info, request);
+      if (info.versioned && !request.records.every(({ id }) => log.link.hasMade(id))) mayReuseIds.add(log.link);
       return { ...resultOf(info, appends, await engine.append(info, appends, { query })), position: null };
     });
   }
 
   async #send(all: readonly Waiting[]): Promise<void> {
-    const { log } = this;
-    const { link } = log;
-    const requests = await passed(all);
-    if (requests.length === 0) return;
-    const sent = new Set<Waiting>();
-    const waits = requests.map(({ awaited }) => awaited);
+    const { link } = this.log;
+    const calls = await this.#checked(all);
+    if (calls.length === 0) return;
+    const unanswered = new Set(calls);
+    const start = link.clock.now();
+    // The time limit counts from the newest call, so that those behind an outage do not wait for it in turn.
+    const leftMs = Math.max(1, link.timeoutMs - (start - Math.max(...calls.map(({ since }) => since))));
+    const attempt = (signal: AbortSignal): Promise<void> =>
+      this.log.use(signal, (opened) => this.#attempt(opened, unanswered, link.clock.now() - start >= SLOW_MS, signal));
+    const request = (left?: AbortSignal): Promise<void> => link.call(left, attempt, leftMs);
     try {
-      // The time limit counts from the newest call, so that those behind an outage do not wait for it in turn.
-      const leftMs = Math.max(1, link.timeoutMs - (link.clock.now() - requests.at(-1)!.since));
-      await whileAnyWaits(waits, (left) => link.call(left, (signal) => this.#attempt(requests, sent, signal), leftMs));
+      if (calls.some(({ signal }) => signal === undefined)) await request();
+      else
+        await whileAnyWaits(
+          calls.map(({ awaited }) => awaited),
+          request,
+        );
     } catch (error) {
-      for (const { result } of requests) result.reject(error);
+      for (const call of unanswered) this.#fail(call, error);
+      unanswered.clear();
     }
   }
 
-  /** @param sent - those that an earlier attempt may have written */
-  #attempt(requests: readonly Waiting[], sent: Set<Waiting>, signal: AbortSignal): Promise<void> {
-    return this.log.use(signal, async ({ info, tail, sweeper }) => {
-      const divided = requests.flatMap((request) => {
-        try {
-          request.signal?.throwIfAborted();
-          return [{ request, appends: this.#divide(info, request), isRepeat: sent.has(request) }];
-        } catch (error) {
-          request.result.reject(error);
-          return [];
-        }
-      });
-      if (divided.length === 0) return;
-      for (const { request } of divided) sent.add(request);
-      const all = divided.flatMap(({ appends }) => appends);
+  /** Fails the calls whose check fails, and returns the others. */
+  async #checked(calls: readonly Waiting[]): Promise<readonly Waiting[]> {
+    for (const call of calls) if (call.checked) await call.checked.catch((error: unknown) => this.#fail(call, error));
+    return calls.filter(({ state }) => state !== 'done');
+  }
+
+  /** @param isSlow - if so, each partition gets a request of its own, since only one of them may be in trouble */
+  async #attempt(
+    { info, tail, sweeper }: Opened,
+    unanswered: Set<Waiting>,
+    isSlow: boolean,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const divided: Divided[] = [];
+    for (const call of unanswered)
+      try {
+        call.signal?.throwIfAborted();
+        divided.push({ call, appends: this.#divide(info, call), isRepeat: call.wasSent });
+        call.wasSent = true;
+      } catch (error) {
+        unanswered.delete(call);
+        this.#fail(call, error);
+      }
+    if (divided.length === 0) return;
+    const write = async (some: readonly Divided[]): Promise<void> => {
+      const all: Append[] = [];
+      for (const { appends } of some) all.push(...appends);
       const answers = await this.log.link.engine.append(info, all, { signal });
       let at = 0;
-      for (const { request, appends, isRepeat } of divided) {
-        try {
-          request.result.resolve(resultOf(info, appends, answers.slice(at, (at += appends.length))));
-          sweeper.appended(request.bytes);
-        } catch (error) {
-          request.result.reject(isRepeat && appends.length > 1 ? withUnknownOutcome(error) : error);
-        }
+      let bytes = 0;
+      for (const one of some) {
+        const own = answers.slice(at, (at += one.appends.length));
+        if (unanswered.delete(one.call)) this.#answer(info, one, own);
+        bytes += one.call.bytes;
       }
+      sweeper.appended(bytes);
       for (const partition of new Set(all.map((append) => append.partition))) tail.appended(partition);
-    });
+    };
+    if (this.#info !== info) this.#queue.requeue();
+    this.#info = info;
+    const ends = await Promise.allSettled((isSlow ? byPartition(divided) : [divided]).map(write));
+    const errors = ends.flatMap((end): unknown[] => (end.status === 'rejected' ? [end.reason] : []));
+    if (errors.length > 0) throw errors.find((error) => meaningOf(error).outcome === 'unknown') ?? errors[0];
+  }
+
+  #answer(info: StreamInfo, { call, appends, isRepeat }: Divided, answers: readonly Appended[]): void {
+    try {
+      call.result.resolve(resultOf(info, appends, answers, call.added));
+      this.#finish(call);
+    } catch (error) {
+      void this.#afterRefusal(call, answers, isRepeat && appends.length > 1 ? withUnknownOutcome(error) : error);
+    }
+  }
+
+  /** Sends a call again if only transactions held its keys, and they end in time. Otherwise the call fails. */
+  async #afterRefusal(call: Waiting, answers: readonly Appended[], refusal: unknown): Promise<void> {
+    const { clock } = this.log.link;
+    const waits = answers.flatMap((answer) => ('refused' in answer ? [answer.untilFree] : []));
+    const timeoutMs = (call.heldSince ??= clock.now()) + HELD_MS - clock.now();
+    if (timeoutMs <= 0 || !waits.every((wait) => wait !== undefined)) return this.#fail(call, refusal);
+    for (const answer of answers) if ('added' in answer) call.added += answer.added;
+    this.#queue.move(call, 'held');
+    const limit = { clock, timeoutMs, signal: call.signal, what: 'a held key' };
+    await withLimit(limit, (signal) => Promise.all(waits.map((untilFree) => untilFree(signal)))).then(
+      () => this.#queue.move(call, 'ready'),
+      () => this.#fail(call, refusal),
+    );
+  }
+
+  #fail(call: Waiting, error: unknown): void {
+    call.result.reject(call.added > 0 ? withUnknownOutcome(error) : error);
+    this.#finish(call);
+  }
+
+  #finish(call: Waiting): void {
+    this.#unsent.delete(call.result.promise);
+    this.#buffer.count(-call.records.length, -call.bytes - CALL_BYTES);
+    this.#queue.move(call, 'done');
+  }
+
+  #partitionOf(info: StreamInfo, { key, id, headers }: NewRecord): number {
+    return info.partitions === 1 ? 0 : this.log.partitionOf(info, key ?? id, headers);
   }
 
   /** One append for each partition, or more where one would be too large. That of the last record comes last. */
@@ -151,12 +252,13 @@ export class Appender {
     if (expected !== null) requireVersioned(info, 'expected');
     if (info.versioned && records.some(({ key }) => key === null))
       throw new InvalidOptionError('key', undefined, `given, since the stream ${info.name} is versioned`);
-    const partitionOf = ({ key, id, headers }: NewRecord): number => this.log.partitionOf(info, key ?? id, headers);
-    if (records.length === 1 || expected !== null) return [{ partition: partitionOf(records[0]!), records, expected }];
+    if (records.length === 1 || expected !== null)
+      return [{ partition: this.#partitionOf(info, records[0]!), records, expected }];
     const appends = new Set<Append & { readonly records: NewRecord[]; bytes: number }>();
     const open = new Map<number, Append & { readonly records: NewRecord[]; bytes: number }>();
     for (const record of records) {
-      const [partition, bytes] = [partitionOf(record), recordBytes(record)];
+      const partition = this.#partitionOf(info, record);
+      const bytes = recordBytes(record);
       if ((open.get(partition)?.bytes ?? Infinity) + bytes > MAX_APPEND_BYTES)
         open.set(partition, { partition, records: [], expected, bytes: 0 });
       const append = open.get(partition)!;
@@ -169,11 +271,11 @@ export class Appender {
   }
 }
 
-/** Those whose check passes. The callers of the others have its error. */
-async function passed(requests: readonly Waiting[]): Promise<readonly Waiting[]> {
-  if (requests.every(({ checked }) => checked === undefined)) return requests;
-  const checks = await Promise.allSettled(requests.map(async ({ checked }) => checked));
-  return requests.filter((_, at) => checks[at]!.status === 'fulfilled');
+/** The calls of each partition. All stay together if one has several appends, since its order ties partitions together. */
+function byPartition(all: readonly Divided[]): (readonly Divided[])[] {
+  if (all.some(({ appends }) => appends.length > 1)) return [all];
+  const partitions = new Set(all.map(({ appends }) => appends[0]!.partition));
+  return Array.from(partitions, (partition) => all.filter(({ appends }) => appends[0]!.partition === partition));
 }
 
 /** @returns its bytes @throws QuorateError with code `too-large` */
@@ -189,9 +291,9 @@ function checkSize({ records, expected }: Request): number {
 }
 
 /** @throws what refused a part of it */
-function resultOf(info: StreamInfo, appends: readonly Append[], answers: readonly Appended[]): AppendResult {
+function resultOf(info: StreamInfo, appends: readonly Append[], answers: readonly Appended[], added = 0): AppendResult {
   const offsets = new Map<number, number>();
-  let [added, version] = [0, null as number | null];
+  let version: number | null = null;
   for (const [at, answer] of answers.entries()) {
     if ('refused' in answer)
       throw answers.every((other) => 'refused' in other) ? answer.refused : withUnknownOutcome(answer.refused);

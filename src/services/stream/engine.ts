@@ -242,7 +242,7 @@ export interface StreamEngine {
   /**
    * Reads the records of a key in a versioned stream after a version, and the key's current version. The cost must not
    * depend on the records of other keys. With `query`, the result includes the records that this transaction has
-   * appended, and its offsets are meaningless.
+   * appended, and a record that has no offset yet has -1.
    *
    * @throws the error that `keyErased` creates, if the key was erased
    */

@@ -13,7 +13,9 @@ export type Offsets = ReadonlyMap<number, number>;
 const FORM = /^([\w-]{1,64}):(\d{1,3}\.\d{1,16}(?:,\d{1,3}\.\d{1,16}){0,255})$/;
 
 export function toPosition({ id }: StreamInfo, offsets: Offsets): Position {
-  return `${id}:${Array.from(offsets, ([partition, offset]) => `${partition}.${offset}`).join(',')}`;
+  let list = '';
+  for (const [partition, offset] of offsets) list += `${list && ','}${partition}.${offset}`;
+  return `${id}:${list}`;
 }
 
 /** A position without its last number, which is the offset of one partition. So a page needs one join for all its records. */

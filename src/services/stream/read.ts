@@ -1,4 +1,4 @@
-import { checkBoolean, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { checkBoolean, checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { reporter } from '../../base/core/report.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
 import type { DriverQuery } from '../../io/sql/query.js';
@@ -104,6 +104,11 @@ async function* untilEnd(log: Log, opened: Opened, from: Offsets, signal: AbortS
   }
 }
 
+/** The option `query` of a read. An engine outside the user's database has nothing in the transaction, and reads as usual. */
+export function queryOf({ link }: Log, { query }: InTransaction): DriverQuery | undefined {
+  return query !== undefined && link.engine.caps.transactions ? checkFunction('query', query) : undefined;
+}
+
 /** The records of a key in a versioned stream, in batches that are not empty. */
 export async function* readKey(
   log: Log,
@@ -121,7 +126,7 @@ export async function* readKey(
   for (let hasMore = true; hasMore;) {
     const { records, version, partition, head } = await (query === undefined
       ? log.call(given, (info, signal) => read(info, { signal }))
-      : log.useIn(query, (info) => read(info, { query })));
+      : log.useIn(query, (info) => read(info, { query, signal: given })));
     yield* decoded(records, partition, head, decoding);
     afterVersion = records.at(-1)?.version ?? version;
     hasMore = afterVersion < version;

@@ -15,7 +15,7 @@ import { checkGroupName, Group } from './groups/group.js';
 import type { ConsumeInOptions, ConsumeOptions, Delivery, DeliveryIn } from './groups/rules.js';
 import { checkFrom, notVersioned, requireVersioned, type From, type Log } from './log.js';
 import { toPosition, type Position } from './position.js';
-import { checkReadOptions, readBatches, readKey, type ReadOptions } from './read.js';
+import { checkReadOptions, queryOf, readBatches, readKey, type ReadOptions } from './read.js';
 import { parseData, toNewRecord, type Format, type RecordDraft, type StreamRecord } from './record.js';
 import { traceAppend } from './traced.js';
 
@@ -34,6 +34,13 @@ export interface AppendOptions extends CallOptions {
 export interface ReadKeyOptions extends CallOptions {
   /** Leaves out the records up to this version. @defaultValue 0 */
   readonly afterVersion?: number;
+  /**
+   * Reads inside your own transaction on the stream's SQL database, and sees its appends. A record that has no offset
+   * yet has the offset -1, and no usable `position`. Other engines ignore this option.
+   *
+   * @defaultValue none
+   */
+  readonly query?: DriverQuery | undefined;
 }
 
 /** The status of a stream. */
@@ -86,7 +93,9 @@ export class Stream<Input = unknown, Data = Input> {
   ): Promise<AppendResult<null>>;
   /**
    * Appends one record, or 1 to 1,000 records of up to 4 MiB in all. Calls from one process are applied in order, and
-   * may be sent together in one request. After an error with the outcome `unknown` some records may be stored: append
+   * may be sent together in one request. A call that is stuck holds up only its keys or partitions.
+   *
+   * After an error with the outcome `unknown` some records may be stored: append
    * them again with the same ids.
    *
    * @throws QuorateError with code `too-large`, `invalid-input`, `layout-differs`, `conflict`, `erased` or `stream-full`
@@ -139,12 +148,17 @@ export class Stream<Input = unknown, Data = Input> {
    * @throws QuorateError with code `erased` if the key was erased
    */
   readKey(key: string, options: ReadKeyOptions = {}): AsyncIterableIterator<StreamRecord<Data>> {
-    const { afterVersion = 0 } = checkOptionKeys('readKey', checkOptions('options', options), 'afterVersion signal');
+    const { afterVersion = 0 } = checkOptionKeys(
+      'readKey',
+      checkOptions('options', options),
+      'afterVersion query signal',
+    );
+    const query = queryOf(this.#log, options);
     const place = {
       key: this.#parts.format.keyOf(key),
       afterVersion: checkNumber('afterVersion', afterVersion, { min: 0 }),
     };
-    const batches = stoppable(options.signal, (signal) => readKey(this.#log, this.#parts, place, signal));
+    const batches = stoppable(options.signal, (signal) => readKey(this.#log, this.#parts, place, signal, query));
     return eachOf(batches) as AsyncIterableIterator<StreamRecord<Data>>;
   }
 

@@ -72,7 +72,7 @@ export class Streams implements AsyncDisposable {
   readonly #link: StreamLink;
   /** By name and definition, so that two handles of a stream keep one order. */
   readonly #appenders = new Map<string, Appender>();
-  readonly #unsent = new Set<Promise<void>>();
+  readonly #unsent = new Set<Promise<unknown>>();
 
   /** @throws InvalidOptionError */
   constructor(engine: StreamEngine, options: StreamsOptions = {}) {
@@ -116,7 +116,7 @@ export class Streams implements AsyncDisposable {
    * Drains consumers, sends pending appends, ends readers, and closes the engine. Closing twice is harmless.
    */
   close(): Promise<void> {
-    return this.#link.close(async () => void (await Promise.all(this.#unsent)));
+    return this.#link.close(async () => void (await Promise.allSettled(this.#unsent)));
   }
 
   /** The same as {@link Streams.close}. */

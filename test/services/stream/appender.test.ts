@@ -1,4 +1,5 @@
 import { expect, it, vi } from 'vitest';
+import { deferred, type Deferred } from '../../../src/base/waiting/index.js';
 import { QuorateError } from '../../../src/entries/core.js';
 import type { StreamEngine } from '../../../src/entries/stream.js';
 import { away, never, range } from '../jobs/world.js';
@@ -50,4 +51,97 @@ it('lets 100,000 records wait, and has room again when they are gone', async () 
   expect(() => appender.append(request)).toThrow('unsent records');
   await world.run(5);
   await expect(appender.append(request)).rejects.toThrow('not sent');
+});
+
+/** A stream whose keys begin with their partition. The engine refuses `held` keys, and fails for `down` partitions. */
+function troubled() {
+  const world = new World();
+  const held = new Map<string | null, Deferred<void>>();
+  const down = new Set<number>();
+  const written: string[] = [];
+  const append = vi.fn<StreamEngine['append']>(async (_, all) => {
+    if (all.some(({ partition }) => down.has(partition))) throw away('failed');
+    return all.map(({ records }) => {
+      const hold = records.map(({ key }) => held.get(key)).find(Boolean);
+      if (hold) return { refused: new QuorateError('conflict', 'held'), untilFree: () => hold.promise };
+      const fresh = records.map(({ id }) => id).filter((id) => !written.includes(id));
+      return { added: fresh.length, next: written.push(...fresh), version: null };
+    });
+  });
+  const streams = world.open({ append, partitionOf: (key) => Number(key[0]) });
+  const stream = streams.stream('s', { partitions: 3 });
+  /** The first two letters of an id are its key. */
+  const add = (...ids: string[]) =>
+    stream.append(ids.map((id) => ({ id, key: id.slice(0, 2), data: 1 }))).catch((error: unknown) => error);
+  const free = (key: string): void => {
+    held.get(key)!.resolve();
+    held.delete(key);
+  };
+  return { world, streams, held, down, written, append, add, free };
+}
+
+it('keeps the calls for a held key in order, and lets other keys pass', async () => {
+  const { world, streams, held, written, append, add, free } = troubled();
+  held.set('0a', deferred());
+  const first = add('0a1', '1x1');
+  await world.run(5);
+  void Promise.all([add('0a2', '0b1'), add('0b2'), add('0c1')]);
+  const closing = streams.close();
+  await world.run(900);
+  expect(written.join()).toBe('1x1,0c1');
+  free('0a');
+  await world.end(closing);
+  expect(await first).toMatchObject({ added: 2 });
+  expect(written.join()).toBe('1x1,0c1,0a1,0a2,0b1,0b2');
+  expect(append).toHaveBeenCalledTimes(3);
+});
+
+it('refuses a held key after a second in all, also if it was free in between', async () => {
+  const { world, held, add, free } = troubled();
+  held.set('0a', deferred());
+  const ends = Promise.all([add('0a1'), add('0a2', '1x1')]);
+  await world.run(600);
+  free('0a');
+  held.set('0a', deferred());
+  await world.run(500);
+  free('0a');
+  expect(await world.end(ends)).toMatchObject([{ code: 'conflict', outcome: 'failed' }, { outcome: 'unknown' }]);
+  expect(await world.end(add('0a3'))).toMatchObject({ added: 1 });
+});
+
+it('lets other partitions pass a request after a second, and keeps the order of each', async () => {
+  const { world, down, written, add } = troubled();
+  down.add(0);
+  void add('0a');
+  await world.run(5);
+  const ends = Promise.all([add('0b', '1a'), add('1b'), add('2a')]);
+  await world.run(900);
+  expect(written).toEqual([]);
+  await world.run(200);
+  expect(written).toEqual(['2a']);
+  down.clear();
+  await world.end(ends);
+  expect(written.join()).toBe('2a,0a,0b,1a,1b');
+});
+
+it('does not split a slow request in which a call has several partitions', async () => {
+  const { world, down, written, add } = troubled();
+  down.add(0);
+  const ends = Promise.all([add('0a', '1a'), add('1b')]);
+  await world.run(5000);
+  down.clear();
+  await world.end(ends);
+  expect(written.join()).toBe('0a,1a,1b');
+});
+
+it('keeps the order of a partition while the stream is slow to open', async () => {
+  const world = new World();
+  const open: StreamEngine['open'] = (layout) => world.sleep(1500).then(() => world.engine.open(layout));
+  const append = vi.fn<StreamEngine['append']>(never);
+  const stream = world.open({ open, append, partitionOf: () => 2 }).stream('s', { partitions: 3 });
+  for (const data of range(3)) {
+    stream.append({ data }).catch(() => null);
+    await world.run(1100);
+  }
+  expect(append).toHaveBeenCalledTimes(1);
 });

@@ -11,6 +11,7 @@ import type { AppendResult } from '../appender.js';
 import { KNOWN_MS, type InTransaction } from '../engine.js';
 import type { Log } from '../log.js';
 import type { Position } from '../position.js';
+import { queryOf } from '../read.js';
 import { checkHeaders, parseData, toNewRecord } from '../record.js';
 import type { Stream } from '../stream.js';
 import { partsOf } from './checks.js';
@@ -59,6 +60,13 @@ export interface ExecuteOptions extends CallOptions {
    * @defaultValue none
    */
   readonly id?: string | undefined;
+  /**
+   * Runs the command only if the key has this version, which is 0 for a new key. Otherwise the call throws `conflict`.
+   * The repeat of a known `id` succeeds at any version.
+   *
+   * @defaultValue any version
+   */
+  readonly expected?: number | undefined;
   /** Headers for each event of the command. @defaultValue none */
   readonly headers?: Readonly<Record<string, string>> | undefined;
 }
@@ -71,7 +79,7 @@ export interface AggregateState<State, Known = Position> {
   readonly version: number;
   /**
    * The position after the key's last event, for `waitFor` of a projection. It fits in a header or a cookie. `null` if
-   * the command ran with the option `query`.
+   * the command ran with the option `query`, or if `load` with `query` found an event that has no offset yet.
    */
   readonly position: Known;
 }
@@ -92,6 +100,7 @@ interface Call<Command> extends InTransaction {
   readonly key: string;
   readonly command: Command;
   readonly id: string | undefined;
+  readonly expected: number | undefined;
   readonly headers: Readonly<Record<string, string>>;
 }
 
@@ -135,13 +144,24 @@ export class Aggregate<State, Command, Written, Event = Written> {
   }
 
   /**
+   * Returns the state of a key as your own transaction on the stream's SQL database sees it, and uses no other
+   * connection. Other engines ignore `query`.
+   */
+  load(
+    key: string,
+    options: CallOptions & { readonly query: DriverQuery },
+  ): Promise<AggregateState<State, Position | null>>;
+  /**
    * Returns the state of a key, including all events that were acknowledged before this call.
    *
    * @throws QuorateError with code `erased` if the key was erased; what `evolve` throws
    */
-  async load(key: string, options?: CallOptions): Promise<AggregateState<State>> {
-    const current = await this.#histories.read(checkLabel('key', key), { signal: signalOf('load', options) });
-    return { state: current.state, version: current.version, position: current.position! };
+  load(key: string, options?: CallOptions): Promise<AggregateState<State>>;
+  async load(key: string, options: InTransaction = {}): Promise<AggregateState<State, Position | null>> {
+    checkOptionKeys('load', checkOptions('options', options), 'query signal');
+    const call = { signal: checkSignal(options.signal), query: queryOf(this.#log, options) };
+    const { state, version, position } = await this.#histories.read(checkLabel('key', key), call);
+    return { state, version, position };
   }
 
   /**
@@ -158,8 +178,8 @@ export class Aggregate<State, Command, Written, Event = Written> {
    * `unknown` the events may be stored: repeat the command with the same `id`.
    *
    * @throws what `decide` or `evolve` throws, and then nothing is written
-   * @throws QuorateError with code `conflict` if all `maxAttempts` attempts conflicted with other writes, `erased` if
-   * the key was erased, or any code that the stream's `append` throws
+   * @throws QuorateError with code `conflict` if the key does not have the `expected` version or all `maxAttempts`
+   * attempts conflicted, `erased` if the key was erased, or any code that the stream's `append` throws
    */
   execute(key: string, command: Command, options?: ExecuteOptions): Promise<CommandResult<State, Event>>;
   async execute(
@@ -167,16 +187,20 @@ export class Aggregate<State, Command, Written, Event = Written> {
     command: Command,
     options: ExecuteOptions & { readonly query?: DriverQuery } = {},
   ): Promise<CommandResult<State, Event, Position | null>> {
-    const { id, headers: given = {} } = checkOptionKeys(
-      'execute',
-      checkOptions('options', options),
-      'id headers query signal',
-    );
+    const {
+      id,
+      expected,
+      headers: given = {},
+    } = checkOptionKeys('execute', checkOptions('options', options), 'id expected headers query signal');
     const headers = checkHeaders(given);
     if (COMMAND_ID in headers)
       throw new InvalidOptionError(`headers.${COMMAND_ID}`, headers[COMMAND_ID], 'left out; use the option id instead');
     const call = {
-      ...{ key: checkLabel('key', key), command, id, signal: checkSignal(options.signal) },
+      key: checkLabel('key', key),
+      command,
+      id,
+      expected: expected === undefined ? undefined : checkNumber('expected', expected, { min: 0 }),
+      signal: checkSignal(options.signal),
       headers: id === undefined ? headers : { ...headers, [COMMAND_ID]: checkLabel('id', id) },
     };
     if (!('query' in options)) {
@@ -188,7 +212,7 @@ export class Aggregate<State, Command, Written, Event = Written> {
     if (!caps.transactions)
       throw new QuorateError('not-supported', `${name} cannot append in your transaction; leave out query`);
     // It takes no turn: the command that has the turn may be waiting for a lock of this transaction.
-    return this.#execute({ ...call, query: checkFunction('query', options.query) });
+    return { ...(await this.#execute({ ...call, query: checkFunction('query', options.query) })), position: null };
   }
 
   /**
@@ -204,19 +228,22 @@ export class Aggregate<State, Command, Written, Event = Written> {
   }
 
   async #execute(call: Call<Command>): Promise<CommandResult<State, Event, Position | null>> {
-    const { key, id, signal } = call;
+    const { key, id, expected, signal } = call;
     const { clock, random } = this.#log.link;
+    const named = (): string => `the key ${JSON.stringify(key)} of the stream ${this.#log.name}`;
     const conflict = (why: string): QuorateError =>
-      new QuorateError(
-        'conflict',
-        `another writer changed the key ${JSON.stringify(key)} of the stream ${this.#log.name} ${why}`,
-      );
+      new QuorateError('conflict', `another writer changed ${named()} ${why}`);
     for (let attempt = 1, outdated = -1; ; attempt++) {
       const current = await this.#histories.read(key, call);
       if (call.query !== undefined && current.version === outdated)
         throw conflict('after your transaction began; roll it back, and begin again');
       const known = current.commands.find(([other]) => other === id);
       if (known !== undefined) return resultOf(current, await this.#histories.eventsOf(key, known, call), true);
+      if (expected !== undefined && expected !== current.version)
+        throw new QuorateError(
+          'conflict',
+          `${named()} has version ${current.version}, and ${expected} was expected; load it again`,
+        );
       const result = await this.#attempt(call, current);
       if (result !== undefined) return result;
       if (attempt === this.#maxAttempts)

@@ -1,14 +1,16 @@
 import { isQuorateError } from '../../../base/core/errors.js';
 import { checkFunction } from '../../../base/core/options.js';
 import type { StandardSchema } from '../../../base/core/standard-schema.js';
-import type { InTransaction } from '../engine.js';
+import type { DriverQuery } from '../../../io/sql/query.js';
+import { afterCommit } from '../../../io/sql/statements.js';
+import { mayReuseIds } from '../appender.js';
+import type { InTransaction, StreamInfo } from '../engine.js';
 import type { Log } from '../log.js';
 import { toPosition, type Position } from '../position.js';
 import { readKey } from '../read.js';
 import type { StreamRecord } from '../record.js';
 import { checkEvolved } from './checks.js';
 import type { History, Snapshot, Snapshots } from './snapshots.js';
-import { parseState } from './state-text.js';
 
 /** The header that has the id of the command which caused an event. */
 export const COMMAND_ID = 'command-id';
@@ -21,7 +23,7 @@ const EMPTY: History = { version: 0, last: '', commands: [], stored: 0 };
 /** A key as it was just read. */
 export interface Current<State> extends History {
   readonly state: State;
-  /** `null` in a transaction. */
+  /** `null` in a transaction, if the last event has no offset yet. */
   readonly position: Position | null;
   /** `undefined` if the state cannot be copied. */
   readonly snapshot: Snapshot | undefined;
@@ -50,26 +52,44 @@ export class Histories<State, Event> {
     };
   }
 
-  /** In a transaction it keeps nothing, which might roll back, and does not ask the store, which might need a second connection. */
+  /** In a transaction it does not ask the store of snapshots, which might need a second connection. */
   async read(key: string, options: InTransaction): Promise<Current<State>> {
     const snapshots = this.#snapshots;
-    const isInTransaction = options.query !== undefined;
+    const { query, signal } = options;
     try {
-      const base = isInTransaction ? snapshots.peek(key) : await snapshots.get(key, options.signal);
-      const read = (await this.#replay(key, base, options)) ?? (await this.#replay(key, undefined, options))!;
-      const taken = read.last === base?.last && read.stored === base.stored ? base : snapshots.take(read, read.state);
-      if (isInTransaction) return { ...read, position: null, snapshot: taken };
-      const snapshot = taken === undefined || read.version === 0 ? taken : snapshots.keep(key, taken);
-      return { ...read, position: read.position ?? (await this.#startOf(key, options.signal)), snapshot };
+      const base = query === undefined ? await snapshots.get(key, signal) : snapshots.peek(key);
+      const continued = await this.#replay(key, base, options);
+      const read = continued ?? (await this.#replay(key, undefined, options))!;
+      const position = read.version === 0 ? await this.#startOf(key, options) : read.position;
+      // A transaction may not see the newest events, and a deleted stream has lost them by an order.
+      const isLost = continued === undefined && query === undefined && base!.isTentative !== true;
+      if (isLost && base!.last.startsWith(markOf(position!, { id: '' }))) snapshots.reportLoss(key, base!);
+      const taken = read.version === base?.version && continued !== undefined ? base : snapshots.take(read, read.state);
+      return { ...read, position, snapshot: taken && read.version > 0 ? this.#keep(key, taken, query) : taken };
     } catch (error) {
       if (isQuorateError(error, 'erased')) snapshots.forget(key);
       throw error;
     }
   }
 
+  /**
+   * What a transaction has read is cached at once: if it rolls back, the next read misses the id of the last event, and
+   * ignores the snapshot. The store gets only what is committed.
+   */
+  #keep(key: string, given: Snapshot, query: DriverQuery | undefined): Snapshot {
+    const snapshots = this.#snapshots;
+    const snapshot = { ...given, isTentative: query !== undefined };
+    if (query === undefined) return snapshots.keep(key, snapshot);
+    if (!mayReuseIds.has(this.#log.link)) snapshots.remember(key, snapshot);
+    afterCommit(query, () => {
+      if ((snapshots.peek(key)?.stored ?? 0) <= snapshot.stored) snapshots.keep(key, snapshot);
+    });
+    return snapshot;
+  }
+
   /** The state for code that must not change it, and might. */
   copyOf({ state, snapshot }: Current<State>): State {
-    return snapshot === undefined ? state : (parseState(snapshot.state) as State);
+    return snapshot === undefined ? state : (snapshot.state.copy() as State);
   }
 
   fold(state: State, events: readonly Event[]): State {
@@ -115,7 +135,7 @@ export class Histories<State, Event> {
     const { initial, evolve } = this.#rules;
     const { version, commands: known, stored } = base ?? EMPTY;
     const commands = [...known];
-    let state = base === undefined ? initial() : (parseState(base.state) as State);
+    let state = base === undefined ? initial() : (base.state.copy() as State);
     let last: StreamRecord<Event> | undefined;
     for await (const batch of this.#batches(key, Math.max(0, version - 1), options))
       for (const record of batch) {
@@ -126,8 +146,8 @@ export class Histories<State, Event> {
         last = record;
       }
     if (last === undefined) return base === undefined ? { ...EMPTY, state, position: null } : undefined;
-    const { position } = last;
-    return { state, position, commands, stored, version: last.version!, last: markOf(position, last) };
+    const position = last.offset < 0 ? null : last.position;
+    return { state, position, commands, stored, version: last.version!, last: markOf(last.position, last) };
   }
 
   #batches(key: string, afterVersion: number, options: InTransaction): AsyncIterable<readonly StreamRecord<Event>[]> {
@@ -136,9 +156,11 @@ export class Histories<State, Event> {
   }
 
   /** The position of a key without events, which each reader has reached. */
-  #startOf(key: string, signal: AbortSignal | undefined): Promise<Position> {
+  #startOf(key: string, { signal, query }: InTransaction): Promise<Position> {
     const log = this.#log;
-    return log.call(signal, async (info) => toPosition(info, new Map([[log.partitionOf(info, key), 0]])));
+    const start = async (info: StreamInfo): Promise<Position> =>
+      toPosition(info, new Map([[log.partitionOf(info, key), 0]]));
+    return query === undefined ? log.call(signal, start) : log.useIn(query, start);
   }
 }
 

@@ -7,7 +7,8 @@ import { withAnySignal, withLimit } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import type { CoordinationStore } from '../../coordination/store.js';
 import type { Log } from '../log.js';
-import { toStateText } from './state-text.js';
+import { StateCopy } from './state-copy.js';
+import { parseState, toStateText } from './state-text.js';
 
 /**
  * A store in which processes share snapshots. It may lose or evict them. Each method may return a promise. A `Map`
@@ -67,8 +68,9 @@ export interface History {
 
 /** A key at one version. */
 export interface Snapshot extends History {
-  /** Of `toStateText`. */
-  readonly state: string;
+  readonly state: StateCopy;
+  /** Whether it was read in a transaction, so that a rollback may have taken its last event back. */
+  readonly isTentative?: boolean;
 }
 
 /** The form of a text in the store. */
@@ -118,7 +120,7 @@ export class Snapshots {
   /** Copies a state; `undefined` if no copy would be equal. */
   take({ version, last, commands, stored }: History, state: unknown): Snapshot | undefined {
     try {
-      return { version, last, commands, stored, state: toStateText(state) };
+      return { version, last, commands, stored, state: new StateCopy(state) };
     } catch (cause) {
       const remedy = 'use only plain objects, arrays, Map, Set and Date';
       const message = `a state of the stream ${this.#log.name} cannot be copied, so each call reads all its events; ${remedy}`;
@@ -133,14 +135,26 @@ export class Snapshots {
     const isDue = given.version - given.stored >= (this.#shared?.every ?? Infinity);
     const snapshot = isDue ? { ...given, stored: given.version } : given;
     if (isDue) this.#store(key, snapshot).catch((error: unknown) => this.#failed(error));
+    this.remember(key, snapshot);
+    return snapshot;
+  }
+
+  /** Keeps a snapshot in memory only. */
+  remember(key: string, snapshot: Snapshot): void {
     this.#evict(key);
-    const texts = key.length + snapshot.last.length + snapshot.state.length;
+    const texts = key.length + snapshot.last.length + snapshot.state.bytes;
     const bytes = snapshot.commands.reduce((sum, [id]) => sum + 64 + id.length, 256 + texts);
-    if (bytes > this.#maxBytes) return snapshot;
+    if (bytes > this.#maxBytes) return;
     this.#kept.set(key, { snapshot, bytes });
     this.#bytes += bytes;
     while (this.#bytes > this.#maxBytes) this.#evict(this.#kept.keys().next().value!);
-    return snapshot;
+  }
+
+  /** Reports that the stream lacks the last event of a snapshot, and drops the snapshot from memory. */
+  reportLoss(key: string, { version }: Snapshot): void {
+    const what = `the key ${JSON.stringify(key)} of the stream ${this.#log.name} had version ${version}, but that event is gone`;
+    this.#evict(key);
+    this.#report(new QuorateError('state-damaged', `${what}; unless you restored a backup, find out what removed it`));
   }
 
   /** Removes the snapshots of a key. @throws what the store throws */
@@ -161,12 +175,14 @@ export class Snapshots {
 
   async #store(key: string, snapshot: Snapshot): Promise<void> {
     const log = this.#log;
-    const body = JSON.stringify({ format: FORMAT, schemaVersion: this.#shared!.schemaVersion, snapshot });
+    const { version, last, commands, stored, state } = snapshot;
+    const packed = { version, last, commands, stored, state: toStateText(state.copy()) };
+    const body = JSON.stringify({ format: FORMAT, schemaVersion: this.#shared!.schemaVersion, snapshot: packed });
     await this.#ask(key, undefined, (store, name, options) => store.set(name, `${checksumOf(body)} ${body}`, options));
     // Another process may have erased the key, and deleted its snapshot before this one arrived.
     const look = (signal: AbortSignal): Promise<unknown> =>
       log.use(signal, ({ info }) => {
-        const place = { partition: log.partitionOf(info, key), key, afterVersion: snapshot.version };
+        const place = { partition: log.partitionOf(info, key), key, afterVersion: version };
         return log.link.engine.readKey(info, place, { signal });
       });
     await log.link.attempt(log.link.closed, look).catch((error: unknown) => {
@@ -180,7 +196,9 @@ export class Snapshots {
     if (text !== `${checksumOf(body)} ${body}`)
       throw new QuorateError('state-damaged', `the snapshot of ${JSON.stringify(key)} is damaged; it will be replaced`);
     const { format, schemaVersion, snapshot } = JSON.parse(body) as Record<string, unknown>;
-    return format === FORMAT && schemaVersion === this.#shared!.schemaVersion ? (snapshot as Snapshot) : undefined;
+    if (format !== FORMAT || schemaVersion !== this.#shared!.schemaVersion) return undefined;
+    const packed = snapshot as History & { readonly state: string };
+    return this.take(packed, parseState(packed.state));
   }
 
   #ask<Result>(

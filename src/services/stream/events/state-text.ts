@@ -13,33 +13,40 @@ type Packed = null | boolean | number | string | [string, ...Packed[]];
  * @throws NotEncodableError for a function, a symbol or an instance of a class
  */
 export function toStateText(state: unknown): string {
-  const seen = new Map<object, number>();
+  const seen = new Map<unknown, number>();
   const pack = (value: unknown): Packed => {
     if (value === null || typeof value === 'string' || typeof value === 'boolean') return value;
     if (value === undefined) return ['undefined'];
     if (Object.is(value, -0)) return ['number', '-0'];
     if (typeof value === 'number') return Number.isFinite(value) ? value : ['number', String(value)];
     if (typeof value === 'bigint') return ['bigint', String(value)];
-    if (typeof value !== 'object') throw new NotEncodableError('', `has a ${typeof value}`);
     if (seen.has(value)) return ['same', seen.get(value)!];
     seen.set(value, seen.size);
-    const [type, parts] = partsOf(value);
-    return [type, ...parts.map(pack)];
+    const kind = kindOf(value);
+    return [kind, ...partsOf(kind, value).map(pack)];
   };
   return JSON.stringify(pack(state));
 }
 
-function partsOf(value: object): readonly [string, readonly unknown[]] {
+function partsOf(kind: Kind, value: object): readonly unknown[] {
+  if (kind === 'Array' || kind === 'Set') return [...(value as Iterable<unknown>)];
+  if (kind === 'Map') return [...(value as Map<unknown, unknown>)].flat();
+  return kind === 'Date' ? [Number(value)] : Object.entries(value).flat();
+}
+
+/** What a state may consist of. A `bare` object has no prototype. */
+type Kind = 'primitive' | 'Object' | 'bare' | 'Array' | 'Set' | 'Map' | 'Date';
+
+/** @throws NotEncodableError for a function, a symbol or an instance of a class */
+export function kindOf(value: unknown): Kind {
+  if (typeof value === 'function' || typeof value === 'symbol')
+    throw new NotEncodableError('', `has a ${typeof value}`);
+  if (typeof value !== 'object' || value === null) return 'primitive';
   const prototype = Object.getPrototypeOf(value) as object | null;
-  if (isPlain(value) && Object.getOwnPropertySymbols(value).length === 0)
-    return [prototype === null ? 'bare' : 'Object', Object.entries(value).flat()];
+  if (isPlain(value) && Object.getOwnPropertySymbols(value).length === 0) return prototype === null ? 'bare' : 'Object';
   const type = typeOf(value);
-  if (prototype !== null && isPlain(prototype)) {
-    // Not of a subclass.
-    if (type === 'Array' || type === 'Set') return [type, [...(value as Iterable<unknown>)]];
-    if (type === 'Map') return [type, [...(value as Map<unknown, unknown>)].flat()];
-    if (type === 'Date') return [type, [Number(value)]];
-  }
+  const isBaseClass = prototype !== null && isPlain(prototype);
+  if (isBaseClass && (type === 'Array' || type === 'Set' || type === 'Map' || type === 'Date')) return type;
   throw new NotEncodableError('', 'has an instance of a class, or a symbol as a key');
 }
 

@@ -13,6 +13,7 @@ import { storeGroups } from '../groups/store-groups.js';
 import { appendInOneStatement } from './append-postgres.js';
 import { appendDirectly, appendPending } from './append.js';
 import * as catalog from './catalog.js';
+import { noteSession, readAsGuest, withOffsets } from './guest-reads.js';
 import { HeldKeys } from './held-keys.js';
 import { Backlog, Locked } from './partitions.js';
 import * as reads from './reads.js';
@@ -65,7 +66,10 @@ export class SqlStreamEngine implements Seam.StreamEngine {
       ],
       lastTable: `${prefix}_records`,
       isDurable: true,
-      sessionOf: (query, qualifier) => new SqlSession(dialect, prefix, query, qualifier),
+      sessionOf: (query, qualifier) => {
+        noteSession(connections.database, query);
+        return new SqlSession(dialect, prefix, query, qualifier);
+      },
     });
     this.#connections = connections;
     this.#ownStore = isOwn ? store : undefined;
@@ -77,7 +81,12 @@ export class SqlStreamEngine implements Seam.StreamEngine {
     const { access } = this;
     const find = (session: Session): Promise<Seam.StreamInfo | undefined> => catalog.findAsDefined(session, definition);
     const open = (session: Session): Promise<Seam.StreamInfo> => catalog.open(session, definition);
-    if (query === undefined) return (await access.read(signal, find)) ?? access.transaction(signal, open);
+    if (query === undefined)
+      return (
+        (await readAsGuest(access, signal, find)) ??
+        (await access.read(signal, find)) ??
+        access.transaction(signal, open)
+      );
     return access.within(query, signal, async (session) => {
       const found = await find(session);
       if (found !== undefined) return found;
@@ -97,8 +106,9 @@ export class SqlStreamEngine implements Seam.StreamEngine {
     return this.access.read(signal, catalog.list);
   }
 
-  find(name: string, options?: CallOptions): Promise<Seam.StreamInfo | undefined> {
-    return this.access.read(options?.signal, (session) => catalog.find(session, name));
+  async find(name: string, { signal }: CallOptions = {}): Promise<Seam.StreamInfo | undefined> {
+    const find = (session: Session): Promise<Seam.StreamInfo | undefined> => catalog.find(session, name);
+    return (await readAsGuest(this.access, signal, find)) ?? this.access.read(signal, find);
   }
 
   async append(
@@ -157,16 +167,19 @@ export class SqlStreamEngine implements Seam.StreamEngine {
     return this.access.read(options?.signal, (session) => trimmedTime(session, partOf(stream, partition)));
   }
 
-  readKey(
+  async readKey(
     stream: Seam.StreamInfo,
     place: Parameters<Seam.StreamEngine['readKey']>[1],
     { signal, query }: Seam.InTransaction = {},
   ): Answer<'readKey'> {
-    if (query === undefined)
-      return this.#look(stream, signal, (session) => reads.readKey(session, stream, place, false));
-    return this.access.within(query, signal, async (session) =>
-      reads.readKey(session, await catalog.requireStream(session, stream), place, true),
-    );
+    const inside = async (session: Session): Answer<'readKey'> =>
+      reads.readKey(session, await catalog.requireStream(session, stream), place, true);
+    if (query !== undefined) return this.access.within(query, signal, inside);
+    const page = await readAsGuest(this.access, signal, async (session) => {
+      const { records, version } = await inside(session);
+      return { records: await withOffsets(session, partOf(stream, place.partition), records), version };
+    });
+    return page ?? this.#look(stream, signal, (session) => reads.readKey(session, stream, place, false));
   }
 
   erase(stream: Seam.StreamInfo, partition: number, key: string, { signal }: CallOptions = {}): Promise<void> {

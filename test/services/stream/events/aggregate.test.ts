@@ -170,6 +170,27 @@ describe('commands for one key', () => {
   });
 });
 
+describe('a command with an expected version', () => {
+  it('runs only at that version, unless it is a repeat', async () => {
+    const world = new World();
+    const bank = bankOf(world.open());
+    await world.end(bank.execute('a', [1, 2], { expected: 0, id: 'c' }));
+    for (const expected of [0, 1, 3])
+      await expect(world.end(bank.execute('a', [], { expected }))).rejects.toThrow(`version 2, and ${expected} was`);
+    expect(await world.end(bank.execute('a', [1, 2], { expected: 0, id: 'c' }))).toMatchObject({ isRepeat: true });
+    expect(await world.end(bank.execute('a', [1], { expected: 2 }))).toMatchObject({ version: 3 });
+    for (const expected of [-1, NaN, '3' as never])
+      await expect(bank.execute('a', [1], { expected })).rejects.toThrow('expected is');
+  });
+
+  it('wins in only one of several processes', async () => {
+    const world = new World();
+    const calls = range(3).map(() => bankOf(world.open()).execute('a', [1], { expected: 0 }));
+    const lost = { reason: { code: 'conflict', outcome: 'failed' } };
+    expect(await world.end(Promise.allSettled(calls))).toMatchObject([{ value: { version: 1 } }, lost, lost]);
+  });
+});
+
 describe('a command with an id', () => {
   it('is applied once, also an hour later, by another process, and at the same time', async () => {
     const world = new World();
@@ -283,6 +304,7 @@ describe('a command in a transaction', () => {
     await world.run(2000);
     expect(world.reports).toEqual([]);
     expect((await world.end(bank.load('a'))).version).toBe(0);
+    expect(world.reports).toEqual([]);
   });
 
   it('ends at once if the transaction cannot see what it conflicts with', async () => {

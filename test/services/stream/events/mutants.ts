@@ -16,7 +16,15 @@ export const eventMutants: readonly Mutant[] = [
     'clock.now() - since >= KNOWN_MS',
     'false',
   ),
-  bug('a transaction leaves snapshots', 'aggregate', 'histories', 'options.query !== undefined', 'false'),
+  bug('a transaction stores snapshots', 'aggregate', 'histories', 'snapshots.remember(', 'snapshots.keep('),
+  bug(
+    'an event that was rolled back stays cached',
+    'on-sqlite',
+    'histories',
+    '!mayReuseIds.has(this.#log.link)',
+    'true',
+  ),
+  bug('an expected version of 0 is ignored', 'aggregate', 'aggregate', 'expected !== undefined &&', 'expected &&'),
   bug(
     'a snapshot of other records is believed',
     'snapshots',

@@ -1,4 +1,51 @@
+import Sqlite from 'libsql';
+import { expect, it, vi } from 'vitest';
+import { sqliteDatabase } from '../../../../src/entries/sql.js';
+import { sqlStreams } from '../../../../src/entries/stream/sql.js';
+import { VirtualClock } from '../../../../src/entries/testing.js';
 import { onSqlite } from '../../transaction/databases.js';
+import { bankOf } from './accounts.js';
 import { transactionCases } from './transaction-cases.js';
 
 onSqlite('an aggregate in transactions', transactionCases);
+
+onSqlite('a load without query inside a transaction of SQLite', (here) => {
+  it('gives the committed state, and the position that pending events will get', async () => {
+    await using streams = sqlStreams({ database: here.database });
+    await using unopened = sqlStreams({ database: here.database });
+    const bank = bankOf(streams);
+    await bank.execute('g', [1, 2]);
+    await bank.erase('gone');
+    await here.database.transaction((query) => bank.execute('g', [3, 4, 5], { query }));
+    const inside = await here.database.transaction(() => bankOf(unopened).load('g'));
+    expect(inside).toEqual(await bank.load('g'));
+    await expect(here.database.transaction(() => bank.load('gone'))).rejects.toMatchObject({ code: 'erased' });
+  });
+
+  it('never sees the events of that transaction', async () => {
+    await using streams = sqlStreams({ database: here.database });
+    const bank = bankOf(streams);
+    await bank.execute('h', [1]);
+    const loads: Promise<unknown>[] = [];
+    const rolledBack = here.database.transaction(async (query) => {
+      for (const by of [1, 2, 3]) {
+        loads.push(bank.load('h'));
+        await bank.execute('h', [by], { query });
+      }
+      throw new Error('undone');
+    });
+    await expect(rolledBack).rejects.toThrow('undone');
+    expect(await Promise.all(loads)).toMatchObject(Array(3).fill({ version: 1 }));
+  });
+});
+
+it('warns when a call waits for a long transaction of SQLite', async () => {
+  using warning = vi.spyOn(process, 'emitWarning').mockReturnValue();
+  const clock = new VirtualClock();
+  const database = sqliteDatabase(new Sqlite(':memory:'), { clock });
+  const hold = (ms: number) => database.transaction(() => clock.run(ms));
+  await Promise.all([hold(2900), hold(5000)]);
+  expect(warning).not.toHaveBeenCalled();
+  await Promise.all([hold(3100), hold(0)]);
+  expect(warning.mock.calls.join()).toContain('pass its query');
+});

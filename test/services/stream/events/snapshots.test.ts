@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { crc32 } from '../../../../src/base/core/crc32.js';
 import { Aggregate, storeSnapshots, type SnapshotStore } from '../../../../src/entries/stream.js';
+import { StateCopy } from '../../../../src/services/stream/events/state-copy.js';
 import { parseState, toStateText } from '../../../../src/services/stream/events/state-text.js';
 import { never, range } from '../../jobs/world.js';
 import { World } from '../world.js';
@@ -77,6 +78,16 @@ describe('snapshots', () => {
     expect((await world.end(newer.load('a'))).state).toEqual({ balance: 110 });
   });
 
+  it('let a release with another state be rolled back, and deployed again', async () => {
+    const { world, snapshots } = await prepared();
+    const newer = { initial: () => ({ balance: 100 }), snapshots: { ...snapshots, schemaVersion: 2 } };
+    const balances = [];
+    for (const release of [newer, { snapshots }, newer])
+      balances.push((await world.end(bankOf(world.open(), release).execute('a', TEN))).state.balance);
+    expect(balances).toEqual([120, 30, 140]);
+    expect(world.reports).toEqual([]);
+  });
+
   it.each([0, 3, 10, 12])('of a deleted stream are ignored when the new one has %i events', async (count) => {
     const { world, snapshots, bank } = await prepared();
     const stream = accountsIn(world.open());
@@ -87,14 +98,16 @@ describe('snapshots', () => {
     await expect(world.end(bank.load('a'))).rejects.toMatchObject({ code: 'stream-deleted' });
     for (const reader of [bankOf(world.open(), { snapshots }), bank])
       expect(await world.end(reader.load('a'))).toMatchObject({ state: { balance: 2 * count }, version: count });
+    expect(world.reports).toEqual([]);
   });
 
-  it('of events that the server has lost are ignored', async () => {
+  it('of events that the server has lost are ignored, and that is reported', async () => {
     const { world, snapshots } = await prepared();
     const restored = new World();
     await restored.engine.open((await world.engine.list())[0] as never);
     await restored.end(bankOf(restored.open()).execute('a', range(10)));
     expect((await restored.end(bankOf(restored.open(), { snapshots }).load('a'))).state).toEqual({ balance: 45 });
+    expect(restored.reports).toMatchObject([{ code: 'state-damaged' }]);
   });
 
   it('are not taken of an instance of a class, and that is reported once', async () => {
@@ -150,14 +163,17 @@ describe('snapshots', () => {
   });
 });
 
-describe('the text of a state', () => {
+describe.each([
+  ['text', (state: unknown) => parseState(toStateText(state))],
+  ['copy', (state: unknown) => new StateCopy(state).copy()],
+])('the %s of a state', (_, copyOf) => {
   it.each([
     [[null, undefined, true, '\ud800', 1.5, -0, NaN, -Infinity, 2n ** 70n, ['Date', 1]]],
     [{ at: new Date(5), none: undefined, map: new Map([[[1], new Set([{ a: [] }])]]) }],
     [JSON.parse('{"__proto__":{"a":1}}')],
     [Object.assign(Object.create(null) as object, { a: 1 })],
   ])('gives an equal one: %o', (state) => {
-    const copy = parseState(toStateText(state));
+    const copy = copyOf(state);
     expect(copy).toStrictEqual(state);
     expect(Object.getPrototypeOf(copy)).toBe(Object.getPrototypeOf(state));
   });
@@ -166,7 +182,7 @@ describe('the text of a state', () => {
     'keeps shared objects that come after %o',
     (before) => {
       const shared = { count: 1 };
-      const copy = parseState(toStateText([before, shared, shared, before])) as unknown[];
+      const copy = copyOf([before, shared, shared, before]) as unknown[];
       expect(copy[2]).toBe(copy[1]);
       expect(copy[3]).toBe(copy[0]);
     },
@@ -176,13 +192,28 @@ describe('the text of a state', () => {
     const line = { at: new Date(0), count: 1 };
     const state = { lines: new Map([['a', line]]), last: line, self: {} };
     state.self = state;
-    const copy = parseState(toStateText(state)) as typeof state;
+    const copy = copyOf(state) as typeof state;
     expect(copy.last).toBe(copy.lines.get('a'));
     expect(copy.self).toBe(copy);
   });
 
   it.each([[() => {}], [Symbol()], [{ [Symbol()]: 1 }], [new (class extends Map {})()], [/a/], [new Uint8Array(1)]])(
     'refuses %o',
-    (part) => expect(() => toStateText({ part })).toThrow('the value has'),
+    (part) => expect(() => copyOf({ part })).toThrow('the value has'),
   );
+});
+
+it('a copy of a state shares no object with the state, or with other copies', () => {
+  const make = () => ({ list: [[1]], set: new Set([[2]]), map: new Map([[[3], [4]]]), at: new Date(5) });
+  const state = make();
+  const kept = new StateCopy(state);
+  for (const { list, set, map, at } of [state, kept.copy() as typeof state]) {
+    for (const part of [...list, ...set, ...map.keys(), ...map.values()]) part.pop();
+    at.setTime(0);
+  }
+  expect(kept.copy()).toEqual(make());
+});
+
+it('a copy of a state counts its objects, values, names and texts', () => {
+  expect(new StateCopy({ name: ['abc', 1] }).bytes).toBe(2 * 16 + 4 * 8 + 7);
 });

@@ -1,8 +1,9 @@
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { sqlStreams } from '../../../../src/entries/stream/sql.js';
 import { range } from '../../jobs/world.js';
 import type { DatabasesHere } from '../../transaction/databases.js';
-import { bankOf } from './accounts.js';
+import { dataIn } from '../world.js';
+import { accountsIn, bankOf } from './accounts.js';
 
 export function transactionCases(here: DatabasesHere): void {
   it('sees its earlier commands, and keeps nothing of a rollback', async () => {
@@ -19,6 +20,47 @@ export function transactionCases(here: DatabasesHere): void {
     expect(await bank.load('a')).toMatchObject({ state: { balance: 1 }, version: 1 });
     await here.database.transaction((query) => bank.execute('a', [2], { query, id: 'c' }));
     expect(await bank.load('a')).toMatchObject({ state: { balance: 3 }, version: 2 });
+  });
+
+  it('is read with query as the transaction sees it', async () => {
+    await using streams = sqlStreams({ database: here.database });
+    const bank = bankOf(streams);
+    const { position } = await bank.execute('r', [1]);
+    await here.database.transaction(async (query) => {
+      expect(await bank.load('r', { query })).toMatchObject({ version: 1, position });
+      expect(await bank.execute('r', [], { query })).toMatchObject({ position: null });
+      await bank.execute('r', [2], { query, expected: 1 });
+      expect(await bank.load('r', { query })).toEqual({ state: { balance: 3 }, version: 2, position: null });
+      expect(await dataIn(accountsIn(streams).readKey('r', { query }))).toEqual([{ by: 1 }, { by: 2 }]);
+    });
+  });
+
+  it('evolves only new events, and stores a snapshot once after the commit', async () => {
+    await using streams = sqlStreams({ database: here.database });
+    const evolve = vi.fn(() => ({ balance: 0 }));
+    const store = { get: () => null, set: vi.fn(), delete: () => {} };
+    const bank = bankOf(streams, { evolve, snapshots: { store, schemaVersion: 1, every: 4 } });
+    await bank.load('s');
+    await here.database.transaction(async (query) => {
+      for (const by of range(7)) await bank.execute('s', [by], { query });
+      expect(store.set).not.toHaveBeenCalled();
+    });
+    expect(evolve).toHaveBeenCalledTimes(13);
+    expect(store.set).toHaveBeenCalledTimes(1);
+  });
+
+  it('forgets an event that was rolled back, although its id comes again', async () => {
+    await using streams = sqlStreams({ database: here.database });
+    const bank = bankOf(streams);
+    await bank.load('i');
+    const rolledBack = here.database.transaction(async (query) => {
+      await accountsIn(streams).append({ key: 'i', id: 'same', data: { by: 1 } }, { query });
+      await bank.load('i', { query });
+      throw new Error('undone');
+    });
+    await expect(rolledBack).rejects.toThrow('undone');
+    await accountsIn(streams).append({ key: 'i', id: 'same', data: { by: 2 } });
+    expect((await bank.load('i')).state).toEqual({ balance: 2 });
   });
 
   it('is not overdrawn by transactions and plain commands at once', async () => {

@@ -1,0 +1,72 @@
+import { dateAt } from '../../../base/core/system.js';
+import { kindOf } from './state-text.js';
+
+/** About what an object, and each value in it, take in memory. */
+const OBJECT_BYTES = 16;
+const VALUE_BYTES = 8;
+
+/** A private copy of a state, which hands out further copies. Each equals what the state's text would give. */
+export class StateCopy {
+  readonly bytes: number;
+  readonly #state: unknown;
+  /** Whether no object is in two places. Such a state is copied several times as fast. */
+  readonly #isTree: boolean;
+
+  /** @throws NotEncodableError for a function, a symbol or an instance of a class */
+  constructor(state: unknown) {
+    const copies = new Map<unknown, object>();
+    let bytes = 0;
+    let isTree = true;
+    const copy = (value: unknown): unknown => {
+      bytes += VALUE_BYTES + (typeof value === 'string' ? value.length : 0);
+      const kind = kindOf(value);
+      if (kind === 'primitive') return value;
+      const known = copies.get(value);
+      isTree &&= known === undefined;
+      if (known !== undefined) return known;
+      const made = SHALLOW[kind](value as never);
+      copies.set(value, made);
+      if (kind === 'Object' || kind === 'bare') for (const name in made) bytes += name.length;
+      return replaceParts(made, copy);
+    };
+    this.#state = copy(state);
+    this.#isTree = isTree;
+    this.bytes = bytes + OBJECT_BYTES * copies.size;
+  }
+
+  copy(): unknown {
+    return this.#isTree ? copyTree(this.#state) : new StateCopy(this.#state).#state;
+  }
+}
+
+const SHALLOW = {
+  Object: (value: object): object => ({ ...value }),
+  bare: (value: object): object => Object.assign(Object.create(null) as object, value),
+  Array: (value: unknown[]): object => [...value],
+  Set: (value: Set<unknown>): object => new Set(value),
+  Map: (value: Map<unknown, unknown>): object => new Map(value),
+  Date: (value: Date): object => dateAt(Number(value)),
+};
+
+function copyTree(value: unknown): unknown {
+  if (typeof value !== 'object' || value === null) return value;
+  const kind = Object.getPrototypeOf(value) === Object.prototype ? 'Object' : (kindOf(value) as keyof typeof SHALLOW);
+  return replaceParts(SHALLOW[kind](value as never), copyTree);
+}
+
+/** Makes a shallow copy deep. */
+function replaceParts(whole: object, copy: (part: unknown) => unknown): object {
+  if (Array.isArray(whole)) {
+    for (let at = 0; at < whole.length; at++) whole[at] = copy(whole[at]);
+  } else if (whole instanceof Map || whole instanceof Set) {
+    const entries: [unknown, unknown][] = [...whole.entries()];
+    whole.clear();
+    for (const [key, value] of entries)
+      if (whole instanceof Map) whole.set(copy(key), copy(value));
+      else whole.add(copy(value));
+  } else {
+    const fields = whole as Record<string, unknown>;
+    for (const name of Object.keys(fields)) fields[name] = copy(fields[name]);
+  }
+  return whole;
+}
