@@ -18,11 +18,18 @@ async function lostDuringHandler(count: number, size: number, end = () => {}) {
   const run = {
     assignment: { offset: 0, requireValid() {} },
     source: { log: { link: { clock } } },
-    handling: { counts: { handled: 0 }, judge: vi.fn(), inPlace: (work: () => unknown) => work() },
+    handling: {
+      parts: { rules: {} },
+      counts: { handled: 0 },
+      judge: vi.fn(),
+      inPlace: (work: () => unknown) => work(),
+    },
     signal,
     releasing: signal,
     read,
     advance: vi.fn(),
+    crashes: { blame() {}, isSuspect: () => false },
+    watch: (_record: unknown, attempt: () => unknown) => attempt(),
     originalOf: vi.fn(),
     attempt: () => untilLost().then(end),
   };

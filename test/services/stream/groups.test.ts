@@ -32,9 +32,17 @@ describe('order', () => {
   it('lets a busy key starve no other', async () => {
     const { world, stream, seen, consume } = await filled(500, 1);
     await world.end(stream.append({ key: 'rare', data: -1 }));
-    consume(() => world.sleep(10), { concurrency: 1 });
+    consume(() => world.sleep(10), { concurrency: 2 });
     await world.run(100);
     expect(seen.slice(0, 3)).toContain(-1);
+  });
+
+  it('handles a backlog in the order of the log with one place', async () => {
+    const { world, stream, seen, consume, caughtUp } = await filled(0, 1);
+    await world.end(stream.append(Array.from('aabacbbad', (key, data) => ({ key, data }))));
+    consume(undefined, { concurrency: 1 });
+    await caughtUp();
+    expect(seen).toEqual(range(9));
   });
 
   it('commits only the finished prefix', async () => {

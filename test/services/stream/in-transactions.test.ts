@@ -1,6 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import { QuorateError } from '../../../src/entries/core.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
+import { Batching } from '../../../src/services/stream/groups/batching.js';
 import { handleInTransactions } from '../../../src/services/stream/groups/in-transactions.js';
 import { infoOf } from './samples.js';
 import type { StoredOffset } from '../../../src/services/stream/groups/position-table.js';
@@ -16,14 +17,24 @@ function open(death: string | null = null, offsets = [3, 5, 8]) {
   const commit = vi.fn<(written: string[]) => void>();
   const judge = vi.fn((_record: unknown, attempts: number): object => ({ death: attempts }));
   const page = { records: offsets.map((offset) => ({ offset })), next: 11 };
+  const report = vi.fn();
+  const batching = new Batching(clock, report);
   const run = {
-    assignment: { partition: 0, requireValid() {} },
+    assignment: { partition: 0, seek: null, requireValid() {} },
     source: { opened: { info: infoOf() }, log: { link: { clock, newId: () => 'me' } } },
-    handling: { parts: { group: 'g' }, counts: { handled: 0 }, judge, inPlace: (work: () => unknown) => work() },
+    handling: {
+      parts: { group: 'g', batching, onClaim() {} },
+      counts: { handled: 0 },
+      judge,
+      inPlace: (work: () => unknown) => work(),
+    },
     releasing: releasing.signal,
     signal: lost.signal,
     advance: vi.fn(),
     read: vi.fn().mockResolvedValueOnce(page).mockRejectedValue(new Error('no further page')),
+    handover: {},
+    crashes: { blame() {}, isSuspect: () => false },
+    watch: (_record: unknown, attempt: () => unknown) => attempt(),
     originalOf: (record: unknown) => record,
     bury: async ({ offset }: { offset: number }) => steps.push(`dead ${offset}`),
     async attempt({ offset }: { offset: number }, { attempt }: { attempt: number }) {
@@ -32,7 +43,7 @@ function open(death: string | null = null, offsets = [3, 5, 8]) {
     },
   };
   const table = {
-    claim: async () => ({ offset: 3, death }),
+    claim: async () => ({ offset: 3, death, skips: [] }),
     write: async (_query: unknown, _claim: unknown, { offset, death }: StoredOffset) =>
       written.push(`${death === null ? 'to' : 'dying'} ${offset}`),
     database: {
@@ -45,7 +56,7 @@ function open(death: string | null = null, offsets = [3, 5, 8]) {
     },
   };
   const end = () => handleInTransactions(run as never, table as never).catch(() => steps);
-  return { clock, releasing, lost, handler, commit, judge, run, table, end };
+  return { clock, releasing, lost, handler, commit, judge, run, table, batching, report, end };
 }
 
 it('a transaction that runs out of time stores the position of the first unhandled record', async () => {
@@ -121,4 +132,38 @@ it('a transaction that cannot begin ends the run', async () => {
   const { table, end } = open();
   vi.spyOn(table.database, 'transaction').mockRejectedValueOnce(new Error('the pool has ended'));
   expect(await end()).toEqual([]);
+});
+
+it.each([
+  ['postgres', 1],
+  ['sqlite', Infinity],
+])('a transaction that %s repeats takes one record, and leaves %d batches', async (dialect, limit) => {
+  const { table, batching, end } = open();
+  vi.spyOn(Object.assign(table.database, { dialect }), 'transaction').mockImplementationOnce((work) =>
+    work().then(() => table.database.transaction(work)),
+  );
+  expect(await end()).toEqual(['3 to 5', '5 8 to 11']);
+  expect([batching.limit, batching.extend({})]).toEqual([limit, true]);
+});
+
+it('a deadlock is blamed on a record only when there are no batches', async () => {
+  const { handler, report, end } = open();
+  handler.mockImplementation((offset) => {
+    if (offset === 3) throw Object.assign(new Error('deadlock detected'), { code: '40P01' });
+  });
+  expect(await end()).toEqual(['dying 3', 'dead 3', 'to 5', '5 to 8', '8 to 11']);
+  expect(report.mock.calls).toMatchObject([[{ code: 'conflict' }], [{ code: 'conflict' }]]);
+});
+
+it('a late conflict does not change the limit of batches, which lasts ten minutes', () => {
+  const { clock, batching } = open();
+  const first = {};
+  batching.lower(Infinity);
+  batching.lower(1);
+  batching.lower(Infinity);
+  clock.advance(599_999);
+  expect(batching.extend(first)).toBe(false);
+  clock.advance(1);
+  batching.lower(Infinity);
+  expect([first, {}, first].map((partition) => batching.extend(partition))).toEqual([true, false, true]);
 });

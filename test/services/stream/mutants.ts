@@ -10,6 +10,8 @@ const [log, groups, simulation, releases, failover] = [
 
 const bytes = 'test/services/stream/bytes.test.ts';
 
+const recovery = 'test/services/stream/recovery.test.ts';
+
 const bug = (name: string, suite: string, file: string, find: string, replace: string): Mutant => ({
   ...{ name, suite, find, replace },
   file: `services/stream/${file}.ts`,
@@ -36,14 +38,11 @@ export const streamMutants: readonly Mutant[] = [
     'engine.open(layout, ',
     'engine.open({ ...layout, ...limits }, ',
   ),
-  bug(
-    'a group that regains its database repeats records',
-    releases,
-    'groups/position-table',
-    'handled !== null',
-    'false',
-  ),
-  bug('the copy of a position is believed', releases, 'groups/position-table', 'assignment.isCopy ?', 'false ?'),
+  bug('a group that regains its database repeats records', releases, 'groups/resume', '!told.isCopy', 'false'),
+  bug('the copy of a position is believed', releases, 'groups/resume', '!told.isCopy', 'true'),
+  bug('a write passes a restored position', recovery, 'groups/position-table', 'place = $5', 'place <= $5'),
+  bug('a restore repeats a seek', recovery, 'groups/resume', 'seek.id === note.seek || ', ''),
+  bug('a record that survives stays a suspect', recovery, 'groups/crashes', 'at !== offset', 'true'),
   bug(
     'a reader goes on after a record that was replaced',
     failover,

@@ -19,9 +19,11 @@ it.each([
   [{ offset: 9, isCopy: true }, 7],
   [{ offset: 3, isCopy: true }, 3],
   [{ seek: { id: 's', offset: 2 } }, 2],
+  [{ offset: 9, isCopy: true, seek: { id: 's', offset: 2 } }, 2],
+  [{ offset: 9, isCopy: true, seek: { id: 's', offset: 8 } }, 7],
   [{ offset: 5, seek: { id: 's', offset: 2 } }, 5],
 ])('a new row with the assignment %j starts at %i', async (assignment, offset) => {
-  expect(await open().claim(CLAIM, { ...NEW, ...assignment }, first)).toEqual({ offset, death: null });
+  expect(await open().claim(CLAIM, { ...NEW, ...assignment }, first)).toMatchObject({ offset, death: null });
 });
 
 it.each([
@@ -33,17 +35,20 @@ it.each([
 ])('an unfinished dead letter at 8 and the assignment %j give %i and %s', async (assignment, offset, death) => {
   const table = open();
   await table.claim(CLAIM, NEW, first);
-  await table.database.transaction((query) => table.write(query, CLAIM, { offset: 8, death: 'begun' }));
-  expect(await table.claim({ ...CLAIM, owner: 'b' }, { ...NEW, ...assignment }, first)).toEqual({ offset, death });
+  await table.database.transaction((query) => table.write(query, CLAIM, { offset: 8, death: 'begun' }, 7));
+  expect(await table.claim({ ...CLAIM, owner: 'b' }, { ...NEW, ...assignment }, first)).toMatchObject({
+    offset,
+    death,
+  });
 });
 
 it.each([
-  ['mysql', [/^UPDATE .* AND owner = \?$/, /^SELECT .* AND owner = \? FOR UPDATE$/]],
+  ['mysql', [/^UPDATE .* AND owner = \?$/, /^SELECT .* place = \? .* AND owner = \? FOR UPDATE$/]],
   ['postgres', [/AND owner = \$2 RETURNING set_config\('idle_in_transaction_session_timeout'/]],
 ])('a write on %s checks its owner', async (dialect, statements) => {
   const query = vi.fn(async (text: string) => (/SELECT|RETURNING/.test(text) ? [{ held: 1 }] : []));
   const write = () =>
-    new PositionTable({ dialect } as never, 'positions').write(query as never, CLAIM, { offset: 8, death: null });
+    new PositionTable({ dialect } as never, 'positions').write(query as never, CLAIM, { offset: 8, death: null }, 7);
   await write();
   expect(query.mock.calls.map(([text]) => text)).toEqual(
     statements.map((form): unknown => expect.stringMatching(form)),
@@ -57,5 +62,5 @@ it('creates its table again after a claim has missed it', async () => {
   await table.claim(CLAIM, NEW, first);
   await table.database.transaction((query) => query('DROP TABLE positions'));
   await expect(table.claim(CLAIM, NEW, first)).rejects.toMatchObject({ code: 'missing-table' });
-  expect(await table.claim(CLAIM, NEW, first)).toEqual({ offset: 7, death: null });
+  expect(await table.claim(CLAIM, NEW, first)).toMatchObject({ offset: 7, death: null });
 });

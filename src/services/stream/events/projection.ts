@@ -2,21 +2,25 @@ import { ClosedError, InvalidOptionError, QuorateError } from '../../../base/cor
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { checkHandler } from '../../../base/core/returned.js';
 import { onErrorIn, reporter } from '../../../base/core/report.js';
-import { checkSignal, retryForever } from '../../../base/waiting/index.js';
+import { checkSignal, retryForever, WakeablePause, withAnySignal } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import type { Database } from '../../../io/sql/database.js';
 import { signalOf } from '../../coordination/waits.js';
 import { BACK_OFF } from '../../engine-client/link.js';
 import type { StreamInfo } from '../engine.js';
 import { Consumer } from '../groups/consumer.js';
-import { isAt, untilFound, withinWait, type GroupStatus, type GroupWaitOptions } from '../groups/group.js';
+import { untilFound, withinWait, type GroupStatus, type GroupWaitOptions } from '../groups/group.js';
+import { hasGoneBack, isAt, isRunning } from '../groups/progress.js';
 import type { ConsumeOptions, Delivery, DeliveryIn } from '../groups/rules.js';
 import type { Log } from '../log.js';
 import { checkPosition, type Position } from '../position.js';
 import type { StreamRecord } from '../record.js';
 import type { Stream } from '../stream.js';
 import { partsOf } from './checks.js';
-import { currentOf, Versions, type Marks } from './versions.js';
+import { usableOf, Versions, type Mark, type Marks } from './versions.js';
+
+/** How long `run` waits for the positions in the database, in milliseconds. */
+const CHECK_MS = 2000;
 
 /** Options of {@link Projection.run}: the options of `consume`, except those that could skip records. */
 export interface ProjectOptions extends Omit<ConsumeOptions, 'from' | 'maxAttempts' | 'whenTrimmed'>, CallOptions {
@@ -68,6 +72,8 @@ export class Projection<Written = unknown, Event = Written> {
   readonly #stream: Stream<Written, Event>;
   readonly #log: Log;
   readonly #versions: Versions;
+  /** The highest version that this object has run. */
+  #highestRun: number | undefined;
 
   /**
    * Creates the object without sending a request.
@@ -121,11 +127,24 @@ export class Projection<Written = unknown, Event = Written> {
     const { clock, random } = link;
     const reporting = { clock, ...((onErrorIn(options) ?? options.log) === undefined ? link.reporting : options) };
     const report = reporter(reporting, `the projection ${group} could not be marked as ready; retrying`);
-    this.#requireUsable(await this.#marks(checkSignal(signal)), version);
+    const { ready, latest } = this.#requireUsable(await this.#marks(checkSignal(signal)), version);
     const rules = { ...rest, from: 'start', whenTrimmed: 'stop' } as const;
-    const consumer = new Consumer(this.#stream.parts, group, handler, rules, { mayGiveUp: false });
+    const claimed = new WakeablePause(clock);
+    const onClaim = async (isBehind: boolean, signal: AbortSignal): Promise<void> => {
+      if (isBehind) await this.#withdraw(version, signal);
+      claimed.wake(); // an earlier owner may have withdrawn it
+    };
+    const consumer = new Consumer(this.#stream.parts, group, handler, rules, { mayGiveUp: false, onClaim });
+    this.#highestRun = Math.max(version, this.#highestRun ?? 0);
     const closing = new AbortController();
-    const announce = (): Promise<void> => this.#announce(version, maxLagMs, closing.signal);
+    const announce = async (): Promise<never> => {
+      const { signal } = closing;
+      if (ready.has(version) && latest !== version) await this.#mark('started', version, signal);
+      for (;;) {
+        await this.#announce(version, maxLagMs, signal);
+        await claimed.wait(Infinity, signal);
+      }
+    };
     // It rejects only when this or the engine is closed.
     const announcing = retryForever({ ...BACK_OFF, clock, random, signal: closing.signal }, announce, report).catch(
       () => null,
@@ -136,19 +155,29 @@ export class Projection<Written = unknown, Event = Written> {
       disown();
     };
     const disown = link.own({ close });
+    const check = async (signal: AbortSignal): Promise<void> =>
+      onClaim(await hasGoneBack(this.#log, group, signal), signal);
+    // A dead process may keep the partitions for a while. If the database does not answer now, each claim checks again.
+    if (ready.has(version))
+      await withAnySignal([signal, closing.signal], (either) => link.attempt(either, check, CHECK_MS)).catch(
+        () => null,
+      );
     return { consumer, close, [Symbol.asyncDispose]: close };
   }
 
   /**
    * Returns the version to read: the highest that has caught up at least once, even if it lags now. `null` if no
-   * version has caught up. Costs one request.
+   * version has caught up. A version whose database was restored must catch up again. After a rollback to a lower
+   * version, higher ones that run nowhere are passed over. As a rule this costs one request.
    */
   async current(options?: CallOptions): Promise<number | null> {
-    return currentOf(await this.#marks(signalOf('current', options)));
+    const signal = signalOf('current', options);
+    return this.#currentOf(await this.#marks(signal), signal);
   }
 
   /**
-   * Waits until a version has caught up with the stream for the first time. The version may run in any process.
+   * Waits until a version has caught up with the stream for the first time, or again after its database was restored.
+   * The version may run in any process.
    *
    * @throws QuorateError with code `conflict` if the version was dropped
    */
@@ -156,6 +185,8 @@ export class Projection<Written = unknown, Event = Written> {
     const whom = `the projection ${this.#groupOf(version)}`;
     await withinWait(this.#log, { call: 'untilReady', options, usualMs: Infinity, whom }, (given) =>
       untilFound(this.#log, given, async (signal) => {
+        // In this order, since a claim withdraws the version before it corrects the engine's positions.
+        if (await hasGoneBack(this.#log, this.#groupOf(version), signal)) return undefined;
         const { ready } = this.#requireUsable(await this.#marks(signal), version);
         return ready.has(version) ? true : undefined;
       }),
@@ -193,7 +224,7 @@ export class Projection<Written = unknown, Event = Written> {
       ...{ version, isReady: marks.ready.has(version) },
     });
     const versions = numbers.filter((version) => !marks.dropped.has(version)).sort((a, b) => a - b);
-    return { current: currentOf(marks), versions: await Promise.all(versions.map(statusOf)) };
+    return { current: await this.#currentOf(marks, signal), versions: await Promise.all(versions.map(statusOf)) };
   }
 
   /**
@@ -206,7 +237,7 @@ export class Projection<Written = unknown, Event = Written> {
     const signal = signalOf('drop', options);
     const group = this.#stream.group(this.#groupOf(version));
     await group.requireUnused(signal);
-    await this.#versions.mark(await this.#info(signal), 'dropped', version, signal);
+    await this.#mark('dropped', version, signal);
     await group.delete({ signal });
   }
 
@@ -220,6 +251,24 @@ export class Projection<Written = unknown, Event = Written> {
       await group.untilCaughtUp({ signal });
       if (clock.now() - since <= maxLagMs) return this.#versions.mark(info, 'ready', version, signal);
     }
+  }
+
+  async #withdraw(version: number, signal: AbortSignal): Promise<void> {
+    if ((await this.#marks(signal)).ready.has(version)) await this.#mark('behind', version, signal);
+  }
+
+  /** A process that only reads takes the latest start for the deployed release. */
+  async #currentOf(marks: Marks, signal = this.#log.link.closed): Promise<number | null> {
+    const usable = usableOf(marks);
+    const [highest] = usable;
+    if (highest === undefined) return null;
+    if (usable.length === 1 || (this.#highestRun ?? marks.latest!) >= highest) return highest;
+    for (const version of usable) if (await isRunning(this.#log, this.#groupOf(version), signal)) return version;
+    return highest;
+  }
+
+  async #mark(mark: Mark, version: number, signal: AbortSignal | undefined): Promise<void> {
+    await this.#versions.mark(await this.#info(signal), mark, version, signal);
   }
 
   #info(signal: AbortSignal | undefined): Promise<StreamInfo> {

@@ -3,8 +3,16 @@ import type { StreamInfo } from '../engine.js';
 import { Log, type StreamLink } from '../log.js';
 import { toNewRecord } from '../record.js';
 
-/** What was said of the versions of a projection. Neither is ever taken back. */
-export type Marks = Readonly<Record<'ready' | 'dropped', ReadonlySet<number>>>;
+/** `behind` takes `ready` back, since the database has lost records. `started` says that a ready version runs again. */
+export type Mark = 'ready' | 'behind' | 'started' | 'dropped';
+
+/** What was said of the versions of a projection. */
+export interface Marks {
+  readonly ready: ReadonlySet<number>;
+  readonly dropped: ReadonlySet<number>;
+  /** The version that last became ready or was started. */
+  readonly latest: number | undefined;
+}
 
 /** What this process has read. */
 interface Read {
@@ -35,13 +43,19 @@ export class Versions {
     return log.call(given, async (info, signal) => {
       const [of, partition] = [`${info.id} ${key}`, log.partitionOf(info, key)];
       const known = this.#read?.of === of ? this.#read : undefined;
-      const marks = { ready: new Set(known?.marks.ready), dropped: new Set(known?.marks.dropped) };
+      const marks = {
+        ready: new Set(known?.marks.ready),
+        dropped: new Set(known?.marks.dropped),
+        latest: known?.marks.latest,
+      };
       let next = known?.next ?? (await log.offsetsOf(info, 'start', signal, [partition])).get(partition)!;
       for (let hasMore = true; hasMore;) {
         const page = await log.read(info, partition, next, signal);
         for (const { data } of page.records.filter((record) => record.key === key)) {
           const { mark, version } = JSON.parse(data) as { readonly mark: string; readonly version: number };
           if (mark === 'ready' || mark === 'dropped') marks[mark].add(version);
+          if (mark === 'behind') marks.ready.delete(version);
+          if (mark === 'ready' || mark === 'started') marks.latest = version;
         }
         hasMore = page.next > next && page.next < page.end;
         next = page.next;
@@ -52,9 +66,9 @@ export class Versions {
   }
 
   /** Adds a mark. Twice is harmless. */
-  async mark(stream: StreamInfo, mark: keyof Marks, version: number, signal: AbortSignal | undefined): Promise<void> {
+  async mark(stream: StreamInfo, mark: Mark, version: number, signal: AbortSignal | undefined): Promise<void> {
     const key = this.#keyOf(stream);
-    const record = toNewRecord({ key, data: { mark, version } }, () => `${key}/${mark}/${version}`);
+    const record = toNewRecord({ key, data: { mark, version } }, () => this.#appender.log.link.newId());
     await this.#appender.append({ records: [record], expected: null, signal });
   }
 
@@ -64,8 +78,7 @@ export class Versions {
   }
 }
 
-/** The version to read: the highest one that was ready once, and is not dropped. */
-export function currentOf({ ready, dropped }: Marks): number | null {
-  const usable = [...ready].filter((version) => !dropped.has(version));
-  return usable.length === 0 ? null : Math.max(...usable);
+/** The versions that are ready and not dropped, the highest first. */
+export function usableOf({ ready, dropped }: Marks): readonly number[] {
+  return [...ready].filter((version) => !dropped.has(version)).sort((a, b) => b - a);
 }

@@ -1,3 +1,4 @@
+import { countWhile } from '../../../base/collections/search.js';
 import { isQuorateError } from '../../../base/core/errors.js';
 import { pauseInBackground, WakeablePause } from '../../../base/waiting/index.js';
 import { MAX_PAGE_BYTES, MAX_RECORDS, type Assignment, type StoredRecord } from '../engine.js';
@@ -13,6 +14,7 @@ const MAX_OPEN = 1000;
 interface Open {
   readonly record: StoredRecord;
   isDone: boolean;
+  attempts: number;
   /** The next record of its key, and of the partition. */
   nextOfKey?: Open;
   next?: Open;
@@ -34,7 +36,8 @@ class Lanes {
   readonly #run: PartitionRun;
   /** The last record of each key that has unfinished ones. */
   readonly #lastOfKey = new Map<string | null, Open>();
-  readonly #lanes = new Set<Promise<void>>();
+  /** The records that wait only for a place, by offset. */
+  readonly #ready: Open[] = [];
   readonly #room: WakeablePause;
   readonly #window = { records: 0, length: 0 };
   /** What had passed under the owner before, until all of that is read. */
@@ -44,6 +47,8 @@ class Lanes {
   #newest: Open | undefined;
   #readUntil: number;
   #highestBegun = -1;
+  /** How many calls of `#offer` have not ended. */
+  #offers = 0;
 
   constructor(run: PartitionRun, from: number) {
     this.#run = run;
@@ -71,51 +76,76 @@ class Lanes {
         this.#advance();
       }
     } finally {
-      await Promise.all(this.#lanes);
+      while (this.#offers > 0) await this.#room.wait(Infinity);
       run.passed = this.#passed();
     }
   }
 
   #add(record: StoredRecord, isDone: boolean): void {
-    const open: Open = { record, isDone };
+    const open: Open = { record, isDone, attempts: 0 };
     if (this.#oldest === undefined) this.#oldest = open;
     else this.#newest!.next = open;
     this.#newest = open;
     this.#window.records++;
     this.#window.length += lengthOf(record);
     if (isDone) return;
-    const before = this.#lastOfKey.get(record.key);
-    this.#lastOfKey.set(record.key, open);
+    const key = this.#keyOf(record);
+    const before = this.#lastOfKey.get(key);
+    this.#lastOfKey.set(key, open);
     if (before !== undefined) return void (before.nextOfKey = open);
-    const lane: Promise<void> = this.#handleKey(open)
-      .catch((error: unknown) => this.#run.fail(error))
-      .then(() => void this.#lanes.delete(lane));
-    this.#lanes.add(lane);
+    void this.#offer(open);
   }
 
-  /** It keeps no finished record, which would keep all later ones in memory. */
-  async #handleKey(open: Open | undefined): Promise<void> {
-    const { key } = open!.record;
-    for (; open !== undefined; open = open.nextOfKey) {
-      if (!(await this.#handle(open.record))) return;
-      open.isDone = true;
-      this.#advance();
+  /** A projection with one place must give the same result in each rebuild, so no key passes a record that is retried. */
+  #keyOf({ key }: StoredRecord): string | null {
+    const { concurrency, mayGiveUp } = this.#run.handling.parts.rules;
+    return concurrency === 1 && !mayGiveUp ? null : key;
+  }
+
+  /** Asks for one more place. Each place goes to the lowest offset that is ready by then. */
+  async #offer(open: Open): Promise<void> {
+    const ready = this.#ready;
+    const { offset } = open.record;
+    ready.splice(
+      countWhile(ready.length, (at) => ready[at]!.record.offset < offset),
+      0,
+      open,
+    );
+    this.#offers++;
+    try {
+      await this.#run.handling.inPlace((leave) => this.#handle(ready.shift()!, leave));
+    } catch (error) {
+      this.#run.fail(error);
     }
-    this.#lastOfKey.delete(key);
+    if (--this.#offers === 0) this.#room.wake();
   }
 
-  /** Says whether the record is finished. Its key holds no place while it pauses. */
-  async #handle(record: StoredRecord): Promise<boolean> {
+  /** One attempt, and what follows from it. A record that has failed holds no place. */
+  async #handle(open: Open, leave: () => void): Promise<void> {
     const run = this.#run;
-    for (let attempt = 1; ; attempt++) {
-      const result = await run.handling.inPlace((leave) => this.#attempt(record, attempt, leave));
-      if (typeof result === 'boolean') return result;
-      if ('death' in result) return run.bury(record, result.death).then(() => true);
-      await pauseInBackground(run.source.log.link.clock, result.pauseMs, run.releasing);
-      if (run.releasing.aborted) return false;
-    }
+    const { record } = open;
+    const crash = run.crashes.blame(record.offset);
+    open.attempts = crash?.attempts ?? open.attempts + 1;
+    const result =
+      crash === undefined
+        ? await run.watch(record, () => this.#attempt(record, open.attempts, leave))
+        : run.handling.judge(run.originalOf(record), open.attempts, crash.error);
+    if (result === false) return;
+    if (result === true) return this.#finish(open);
+    leave();
+    if ('death' in result) return run.bury(record, result.death).then(() => this.#finish(open));
+    await pauseInBackground(run.source.log.link.clock, result.pauseMs, run.releasing);
+    if (!run.releasing.aborted) void this.#offer(open);
   }
 
+  #finish(open: Open): void {
+    open.isDone = true;
+    this.#advance();
+    if (open.nextOfKey === undefined) this.#lastOfKey.delete(this.#keyOf(open.record));
+    else void this.#offer(open.nextOfKey);
+  }
+
+  /** Says whether the record is finished, or what to do about its failure. */
   async #attempt(record: StoredRecord, attempt: number, onStuck: () => void): Promise<boolean | Verdict> {
     const run = this.#run;
     const { assignment, handling, signal } = run;

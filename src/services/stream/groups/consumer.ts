@@ -1,22 +1,25 @@
-import { ClosedError, isQuorateError, TimeoutError } from '../../../base/core/errors.js';
+import { ClosedError, isQuorateError, QuorateError, TimeoutError } from '../../../base/core/errors.js';
 import { reasonOf } from '../../../base/core/reason.js';
-import { onErrorIn, reporter, type Report } from '../../../base/core/report.js';
+import { onErrorIn, reporter, warn, type Report } from '../../../base/core/report.js';
 import { holdProcess, linkAbort, pauseInBackground, retryForever, withAnySignal } from '../../../base/waiting/index.js';
 import { GRACE_MS, Runner } from '../../../base/waiting/runner.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { signalOf } from '../../coordination/waits.js';
 import { BACK_OFF } from '../../engine-client/link.js';
-import { countBetween, type Assignment } from '../engine.js';
+import { countBetween, type Assignment, type StreamInfo } from '../engine.js';
 import type { From, Log, Opened } from '../log.js';
 import type { Offsets } from '../position.js';
 import type { StreamParts } from '../stream.js';
 import { Trail } from '../trail.js';
+import { Batching } from './batching.js';
 import { handleByKey } from './by-key.js';
 import { openLetter } from './dead-letters.js';
 import { deadLogOf, Group, untilAt } from './group.js';
 import { Handling } from './handling.js';
 import { handleInTransactions } from './in-transactions.js';
 import { PartitionRun, type Source } from './partition-run.js';
+import type { PositionTable } from './position-table.js';
+import { addLocal } from './progress.js';
 import { rulesOf, type ConsumeOptions, type FailedRecord } from './rules.js';
 
 /** A consumer's current activity, and its counters since it started. */
@@ -66,7 +69,7 @@ export class Consumer implements AsyncDisposable {
     group: string,
     handler: (...values: never[]) => unknown,
     options: ConsumeOptions,
-    { mayGiveUp = true } = {},
+    { mayGiveUp = true, onClaim }: { mayGiveUp?: boolean; onClaim?: Handling['parts']['onClaim'] } = {},
   ) {
     const { link, name: stream } = parts.appender.log;
     const { clock } = link;
@@ -92,8 +95,15 @@ export class Consumer implements AsyncDisposable {
       dead,
       report,
       runner,
+      batching: new Batching(clock, this.#report),
+      async onClaim(hasGoneBack, signal) {
+        if (hasGoneBack) warn(reporting, 'foreign-position', wentBack(stream, group));
+        await onClaim?.(hasGoneBack, signal);
+      },
     });
-    this.#release = [link.own(this), holdProcess(clock)];
+    const { table } = rules;
+    const applied = table && ((info: StreamInfo): Promise<Offsets> => this.#applied(table, info));
+    this.#release = [link.own(this), holdProcess(clock), addLocal(link, { stream, group, applied })];
     this.#serving.add(this.#consume());
   }
 
@@ -145,11 +155,11 @@ export class Consumer implements AsyncDisposable {
   /** Joins, and joins again after the stream was deleted. */
   async #consume(): Promise<void> {
     const { log } = this.#parts.appender;
-    const { link, rules } = this.#handling.parts;
+    const { link, group, rules } = this.#handling.parts;
     const { signal } = this.#closing;
     const serve = async (): Promise<void> => {
       const opened = await link.attempt(signal, (signal) => log.open(signal));
-      const ends = (signal: AbortSignal): Promise<Offsets> => log.offsetsOf(opened.info, 'end', signal);
+      const ends = (signal: AbortSignal): Promise<Offsets> => startsAtEnd(log, opened.info, group, signal);
       const starts = rules.from === 'end' ? await log.noticing(opened, link.attempt(signal, ends)) : undefined;
       const source = {
         ...sourceOf(log, opened, rules.from, starts),
@@ -157,8 +167,7 @@ export class Consumer implements AsyncDisposable {
       };
       await this.#serve(source, signal, async (signal) => {
         this.#problems.clear();
-        await pauseInBackground(link.clock, Infinity, signal);
-        signal.throwIfAborted();
+        await this.#watchDatabase(opened.info, signal);
       });
     };
     const failed = (error: unknown): void => {
@@ -168,6 +177,28 @@ export class Consumer implements AsyncDisposable {
     await retryForever({ ...BACK_OFF, clock: link.clock, random: link.random, signal }, serve, failed).catch(
       (error: unknown) => signal.aborted || (failed(error), void this.close()), // the engine was closed
     );
+  }
+
+  /** An idle partition writes nothing, so only a look finds that its database was restored. @throws the reason of the signal */
+  async #watchDatabase(info: StreamInfo, signal: AbortSignal): Promise<never> {
+    const { link, rules } = this.#handling.parts;
+    const { table } = rules;
+    for (;;) {
+      await pauseInBackground(link.clock, table === undefined ? Infinity : rules.ttlMs, signal);
+      signal.throwIfAborted();
+      await link.attempt(signal, () => this.#applied(table!, info)).catch(() => null); // the next write reports an outage
+    }
+  }
+
+  /** Reads the positions in the database, and restarts the partitions whose positions have gone back. */
+  async #applied(table: PositionTable, info: StreamInfo): Promise<Offsets> {
+    const { stream, group } = this.#handling.parts;
+    const reached = Array.from(this.#runs, (run) => ({ run, offset: run.offset ?? 0 }));
+    const applied = await table.read(info, group);
+    for (const { run, offset } of reached)
+      if ((applied.get(run.assignment.partition) ?? 0) < offset)
+        run.fail(new QuorateError('not-held', wentBack(stream, group)));
+    return applied;
   }
 
   async #replay(signal: AbortSignal): Promise<number> {
@@ -224,6 +255,21 @@ export class Consumer implements AsyncDisposable {
       this.#runs.delete(run);
     }
   }
+}
+
+function wentBack(stream: string, group: string): string {
+  const found = `the database lacks records that the group ${group} of the stream ${stream} has handled`;
+  return `${found}, so they are handled again; unless it is new or restored, check that all consumers use the same database`;
+}
+
+/** `from: 'end'` holds only for a new group. In any other, a partition without a position was added later, and is read whole. */
+async function startsAtEnd(log: Log, info: StreamInfo, group: string, signal: AbortSignal): Promise<Offsets> {
+  const bounds = await log.bounds(info, signal);
+  const { partitions, copies = [] } = await log.link.engine.groups.get(info, group, { signal });
+  const hasCommitted = copies.some((isCopy) => isCopy !== undefined);
+  return new Map(
+    partitions.map(({ offset }, at) => [at, bounds[at]![hasCommitted && offset === null ? 'start' : 'end']]),
+  );
 }
 
 function sourceOf(

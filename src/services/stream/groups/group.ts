@@ -10,6 +10,7 @@ import { checkPosition, type Offsets, type Position } from '../position.js';
 import type { Format } from '../record.js';
 import type { StreamParts } from '../stream.js';
 import { toDeadLetter, type DeadLetter } from './dead-letters.js';
+import { isAt } from './progress.js';
 
 /** The progress of a consumer group. */
 export interface GroupStatus {
@@ -272,14 +273,6 @@ export function untilFound<Found>(
       await pause(clock, everyMs - (clock.now() % everyMs), either);
     }
   });
-}
-
-/** Whether a group has committed some offsets. */
-export async function isAt(log: Log, group: string, offsets: Offsets, given: AbortSignal): Promise<boolean> {
-  const { partitions } = await log.shared.ask(`group ${group}`, given, (signal) =>
-    log.call(signal, (info, signal) => log.link.engine.groups.get(info, group, { signal })),
-  );
-  return [...offsets].every(([partition, offset]) => (partitions[partition]!.offset ?? -1) >= offset);
 }
 
 /** Waits until a group has committed some offsets. */

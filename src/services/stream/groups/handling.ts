@@ -13,6 +13,7 @@ import type { StreamLink } from '../log.js';
 import { positionHead } from '../position.js';
 import { parseRecord, toRecord, type Decoding, type StreamRecord } from '../record.js';
 import { handlings } from '../traced.js';
+import type { Batching } from './batching.js';
 import { deathOf, toLetter, type Death, type Original } from './dead-letters.js';
 import { Intake } from './intake.js';
 import type { ConsumerRules, Delivery, FailedRecord } from './rules.js';
@@ -28,6 +29,9 @@ interface HandlingParts extends Decoding {
   readonly dead: Appender;
   readonly report: Report<[FailedRecord]>;
   readonly runner: Runner;
+  readonly batching: Batching;
+  /** Called when a row of positions is taken over, before the engine's copy of it changes. */
+  readonly onClaim: (hasGoneBack: boolean, signal: AbortSignal) => Promise<void>;
 }
 
 /** What to do after a failed attempt. */

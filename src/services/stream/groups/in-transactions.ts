@@ -1,13 +1,15 @@
 import { isQuorateError } from '../../../base/core/errors.js';
 import { causesOf } from '../../../base/core/reason.js';
 import { pauseInBackground } from '../../../base/waiting/index.js';
+import { faultOf } from '../../../io/sql/errors.js';
 import type { Query } from '../../../io/sql/query.js';
 import { statementsOf } from '../../../io/sql/statements.js';
 import type { RecordPage, StoredRecord } from '../engine.js';
 import type { Death } from './dead-letters.js';
 import type { Verdict } from './handling.js';
 import type { PartitionRun } from './partition-run.js';
-import type { Claim, PositionTable } from './position-table.js';
+import { rowName, type Claim, type PositionTable } from './position-table.js';
+import { isIn } from './resume.js';
 
 /** A transaction takes no further record after so many, or after so many milliseconds. */
 const [MAX_RECORDS, MAX_MS] = [100, 50];
@@ -17,18 +19,29 @@ const OF_THE_DATABASE = ['not-held', 'commit-unknown', 'database-unavailable', '
 
 /** Handles each record exactly once: one after another, in transactions that also move the position. */
 export async function handleInTransactions(run: PartitionRun, table: PositionTable): Promise<void> {
-  const { assignment, source, handling } = run;
+  const { assignment, source, handling, handover } = run;
   const { partition } = assignment;
   const claim = {
-    name: `${source.opened.info.id}/${handling.parts.group}/${partition}`,
+    name: rowName(source.opened.info, handling.parts.group, partition),
     owner: source.log.link.newId(),
   };
   assignment.requireValid();
-  const { offset, death } = await table.claim(claim, assignment, () => source.first(partition, run.releasing));
+  const first = (): Promise<number> => source.first(partition, run.releasing);
+  const { offset, death, skips } = await table.claim(claim, assignment, first, handover.note);
+  await handling.parts.onClaim(assignment.isCopy && offset < (assignment.offset ?? 0), run.releasing);
+  if (assignment.seek !== null) {
+    handover.note.seek = assignment.seek.id;
+    handover.note.skips = skips;
+    await handover.save(offset);
+  }
   run.advance(offset);
   const transactions = new Transactions(run, table, claim);
   if (death !== null) transactions.failure = { offset, attempts: 0, verdict: { death: JSON.parse(death) as Death } };
-  for (;;) await transactions.handle(await run.read(run.offset!));
+  for (;;) {
+    const page = await run.read(run.offset!);
+    const records = page.records.filter((record) => !skips.some((range) => isIn(range, record.offset)));
+    await transactions.handle({ ...page, records });
+  }
 }
 
 class Transactions {
@@ -53,6 +66,8 @@ class Transactions {
     for (let at = 0; at < records.length;) {
       const record = records[at]!;
       const offsetAfter = (count: number): number => records[at + count]?.offset ?? next;
+      const crash = run.crashes.blame(record.offset);
+      if (crash !== undefined) this.#fail(record, crash.error, crash.attempts);
       const verdict = this.failure?.offset === record.offset ? this.failure.verdict : undefined;
       if (verdict !== undefined && 'death' in verdict) {
         await this.#write(record.offset, JSON.stringify(verdict.death));
@@ -62,16 +77,20 @@ class Transactions {
         continue;
       }
       if (verdict !== undefined) await pauseInBackground(run.source.log.link.clock, verdict.pauseMs, run.releasing);
-      at += await run.handling.inPlace(() => this.#try(this.#batchOf(records, at), offsetAfter));
+      at += await run.handling.inPlace(() =>
+        run.watch(record, () => this.#try(this.#batchOf(records, at), offsetAfter)),
+      );
     }
   }
 
-  /** A record that has failed is alone in its transaction. */
+  /** A record that has failed, or may have crashed a process, is alone in its transaction. */
   #batchOf(records: readonly StoredRecord[], at: number): readonly StoredRecord[] {
-    const { offset } = records[at]!;
-    const failedAt = this.failure !== undefined && this.failure.offset >= offset ? this.failure.offset : Infinity;
-    if (offset < this.#aloneUntil || offset === failedAt) return [records[at]!];
-    return records.slice(at, at + MAX_RECORDS).filter((record) => record.offset < failedAt);
+    const batch = records.slice(at, at + MAX_RECORDS);
+    const alone = batch.findIndex(
+      ({ offset }) =>
+        offset < this.#aloneUntil || offset === this.failure?.offset || this.#run.crashes.isSuspect(offset),
+    );
+    return alone === -1 ? batch : batch.slice(0, Math.max(1, alone));
   }
 
   /** One transaction. Says how many records it has finished. */
@@ -79,19 +98,25 @@ class Transactions {
     const run = this.#run;
     const { assignment, handling, signal } = run;
     const { clock } = run.source.log.link;
+    const { batching } = handling.parts;
+    // SQLite runs one transaction at a time, so its conflicts are not caused by batches.
+    const limit = this.#table.database.dialect === 'sqlite' ? 0 : batching.limit;
+    let tries = 0;
     let done = 0;
     let current: StoredRecord | undefined;
     const work = async (query: Query): Promise<void> => {
-      const until = clock.now() + MAX_MS;
+      const isRepeat = tries++ > 0; // the database repeats only after a conflict
+      if (isRepeat) batching.lower(limit);
+      const until = clock.now() + (isRepeat ? 0 : MAX_MS);
       // An error that a handler has caught may have ended the transaction, and the next record would get the blame.
       const goesOn = (): boolean => clock.now() < until && !run.releasing.aborted && !statementsOf(query)?.hasFailed;
-      for (done = 0; done === 0 || (done < batch.length && goesOn()); done++) {
+      for (done = 0; done === 0 || (done < batch.length && goesOn() && batching.extend(this)); done++) {
         current = batch[done]!;
         await run.attempt(current, { attempt: this.#attemptsOf(current) + 1, query });
       }
       current = undefined;
       signal.throwIfAborted();
-      await this.#table.write(query, this.#claim, { offset: offsetAfter(done), death: null });
+      await this.#table.write(query, this.#claim, { offset: offsetAfter(done), death: null }, run.offset!);
     };
     run.releasing.throwIfAborted();
     assignment.requireValid();
@@ -101,10 +126,13 @@ class Transactions {
       signal.throwIfAborted();
       if (isOfTheDatabase(error, current !== undefined)) throw error;
       const failed = current ?? (done === 1 ? batch[0] : undefined);
-      if (failed !== undefined) this.#fail(failed, error);
+      if (limit > 0 && faultOf(error) === 'conflict') batching.lower(limit);
+      else if (failed !== undefined) this.#fail(failed, error);
       else if (done > 1) this.#aloneUntil = offsetAfter(done);
       else throw error; // no transaction was begun
       return 0;
+    } finally {
+      batching.end(this);
     }
     handling.counts.handled += done;
     run.advance(offsetAfter(done));
@@ -115,14 +143,15 @@ class Transactions {
     return this.failure?.offset === offset ? this.failure.attempts : 0;
   }
 
-  #fail(record: StoredRecord, error: unknown): void {
-    const attempts = this.#attemptsOf(record) + 1;
+  #fail(record: StoredRecord, error: unknown, attempts = this.#attemptsOf(record) + 1): void {
     const verdict = this.#run.handling.judge(this.#run.originalOf(record), attempts, error);
     this.failure = { offset: record.offset, attempts, verdict };
   }
 
   async #write(offset: number, death: string | null): Promise<void> {
-    await this.#table.database.transaction((query) => this.#table.write(query, this.#claim, { offset, death }));
+    await this.#table.database.transaction((query) =>
+      this.#table.write(query, this.#claim, { offset, death }, this.#run.offset!),
+    );
     this.#run.advance(offset);
   }
 }

@@ -6,8 +6,10 @@ import { Cursor } from '../cursor.js';
 import type { Assignment, GroupMember, RecordPage, StoredRecord, StreamInfo } from '../engine.js';
 import type { Log, Opened } from '../log.js';
 import type { Trail } from '../trail.js';
+import { Crashes } from './crashes.js';
 import type { Death, Original } from './dead-letters.js';
 import type { Handling } from './handling.js';
+import { Handover } from './handover.js';
 
 /** What a consumer reads: its stream, or its dead letters. */
 export interface Source {
@@ -35,6 +37,8 @@ export class PartitionRun {
   readonly assignment: Assignment;
   readonly source: Source;
   readonly handling: Handling;
+  readonly handover: Handover;
+  readonly crashes: Crashes;
   /** All before it is done; `null` until that is known. */
   offset: number | null = null;
   /** What is done beyond `offset`. The work sets it when it ends. */
@@ -59,6 +63,8 @@ export class PartitionRun {
     this.assignment = assignment;
     this.source = source;
     this.handling = handling;
+    this.handover = new Handover(assignment, handling.parts.rules.table !== undefined);
+    this.crashes = new Crashes(source.log.link, this.handover.note, () => this.#saveNote());
     this.#report = report;
     this.#moved = new WakeablePause(clock);
     this.progressAt = clock.now();
@@ -97,8 +103,10 @@ export class PartitionRun {
     } finally {
       this.#cursor?.close();
       this.#release(Infinity);
+      this.crashes.survive();
       finished.abort();
       await committing;
+      await this.#saveNote();
       for (const end of unlink) end();
     }
     if (!assignment.signal.aborted && this.signal.reason !== assignment.releasing.reason) this.signal.throwIfAborted();
@@ -113,6 +121,7 @@ export class PartitionRun {
   advance(offset: number): void {
     if (offset === this.offset) return;
     this.offset = offset;
+    this.crashes.advance(offset);
     this.progressAt = this.source.log.link.clock.now();
     this.#moved.wake();
     this.#release(offset);
@@ -129,6 +138,7 @@ export class PartitionRun {
       if (this.offset === from) this.progressAt = log.link.clock.now();
       this.end = page.end;
       this.#held.push({ next: page.next, release: this.handling.intake.hold(page.records) });
+      await this.crashes.begin(page);
       if (page.next <= until) return page;
       return { records: page.records.filter(({ offset }) => offset < until), next: until, end: until };
     } catch (error) {
@@ -188,6 +198,18 @@ export class PartitionRun {
     return this.handling.bury(letterId, this.originalOf(record), death, this.signal);
   }
 
+  /** Runs an attempt so that a crash can be traced to its record, if that is a suspect. */
+  watch<Result>({ offset }: StoredRecord, attempt: () => Promise<Result>): Promise<Result> {
+    return this.crashes.isSuspect(offset) && !this.releasing.aborted
+      ? this.crashes.watch(offset, this.releasing, attempt)
+      : attempt();
+  }
+
+  async #saveNote(): Promise<void> {
+    if (this.offset === null || this.assignment.signal.aborted) return;
+    await this.handover.save(this.offset).catch((error: unknown) => this.fail(error));
+  }
+
   #follow(from: number): Promise<RecordPage> {
     const { log, opened, trail } = this.source;
     this.#cursor ??= new Cursor(log, opened, new Map([[this.assignment.partition, from]]), this.#report, trail);
@@ -218,7 +240,7 @@ export class PartitionRun {
     for (let committed = assignment.offset, passed; !assignment.signal.aborted;) {
       if (this.offset !== null && (this.offset !== committed || this.passed !== passed)) {
         [committed, passed] = [this.offset, this.passed];
-        await assignment.commit(committed, this.handling.parts.rules.table !== undefined, passed);
+        await this.handover.commit(committed, passed);
         await pauseInBackground(clock, COMMIT_MS - (clock.now() % COMMIT_MS), finished);
       } else if (finished.aborted) return;
       else await this.#moved.wait(Infinity, finished);

@@ -1,4 +1,4 @@
-import { QuorateError } from '../../../base/core/errors.js';
+import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { END_IF_SILENT } from '../../../io/sql/access.js';
 import { writeAlone } from '../../../io/sql/autocommit.js';
 import { prepareLocated } from '../../../io/sql/format.js';
@@ -7,8 +7,13 @@ import type { Query, Row } from '../../../io/sql/query.js';
 import { creationOf } from '../../../io/sql/schema.js';
 import { statement } from '../../../io/sql/statement.js';
 import { checkDatabase, checkTable, columnTypes } from '../../../io/sql/table.js';
-import { textOrNull } from '../../../io/sql/template.js';
-import type { Assignment } from '../engine.js';
+import { textOf, textOrNull } from '../../../io/sql/template.js';
+import type { Assignment, StreamInfo } from '../engine.js';
+import type { Offsets } from '../position.js';
+import type { Note } from './handover.js';
+import { newSeekOf, resume, type Resumption, type Told } from './resume.js';
+
+const OWNED = 'name = $1 AND owner = $2';
 
 /** Identifies a row of positions and its writer. `owner` is new for each claim. */
 export interface Claim {
@@ -21,6 +26,11 @@ export interface StoredOffset {
   readonly offset: number;
   /** Set while the first record from there becomes a dead letter: it must not be handled as well. */
   readonly death: string | null;
+}
+
+/** The name of a partition's row. */
+export function rowName({ id }: StreamInfo, group: string, partition: number): string {
+  return `${id}/${group}/${partition}`;
 }
 
 /** The statements that create a table of positions. */
@@ -45,53 +55,97 @@ export class PositionTable {
   }
 
   /**
-   * Takes a row over, so that its earlier owner can commit nothing more. Applies a seek that the row has not seen, and passes what
-   * consumers without a database have handled.
+   * Takes a row over, so that its earlier owner can commit nothing more, and moves it as {@link resume} says.
    *
    * @param first - where a new group begins
    */
   async claim(
     claim: Claim,
-    assignment: Pick<Assignment, 'offset' | 'isCopy' | 'seek' | 'requireValid'>,
+    assignment: Told & Pick<Assignment, 'requireValid'>,
     first: () => Promise<number>,
-  ): Promise<StoredOffset> {
+    note: Note = {},
+  ): Promise<StoredOffset & Resumption> {
     const { database } = this;
-    const { seek } = assignment;
-    const handled = assignment.isCopy ? null : assignment.offset;
     if (!this.#isThere) await this.#prepare();
     const table = this.#table;
     this.#isThere = false; // until the statements show it
     const take = async (query: Query): Promise<Row | undefined> => {
       await this.#run(query, `UPDATE ${table} SET owner = $2 WHERE name = $1`, claim);
       assignment.requireValid(); // a claim that comes late would apply a seek that is long over
-      const move = `UPDATE ${table} SET place = $4, seek = $3, death = NULL WHERE name = $1 AND owner = $2 AND seek <> $3`;
-      if (seek !== null) await this.#run(query, move, claim, seek.id, seek.offset);
-      const pass = `UPDATE ${table} SET place = $3, death = NULL WHERE name = $1 AND owner = $2 AND place < $3`;
-      if (handled !== null) await this.#run(query, pass, claim, handled);
-      return (await this.#run(query, `SELECT place, death FROM ${table} WHERE name = $1 AND owner = $2`, claim))[0];
+      return (await this.#run(query, `SELECT place, seek, death FROM ${table} WHERE ${OWNED}`, claim))[0];
     };
-    let row = await writeAlone(database, take);
+    const found = await writeAlone(database, take);
+    let row = found;
     if (row === undefined) {
       const [ignore, unlessThere] = database.dialect === 'mysql' ? [' IGNORE', ''] : ['', ' ON CONFLICT DO NOTHING'];
       const insert = `INSERT${ignore} INTO ${table} (name, owner, place, seek) VALUES ($1, $2, $3, '')${unlessThere}`;
-      const offset = handled ?? seek?.offset ?? Math.min(await first(), assignment.offset ?? Infinity);
+      const offset = await startOf(assignment, note, first);
       row = await writeAlone(database, async (query) => (await this.#run(query, insert, claim, offset), take(query)));
     }
     if (row === undefined) throw taken(claim);
+    const before = { offset: Number(row['place']), seek: textOf(row['seek']) };
+    // A new row has not gone back, so a new seek moves it at once.
+    const next = resume(before, assignment, found === undefined ? { ...note, at: undefined } : note);
+    const seek = assignment.seek?.id ?? before.seek;
+    const moves = next.offset !== before.offset || seek !== before.seek;
+    const move = async (query: Query): Promise<void> => {
+      await this.#run(
+        query,
+        `UPDATE ${table} SET place = $3, seek = $4, death = NULL WHERE ${OWNED}`,
+        claim,
+        next.offset,
+        seek,
+      );
+      if ((await this.#run(query, `SELECT 1 AS held FROM ${table} WHERE ${OWNED}`, claim)).length === 0)
+        throw taken(claim);
+    };
+    if (moves) await writeAlone(database, move);
     this.#isThere = true;
-    return { offset: Number(row['place']), death: textOrNull(row['death']) };
+    return { ...next, death: moves ? null : textOrNull(row['death']) };
   }
 
-  /** Changes a row, as the last step of a transaction. @throws QuorateError with code `not-held` */
-  async write(query: Query, claim: Claim, { offset, death }: StoredOffset): Promise<void> {
+  /** The positions of a group. A missing table has none. */
+  async read(stream: StreamInfo, group: string): Promise<Offsets> {
+    const { database } = this;
+    const names = Array.from({ length: stream.partitions }, (_, partition) => rowName(stream, group, partition));
+    const marks = names.map((_, at) => `$${at + 1}`).join(', ');
+    const select = statement(database.dialect, `SELECT name, place FROM ${this.#table} WHERE name IN (${marks})`);
+    try {
+      const rows = await database.retryConflicts(() => database.connection((query) => select(query, ...names)));
+      return new Map(rows.map((row) => [names.indexOf(textOf(row['name'])), Number(row['place'])]));
+    } catch (error) {
+      if (isQuorateError(error, 'missing-table')) return new Map();
+      throw error;
+    }
+  }
+
+  /**
+   * Changes a row, as the last step of a transaction.
+   *
+   * @param from - where the row must be. A restore or a failover can move it back and keep its owner
+   * @throws QuorateError with code `not-held`
+   */
+  async write(query: Query, claim: Claim, { offset, death }: StoredOffset, from: number): Promise<void> {
     const table = this.#table;
-    const where = 'WHERE name = $1 AND owner = $2';
-    const update = `UPDATE ${table} SET place = $3, death = $4 ${where}`;
+    const update = `UPDATE ${table} SET place = $3, death = $4 WHERE place = $5 AND ${OWNED}`;
     const isMysql = this.database.dialect === 'mysql';
     // A process that freezes from here on would keep the row from the next owner.
     const held = this.database.dialect === 'postgres' ? END_IF_SILENT : '1';
-    let rows = await this.#run(query, isMysql ? update : `${update} RETURNING ${held} AS held`, claim, offset, death);
-    if (isMysql) rows = await this.#run(query, `SELECT 1 AS held FROM ${table} ${where} FOR UPDATE`, claim);
+    let rows = await this.#run(
+      query,
+      isMysql ? update : `${update} RETURNING ${held} AS held`,
+      claim,
+      offset,
+      death,
+      from,
+    );
+    if (isMysql)
+      rows = await this.#run(
+        query,
+        `SELECT 1 AS held FROM ${table} WHERE place = $3 AND ${OWNED} FOR UPDATE`,
+        claim,
+        offset,
+      );
     if (rows.length === 0) throw taken(claim);
   }
 
@@ -106,6 +160,16 @@ export class PositionTable {
   }
 }
 
+/** Where a new row is before {@link resume} moves it. It skips nothing that the group has yet to handle. */
+async function startOf(told: Told, note: Note, first: () => Promise<number>): Promise<number> {
+  if (newSeekOf(told, note) !== null) return 0;
+  if (!told.isCopy && told.offset !== null) return told.offset;
+  return Math.min(await first(), told.offset ?? Infinity, told.seek?.offset ?? Infinity);
+}
+
 function taken({ name }: Claim): QuorateError {
-  return new QuorateError('not-held', `another consumer now owns the position ${name}; nothing was written`);
+  return new QuorateError(
+    'not-held',
+    `another consumer now owns the position ${name}, or the database was restored; nothing was written`,
+  );
 }

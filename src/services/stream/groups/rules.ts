@@ -12,7 +12,8 @@ import { PositionTable } from './position-table.js';
 /** The context that a handler gets with each record. */
 export interface Delivery {
   /**
-   * The number of this attempt, from 1. It is counted per process: the next owner of the partition starts at 1 again.
+   * The number of this attempt, from 1. It is counted per process: the next owner of the partition starts at 1 again,
+   * unless the record has crashed its process repeatedly.
    */
   readonly attempt: number;
   /**
@@ -47,13 +48,13 @@ export interface FailedRecord {
 
 /** Options of `consume`. */
 export interface ConsumeOptions extends LogOptions {
-  /** Where a new group starts. A group that has a position continues from there. @defaultValue `'start'` */
+  /** Where a new group starts. A group that has a position continues from there, and `'end'` skips nothing in a partition that was added later. @defaultValue `'start'` */
   readonly from?: From;
-  /** How many keys this process handles at once. Records without a key count as one key in each partition. @defaultValue 16 */
+  /** How many keys this process handles at once, the lowest offsets first. Records without a key count as one key in each partition. @defaultValue 16 */
   readonly concurrency?: number;
   /**
    * How many times a record may fail before it becomes a dead letter and the next record of its key proceeds. With
-   * `Infinity`, no record is skipped.
+   * `Infinity`, no record is skipped. Repeated crashes of the process during a record count as failures.
    *
    * @defaultValue 10
    */

@@ -131,7 +131,7 @@ describe('a durable projection', () => {
     expect(world.reports).toEqual([]);
   });
 
-  it('goes back only by a drop, which also frees a reader that waits', async () => {
+  it('goes back from a version that it has run only by a drop, which also frees a reader that waits', async () => {
     const world = new World();
     const totals = totalsIn(world);
     const second = await world.end(totals.run(2, () => {}));
@@ -144,6 +144,36 @@ describe('a durable projection', () => {
     await world.run(1000);
     await world.end(totalsIn(world).drop(2));
     expect(await world.end(waiting)).toBe(1);
+  });
+
+  it('follows a rollback and the next release, also in a process that only reads', async () => {
+    const world = new World();
+    const reader = totalsIn(world);
+    for (const versions of [[1], [1, 2], [1, 2, 3], [2, 1], [1], [1, 2]]) {
+      const streams = world.open();
+      const totals = new Projection(accountsIn(streams), 'totals');
+      for (const version of versions)
+        await world.end(totals.run(version, () => {}).then(() => totals.untilReady(version)));
+      const { position } = await world.end(accountsIn(streams).append(ones(1)));
+      for (const each of [totals, reader]) expect(await world.end(each.waitFor(position))).toBe(Math.max(...versions));
+      await world.end(streams.close());
+    }
+  });
+
+  it('lets no key pass a record that is retried, with one place', async () => {
+    const world = new World();
+    const stream = world.open().stream('s');
+    const seen: number[] = [];
+    await world.end(stream.append(ones(3)));
+    const totals = new Projection(stream, 'totals');
+    await world.end(
+      totals.run(1, ({ offset }) => seen.push(offset) === 1 && Promise.reject(away()), {
+        concurrency: 1,
+        backoffMs: 10,
+      }),
+    );
+    await world.end(totals.untilReady(1));
+    expect(seen).toEqual([0, 0, 1, 2]);
   });
 
   it('becomes ready after an outage', async () => {

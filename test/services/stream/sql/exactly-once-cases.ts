@@ -130,7 +130,7 @@ export function exactlyOnceCases(here: DatabasesHere): void {
     const claim = (owner: string, seek: { id: string; offset: number } | null, requireValid = (): void => {}) =>
       table.claim({ name, owner }, { offset: null, isCopy: false, seek, requireValid }, async () => 0);
     const write = (owner: string, offset: number) =>
-      here.database.transaction((query) => table.write(query, { name, owner }, { offset, death: null }));
+      here.database.transaction((query) => table.write(query, { name, owner }, { offset, death: null }, 2));
     await claim('old', null);
     await claim('new', { id: 'second', offset: 2 });
     await expect(write('old', 1)).rejects.toMatchObject({ code: 'not-held' });

@@ -1,0 +1,112 @@
+import { QuorateError } from '../../../base/core/errors.js';
+import { deferred, unlessAborted, waitAtMost } from '../../../base/waiting/index.js';
+import type { RecordPage } from '../engine.js';
+import type { StreamLink } from '../log.js';
+import type { Note } from './handover.js';
+
+/** One crash says too little: the process may have been killed for another reason. */
+const MIN_CRASHES = 2;
+/** A run that still advances after this many milliseconds has survived its backlog. */
+const SURVIVED_MS = 1000;
+/** How long a run looks for the cause of crashes, and how long one attempt may keep the others waiting. */
+const SEARCH_MS = 30_000;
+/** Bounds the size of the note. */
+const MAX_SUSPECTS = 16;
+
+/** The end of the last turn. All groups share it, or the crash of one would be blamed on another. */
+const turns = new WeakMap<StreamLink, Promise<unknown>>();
+
+/**
+ * Finds a record that crashes its process. A run that begins on a backlog counts itself as crashed until it has
+ * survived. After repeated crashes, attempts take turns, and each is stored before it begins.
+ */
+export class Crashes {
+  readonly #link: StreamLink;
+  readonly #note: Note;
+  readonly #save: () => Promise<void>;
+  readonly #startedAt: number;
+  /** The suspects whose crashes this run has reported. */
+  readonly #blamed = new Set<number>();
+  #backlog: { readonly end: number; readonly survivedAt: number } | undefined;
+
+  /** @param save - stores the note */
+  constructor(link: StreamLink, note: Note, save: () => Promise<void>) {
+    this.#link = link;
+    this.#note = note;
+    this.#save = save;
+    this.#startedAt = link.clock.wall();
+  }
+
+  /** Call it before the records of a page are handled. */
+  async begin({ records: [first], end }: RecordPage): Promise<void> {
+    if (this.#backlog !== undefined || first === undefined) return;
+    // No earlier owner has seen a record that is newer than this run.
+    const isOld = first.time < this.#startedAt;
+    this.#note.crashes = isOld ? (this.#note.crashes ?? 0) + 1 : undefined;
+    if (isOld) await this.#save();
+    this.#backlog = { end, survivedAt: this.#link.clock.now() + (this.#isSearching ? SEARCH_MS : SURVIVED_MS) };
+  }
+
+  /** All before this offset is done. */
+  advance(offset: number): void {
+    const backlog = this.#backlog;
+    if (backlog !== undefined && (offset >= backlog.end || this.#link.clock.now() >= backlog.survivedAt))
+      this.survive();
+    if (this.#note.strikes !== undefined) this.#keepStrikes((at) => at >= offset);
+  }
+
+  /** This run has not crashed. */
+  survive(): void {
+    this.#note.crashes = undefined;
+  }
+
+  /** Whether the attempts of a record must go through {@link watch}. */
+  isSuspect(offset: number): boolean {
+    return this.#isSearching || this.#strikesOf(offset) > 0;
+  }
+
+  /** The failure of a record that has crashed earlier owners. A run gets it once. */
+  blame(offset: number): { readonly attempts: number; readonly error: Error } | undefined {
+    if (this.#strikesOf(offset) < MIN_CRASHES || this.#blamed.has(offset)) return undefined;
+    this.#blamed.add(offset);
+    this.survive();
+    const attempts = MIN_CRASHES + this.#strikesOf(offset);
+    const found = `${attempts} consumers crashed or lost their lease while they handled this record`;
+    const remedy = 'check whether the handler exits, runs out of memory or blocks the event loop';
+    return { attempts, error: new QuorateError('not-held', `${found}; ${remedy}`) };
+  }
+
+  /** Runs an attempt in its turn, with a strike that stays if the process does not survive it. */
+  async watch<Result>(offset: number, releasing: AbortSignal, attempt: () => Promise<Result>): Promise<Result> {
+    const link = this.#link;
+    const ended = deferred();
+    const before = turns.get(link) ?? Promise.resolve();
+    turns.set(
+      link,
+      before.then(() => waitAtMost({ clock: link.clock, timeoutMs: SEARCH_MS }, ended.promise)),
+    );
+    await unlessAborted(before, releasing).catch(() => null); // the attempt decides what a release means
+    try {
+      this.#note.strikes = { ...this.#note.strikes, [offset]: this.#strikesOf(offset) + 1 };
+      await this.#save();
+      return await attempt();
+    } finally {
+      this.#keepStrikes((at) => at !== offset);
+      await this.#save().finally(ended.resolve);
+    }
+  }
+
+  /** The count includes this run. */
+  get #isSearching(): boolean {
+    return (this.#note.crashes ?? 0) > MIN_CRASHES;
+  }
+
+  #strikesOf(offset: number): number {
+    return this.#note.strikes?.[offset] ?? 0;
+  }
+
+  #keepStrikes(keeps: (offset: number) => boolean): void {
+    const kept = Object.entries(this.#note.strikes ?? {}).filter(([offset]) => keeps(Number(offset)));
+    this.#note.strikes = kept.length === 0 ? undefined : Object.fromEntries(kept.slice(0, MAX_SUSPECTS));
+  }
+}

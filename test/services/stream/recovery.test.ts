@@ -1,0 +1,206 @@
+import Sqlite from 'libsql';
+import { describe, expect, it, vi } from 'vitest';
+import { sqliteDatabase } from '../../../src/entries/sql.js';
+import { Projection, type DeliveryIn, type GroupEngine } from '../../../src/entries/stream.js';
+import { Crashes } from '../../../src/services/stream/groups/crashes.js';
+import type { Note } from '../../../src/services/stream/groups/handover.js';
+import { resume } from '../../../src/services/stream/groups/resume.js';
+import { never, range } from '../jobs/world.js';
+import { filled } from './filled.js';
+import { overlay, World } from './world.js';
+
+/** Three records, and a database with a backup. */
+async function ledger() {
+  const all = await filled(3, 1);
+  const { world, stream } = all;
+  const sqlite = new Sqlite(':memory:');
+  sqlite.exec('CREATE TABLE seen (n int)');
+  const tables = ['seen', 'quorate_stream_positions'];
+  const options = { database: sqliteDatabase(sqlite, { clock: world.clock }), log: vi.fn() };
+  const add = ({ data }: { data: number }, { query }: DeliveryIn) =>
+    world.sleep(30).then(() => query('INSERT INTO seen VALUES (?)', [data]));
+  return {
+    ...all,
+    options,
+    add,
+    start: () => stream.consume('g', add, options),
+    rows: () => sqlite.prepare('SELECT n FROM seen').raw().all().flat(),
+    seek: async (offset: number) => world.end(all.group.seek(`${(await world.end(stream.status())).id}:0.${offset}`)),
+    backUp: () => tables.forEach((name) => sqlite.exec(`CREATE TABLE old_${name} AS SELECT * FROM ${name}`)),
+    restore: () =>
+      tables.forEach((name) => sqlite.exec(`DELETE FROM ${name}; INSERT INTO ${name} SELECT * FROM old_${name}`)),
+    wipe: () => sqlite.exec('DELETE FROM seen; DROP TABLE quorate_stream_positions'),
+  };
+}
+
+describe('a database that goes back', () => {
+  it.each(['restore', 'wipe'] as const)('leaves out only what seeks have skipped, after a %s', async (loss) => {
+    const it = await ledger();
+    const work = async () => {
+      const consumer = it.start();
+      await it.world.run(1);
+      await it.caughtUp();
+      await it.world.end(consumer.close());
+    };
+    await work();
+    it.backUp();
+    for (const from of [3, 6]) {
+      await it.append(from, from + 2);
+      await work();
+      await it.append(from + 2, from + 3);
+      await it.seek(from + 3);
+      await work();
+    }
+    expect(it.options.log).not.toHaveBeenCalled();
+    it[loss]();
+    await work();
+    expect(it.rows()).toEqual([0, 1, 2, 3, 4, 6, 7]);
+    expect(it.options.log).toHaveBeenCalledOnce();
+  });
+
+  it.each(['write', 'wait', 'timer'])('is noticed by the next %s of a running consumer', async (by) => {
+    const { world, start, caughtUp, append, backUp, restore, rows } = await ledger();
+    start();
+    await caughtUp();
+    backUp();
+    await append(3, 6);
+    await caughtUp();
+    restore();
+    if (by === 'write') await append(6, 7);
+    await (by === 'wait' ? caughtUp() : world.run(by === 'write' ? 3000 : 18_000));
+    expect(rows()).toEqual(range(by === 'write' ? 7 : 6));
+  });
+
+  it('makes a projection unready in all processes until it has caught up', async () => {
+    const { world, stream, add, options, wipe, rows } = await ledger();
+    const totals = new Projection(stream, 'p');
+    const reader = new Projection(world.open().stream('s'), 'p');
+    const projector = await world.end(totals.run(1, add, options));
+    await world.end(totals.untilReady(1));
+    wipe();
+    expect(await world.end(totals.untilReady(1).then(rows))).toEqual(range(3));
+    await world.end(projector.close().then(() => projector.consumer.group.pause()));
+    wipe();
+    await world.end(totals.run(1, add, options));
+    expect(await world.end(reader.current())).toBeNull();
+    await world.end(projector.consumer.group.resume());
+    expect(await world.end(reader.untilReady(1).then(rows))).toEqual(range(3));
+  });
+
+  it.each<[number, Note, number, number[][]]>([
+    [9, { at: 8 }, 3, [[8, 9]]],
+    [8, { at: 8 }, 8, [[3, 8]]],
+    [9, { at: 2 }, 9, [[3, 9]]],
+    [
+      1,
+      {
+        at: 8,
+        skips: [
+          [0, 2],
+          [5, 6],
+        ],
+      },
+      1,
+      [[0, 1]],
+    ],
+    [1, { at: 1, seek: 's' }, 3, []],
+  ])('a row at 3, a seek to %i and the note %j go on at %i without %j', (to, note, offset, skips) => {
+    const told = { offset: to, isCopy: true, seek: { id: 's', offset: to } };
+    expect(resume({ offset: 3, seek: '' }, told, note)).toEqual({ offset, skips });
+  });
+});
+
+describe('a record that crashes its process', () => {
+  it.each([
+    [false, 1, 4],
+    [false, 6, 6],
+    [true, 5, 5],
+  ])(
+    'with database %s and maxAttempts %i is the only dead letter, after %i crashes',
+    async (hasDatabase, maxAttempts, expected) => {
+      const { world, group, seen, consume } = await filled(9, 9, 2);
+      const database = sqliteDatabase(new Sqlite(':memory:'), { clock: world.clock });
+      let crashes = 0;
+      let isDown = false;
+      // A process that is down commits nothing.
+      const join: GroupEngine['join'] = (info, name, member) =>
+        world.engine.groups.join(info, name, {
+          ...member,
+          run: (held) =>
+            member.run({ ...held, commit: async (...values) => (isDown ? undefined : held.commit(...values)) }),
+        });
+      const work = async (n: number, signal: AbortSignal) => {
+        isDown ||= n === 4;
+        await world.sleep(1);
+        if (isDown) await world.sleep(Infinity, signal);
+        signal.throwIfAborted();
+      };
+      const options = { maxAttempts, backoffMs: 1, drainMs: 0, ...(hasDatabase && { database }) };
+      for (const _ of range(expected + 1)) {
+        await world.end(world.sleep(1));
+        isDown = false;
+        const consumer = consume(work, options, { groups: overlay(world.engine.groups, { join }) });
+        await world.run(60);
+        await world.end(consumer.close());
+        crashes += Number(isDown);
+      }
+      expect([crashes, new Set(seen).size]).toEqual([expected, 8]);
+      expect(await world.end(group.deadLetters())).toMatchObject([{ data: 4, attempts: expected }]);
+    },
+  );
+
+  function open(note: Note) {
+    const { clock } = new World();
+    const save = vi.fn(async () => {});
+    const crashes = new Crashes({ clock } as never, note, save);
+    const begin = (ageMs: number) => crashes.begin({ records: [{ time: clock.wall() - ageMs }], end: 9 } as never);
+    return { clock, save, crashes, begin };
+  }
+
+  it.each([
+    [0, 999, 8, 1],
+    [0, 1000, 8, undefined],
+    [0, 0, 9, undefined],
+    [2, 29_999, 8, 3],
+    [2, 30_000, 8, undefined],
+  ])('after %i crashes, %i ms and %i of 9 records, the count is %s', async (before, ms, offset, after) => {
+    const note = { crashes: before, strikes: { 7: 1, 9: 1 } };
+    const { clock, crashes, begin } = open(note);
+    await begin(1);
+    await begin(1);
+    clock.advance(ms);
+    crashes.advance(offset);
+    expect(note).toEqual({ crashes: after, strikes: { 9: 1 } });
+  });
+
+  it('costs no write without a backlog', async () => {
+    const { save, begin } = open({});
+    await begin(0);
+    expect(save).not.toHaveBeenCalled();
+  });
+
+  it('clears a suspect that survives, which waits at most 30 s for one that hangs', async () => {
+    const note = { strikes: { 5: 1 } };
+    const { clock, crashes } = open(note);
+    const { signal } = new AbortController();
+    void crashes.watch(3, signal, never);
+    const startedAt = crashes.watch(5, signal, async () => clock.now());
+    await clock.run(31_000);
+    expect([await startedAt, note.strikes]).toEqual([30_000, { 3: 1 }]);
+  });
+});
+
+it.each([
+  ['a commit', true],
+  ['only a seek', false],
+])("from: 'end' in a group with %s reads a partition without a position: %s", async (_, commits) => {
+  const { world, stream, seen, consume, caughtUp } = await filled(9, 9, 2);
+  const info = await world.end(stream.status());
+  const offset = info.bounds[0]!.end;
+  const progress = JSON.stringify({ token: '0', offset, isCopy: false, seek: null });
+  if (commits) await world.end(world.store.put(`stream/${info.id}/positions/g/0`, progress));
+  else await world.end(world.engine.groups.seek(info, 'g', new Map([[0, offset]])));
+  consume(undefined, { from: 'end' });
+  await caughtUp();
+  expect(seen).toHaveLength(commits ? 9 - offset : 0);
+});
