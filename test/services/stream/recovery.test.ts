@@ -35,27 +35,27 @@ async function ledger() {
 
 describe('a database that goes back', () => {
   it.each(['restore', 'wipe'] as const)('leaves out only what seeks have skipped, after a %s', async (loss) => {
-    const it = await ledger();
+    const books = await ledger();
     const work = async () => {
-      const consumer = it.start();
-      await it.world.run(1);
-      await it.caughtUp();
-      await it.world.end(consumer.close());
+      const consumer = books.start();
+      await books.world.run(1);
+      await books.caughtUp();
+      await books.world.end(consumer.close());
     };
     await work();
-    it.backUp();
+    books.backUp();
     for (const from of [3, 6]) {
-      await it.append(from, from + 2);
+      await books.append(from, from + 2);
       await work();
-      await it.append(from + 2, from + 3);
-      await it.seek(from + 3);
+      await books.append(from + 2, from + 3);
+      await books.seek(from + 3);
       await work();
     }
-    expect(it.options.log).not.toHaveBeenCalled();
-    it[loss]();
+    expect(books.options.log).not.toHaveBeenCalled();
+    books[loss]();
     await work();
-    expect(it.rows()).toEqual([0, 1, 2, 3, 4, 6, 7]);
-    expect(it.options.log).toHaveBeenCalledOnce();
+    expect(books.rows()).toEqual([0, 1, 2, 3, 4, 6, 7]);
+    expect(books.options.log).toHaveBeenCalledOnce();
   });
 
   it.each(['write', 'wait', 'timer'])('is noticed by the next %s of a running consumer', async (by) => {
@@ -75,16 +75,18 @@ describe('a database that goes back', () => {
     const { world, stream, add, options, wipe, rows } = await ledger();
     const totals = new Projection(stream, 'p');
     const reader = new Projection(world.open().stream('s'), 'p');
-    const projector = await world.end(totals.run(1, add, options));
-    await world.end(totals.untilReady(1));
+    const stopped = await world.end(totals.run(1, () => {}));
+    await world.end(totals.untilReady(1).then(() => stopped.close()));
+    const projector = await world.end(totals.run(2, add, options));
+    await world.end(totals.untilReady(2));
     wipe();
-    expect(await world.end(totals.untilReady(1).then(rows))).toEqual(range(3));
+    expect(await world.end(totals.untilReady(2).then(rows))).toEqual(range(3));
     await world.end(projector.close().then(() => projector.consumer.group.pause()));
     wipe();
-    await world.end(totals.run(1, add, options));
+    await world.end(totals.run(2, add, options));
     expect(await world.end(reader.current())).toBeNull();
     await world.end(projector.consumer.group.resume());
-    expect(await world.end(reader.untilReady(1).then(rows))).toEqual(range(3));
+    expect(await world.end(reader.untilReady(2).then(rows))).toEqual(range(3));
   });
 
   it.each<[number, Note, number, number[][]]>([

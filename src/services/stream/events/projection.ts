@@ -262,9 +262,11 @@ export class Projection<Written = unknown, Event = Written> {
     const usable = usableOf(marks);
     const [highest] = usable;
     if (highest === undefined) return null;
-    if (usable.length === 1 || (this.#highestRun ?? marks.latest!) >= highest) return highest;
-    for (const version of usable) if (await isRunning(this.#log, this.#groupOf(version), signal)) return version;
-    return highest;
+    const isReady = marks.ready.has(highest);
+    if (isReady && (usable.length === 1 || (this.#highestRun ?? marks.latest!) >= highest)) return highest;
+    for (const version of usable)
+      if (marks.ready.has(version) && (await isRunning(this.#log, this.#groupOf(version), signal))) return version;
+    return isReady ? highest : null;
   }
 
   async #mark(mark: Mark, version: number, signal: AbortSignal | undefined): Promise<void> {

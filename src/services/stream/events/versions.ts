@@ -9,6 +9,8 @@ export type Mark = 'ready' | 'behind' | 'started' | 'dropped';
 /** What was said of the versions of a projection. */
 export interface Marks {
   readonly ready: ReadonlySet<number>;
+  /** Also those that are behind. */
+  readonly wasReady: ReadonlySet<number>;
   readonly dropped: ReadonlySet<number>;
   /** The version that last became ready or was started. */
   readonly latest: number | undefined;
@@ -45,6 +47,7 @@ export class Versions {
       const known = this.#read?.of === of ? this.#read : undefined;
       const marks = {
         ready: new Set(known?.marks.ready),
+        wasReady: new Set(known?.marks.wasReady),
         dropped: new Set(known?.marks.dropped),
         latest: known?.marks.latest,
       };
@@ -54,6 +57,7 @@ export class Versions {
         for (const { data } of page.records.filter((record) => record.key === key)) {
           const { mark, version } = JSON.parse(data) as { readonly mark: string; readonly version: number };
           if (mark === 'ready' || mark === 'dropped') marks[mark].add(version);
+          if (mark === 'ready') marks.wasReady.add(version);
           if (mark === 'behind') marks.ready.delete(version);
           if (mark === 'ready' || mark === 'started') marks.latest = version;
         }
@@ -78,7 +82,7 @@ export class Versions {
   }
 }
 
-/** The versions that are ready and not dropped, the highest first. */
-export function usableOf({ ready, dropped }: Marks): readonly number[] {
-  return [...ready].filter((version) => !dropped.has(version)).sort((a, b) => b - a);
+/** The versions that were ready once and are not dropped, the highest first. */
+export function usableOf({ wasReady, dropped }: Marks): readonly number[] {
+  return [...wasReady].filter((version) => !dropped.has(version)).sort((a, b) => b - a);
 }

@@ -69,7 +69,6 @@ export class Crashes {
   blame(offset: number): { readonly attempts: number; readonly error: Error } | undefined {
     if (this.#strikesOf(offset) < MIN_CRASHES || this.#blamed.has(offset)) return undefined;
     this.#blamed.add(offset);
-    this.survive();
     const attempts = MIN_CRASHES + this.#strikesOf(offset);
     const found = `${attempts} consumers crashed or lost their lease while they handled this record`;
     const remedy = 'check whether the handler exits, runs out of memory or blocks the event loop';

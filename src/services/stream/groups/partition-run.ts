@@ -119,9 +119,9 @@ export class PartitionRun {
 
   /** All before this offset is done. */
   advance(offset: number): void {
+    this.crashes.advance(offset);
     if (offset === this.offset) return;
     this.offset = offset;
-    this.crashes.advance(offset);
     this.progressAt = this.source.log.link.clock.now();
     this.#moved.wake();
     this.#release(offset);
