@@ -127,6 +127,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
   readonly witness: Witness<Message>;
   readonly messageLimits: MessageLimits;
   steward: Steward | null = null;
+  machineProblems: () => readonly MemberProblem[] = () => [];
   #leader: NodeId | null = null;
   #leaderChanges = 0;
   readonly #roundTrips: RoundTrips<Message>;
@@ -446,7 +447,8 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     if (this.driver.failed !== null) return [failureProblem(id, this.driver.failed)];
     if (this.driver.over !== null) return [];
     const found = this.#watch.find(this.driver.diskSilentMs);
-    return [...this.#gate.problems, ...(this.steward?.explain(found) ?? found), ...this.witness.problems];
+    const explained = this.steward?.explain(found) ?? found;
+    return [...this.#gate.problems, ...explained, ...this.witness.problems, ...this.machineProblems()];
   }
 
   /** Combines the status of machine, queues and host. A node that has stopped shows as a follower. */

@@ -17,6 +17,7 @@ import { rejoinRemedy, seePage } from './log-errors.js';
  * - `not-a-member`: this node was removed, or waits to be added;
  * - `journal-lost`: the other members remember a different journal for this node;
  * - `journal-reverted`: the member came back with fewer entries than it had confirmed to this node;
+ * - `journal-corrupt`: records of a stream are damaged or missing on this node, and no other member has sent them;
  * - `disk-stalled`: the disk of this node finishes no write;
  * - `clock-differs`: the member's time of day differs from this node's by more than a second; only members of a
  *   replicated state check this;
@@ -36,6 +37,7 @@ export type MemberProblemReason =
   | 'not-a-member'
   | 'journal-lost'
   | 'journal-reverted'
+  | 'journal-corrupt'
   | 'disk-stalled'
   | 'clock-differs'
   | 'state-differs'

@@ -182,7 +182,8 @@ const JOURNAL = `  quorate journal check DIRECTORY
       --every SECONDS         repeats until Ctrl-C or SIGTERM: each copy gets a directory in TARGET, and a trial restore
       --keep NUMBER           how many of these copies to keep; default 7
       --key-file FILE         the keys of the journal, if it is encrypted, for the trial restores
-      --accept-truncated      copies what is left of a truncated journal or backup; the writes at its end are lost
+      --accept-truncated      copies what is left of a truncated journal or backup; the writes at its end are lost.
+                              Also accepts damaged or missing records of streams
   quorate journal restore BACKUP TARGET --as-new-cluster NAME --member ID[=ADDRESS] ...
       Creates a new cluster from a backup, when the majority of the old one is lost for good. Writes a journal for each
       member to TARGET/ID. WARNING: writes after the backup are lost, even acknowledged ones. Never reset a member of the

@@ -24,7 +24,7 @@ import { readJournalKeys } from './journal-keys.js';
 import { afterBackupText, afterRestoreText } from './journal-next.js';
 import { untilSignal, type Streams } from './shell.js';
 import { asText } from './terminal.js';
-import { reportText, restoreText } from './text.js';
+import { reportText, restoreText, UNVERIFIED } from './text.js';
 
 /** Prints what a command did: as data, or for people. */
 type Tell = (data: object, text: string) => void;
@@ -54,7 +54,10 @@ export async function runJournalCommand(
     ...{ directory, target, everyMs, keep, signal: untilSignal() },
     // Read each time, since the journal may get a new key meanwhile.
     check: async (backup) => checkSeed(keys === null ? backup : decryptReplay(backup, await readJournalKeys(keys))),
-    onBackup: (report) => tell(report, `${asText(report.directory)}: ${report.bytes} bytes, can be restored\n`),
+    onBackup: (report) => {
+      const verdict = report.records?.isVerified === false ? UNVERIFIED : 'can be restored';
+      tell(report, `${asText(report.directory)}: ${report.bytes} bytes, ${verdict}\n`);
+    },
     onFailure: (why) => error(`quorate: ${why instanceof Error ? why.message : String(why)}; trying again soon\n`),
   });
 }
@@ -63,6 +66,7 @@ export async function runJournalCommand(
 async function restore(command: RestoreCommand, tell: Tell, layer: FileLayer): Promise<void> {
   await using backup = await openJournalBackup(command.backup);
   checkRestore(command, backup);
+  await inspectFileJournal(command.backup); // verifies the records of streams
   const encryption = command.keys === null ? null : await readJournalKeys(command.keys);
   const target = resolve(command.target);
   await makeEmpty(target, layer);

@@ -3,6 +3,8 @@ import type { SeededGroup } from '../../replication/consensus/leader-log/new-clu
 import type { RestoreCommand } from './arguments.js';
 import { asText } from './terminal.js';
 
+export const UNVERIFIED = 'but the records of streams are not verified, since no manifest lists their files';
+
 /** What is in a journal, for people. */
 export function reportText(report: JournalReport): string {
   const { directory, cluster, node, takenAt, groups, bytes, unfinished } = report;
@@ -11,7 +13,7 @@ export function reportText(report: JournalReport): string {
     ['cluster', cluster],
     ['node', node],
     ...(takenAt === null ? [] : [['backup of', takenAt]]),
-    ['size', `${bytes} bytes, all checksums hold`],
+    ['size', `${bytes} bytes, ${report.records?.isVerified === false ? UNVERIFIED : 'all checksums hold'}`],
   ];
   if (unfinished !== null) {
     const { path, offset, bytes: rest } = unfinished;

@@ -229,6 +229,8 @@ function judge({ leader, seen, well, mayFail, members, store }: Findings): Verdi
     const percent = Math.min(Math.floor(used * 100), 100);
     return { level: 'warning', verdict: `The store is ${percent} % full: delete keys, or raise its limit.` };
   }
+  if (seen.problems.some(({ reason }) => reason === 'journal-corrupt'))
+    return { level: 'warning', verdict: 'The cluster works, but some records are damaged.' };
   if (members.some(({ problem }) => problem !== null))
     return { level: 'warning', verdict: 'The cluster works, but its members differ.' };
   if (total === 1) return { level: 'well', verdict: 'All is well, but there is only one voting member.' };

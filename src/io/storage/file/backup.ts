@@ -2,13 +2,21 @@ import { rmdir } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import type { ReplayItem } from '../../../base/core/journal.js';
 import type { NodeId } from '../../../base/core/node-id.js';
+import { manifestsIn } from '../../driver/record-files.js';
+import { attachedTo, type SourceFile } from './attached.js';
 import { corruption, unusableDirectory } from './errors.js';
 import type { FileLayer, OpenFile } from './file-layer.js';
-import { inspectFileJournal, openFrozenJournal, report, withFrozenJournal, type JournalReport } from './inspect.js';
+import {
+  inspectFileJournal,
+  openFrozenJournal,
+  report,
+  reportWithRecords,
+  withFrozenJournal,
+  type JournalReport,
+} from './inspect.js';
 import { BACKUP_NAME, writeMetadata, type Metadata } from './metadata.js';
 import { nodeFileLayer } from './node-file-layer.js';
 import { checkDirectory } from './options.js';
-import { isAttached } from './recovery.js';
 import { replay } from './replay.js';
 import type { Store } from './store.js';
 import { copyFailure } from './system-failure.js';
@@ -40,17 +48,22 @@ export async function backUp(directory: string, target: string, layer: FileLayer
     if (store.metadata.takenAt !== undefined) {
       throw unusableDirectory(store.directory, 'it is a backup itself; copy it like any other directory');
     }
-    const { groups } = await report(store, files);
+    const { groups } = await reportWithRecords(store, files);
     return writeBackup(await sourceOf(store), groups, to, layer);
   });
 }
 
-/** Makes a valid backup of what is left of a journal or a backup whose end is missing. */
+/** Makes a valid backup of what is left of a journal or a backup whose end is missing, or whose records are damaged. */
 export async function backUpTruncated(directory: string, target: string): Promise<JournalReport> {
   const to = checkDirectory('target', target);
   return withFrozenJournal(
     checkDirectory('directory', directory),
-    async (store, files) => writeBackup(await sourceOf(store), (await report(store, files)).groups, to, nodeFileLayer),
+    async (store, frozen) => {
+      const { metadata, files } = await sourceOf(store);
+      const manifests = manifestsIn(frozen.names); // without them, the records are taken as they are
+      const source = { metadata, files: files.filter(({ name }) => !manifests.includes(name)) };
+      return writeBackup(source, (await report(store, frozen)).groups, to, nodeFileLayer);
+    },
     { acceptTruncated: true },
   );
 }
@@ -59,12 +72,6 @@ export async function backUpTruncated(directory: string, target: string): Promis
 export interface BackupSource {
   readonly metadata: Metadata;
   readonly files: readonly SourceFile[];
-}
-
-/** A file of a {@link BackupSource}. */
-export interface SourceFile extends Pick<OpenFile, 'read'> {
-  readonly name: string;
-  readonly bytes: number;
 }
 
 /** The files that count of a journal whose segments are verified. */
@@ -81,14 +88,6 @@ export async function sourceOf(store: Store): Promise<BackupSource> {
     if (checkpoint !== undefined) files.push(fileOf(checkpoint.path, checkpoint.file, await checkpoint.file.size()));
   }
   return { metadata: store.finalMetadata(), files: [...files, ...(await attachedTo(store))] };
-}
-
-async function attachedTo({ layer, directory }: Store): Promise<SourceFile[]> {
-  const fileOf = async (name: string): Promise<SourceFile> => {
-    const file = await layer.open(join(directory, name), 'read');
-    return { name, bytes: await file.size(), read: (target, position) => file.read(target, position) };
-  };
-  return Promise.all((await layer.list(directory)).filter(isAttached).map(fileOf));
 }
 
 /** Copies the files that are attached to a backup into the directory of a journal that is founded on it. */

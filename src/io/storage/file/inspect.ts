@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import { attachedTo, verifyAttached } from './attached.js';
 import { freeze, type FrozenFiles } from './frozen-files.js';
 import { BACKUP_NAME, METADATA_NAME, readMetadata } from './metadata.js';
 import { checkDirectory } from './options.js';
@@ -18,6 +19,11 @@ export interface JournalReport {
   readonly groups: readonly JournalGroupReport[];
   /** The total size in bytes of the files in use. */
   readonly bytes: number;
+  /**
+   * The files of an embedded stream engine, if there are any. `isVerified` is `false` if no manifest lists them: they
+   * were written by version 0.2.0, or copied with `--accept-truncated`.
+   */
+  readonly records?: { readonly bytes: number; readonly isVerified: boolean };
   /**
    * The incomplete last write, which the next open cuts off. A crash interrupted it, or it is still in progress. Damage
    * to the very last write looks the same, unless the journal was closed cleanly since.
@@ -39,13 +45,23 @@ export interface JournalGroupReport {
 
 /**
  * Reads and verifies a whole journal or backup without changing it. It also works while another process has the journal
- * open, and then reports the state at one moment. O(bytes of the files).
+ * open, and then reports the state at one moment. It includes the records of streams. O(bytes of the files).
  *
  * @throws (as rejections) JournalError: `journal-corrupt` or `journal-missing-file` if the journal is damaged,
  * `journal-directory` if the directory holds no journal, or another code of `openFileJournal`
  */
 export async function inspectFileJournal(directory: string): Promise<JournalReport> {
-  return withFrozenJournal(checkDirectory('directory', directory), report);
+  return withFrozenJournal(checkDirectory('directory', directory), reportWithRecords);
+}
+
+/** As {@link report}, and verifies the files of records too. */
+export async function reportWithRecords(store: Store, files: FrozenFiles): Promise<JournalReport> {
+  const journal = await report(store, files);
+  const attached = await attachedTo(store);
+  if (attached.length === 0) return journal;
+  const bytes = attached.reduce((sum, file) => sum + file.bytes, 0);
+  const isVerified = await verifyAttached(store.directory, attached);
+  return { ...journal, bytes: journal.bytes + bytes, records: { bytes, isVerified } };
 }
 
 interface LoadOptions {

@@ -5,6 +5,7 @@ import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../..
 import { reporter, type ReportOptions } from '../../../base/core/report.js';
 import { checkClock } from '../../../base/core/system.js';
 import { holdProcess, pauseInBackground } from '../../../base/waiting/index.js';
+import { manifestsIn } from '../../driver/record-files.js';
 import { backupFileJournal, openJournalBackup, type JournalBackup } from './backup.js';
 import type { JournalReport } from './inspect.js';
 import { BACKUP_NAME } from './metadata.js';
@@ -97,7 +98,7 @@ async function backUpOnce({ directory, target, keep, check }: Once, wall: number
   const path = join(target, nameOf(Number.isNaN(last) ? wall : Math.max(wall, last + 1)));
   const report = await backupFileJournal(directory, path);
   if (check !== undefined) await tryOut(path, check);
-  await removeOld(target, keep);
+  await removeOld(target, keep, report);
   return report;
 }
 
@@ -136,11 +137,15 @@ async function removeInterrupted(target: string): Promise<void> {
   }
 }
 
-/** Removes all but the newest. */
-async function removeOld(target: string, keep: number): Promise<void> {
+/** Removes all but the newest. A backup with verified records gives way only to another such backup. */
+async function removeOld(target: string, keep: number, { records }: JournalReport): Promise<void> {
   const oldest = (await backupsIn(target)).slice(-keep)[0]!;
   const names = (await namesIn(target)).filter((name) => name < oldest);
-  for (const name of names) await rm(join(target, name), { recursive: true });
+  for (const name of names) {
+    const path = join(target, name);
+    if (records?.isVerified === true || manifestsIn(await readdir(path).catch(() => [])).length === 0)
+      await rm(path, { recursive: true });
+  }
 }
 
 /** A time as a name that sorts as the time does, and that file systems take. */

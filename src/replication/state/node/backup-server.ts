@@ -1,6 +1,7 @@
 import type { Cancel, Clock } from '../../../base/core/clock.js';
 import { MalformedError, QuorateError } from '../../../base/core/errors.js';
-import { sourceOf, type BackupSource, type SourceFile } from '../../../io/storage/file/backup.js';
+import type { SourceFile } from '../../../io/storage/file/attached.js';
+import { sourceOf, type BackupSource } from '../../../io/storage/file/backup.js';
 import type { FileJournal } from '../../../io/storage/file/file-journal.js';
 import { openFrozenJournal, report, type JournalReport } from '../../../io/storage/file/inspect.js';
 import type { ServeBackup } from '../cluster/service.js';

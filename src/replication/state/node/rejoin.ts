@@ -6,7 +6,7 @@ import type { NodeId } from '../../../base/core/node-id.js';
 import { warn, type LogOptions, type Report } from '../../../base/core/report.js';
 import { pause, withLimit } from '../../../base/waiting/index.js';
 import type { FileJournal } from '../../../io/storage/file/file-journal.js';
-import { inspectFileJournal } from '../../../io/storage/file/inspect.js';
+import { report, withFrozenJournal } from '../../../io/storage/file/inspect.js';
 import { nodeFileLayer } from '../../../io/storage/file/node-file-layer.js';
 import { isOfJournal } from '../../../io/storage/file/recovery.js';
 import type { MemberProblemReason } from '../../log/problems.js';
@@ -51,7 +51,7 @@ export async function hasHistory(journal: Journal, group: string): Promise<boole
  */
 export async function forgetFormerRun(member: Returning, journal: FileJournal): Promise<void> {
   const { directory } = journal;
-  const { groups } = await inspectFileJournal(directory);
+  const { groups } = await withFrozenJournal(directory, report);
   if (groups.some(({ lastIndex, checkpoint }) => lastIndex > 1 || checkpoint !== null))
     throw new InvalidOptionError(
       'directory',

@@ -1,19 +1,15 @@
-import { isBytes } from '../../../base/core/bytes.js';
+import { isBytes, joinBytes } from '../../../base/core/bytes.js';
 import type { Clock } from '../../../base/core/clock.js';
-import { isQuorateError, MalformedError, QuorateError } from '../../../base/core/errors.js';
+import { MalformedError } from '../../../base/core/errors.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { Report } from '../../../base/core/report.js';
-import { backOffMs, pauseInBackground } from '../../../base/waiting/index.js';
-import { BACK_OFF } from '../../engine-client/link.js';
+import { findDamage, type Range, type RecordFile } from '../../../io/driver/record-files.js';
 import type { Disk } from './disk.js';
-import { SEGMENT_NAME, type Partition, type Segment } from './partition.js';
+import { SEGMENT_NAME } from './partition.js';
 import type { StreamsState } from './state.js';
 
 /** Small enough not to delay heartbeats. */
 const PIECE_BYTES = 256 * 1024;
-
-/** How many rounds of requests to all members may fail without a report. Members start one by one. */
-const QUIET_ROUNDS = 6;
 
 /** Asks a member that has applied `index` for a piece of a file. The answer is `null` if a later command has dropped the file. */
 export interface PieceRequest {
@@ -34,10 +30,9 @@ export function parsePieceRequest(body: unknown): PieceRequest {
   throw new MalformedError('the request for a file of records is invalid');
 }
 
-/** A segment file of which this member has only the first part. */
-export interface Gap extends Segment {
-  readonly partition: Partition;
-  readonly have: number;
+/** A range of a file that this member may lack. */
+export interface Gap extends Range {
+  readonly name: string;
 }
 
 /** How a member reaches the files of the others. */
@@ -53,12 +48,14 @@ export interface Sources {
 }
 
 /**
- * Makes the files fit a state from a snapshot, as far as this disk can: removes what the state does not have, and finds what is missing.
+ * Makes the files fit a state from a snapshot, as far as this disk can: removes what the state does not have, and finds what may be missing.
  *
- * @param trusted - up to which position a file is known to be right. What is beyond is checked record by record
+ * @param trusted - up to which position a file is known to be right
  */
-export async function findGaps(disk: Disk, state: StreamsState, trusted: (file: Segment) => number): Promise<Gap[]> {
-  const [sizes, segments] = [await disk.list(), state.segments()];
+export async function findGaps(disk: Disk, state: StreamsState, trusted: (file: RecordFile) => number): Promise<Gap[]> {
+  const segments = state.segments();
+  await disk.setManifest(state.index, segments.values()); // so that no backup passes until the gaps are filled
+  const sizes = await disk.list();
   for (const name of sizes.keys()) if (!segments.has(name)) await disk.remove(name);
   const gaps: Gap[] = [];
   for (const segment of segments.values()) {
@@ -67,72 +64,66 @@ export async function findGaps(disk: Disk, state: StreamsState, trusted: (file: 
     if (end > to) await disk.truncate(name, to - from);
     let have = Math.min(trusted(segment), to);
     if (have > end) have = from; // it may end within a record
-    if (have < to && end > from) {
-      disk.adopt(name);
-      have = await checkedUpTo({ ...segment, have });
-    }
-    if (have < to) gaps.push({ ...segment, have });
+    if (have === to) continue;
+    if (end > from) disk.adopt(name);
+    gaps.push({ name, from: have, to });
   }
   return gaps;
 }
 
-/** Where the records end that are whole and right. */
-async function checkedUpTo({ partition, have, to }: Gap): Promise<number> {
-  let end = have;
-  const scan = partition.scan(have, to, (frame) => frame.hasBody() && (end += frame.end - frame.at) > 0);
-  await scan.catch((error: unknown) => isQuorateError(error, 'journal-corrupt') || Promise.reject(error));
-  return end;
-}
+/** One attempt to fetch ranges from the other members. All members write the same bytes. */
+export class Round {
+  hasFetched = false;
+  readonly #sources: Sources;
+  readonly #members: readonly NodeId[];
+  /** They are not asked again in this round, since each request may take until its timeout. */
+  readonly #failed = new Set<NodeId>();
+  /** Files that another member has dropped. This one will drop them before it answers a read. */
+  readonly #dropped = new Set<string>();
+  readonly #relay: number;
 
-/** Code `journal-missing-file`. */
-export function missingFile({ name, from, have }: Gap, more: string): QuorateError {
-  const what = `the file of records ${name} is missing or damaged from byte ${have - from} on`;
-  return new QuorateError('journal-missing-file', `${what}, and ${more}`);
-}
+  constructor(sources: Sources, relay: number) {
+    this.#sources = sources;
+    this.#members = sources.others();
+    this.#relay = relay;
+  }
 
-/**
- * Fetches the rest of a file, from whichever member has it, however long that takes. All members write the same bytes.
- *
- * @throws the reason of the signal; what the disk throws
- */
-export async function fillGap(disk: Disk, index: number, first: Gap, sources: Sources): Promise<void> {
-  const { clock, random, signal, report } = sources;
-  let gap = first;
-  for (let round = 1; ; round++) {
-    // A new member knows only the leader, whose copy may be damaged.
-    const relay = round % 2 === 0 ? round / 2 : 0;
-    for (const member of sources.others()) {
-      const pieceBytes = Math.min(PIECE_BYTES, sources.maxBytesFrom?.(member) ?? Infinity);
-      if (
-        await download(disk, gap, pieceBytes, (piece) =>
-          sources.ask(member, { ...piece, index, relay }).catch(() => undefined),
-        )
-      )
-        return;
-      gap = { ...gap, have: await checkedUpTo(gap) };
-      if (gap.have === gap.to) return;
+  get someAnswered(): boolean {
+    return this.#failed.size < this.#members.length;
+  }
+
+  get allAnswered(): boolean {
+    return this.#failed.size === 0;
+  }
+
+  /** Writes the intact frames that the others have of a range, and returns what is still needed. */
+  async fetch(disk: Disk, file: RecordFile, range: Range, index: number): Promise<Range[]> {
+    const { name } = file;
+    const write = (at: number, bytes: Uint8Array): Promise<void> => {
+      this.hasFetched = true;
+      return disk.write(name, at, bytes);
+    };
+    const left = [range];
+    for (const member of this.#members) {
+      const read = (position: number, length: number) => this.#read(member, { index, name, position, length });
+      for (const part of left.splice(0)) left.push(...(await findDamage(file, part, read, write)));
+      if (this.#dropped.has(name)) return [];
     }
-    if (round > QUIET_ROUNDS)
-      report(missingFile(gap, 'no other member has sent it yet; start the others, or restore a backup'));
-    await pauseInBackground(clock, backOffMs(BACK_OFF, round, random), signal);
-    signal.throwIfAborted();
+    return left;
   }
-}
 
-/** Copies as much as a member gives. Resolves with whether the file is dropped there: then this member will drop it before anybody reads it. */
-async function download(
-  disk: Disk,
-  { name, from, to, have }: Gap,
-  pieceBytes: number,
-  ask: (piece: Omit<PieceRequest, 'index' | 'relay'>) => Promise<unknown>,
-): Promise<boolean> {
-  for (let position = have - from; position < to - from;) {
-    const length = Math.min(pieceBytes, to - from - position);
-    const piece = await ask({ name, position, length });
-    if (piece === null) return disk.truncate(name, to - from).then(() => true);
-    if (!isBytes(piece) || piece.length !== length) break;
-    await disk.write(name, position, piece);
-    position += length;
+  async #read(member: NodeId, wanted: Omit<PieceRequest, 'relay'>): Promise<Uint8Array> {
+    const pieceBytes = Math.min(PIECE_BYTES, this.#sources.maxBytesFrom?.(member) ?? Infinity);
+    const pieces: Uint8Array[] = [];
+    for (let done = 0; done < wanted.length && !this.#failed.has(member); done += pieceBytes) {
+      const length = Math.min(pieceBytes, wanted.length - done);
+      const request = { ...wanted, position: wanted.position + done, length, relay: this.#relay };
+      const piece = await this.#sources.ask(member, request).catch(() => void this.#failed.add(member));
+      if (piece === null) this.#dropped.add(wanted.name);
+      if (!isBytes(piece)) break;
+      pieces.push(piece);
+      if (piece.length < length) break;
+    }
+    return joinBytes(pieces);
   }
-  return false;
 }

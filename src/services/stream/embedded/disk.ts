@@ -1,6 +1,13 @@
 import { ClosedError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
+import {
+  checksum,
+  decodeManifest,
+  encodeManifest,
+  manifestName,
+  type RecordFile,
+} from '../../../io/driver/record-files.js';
 import type { SegmentFiles } from './files.js';
-import { checksum, Frame, viewOf } from './frames.js';
+import { Frame, viewOf } from './frames.js';
 
 /** Ends the name of each file. Backups of a journal take such files along. */
 export const SUFFIX = '.records';
@@ -24,6 +31,7 @@ export class Disk {
   readonly #files: SegmentFiles;
   readonly #tails = new Map<string, Tail>();
   readonly #unsynced = new Set<string>();
+  #manifest: { readonly name: string; readonly bytes: Uint8Array } | undefined;
   #unwritten = 0;
   #calls: Promise<unknown> = Promise.resolve();
   #syncs: Promise<unknown> = Promise.resolve();
@@ -63,12 +71,14 @@ export class Disk {
   async list(): Promise<Map<string, number>> {
     this.#flush();
     const all = await this.#call(() => this.#files.list());
-    return new Map([...all].filter(([name]) => name.endsWith(SUFFIX) && name !== SYNCED));
+    return new Map(
+      [...all].filter(([name]) => name.endsWith(SUFFIX) && name !== SYNCED && name !== this.#manifest?.name),
+    );
   }
 
   read(name: string, position: number, length: number): Promise<Uint8Array> {
     this.#flush([name]);
-    return this.#call(() => this.#files.read(name, position, length));
+    return this.#call(() => this.#files.read(name, position, length).catch(emptyIfBadSector));
   }
 
   write(name: string, position: number, bytes: Uint8Array): Promise<void> {
@@ -95,7 +105,7 @@ export class Disk {
 
   /** Makes all durable, and then notes that the files have what the commands up to an index did. */
   sync(index: number): Promise<void> {
-    const synced = this.#syncs.then(async () => {
+    return this.#inTurn(async () => {
       this.#flush();
       const names = [...this.#unsynced];
       this.#unsynced.clear();
@@ -104,9 +114,36 @@ export class Disk {
       const note = new Uint8Array(SYNCED_BYTES);
       viewOf(note).setFloat64(4, index, true);
       viewOf(note).setUint32(0, checksum(note, 4, SYNCED_BYTES, 1), true);
-      await this.#change(() => this.#files.write(SYNCED, 0, note));
-      await this.#orFail(this.#files.sync([SYNCED]));
+      await this.#writeDurably(SYNCED, note);
     });
+  }
+
+  /** Lists the files that a backup must have. A new name leaves the old manifest whole for a backup that is reading it. */
+  setManifest(index: number, files: Iterable<RecordFile>): Promise<void> {
+    const manifest = { name: manifestName(index), bytes: encodeManifest(files) };
+    return this.#inTurn(async () => {
+      const old = this.#manifest?.name ?? manifest.name;
+      this.#manifest = manifest;
+      await this.#writeDurably(manifest.name, manifest.bytes);
+      if (old !== manifest.name) await this.#change(() => this.#files.remove(old));
+    });
+  }
+
+  /** Writes the manifest again if it is damaged or missing. */
+  renewManifest(): Promise<void> {
+    return this.#inTurn(async () => {
+      const { name, bytes } = this.#manifest!;
+      if (decodeManifest(await this.read(name, 0, bytes.length)) === undefined) await this.#writeDurably(name, bytes);
+    });
+  }
+
+  async #writeDurably(name: string, bytes: Uint8Array): Promise<void> {
+    await this.#change(() => this.#files.write(name, 0, bytes));
+    await this.#orFail(this.#files.sync([name]));
+  }
+
+  #inTurn(sync: () => Promise<void>): Promise<void> {
+    const synced = this.#syncs.then(sync);
     this.#syncs = synced.catch(() => {});
     return synced;
   }
@@ -156,6 +193,12 @@ export class Disk {
     this.#calls = result.catch(() => {});
     return result;
   }
+}
+
+/** What the disk cannot read counts as damage, and so is fetched again. */
+function emptyIfBadSector(error: unknown): Uint8Array {
+  if ((Object(error) as NodeError).code !== 'EIO') throw error;
+  return new Uint8Array(0);
 }
 
 function diskError(code: 'journal-failed' | 'journal-read', verb: string, cause: unknown): QuorateError {

@@ -1,7 +1,8 @@
 import { decodeText, encodeText } from '../../../base/codec/utf8.js';
 import { allocateBytes, joinBytes } from '../../../base/core/bytes.js';
 import { MalformedError } from '../../../base/core/errors.js';
-import { mix32, withWord, wordAt } from '../../../base/hashing/mix.js';
+import { wordAt } from '../../../base/hashing/mix.js';
+import { BODY_SEED, checksum, isSealed } from '../../../io/driver/record-files.js';
 import { recordBytes, type NewRecord, type StoredRecord } from '../engine.js';
 
 /*
@@ -23,27 +24,12 @@ const SIZES_BYTES = 8;
 /** How many records of its key a reader can skip at once. */
 export const LEAP = 256;
 
-/** So that zeros have no valid checksum. */
-const BODY_SEED = 0x5eed;
-
 export function headBytes(isVersioned: boolean): number {
   return isVersioned ? LEAP_TO + 8 : VERSION;
 }
 
 export function viewOf(bytes: Uint8Array): DataView {
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-}
-
-/** The steps of MurmurHash3, since a CRC in JavaScript takes several times as long. */
-export function checksum(bytes: Uint8Array, from: number, to: number, seed: number): number {
-  let [sum, at] = [seed, from];
-  for (; at + 4 <= to; at += 4) sum = withWord(sum, wordAt(bytes, at));
-  for (; at < to; at++) sum = withWord(sum, bytes[at]!);
-  return mix32(sum ^ (to - from));
-}
-
-function isSealed(bytes: Uint8Array, from: number, to: number, seed: number): boolean {
-  return wordAt(bytes, from) >>> 0 === checksum(bytes, from + 4, to, seed);
 }
 
 /** Records as an append carries them. */

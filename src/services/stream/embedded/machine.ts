@@ -1,13 +1,15 @@
 import { writeCount, MAX_COUNT_BYTES } from '../../../base/core/counts.js';
-import { ClosedError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
+import { ClosedError, QuorateError } from '../../../base/core/errors.js';
+import type { NodeId } from '../../../base/core/node-id.js';
+import type { RecordFile } from '../../../io/driver/record-files.js';
 import type { CommittedCommand, StateMachine } from '../../../replication/log/state-machine.js';
 import { SnapshotReader } from '../../../replication/sessions/snapshot-reader.js';
-import { fillGap, findGaps, missingFile, parsePieceRequest, type Gap, type Sources } from './catch-up.js';
+import { findGaps, parsePieceRequest, type Gap, type Sources } from './catch-up.js';
 import type { Cryptography } from './data-keys.js';
 import { Disk } from './disk.js';
 import type { SegmentFiles } from './files.js';
-import type { Segment } from './partition.js';
 import { decodeStored, encodeStored, isCommand, type Command } from './protocol.js';
+import { Repairs } from './repairs.js';
 import { StreamsState, type Erasure, type SavedState } from './state.js';
 
 /** The largest piece of a snapshot. */
@@ -19,6 +21,7 @@ const CHUNK_BYTES = 256 * 1024;
  */
 export class StreamsMachine<Answer> implements StateMachine<Answer> {
   readonly snapshotIsFrozen = true;
+  readonly repairs: Repairs;
   state: StreamsState;
   /** Told when commands for the records were applied, or a snapshot. */
   onApplied: () => void = () => {};
@@ -27,7 +30,7 @@ export class StreamsMachine<Answer> implements StateMachine<Answer> {
   readonly #sources: Sources;
   readonly #cryptography: Cryptography | undefined;
   readonly #over = new AbortController();
-  /** Until the files have all that the state names; `null` from then on. */
+  /** Until the files fit the state, as far as the other members can help; `null` from then on. */
   #settling: Promise<void> | null = null;
   /** What was missing at the start. It is fetched once the node runs. */
   #gaps: readonly Gap[] | undefined;
@@ -36,6 +39,8 @@ export class StreamsMachine<Answer> implements StateMachine<Answer> {
   /** Up to this index, other members may copy the files. */
   #offered = -1;
   #isRunning = false;
+  /** Whether the snapshot names files, and the start found none at all. */
+  #hasNoFiles = false;
   /** How many of the dropped files the last snapshot that was begun does not need. */
   #unneeded = 0;
 
@@ -49,6 +54,8 @@ export class StreamsMachine<Answer> implements StateMachine<Answer> {
     this.#store = store;
     this.#disk = new Disk(files);
     this.#sources = { ...sources, signal: this.#over.signal };
+    const others = (): readonly NodeId[] => (this.#isRunning ? sources.others() : []);
+    this.repairs = new Repairs(this.#disk, { ...this.#sources, others }, () => this.state);
     this.state = new StreamsState(this.#disk, undefined, cryptography);
   }
 
@@ -60,32 +67,42 @@ export class StreamsMachine<Answer> implements StateMachine<Answer> {
   /**
    * The node is open. Missing files are fetched while it takes part, since the others may need its vote before they can give them.
    *
-   * @throws QuorateError with code `journal-missing-file` if there are no others
+   * @throws QuorateError with code `journal-missing-file` if there are no others, and no files at all
    */
   start(): void {
     this.#isRunning = true;
     if (this.#sources.others().length === 0) this.#requireFiles();
     this.#begin();
+    void this.repairs.scan(() => this.#settling !== null);
   }
 
+  /** The loss of all files is more likely a wrong place than damage. */
   #requireFiles(): void {
-    const gap = this.#gaps?.[0];
-    if (gap !== undefined)
-      throw missingFile(gap, 'there is no other member to fetch it from; put it back, or restore a backup');
+    if (!this.#hasNoFiles) return;
+    const what = `all files of records are missing, such as ${this.#gaps![0]!.name}, and there is no other member`;
+    throw new QuorateError('journal-missing-file', `${what}; put them back, or restore a backup`);
   }
 
   #begin(): void {
     if (this.#offered >= 0 || this.#settling !== null) return;
     const gaps = this.#gaps ?? findGaps(this.#disk, this.state, () => 0); // without a snapshot, the log has everything
-    this.#settling = this.#settle(gaps);
+    this.#settling = this.#settle(gaps, (found) => {
+      this.repairs.add(found);
+      return this.repairs.round(); // only one, since the others may be settling too
+    });
     this.#settling.catch(() => {}); // the next command fails with it
   }
 
-  async #settle(finding: readonly Gap[] | Promise<readonly Gap[]>): Promise<void> {
+  async #settle(
+    finding: readonly Gap[] | Promise<readonly Gap[]>,
+    fetch: (gaps: readonly Gap[]) => Promise<unknown>,
+  ): Promise<void> {
     const [disk, { index, streams }] = [this.#disk, this.state];
     const gaps = await finding;
-    if (gaps.length > 0) await disk.sync(0); // what arrives is not to be trusted after a crash
-    for (const gap of gaps) await fillGap(disk, index, gap, this.#sources);
+    if (gaps.length > 0) {
+      await disk.sync(0); // what arrives is not to be trusted after a crash
+      await fetch(gaps);
+    }
     const partitions = this.#erasedUpTo < index ? [...streams.values()].flatMap((one) => one.partitions) : [];
     for (const partition of partitions)
       for (const { last } of partition.keys.erasedAfter(this.#erasedUpTo)) await this.#erase({ partition, last });
@@ -122,21 +139,21 @@ export class StreamsMachine<Answer> implements StateMachine<Answer> {
 
   /** Damage must not end the member, which would fail at this command after each start. */
   async #erase({ partition, last }: Erasure): Promise<void> {
-    await partition.erase(last).catch((cause: unknown) => {
-      if (!isQuorateError(cause, 'journal-corrupt')) throw cause;
-      const message = `records of an erased key may remain on this member, since ${cause.message}`;
-      this.#sources.report(new QuorateError(cause.code, message, { cause }));
-    });
+    const cause = await this.repairs.erase(partition, last);
+    if (cause === undefined) return;
+    const message = `records of an erased key may remain on this member until a repair, since ${cause.message}`;
+    this.#sources.report(new QuorateError(cause.code, message, { cause }));
   }
 
   snapshot(): AsyncIterable<Uint8Array> {
     this.#unneeded = this.state.dropped.length;
-    return this.#chunks(this.state.save(), this.#store.snapshot());
+    return this.#chunks(this.state.save(), this.state.segments().values(), this.#store.snapshot());
   }
 
   /** The head behind its length, the number of tables, each table behind its length, and then the store. */
   async *#chunks(
     { head, tables }: SavedState,
+    files: Iterable<RecordFile>,
     store: ReturnType<StateMachine['snapshot']>,
   ): AsyncGenerator<Uint8Array> {
     const blocks = [
@@ -151,6 +168,7 @@ export class StreamsMachine<Answer> implements StateMachine<Answer> {
     yield* store;
     await this.#settling;
     await this.#disk.sync(head.index);
+    await this.#disk.setManifest(head.index, files);
   }
 
   /** The last snapshot that was begun is durable, so no start needs the files that were dropped before it. */
@@ -176,16 +194,21 @@ export class StreamsMachine<Answer> implements StateMachine<Answer> {
     const isSynced = this.#erasedUpTo >= state.index;
     if (this.#erasedUpTo > state.index) await this.#disk.sync(state.index); // before what is beyond is cut off
     this.#gaps = await findGaps(this.#disk, state, ({ from, to }) => (isSynced ? to : from));
+    this.#hasNoFiles = this.#gaps.length > 0 && this.#erasedUpTo === 0 && (await this.#disk.list()).size === 0;
   }
 
   /** The snapshot of another member. The leader counts this one as caught up only once it has the files. */
   async #install(state: StreamsState): Promise<void> {
     await this.#settling;
     const had = this.state.segments();
-    const trusted = ({ name, from }: Segment): number => had.get(name)?.to ?? from;
+    const trusted = ({ name, from }: RecordFile): number => had.get(name)?.to ?? from;
     [this.#erasedUpTo, this.#offered, this.#unneeded] = [this.state.index, -1, 0];
     this.state = state;
-    await (this.#settling = this.#settle(findGaps(this.#disk, state, trusted)));
+    this.#settling = this.#settle(findGaps(this.#disk, state, trusted), (gaps) => {
+      this.repairs.add(gaps, this.#erasedUpTo);
+      return this.repairs.untilFetched(gaps);
+    });
+    await this.#settling;
   }
 
   /** Answers a member that lacks a file. @throws QuorateError with code `unavailable` */

@@ -1,6 +1,7 @@
 import { countWhile } from '../../../base/collections/search.js';
 import { QuorateError } from '../../../base/core/errors.js';
-import { derive32, mix32 } from '../../../base/hashing/mix.js';
+import { derive32 } from '../../../base/hashing/mix.js';
+import { findDamage, seedAt, type RecordFile } from '../../../io/driver/record-files.js';
 import { SUFFIX, type Disk } from './disk.js';
 import { Frame, headBytes, type Links, type SentRecord } from './frames.js';
 import { Keys, NOWHERE } from './tables.js';
@@ -19,11 +20,16 @@ export interface Mark {
   readonly time: number;
 }
 
-/** A file, and the positions that it has. */
-export interface Segment {
-  readonly name: string;
-  readonly from: number;
-  readonly to: number;
+/** A frame is damaged or missing. Code `journal-corrupt`. */
+export class DamageError extends QuorateError {
+  readonly file: RecordFile;
+  readonly position: number;
+
+  constructor(file: RecordFile, position: number) {
+    super('journal-corrupt', `the file of records ${file.name} is damaged or missing at byte ${position - file.from}`);
+    this.file = file;
+    this.position = position;
+  }
 }
 
 /** What a snapshot has of a partition, besides its keys. Marks are four numbers each, and the last one is the end. */
@@ -45,6 +51,8 @@ const STRIDE_BYTES = 256 * 1024;
 
 /** Shown each frame with its position. Returns whether to go on. */
 type Visit = (frame: Frame, position: number) => boolean;
+
+type Wanted = (mark: Mark, counted: number) => boolean;
 
 /** Where the records of a partition are in its files. */
 export class Partition {
@@ -89,7 +97,7 @@ export class Partition {
     return this.end.counted - this.start.counted - this.erasedBytes;
   }
 
-  get segments(): Segment[] {
+  get segments(): RecordFile[] {
     return this.#segments.map((_, number) => this.#segment(number));
   }
 
@@ -110,7 +118,7 @@ export class Partition {
     const bytes = headBytes(this.#isVersioned) + record.end - record.body;
     this.#disk
       .extend(this.#lastName, end.position - this.#segments.at(-1)!, bytes, this.#isVersioned)
-      .write(sent, record, end.offset, time, links, this.#seedAt(end.position));
+      .write(sent, record, end.offset, time, links, seedAt(this.seed, end.position));
     end.offset++;
     end.position += bytes;
     end.counted += record.counted;
@@ -133,11 +141,13 @@ export class Partition {
    * The first record that is wanted, or the end.
    *
    * @param isWanted - gets the mark of a record, and its `recordBytes` or 0. Once it is true, it is for all later ones
+   * @throws as {@link damaged}, if that record may be a damaged one
    */
-  async find(isWanted: (mark: Mark, counted: number) => boolean): Promise<Mark> {
+  async find(isWanted: Wanted): Promise<Mark> {
     const passed = countWhile(this.#marks.length, (at) => !isWanted(this.#marks[at]!, 0));
     if (passed === 0) return this.start;
     const end = { ...this.end };
+    const next = this.#marks[passed] ?? end;
     let { counted, position, time } = this.#marks[passed - 1]!;
     let found: Mark = end;
     await this.scan(position, end.position, (frame) => {
@@ -147,8 +157,52 @@ export class Partition {
       counted += frame.counted;
       position += frame.end - frame.at;
       return found === end;
+    }).catch(async (error: unknown) => {
+      if (!(error instanceof DamageError) || position < this.start.position) throw error;
+      found = await this.#findBackward(position, next, isWanted);
     });
     return found;
+  }
+
+  /** As {@link find}, from a mark back to damage. Damaged records count as empty, so retention never drops too much. */
+  async #findBackward(from: number, next: Mark, isWanted: Wanted): Promise<Mark> {
+    let found = next;
+    let intactTo = from;
+    for (const { frame, position } of (await this.#intactFrames(from, next.position)).reverse()) {
+      const mark = { offset: frame.offset, position, counted: found.counted - frame.counted, time: frame.time };
+      if (!isWanted(mark, frame.counted)) {
+        intactTo = position + frame.end;
+        if (intactTo === found.position) return { ...found, time: frame.time };
+        break;
+      }
+      found = mark;
+    }
+    if (intactTo < found.position && isWanted({ ...found, offset: found.offset - 1 }, 0)) throw this.damaged(intactTo);
+    return found;
+  }
+
+  /** The offset of the first intact record from a position on, or of the end. */
+  async nextIntact(position: number): Promise<number> {
+    let from = position;
+    for (const mark of [...this.#marks, { ...this.end }].filter((one) => one.position > position)) {
+      const [first] = await this.#intactFrames(from, mark.position);
+      if (first !== undefined) return first.frame.offset;
+      from = mark.position;
+    }
+    return this.end.offset;
+  }
+
+  async #intactFrames(from: number, to: number): Promise<{ frame: Frame; position: number }[]> {
+    const frames: { frame: Frame; position: number }[] = [];
+    for (const file of this.segments.filter((one) => one.from < to && one.to > from)) {
+      const range = { from: Math.max(from, file.from), to: Math.min(to, file.to) };
+      const read = (at: number, length: number) => this.#disk.read(file.name, at, length);
+      await findDamage(file, range, read, async (first, bytes) => {
+        for (let at = 0; at < bytes.length; at += frames.at(-1)!.frame.end)
+          frames.push({ frame: new Frame(bytes.subarray(at), this.#isVersioned), position: file.from + first + at });
+      });
+    }
+    return frames;
   }
 
   /** Visits the frames between two positions, whose heads it checks. @throws as {@link damaged} */
@@ -157,7 +211,7 @@ export class Partition {
       const asked = needed;
       const frame = await this.#read(position, Math.min(asked, to - position));
       for (needed = STRIDE_BYTES; frame.at + frame.headBytes <= frame.bytes.length; frame.at = frame.end) {
-        if (!frame.hasHead(this.#seedAt(position))) throw this.damaged(position);
+        if (!frame.hasHead(seedAt(this.seed, position))) throw this.damaged(position);
         if (frame.end > frame.bytes.length) {
           needed = Math.max(needed, frame.end - frame.at);
           break;
@@ -201,12 +255,8 @@ export class Partition {
     }
   }
 
-  /** Code `journal-corrupt`. */
-  damaged(position: number): QuorateError {
-    const { name, from } = this.#segmentAt(position);
-    const remedy = 'stop the member, delete the file, and start the member, which fetches it from the others';
-    const what = `the file of records ${name} is damaged or missing at byte ${position - from}`;
-    return new QuorateError('journal-corrupt', `${what}; ${remedy}. If it is the only member, restore a backup`);
+  damaged(position: number): DamageError {
+    return new DamageError(this.#segmentAt(position), position);
   }
 
   async #read(position: number, bytes: number): Promise<Frame> {
@@ -216,20 +266,23 @@ export class Partition {
   }
 
   #checked(frame: Frame, position: number): Frame {
-    if (frame.hasHead(this.#seedAt(position))) return frame;
+    if (frame.hasHead(seedAt(this.seed, position))) return frame;
     throw this.damaged(position);
   }
 
-  #seedAt(position: number): number {
-    return mix32(this.seed ^ position) ^ (position / 2 ** 32);
-  }
-
-  #segmentAt(position: number): Segment {
+  #segmentAt(position: number): RecordFile {
     return this.#segment(Math.max(0, countWhile(this.#segments.length, (at) => this.#segments[at]! <= position) - 1));
   }
 
-  #segment(number: number): Segment {
+  #segment(number: number): RecordFile {
     const from = this.#segments[number] ?? this.end.position;
-    return { name: `${this.#prefix}${from}${SUFFIX}`, from, to: this.#segments[number + 1] ?? this.end.position };
+    return {
+      name: `${this.#prefix}${from}${SUFFIX}`,
+      from,
+      to: this.#segments[number + 1] ?? this.end.position,
+      start: Math.max(from, this.start.position),
+      seed: this.seed,
+      headBytes: headBytes(this.#isVersioned),
+    };
   }
 }

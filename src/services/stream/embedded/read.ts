@@ -3,7 +3,7 @@ import { joinBytes } from '../../../base/core/bytes.js';
 import { keyErased, MAX_PAGE_BYTES, MAX_RECORDS, trimmed, type StreamInfo } from '../engine.js';
 import type { Cipher } from './data-keys.js';
 import { headBytes, LEAP, type Frame } from './frames.js';
-import type { Mark, Partition } from './partition.js';
+import { DamageError, type Mark, type Partition } from './partition.js';
 import type { KeyPage, Page } from './protocol.js';
 import { cipherGroup, digestOfKey, partitionOf, shareOf, type StoredStream } from './state.js';
 
@@ -58,17 +58,21 @@ export async function readPage(
   let position = known.get(from) ?? (await partition.find(({ offset }) => offset >= from)).position;
   const last = position + roomBytes;
   const pieces: { readonly bytes: Uint8Array; to: number }[] = [];
-  await partition.scan(position, to, (frame) => {
-    if (frame.offset !== next || !frame.hasBody()) throw partition.damaged(position);
-    if (count > 0 && position + frame.end - frame.at > last) return false;
-    if (decrypt !== undefined) pieces.push({ bytes: decrypt(frame, position), to: Infinity });
-    else if (frame.at === 0) pieces.push({ bytes: frame.bytes, to: frame.end });
-    else pieces.at(-1)!.to = frame.end;
-    position += frame.end - frame.at;
-    counted += frame.counted;
-    next = pastGaps(next + 1);
-    return ++count < MAX_RECORDS && counted <= MAX_PAGE_BYTES;
-  });
+  await partition
+    .scan(position, to, (frame) => {
+      if (frame.offset !== next || !frame.hasBody()) throw partition.damaged(position);
+      if (count > 0 && position + frame.end - frame.at > last) return false;
+      if (decrypt !== undefined) pieces.push({ bytes: decrypt(frame, position), to: Infinity });
+      else if (frame.at === 0) pieces.push({ bytes: frame.bytes, to: frame.end });
+      else pieces.at(-1)!.to = frame.end;
+      position += frame.end - frame.at;
+      counted += frame.counted;
+      next = pastGaps(next + 1);
+      return ++count < MAX_RECORDS && counted <= MAX_PAGE_BYTES;
+    })
+    .catch((error: unknown) => {
+      if (count === 0 || !(error instanceof DamageError)) throw error; // otherwise the page ends before the damage
+    });
   evictOldest(known.set(next, position), MOST_BOOKMARKS);
   const frames = pieces.map((piece) => piece.bytes.subarray(0, piece.to));
   return { frames: frames.length === 1 ? frames[0]! : joinBytes(frames), next, end };

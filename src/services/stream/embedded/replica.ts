@@ -81,8 +81,8 @@ export interface ClientStreams<Cluster = ClusterCalls> extends Streams {
  * Opens a member that keeps streams, on your own transport, journal and files. In Node.js, `openStreams` of
  * `quorate/stream/node` also opens those for you.
  *
- * @throws QuorateError with code `journal-missing-file` if the cluster has one member, and a file of its records is
- * missing or damaged; whatever `openReplica` throws
+ * @throws QuorateError with code `journal-missing-file` if the cluster has one member, and all files of its records
+ * are missing; whatever `openReplica` throws
  */
 export async function openStreamsReplica(options: StreamsReplicaOptions): Promise<MemberStreams> {
   const keys = `${REPLICA_KEYS} ${LINK_KEYS} ${LIMIT_KEYS} files` as const;
@@ -235,6 +235,7 @@ class Records {
     this.#opened.unshift(node);
     keepInCluster(requests, node);
     machine.start();
+    node.showProblems(() => machine.repairs.problems(transport.id));
     requests.serve((body) => machine.piece(body));
     const stamp = () => ({ time: (store as CollectionMachine).time.read(), ...this.#limits });
     const keyWanted = (): string | undefined => {

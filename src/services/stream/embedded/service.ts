@@ -6,8 +6,9 @@ import { NotLeaderError } from '../../../replication/log/log-errors.js';
 import type { ReplicatedLog } from '../../../replication/log/replicated-log.js';
 import { MAX_STREAMS, streamFull, type StreamDefinition, type StreamInfo } from '../engine.js';
 import { hasRoomFor } from '../stream-count.js';
+import type { Round } from './catch-up.js';
 import type { StreamsMachine } from './machine.js';
-import type { Mark, Partition } from './partition.js';
+import { DamageError, type Mark, type Partition } from './partition.js';
 import { encodeStored, WATCH_MS } from './protocol.js';
 import type {
   AppendChange,
@@ -22,6 +23,7 @@ import type {
   Stamp,
 } from './protocol.js';
 import { decrypting, firstKept, readKey, readPage } from './read.js';
+import { REMEDY } from './repairs.js';
 import { partitionOf, withLimits } from './state.js';
 
 /** What a {@link StreamsService} stands on. */
@@ -72,15 +74,12 @@ export class StreamsService {
     await node.read({ signal });
     try {
       if (machine.settling !== null) await unlessAborted(machine.settling, signal);
-      return await this.#queryStable(request);
+      return await this.#queryAndRepair(request, signal);
     } catch (error) {
       // A command ends this member, and then the caller asks the next leader.
       if ((isQuorateError(error, 'journal-full') || isQuorateError(error, 'journal-failed')) && 'id' in request)
         await this.#propose({ $stream: 'cut', name: request.name, id: request.id, starts: [] });
-      if (!isQuorateError(error, 'journal-corrupt')) throw error;
-      const damage = new QuorateError(error.code, `on the member ${id}, ${error.message}`);
-      this.#parts.report(damage);
-      throw damage;
+      throw error;
     }
   }
 
@@ -116,16 +115,35 @@ export class StreamsService {
     }
   }
 
-  async #queryStable(request: Query): Promise<unknown> {
-    const { machine } = this.#parts;
-    const { state } = machine;
-    const { index } = state;
-    try {
-      return await this.#query(request);
-    } catch (error) {
-      if (!isQuorateError(error, 'journal-corrupt') || (machine.state === state && state.index === index)) throw error;
-      return this.#query(request); // a command may have dropped the file meanwhile
+  /** Repeats a query that meets damage after an attempt to repair it. */
+  async #queryAndRepair(request: Query, signal: AbortSignal | undefined): Promise<unknown> {
+    const { machine, report } = this.#parts;
+    const { repairs } = machine;
+    const tried = new Map<string, Round>();
+    for (;;) {
+      try {
+        return await this.#query(request);
+      } catch (error) {
+        if (!(error instanceof DamageError)) throw error;
+        const file = machine.state.segments().get(error.file.name);
+        const earlier = tried.get(error.message);
+        if (earlier !== undefined) throw await this.#unreadable(error, file?.partition, earlier);
+        // A command may have dropped the record meanwhile.
+        if (file !== undefined && error.position >= file.start && !repairs.has(error)) {
+          repairs.suspect(error);
+          report(error);
+        }
+        tried.set(error.message, await unlessAborted(repairs.round(), signal));
+      }
     }
+  }
+
+  /** The error is temporary while a member that did not answer may have a copy. */
+  async #unreadable(damage: DamageError, partition: Partition | undefined, round: Round): Promise<QuorateError> {
+    const next = await partition?.nextIntact(damage.position);
+    const what = `on the member ${this.#parts.node.status().id}, ${damage.message}, and no other member has sent a copy`;
+    const where = next === undefined ? '' : `. The partition can be read again from offset ${next}`;
+    return new QuorateError(round.allAnswered ? damage.code : 'unavailable', `${what}; ${REMEDY}${where}`);
   }
 
   async #query(request: Query): Promise<unknown> {
@@ -170,7 +188,13 @@ export class StreamsService {
         return this.#cut(request, [request.partition], (one) => one.find(({ offset }) => offset >= request.before));
       case 'sweep': {
         const { time } = this.#parts.stamp();
-        return this.#cut(request, [...partitions.keys()], (one) => firstKept(info, one, time));
+        return this.#cut(request, [...partitions.keys()], (one) =>
+          firstKept(info, one, time).catch((error: unknown) => {
+            if (!(error instanceof DamageError)) throw error;
+            this.#parts.machine.repairs.suspect(error);
+            return one.start; // until it is repaired, or the limit has passed the damage
+          }),
+        );
       }
     }
   }

@@ -1,12 +1,13 @@
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { decoder } from '../../../base/core/utf8.js';
 import { bytesOf, hashKey32 } from '../../../base/hashing/key.js';
+import type { RecordFile } from '../../../io/driver/record-files.js';
 import * as Seam from '../engine.js';
 import { hasRoomFor, tooManyStreams } from '../stream-count.js';
 import { DataKeys, type Cryptography, type DataKey, type Nonces } from './data-keys.js';
 import type { Disk } from './disk.js';
 import { encryptedBody, sentRecords, type Links, type SentRecord } from './frames.js';
-import { Partition, type SavedPartition, type Segment } from './partition.js';
+import { Partition, type SavedPartition } from './partition.js';
 import type { Command, OfStream, Outcome, Stamp } from './protocol.js';
 import { digestOf, KnownIds, NEW_KEY, type Digest, type Span } from './tables.js';
 
@@ -105,7 +106,7 @@ export class StreamsState {
   }
 
   /** All files by name. */
-  segments(): Map<string, Segment & { readonly partition: Partition }> {
+  segments(): Map<string, RecordFile & { readonly partition: Partition }> {
     const partitions = [...this.streams.values()].flatMap((stream) => stream.partitions);
     return new Map(
       partitions.flatMap((partition) => partition.segments.map((one) => [one.name, { ...one, partition }])),

@@ -25,6 +25,7 @@ export class DirectoryFiles implements SegmentFiles {
   }
 
   async list(): Promise<Map<string, number>> {
+    await this.close(); // an open file may have been deleted or replaced
     const names = (await readdir(this.#directory)).filter((name) => name.endsWith(SUFFIX));
     const sizeOf = async (name: string) => [name, (await stat(this.#path(name))).size] as const;
     return new Map(await Promise.all(names.map(sizeOf)));

@@ -37,8 +37,8 @@ export interface ConnectStreamsOptions extends Omit<ConnectOptions, 'state'>, St
  * serves clients. It can also run as the only member. A cluster of three members survives the loss of any one. With
  * `stopOnSignals`, consumers drain before the member stops.
  *
- * @throws QuorateError with code `journal-missing-file` if the cluster has one member, and a file of its records is
- * missing or damaged; whatever `openMember` of `quorate/state/node` throws
+ * @throws QuorateError with code `journal-missing-file` if the cluster has one member, and all files of its records
+ * are missing; whatever `openMember` of `quorate/state/node` throws
  */
 export async function openStreams(
   options: OpenStreamsOptions | InStatefulSet<OpenStreamsOptions>,

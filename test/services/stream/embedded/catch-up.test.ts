@@ -1,79 +1,77 @@
 import { describe, expect, it, vi } from 'vitest';
-import { VirtualClock } from '../../../../src/entries/testing.js';
 import {
-  fillGap,
   findGaps,
   parsePieceRequest,
+  Round,
   type PieceRequest,
 } from '../../../../src/services/stream/embedded/catch-up.js';
-import { drive } from '../../jobs/drive.js';
+import { Disk } from '../../../../src/services/stream/embedded/disk.js';
+import { memorySegmentFiles } from '../../../../src/services/stream/embedded/files.js';
 import { away } from '../../jobs/world.js';
+import { bareMember } from './bare-member.js';
 
 const PIECE = 256 * 1024;
 
-/** A file from position 1000 on, whose records are whole up to a position. */
-function segmentOf(bytes: number, wholeUpTo: () => number) {
-  const scan = async (at: number, _to: number, visit: (frame: object) => unknown) =>
-    visit({ at, end: Math.max(at, wholeUpTo()), hasBody: () => true });
-  return { name: 'f', from: 1000, to: 1000 + bytes, partition: { scan } };
-}
-
 it.each([
-  { size: 100, trusted: 1100, whole: 1000, gaps: [], cuts: [] },
-  { size: 130, trusted: 1130, whole: 1000, gaps: [], cuts: [['f', 100]] },
-  { size: 100, trusted: 1020, whole: 1060, gaps: [1060], cuts: [] },
-  { size: 50, trusted: 1100, whole: 1040, gaps: [1040], cuts: [] },
-  { size: 0, trusted: 1100, whole: 1000, gaps: [1000], cuts: [] },
-])('fits a file to a snapshot: %j', async ({ size, trusted, whole, gaps, cuts }) => {
+  { size: 100, trusted: 1100, gaps: [], cuts: [] },
+  { size: 130, trusted: 1130, gaps: [], cuts: [['f', 100]] },
+  { size: 100, trusted: 1020, gaps: [1020], cuts: [] },
+  { size: 50, trusted: 1100, gaps: [1000], cuts: [] },
+  { size: 0, trusted: 1100, gaps: [1000], cuts: [] },
+])('fits a file to a snapshot: %j', async ({ size, trusted, gaps, cuts }) => {
   const disk = {
     list: async () => new Map(Object.entries({ old: 5, f: size })),
     remove: vi.fn(),
     truncate: vi.fn(),
     adopt: vi.fn(),
+    setManifest: vi.fn(),
   };
-  const state = { segments: () => new Map([['f', segmentOf(100, () => whole)]]) };
-  expect((await findGaps(disk as never, state as never, () => trusted)).map(({ have }) => have)).toEqual(gaps);
+  const state = { segments: () => new Map([['f', { name: 'f', from: 1000, to: 1100 }]]) };
+  expect((await findGaps(disk as never, state as never, () => trusted)).map(({ from }) => from)).toEqual(gaps);
   expect(disk.truncate.mock.calls).toEqual(cuts);
   expect(disk.remove.mock.calls).toEqual([['old']]);
 });
 
-it.each(['fails', 'sends too little'])('fetches the rest from the next member when one %s', async (how) => {
-  const writes: [position: number, length: number][] = [];
-  const disk = { write: (_name: string, position: number, { length }: Uint8Array) => writes.push([position, length]) };
-  const gap = {
-    ...segmentOf(2 * PIECE + 30, () => writes.reduce((end, [, length]) => end + length, 1010)),
-    have: 1010,
-  };
-  const ask = async (member: string, { length }: { length: number }) => {
-    if (member === 'b' || writes.length === 0) return new Uint8Array(length);
-    if (how === 'fails') throw away();
-    return new Uint8Array(1);
-  };
-  await fillGap(disk as never, 7, gap as never, { others: () => ['a', 'b'], ask } as never);
-  expect(writes).toEqual([
-    [10, PIECE],
-    [10 + PIECE, PIECE],
-    [10 + 2 * PIECE, 20],
-  ]);
-});
+describe('a round', () => {
+  /** Fetches a file, whose second record is larger than a piece, from a and b. */
+  async function fetched(
+    answer: (member: string, piece: Uint8Array, position: number) => unknown,
+    maxBytes = Infinity,
+  ) {
+    const { machine, append } = await bareMember();
+    for (const size of [100, PIECE + 100, 100]) await append(0, 'k', '1'.repeat(size));
+    const file = [...machine.state.segments().values()][0]!;
+    const ask = vi.fn(async (member: string, request: PieceRequest) =>
+      answer(member, (await machine.piece(request)) as Uint8Array, request.position),
+    );
+    const round = new Round({ others: () => ['a', 'b'], ask, maxBytesFrom: () => maxBytes } as never, 0);
+    const fetch = () => round.fetch(new Disk(memorySegmentFiles()), file, file, 1);
+    return { left: await fetch(), round, ask, fetch };
+  }
 
-it('asks for a relay in each second round, reports a long wait, and ends when the file is dropped', async () => {
-  const clock = new VirtualClock();
-  const disk = { truncate: vi.fn(async () => {}) };
-  const relays: number[] = [];
-  const ask = async (_: string, { relay }: PieceRequest) => (relays.push(relay) < 8 ? undefined : null);
-  const sources = {
-    clock,
-    ask,
-    others: () => ['a'],
-    random: () => 0.5,
-    report: vi.fn(),
-    signal: new AbortController().signal,
-  };
-  await drive(clock, fillGap(disk as never, 7, { ...segmentOf(100, () => 0), have: 1010 } as never, sources), 2000);
-  expect(relays).toEqual([0, 1, 0, 2, 0, 3, 0, 4]);
-  expect(sources.report).toHaveBeenCalledOnce();
-  expect(disk.truncate.mock.calls).toEqual([['f', 100]]);
+  it.each(['fails', 'sends too little'])('fetches the rest from the next member when one %s', async (how) => {
+    const { left, round, ask } = await fetched((member, piece, position) => {
+      if (member === 'b' || position === 0) return piece;
+      return how === 'fails' ? Promise.reject(away()) : piece.subarray(0, 1);
+    });
+    expect([left, round.hasFetched, round.someAnswered, round.allAnswered]).toEqual([[], true, true, how !== 'fails']);
+    expect(ask.mock.calls.find(([member]) => member === 'b')![1].position).toBeGreaterThan(100);
+  });
+
+  it('asks a member that has failed only once', async () => {
+    const { round, ask, fetch } = await fetched(() => Promise.reject(away()));
+    expect(await fetch()).toHaveLength(1);
+    expect([ask.mock.calls.length, round.hasFetched, round.someAnswered]).toEqual([2, false, false]);
+  });
+
+  it('needs nothing of a file that another member has dropped', async () => {
+    expect((await fetched(() => null)).left).toEqual([]);
+  });
+
+  it('asks for pieces that fit into a message', async () => {
+    const { left, ask } = await fetched((_, piece) => piece, 50_000);
+    expect([left, Math.max(...ask.mock.calls.map(([, { length }]) => length))]).toEqual([[], 50_000]);
+  });
 });
 
 describe('a request for a piece', () => {
@@ -89,13 +87,4 @@ describe('a request for a piece', () => {
       expect(() => parsePieceRequest({ ...request, ...wrong })).toThrow('invalid');
     },
   );
-});
-
-it('asks for pieces that fit into a message', async () => {
-  const lengths: number[] = [];
-  const disk = { write: (_name: string, _position: number, { length }: Uint8Array) => lengths.push(length) };
-  const gap = { ...segmentOf(250, () => 1250), have: 1000 };
-  const ask = async (_member: string, { length }: { length: number }) => new Uint8Array(length);
-  await fillGap(disk as never, 7, gap as never, { others: () => ['a'], maxBytesFrom: () => 100, ask } as never);
-  expect(lengths).toEqual([100, 100, 50]);
 });

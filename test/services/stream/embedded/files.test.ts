@@ -100,14 +100,15 @@ describe('a lone member', () => {
     await expect(world.run(engine.read(stream, 0, 0))).rejects.toMatchObject(error);
   });
 
-  it('says that a file is missing, and does not start', async () => {
+  it('does not start without any of its files', async () => {
     await using scene = await opened(['a']);
     const { world, add } = scene;
     await add(0, 20);
     await world.snapshot('a');
     await world.crash('a');
     const [name] = await world.volume('a').segments();
-    await world.volume('a').files.remove(name!);
+    const { files } = world.volume('a');
+    for (const each of (await files.list()).keys()) await files.remove(each);
     const message = expect.stringContaining(name!) as string;
     await expect(world.start('a')).rejects.toMatchObject({ code: 'journal-missing-file', message });
   });
@@ -216,19 +217,5 @@ describe('one of three members', () => {
     await world.run(append(world.running.get('b')!.engine, stream, [record('new')]));
     for (const id of ['b', 'c']) world.network.connect('a', id);
     expect(await world.run(bounds)).toMatchObject([{ end: 1 }]);
-  });
-});
-
-describe('a leader whose disk fails', () => {
-  it('says which member has the damaged file, to the reader and to its operator', async () => {
-    await using scene = await opened(['a', 'b', 'c']);
-    const { world, add, read } = scene;
-    await world.lead('b');
-    await add(0, 5);
-    await world.snapshot('b');
-    await world.volume('b').files.truncate((await world.volume('b').segments())[0]!, 10);
-    const error = { code: 'journal-corrupt', message: expect.stringContaining('on the member b') as string };
-    await expect(read()).rejects.toMatchObject(error);
-    expect(world.errors).toContainEqual(expect.objectContaining(error));
   });
 });

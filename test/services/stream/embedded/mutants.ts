@@ -53,4 +53,25 @@ export const embeddedStreamMutants: readonly Mutant[] = [
     find: 'frame.offset !== next || !frame.hasBody()',
     replace: 'frame.offset !== next',
   },
+  {
+    name: 'leaves erased records that lay behind damage',
+    suite: 'test/services/stream/embedded/repairs.test.ts',
+    file: 'services/stream/embedded/repairs.ts',
+    find: 'await this.#removeAgain(changed);',
+    replace: '',
+  },
+  {
+    name: 'skips damaged records in a search by time',
+    suite: 'test/services/stream/embedded/repairs.test.ts',
+    file: 'services/stream/embedded/partition.ts',
+    find: 'intactTo < found.position &&',
+    replace: 'false &&',
+  },
+  {
+    name: 'verifies only the heads of records',
+    suite: 'test/services/stream/embedded/repairs.test.ts',
+    file: 'io/driver/record-files.ts',
+    find: 'isSealed(bytes, body, end, BODY_SEED)',
+    replace: 'true',
+  },
 ];

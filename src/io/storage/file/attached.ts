@@ -1,0 +1,72 @@
+import { join } from 'node:path';
+import { decodeManifest, findDamage, manifestsIn, type RecordFile } from '../../driver/record-files.js';
+import { JournalError } from './errors.js';
+import type { OpenFile } from './file-layer.js';
+import { isAttached } from './recovery.js';
+import type { Store } from './store.js';
+
+const REMEDY =
+  'A running member fetches damaged records from the others, so try again later, or use another member or backup. ' +
+  'If no copy is left, trim or delete the stream. "quorate journal backup --accept-truncated" copies what is left';
+
+/** A file that can be copied into a backup. */
+export interface SourceFile extends Pick<OpenFile, 'read'> {
+  readonly name: string;
+  readonly bytes: number;
+}
+
+/** The files of records that lie beside a frozen journal. */
+export async function attachedTo({ layer, directory }: Store): Promise<SourceFile[]> {
+  const fileOf = async (name: string): Promise<SourceFile> => {
+    const file = await layer.open(join(directory, name), 'read');
+    return { name, bytes: await file.size(), read: (target, position) => file.read(target, position) };
+  };
+  return Promise.all((await layer.list(directory)).filter(isAttached).map(fileOf));
+}
+
+/**
+ * Verifies the records of the last snapshot. The journal itself has all later ones. Returns `false` if there is no
+ * manifest to verify them by.
+ *
+ * @throws JournalError with code `journal-missing-file` or `journal-corrupt`
+ */
+export async function verifyAttached(directory: string, attached: readonly SourceFile[]): Promise<boolean> {
+  const found = new Map(attached.map((file) => [file.name, file]));
+  const manifest = await readManifest(directory, found);
+  for (const file of manifest ?? []) {
+    const path = join(directory, file.name);
+    const source = found.get(file.name);
+    if (source === undefined) {
+      const message = `${path} is missing: the last snapshot has ${file.to - file.start} bytes of records in it. ${REMEDY}`;
+      throw new JournalError('journal-missing-file', message, { path });
+    }
+    const [first] = await findDamage(file, { from: file.start, to: file.to }, (at, length) => read(source, at, length));
+    if (first !== undefined) throw corrupt(path, first.from - file.from);
+  }
+  return manifest !== undefined;
+}
+
+/** The newest one may be incomplete. Then the one before it is still there. */
+async function readManifest(
+  directory: string,
+  found: ReadonlyMap<string, SourceFile>,
+): Promise<RecordFile[] | undefined> {
+  const names = manifestsIn([...found.keys()]);
+  for (const name of names) {
+    const file = found.get(name)!;
+    const manifest = decodeManifest(await read(file, 0, file.bytes));
+    if (manifest !== undefined) return manifest;
+  }
+  if (names.length > 0) throw corrupt(join(directory, names[0]!), 0);
+  return undefined;
+}
+
+async function read(file: SourceFile, at: number, length: number): Promise<Uint8Array> {
+  const bytes = new Uint8Array(length);
+  return bytes.subarray(0, await file.read(bytes, at));
+}
+
+function corrupt(path: string, offset: number): JournalError {
+  const message = `${path} is corrupt at byte ${offset}: a checksum is wrong, or the file ends too early. ${REMEDY}`;
+  return new JournalError('journal-corrupt', message, { path, offset });
+}

@@ -1,0 +1,239 @@
+import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
+import type { NodeId } from '../../../base/core/node-id.js';
+import { backOffMs, deferred, pauseInBackground, WakeablePause, type Deferred } from '../../../base/waiting/index.js';
+import { findDamage, type Range, type ReadFile, type RecordFile } from '../../../io/driver/record-files.js';
+import type { MemberProblem } from '../../../replication/log/problems.js';
+import { BACK_OFF } from '../../engine-client/link.js';
+import { Round, type Gap, type Sources } from './catch-up.js';
+import type { Disk } from './disk.js';
+import { DamageError, type Partition } from './partition.js';
+import type { StreamsState } from './state.js';
+
+/** How many rounds may leave a file damaged before it counts as lost. Members start one by one. */
+const QUIET_ROUNDS = 6;
+
+/** The longest pause between two rounds, and the pause before each scan, in milliseconds. */
+export const REST_MS = 20_000;
+
+/** The scan reads about 1 MB a second, in at most 100 calls. */
+const SCAN_BYTES_PER_MS = 1000;
+const SCAN_CALL_MS = 10;
+
+/** How many damaged files a status names. */
+const MOST_PROBLEMS = 10;
+
+export const REMEDY =
+  'start the other members, or put the file back; if no copy is left, move readers past the damage, or trim or delete the stream';
+
+/** What may be damaged in a file. Each round narrows it down. */
+interface Damage {
+  ranges: readonly Range[];
+  rounds: number;
+  /** A member that has applied this index has the ranges. */
+  readonly index: number;
+  /** The erasures after this index are repeated after a repair. */
+  readonly erasedUpTo: number;
+}
+
+/** Knows which ranges of a member's files are damaged or missing, and fetches them from the others in the background. */
+export class Repairs {
+  readonly #disk: Disk;
+  readonly #sources: Sources;
+  readonly #state: () => StreamsState;
+  readonly #damage = new Map<string, Damage>();
+  readonly #pause: WakeablePause;
+  #nextRound: Deferred<Round> | undefined;
+  #nextRelay = 0;
+  #isRunning = false;
+
+  constructor(disk: Disk, sources: Sources, state: () => StreamsState) {
+    this.#disk = disk;
+    this.#sources = sources;
+    this.#state = state;
+    this.#pause = new WakeablePause(sources.clock);
+  }
+
+  /** The files that a round has failed to repair. */
+  problems(member: NodeId): MemberProblem[] {
+    const lasting = [...this.#damage].filter(([, { rounds }]) => rounds > 0).slice(0, MOST_PROBLEMS);
+    return lasting.map(([name, { ranges }]) => {
+      const message = this.#describe(name, ranges);
+      return { member, reason: 'journal-corrupt', message, remedy: REMEDY, isRunning: true };
+    });
+  }
+
+  /** Whether this damage is known, and not repaired yet. */
+  has({ file, position }: DamageError): boolean {
+    return this.#damage.get(file.name)?.ranges.some(({ from, to }) => from <= position && position < to) === true;
+  }
+
+  /** Has the next round verify and repair the file in which damage was met. */
+  suspect(error: DamageError): void {
+    const { name, start, to } = error.file;
+    if (!this.has(error)) this.add([{ name, from: start, to }]);
+  }
+
+  /** Has the next round verify and repair these ranges. */
+  add(gaps: readonly Gap[], erasedUpTo = 0): void {
+    for (const gap of gaps) {
+      const known = this.#damage.get(gap.name);
+      const from = Math.min(gap.from, known?.ranges[0]?.from ?? Infinity);
+      const to = Math.max(gap.to, known?.ranges.at(-1)?.to ?? 0);
+      this.#damage.set(gap.name, {
+        ranges: [{ from, to }],
+        rounds: known?.rounds ?? 0,
+        index: this.#state().index,
+        erasedUpTo: Math.min(erasedUpTo, known?.erasedUpTo ?? Infinity),
+      });
+    }
+    this.#wake();
+  }
+
+  /** Resolves after a round that begins after this call. @throws what the disk throws */
+  round(): Promise<Round> {
+    this.#sources.signal.throwIfAborted();
+    const { promise } = (this.#nextRound ??= deferred<Round>());
+    this.#wake();
+    return promise;
+  }
+
+  /** Resolves when these gaps are filled, or the others keep answering without filling them. */
+  async untilFetched(gaps: readonly Gap[]): Promise<void> {
+    const { clock, random, signal } = this.#sources;
+    for (let rounds = 1, fruitless = 0; fruitless < QUIET_ROUNDS; rounds++) {
+      if (rounds % 2 === 0) this.#nextRelay = rounds / 2; // a new member knows only the leader, whose copy may be damaged
+      const round = await this.round();
+      if (!gaps.some(({ name }) => this.#damage.has(name))) return;
+      if (round.hasFetched) fruitless = 0;
+      else if (round.someAnswered) fruitless++;
+      await pauseInBackground(clock, backOffMs(BACK_OFF, rounds, random), signal);
+    }
+  }
+
+  /** Overwrites the records of a key. Returns the damage that stopped it, if any: its repair erases the rest. */
+  async erase(partition: Partition, last: number): Promise<DamageError | undefined> {
+    try {
+      await partition.erase(last);
+      return undefined;
+    } catch (error) {
+      if (!(error instanceof DamageError)) throw error;
+      this.suspect(error);
+      return error;
+    }
+  }
+
+  #wake(): void {
+    if (this.#isRunning) this.#pause.wake();
+    else void this.#run();
+  }
+
+  async #run(): Promise<void> {
+    const { random, signal } = this.#sources;
+    this.#isRunning = true;
+    await Promise.resolve(); // so that the caller of `add` can wait for this first round
+    for (let number = 1; this.#nextRound !== undefined || (this.#damage.size > 0 && !signal.aborted); number++) {
+      const waiting = this.#nextRound;
+      this.#nextRound = undefined;
+      const round = new Round(this.#sources, this.#nextRelay);
+      this.#nextRelay = 0;
+      await this.#repairAll(round).then(() => waiting?.resolve(round), waiting?.reject ?? this.#reportUnreadable);
+      if (this.#damage.size > 0)
+        await this.#pause.wait(backOffMs({ ...BACK_OFF, maxBackoffMs: REST_MS }, number, random), signal);
+    }
+    this.#isRunning = false;
+  }
+
+  async #repairAll(round: Round): Promise<void> {
+    await this.#disk.list(); // closes files that were deleted or replaced
+    const files = this.#state().segments();
+    const changed = new Map<string, Damage>();
+    for (const [name, damage] of [...this.#damage]) {
+      const file = files.get(name);
+      const before = bytesIn(damage.ranges);
+      damage.ranges = file === undefined ? [] : await this.#repair(file, damage, round);
+      if (bytesIn(damage.ranges) < before) changed.set(name, damage);
+      if (this.#damage.get(name) !== damage) continue; // more was added meanwhile
+      if (damage.ranges.length === 0) this.#damage.delete(name);
+      else if (damage.rounds++ === QUIET_ROUNDS)
+        this.#sources.report(
+          new QuorateError('journal-missing-file', `${this.#describe(name, damage.ranges)}; ${REMEDY}`),
+        );
+    }
+    await this.#removeAgain(changed);
+  }
+
+  /** Returns what stays damaged. Only verified frames are written, so copies with different damage make a whole one. */
+  async #repair(file: RecordFile, { ranges, index }: Damage, round: Round): Promise<Range[]> {
+    const left: Range[] = [];
+    for (const range of ranges)
+      for (const damaged of await findDamage(file, range, (at, length) => this.#disk.read(file.name, at, length)))
+        left.push(...(await round.fetch(this.#disk, file, damaged, index)));
+    return left.filter(({ to }) => to > file.start);
+  }
+
+  /** A repair may bring back a file that was dropped meanwhile, or records that were erased. */
+  async #removeAgain(changed: ReadonlyMap<string, Damage>): Promise<void> {
+    const state = this.#state();
+    const files = state.segments();
+    const partitions = new Map<Partition, number>();
+    for (const [name, { erasedUpTo }] of changed) {
+      const partition = files.get(name)?.partition;
+      if (partition === undefined) state.dropped.push(name);
+      else partitions.set(partition, Math.min(erasedUpTo, partitions.get(partition) ?? Infinity));
+    }
+    for (const [partition, index] of partitions)
+      for (const { last } of [...partition.keys.erasedAfter(index)]) await this.erase(partition, last);
+  }
+
+  /** Verifies all files slowly, again and again, until the member closes. */
+  async scan(isSettling: () => boolean): Promise<void> {
+    const { clock, signal } = this.#sources;
+    for (;;) {
+      await pauseInBackground(clock, REST_MS, signal);
+      if (signal.aborted) return;
+      if (!isSettling()) await this.#scanOnce().catch(this.#reportUnreadable);
+    }
+  }
+
+  async #scanOnce(): Promise<void> {
+    const { clock, random, signal } = this.#sources;
+    const files = [...this.#state().streams.values()].flatMap(({ partitions }) =>
+      partitions.flatMap((one) => one.segments),
+    );
+    const sizes = await this.#disk.list();
+    await this.#disk.renewManifest();
+    // Short files come first. The others begin anywhere, so that restarts do not leave the last ones out.
+    const first = Math.floor(random() * files.length);
+    const short = files.filter(({ name, from, to }) => (sizes.get(name) ?? 0) < to - from);
+    for (const file of new Set([...short, ...files.slice(first), ...files.slice(0, first)])) {
+      const slowly: ReadFile = async (at, length) => {
+        await pauseInBackground(clock, Math.max(length / SCAN_BYTES_PER_MS, SCAN_CALL_MS), signal);
+        return this.#disk.read(file.name, at, length);
+      };
+      const ranges = await findDamage(file, { from: file.start, to: file.to }, slowly).catch((error: unknown) => {
+        if (!isQuorateError(error, 'journal-read')) throw error;
+        this.#sources.report(error);
+        return [];
+      });
+      const error = ranges.map(({ from }) => new DamageError(file, from)).find((one) => !this.has(one));
+      if (error === undefined || !this.#state().segments().has(file.name)) continue;
+      this.suspect(error);
+      this.#sources.report(error);
+    }
+  }
+
+  /** Any other error of the disk ends the member at its next command. */
+  readonly #reportUnreadable = (error: unknown): void => {
+    if (isQuorateError(error, 'journal-read')) this.#sources.report(error);
+  };
+
+  #describe(name: string, ranges: readonly Range[]): string {
+    const stream = [...this.#state().streams.values()].find(({ index }) => name.startsWith(`${index}-`));
+    const owner = stream === undefined ? 'a deleted stream' : `the stream ${JSON.stringify(stream.info.name)}`;
+    return `${bytesIn(ranges)} bytes of ${owner} are damaged or missing in ${name}, and no other member has sent them`;
+  }
+}
+
+function bytesIn(ranges: readonly Range[]): number {
+  return ranges.reduce((sum, { from, to }) => sum + to - from, 0);
+}

@@ -1,0 +1,101 @@
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { backupFileJournal, backUpRegularly, inspectFileJournal } from '../../../../src/entries/storage/file.js';
+import { openStreams } from '../../../../src/entries/stream/node.js';
+import { manifestsIn } from '../../../../src/io/driver/record-files.js';
+import { backUpTruncated } from '../../../../src/io/storage/file/backup.js';
+import { DirectoryFiles } from '../../../../src/services/stream/node/files.js';
+import { runJournalCommand } from '../../../../src/tools/cli/journal.js';
+import { reportText } from '../../../../src/tools/cli/text.js';
+import { freePorts } from '../../../process/free-ports.js';
+
+const folder = mkdtempSync(join(tmpdir(), 'quorate-records-'));
+const original = join(folder, 'original');
+const empty = () => mkdtempSync(join(folder, 'copy-'));
+afterAll(() => rmSync(folder, { recursive: true, force: true }));
+
+beforeAll(async () => {
+  const members = { a: `127.0.0.1:${(await freePorts(1))[0]}` };
+  await using streams = await openStreams({ id: 'a', members, directory: original, segmentBytes: 1500 });
+  await streams.stream('s').append(Array.from({ length: 6 }, (_, n) => ({ data: `record ${n}`.padEnd(1000) })));
+  await streams.engine.trim((await streams.streams())[0]!, 0, 1);
+  await streams.member.node.snapshot();
+});
+
+function copy(): string {
+  const directory = empty();
+  cpSync(original, directory, { recursive: true });
+  return directory;
+}
+
+function fileWith(directory: string, text: string): string {
+  const paths = readdirSync(directory).map((name) => join(directory, name));
+  return paths.find((path) => path.endsWith('.records') && readFileSync(path).includes(text))!;
+}
+
+function change(path: string, text: string): void {
+  writeFileSync(path, readFileSync(path, 'latin1').replace(text, text.toUpperCase()), 'latin1');
+}
+
+it.each([
+  ['a lost file', 'record 3', 'journal-missing-file', (path: string) => rmSync(path)],
+  ['a short file', 'record 3', 'journal-corrupt', (path: string) => truncateSync(path, 1500)],
+  ['a changed record', 'record 5', 'journal-corrupt', change],
+  ['a changed manifest', 'headBytes', 'journal-corrupt', change],
+])('check and backup refuse %s', async (_, text, code, harm) => {
+  const directory = copy();
+  const path = fileWith(directory, text);
+  harm(path, text);
+  await expect(inspectFileJournal(directory)).rejects.toMatchObject({ code, path });
+  await expect(backupFileJournal(directory, empty())).rejects.toMatchObject({ code, path });
+});
+
+it('check accepts damage to a trimmed record and an unfinished manifest, and counts the records', async () => {
+  const directory = copy();
+  change(fileWith(directory, 'record 0'), 'record 0');
+  writeFileSync(join(directory, 'synced-99.records'), '');
+  const { records } = await inspectFileJournal(directory);
+  expect(records!.isVerified).toBe(true);
+  expect(records!.bytes).toBeGreaterThan(6000);
+});
+
+it('finds the newest manifest first', () => {
+  const names = ['synced-9.records', 'synced.records', 'synced-0.records', 'synced-10.records'];
+  expect(manifestsIn(names)).toEqual([names[3], names[0], names[2]]);
+});
+
+it('restores a backup that lacks a file only after the loss was accepted', async () => {
+  const command = { type: 'restore', cluster: 'new', members: { a: null }, keys: null, json: true } as const;
+  const restore = (backup: string) =>
+    runJournalCommand({ ...command, backup, target: empty() }, { out() {}, error() {} });
+  const { directory } = await backupFileJournal(original, empty());
+  rmSync(fileWith(directory, 'record 3'));
+  await expect(restore(directory)).rejects.toThrow('--accept-truncated');
+  const rest = await backUpTruncated(directory, empty());
+  expect(reportText(rest)).toContain('not verified');
+  await restore(rest.directory);
+});
+
+it('removes a verified backup only for another verified one', async () => {
+  const directory = copy();
+  const target = empty();
+  const stop = new AbortController();
+  const made: string[] = [];
+  const onBackup = (report: { directory: string }) => {
+    if (made.push(report.directory) === 2) rmSync(fileWith(directory, 'headBytes'));
+    if (made.length === 4) stop.abort();
+  };
+  await backUpRegularly({ directory, target, everyMs: 1, keep: 1, onBackup, signal: stop.signal });
+  expect(readdirSync(target).map((name) => join(target, name))).toEqual([made[1], made[3]]);
+});
+
+it('a listing of the files ends the use of one that was deleted while it was open', async () => {
+  const directory = empty();
+  const files = new DirectoryFiles(directory);
+  await files.truncate('a', 1);
+  rmSync(join(directory, 'a'));
+  await files.list();
+  expect(await files.read('a', 0, 1)).toHaveLength(0);
+});

@@ -1,0 +1,164 @@
+import { describe, expect, it, vi } from 'vitest';
+import { manifestsIn } from '../../../../src/io/driver/record-files.js';
+import type { SegmentFiles } from '../../../../src/services/stream/embedded/files.js';
+import { REST_MS } from '../../../../src/services/stream/embedded/repairs.js';
+import type { StreamDefinition } from '../../../../src/services/stream/engine.js';
+import { away } from '../../jobs/world.js';
+import { collect } from '../world.js';
+import { bareMember } from './bare-member.js';
+import { ids, opened } from './files-fixtures.js';
+
+const FILE = '1-0-0.records';
+const HEAD = 5;
+const BODY = 60;
+
+async function flip(files: SegmentFiles, name: string, at: number): Promise<void> {
+  await files.write(name, at, Uint8Array.of((await files.read(name, at, 1))[0]! ^ 1));
+}
+
+/** A running member with nine records of one size, at the times 0, 10, 20 and so on. The others have no copy at first. */
+async function filled(definition: Partial<StreamDefinition> = {}) {
+  const member = await bareMember(definition);
+  const { machine, files, sources, stamp, engine, info } = member;
+  for (; stamp.time < 90; stamp.time += 10) await member.append(0, 'k', `"${'secret'.repeat(5)}"`);
+  await collect(machine.snapshot());
+  machine.start();
+  const good = await files.read(FILE, 0, Infinity);
+  const size = good.length / 9;
+  const offer = (copy: Uint8Array) =>
+    sources.ask.mockImplementation(async (_, { position, length }) => copy.slice(position, position + length));
+  offer(new Uint8Array(0));
+  const damage = (offset: number, at: number) => flip(files, FILE, offset * size + at);
+  const page = async (from: number) => (await engine.read(info, 0, from)).records.map(({ offset }) => offset);
+  return { ...member, good, size, offer, damage, page };
+}
+
+describe('damage of which no member has a copy', () => {
+  it.each([HEAD, BODY])('at byte %d of records fails only their reads, which name the next offset', async (at) => {
+    const { damage, page, report } = await filled();
+    for (const offset of [2, 3, 6, 8]) await damage(offset, at);
+    expect([await page(0), await page(4), await page(5), await page(7)]).toEqual([[0, 1], [4, 5], [5], [7]]);
+    for (const [from, next] of Object.entries({ 2: 4, 3: 4, 6: 7, 8: 9 })) {
+      const message = expect.stringMatching(`member a.*${FILE}.*offset ${next}$`) as string;
+      await expect(page(Number(from))).rejects.toMatchObject({ code: 'journal-corrupt', message });
+    }
+    expect(report).toHaveBeenCalledOnce();
+  });
+
+  it('fails a search by time that may end in it', async () => {
+    const { damage, engine, info } = await filled();
+    await damage(3, HEAD);
+    await expect(engine.offsetAt(info, 0, 25)).rejects.toMatchObject({ code: 'journal-corrupt' });
+    expect(await engine.offsetAt(info, 0, 45)).toBe(5);
+  });
+
+  it('is a problem until it is trimmed, and is reported as lost once', async () => {
+    const { damage, engine, info, machine, clock, report, size } = await filled();
+    const { bytes } = (await engine.bounds(info))[0]!;
+    await damage(3, HEAD);
+    await clock.run(4 * REST_MS);
+    expect(report.mock.calls).toMatchObject([[{ code: 'journal-corrupt' }], [{ code: 'journal-missing-file' }]]);
+    expect(machine.repairs.problems('a')[0]!.message).toContain(`${size} bytes of the stream "s"`);
+    await engine.trim(info, 0, 4);
+    await clock.run(2 * REST_MS);
+    expect(machine.repairs.problems('a')).toEqual([]);
+    expect((await engine.bounds(info))[0]).toMatchObject({ start: 4, bytes: (bytes! / 9) * 5 });
+  });
+
+  it('delays retention only until the limit has passed it', async () => {
+    const { damage, engine, info, stamp } = await filled({ maxAgeMs: 100 });
+    await damage(3, HEAD);
+    for (const [time, start] of [
+      [125, 0],
+      [145, 5],
+    ] as const) {
+      stamp.time = time;
+      await engine.sweep(info);
+      expect((await engine.bounds(info))[0]).toMatchObject({ start });
+    }
+  });
+
+  it('is temporary while a member does not answer', async () => {
+    const { damage, service, info, sources } = await filled();
+    await damage(0, BODY);
+    sources.ask.mockRejectedValueOnce(away());
+    await expect(service.answer({ $stream: 'read', ...info, partition: 0, from: 0 }, undefined)).rejects.toMatchObject({
+      code: 'unavailable',
+    });
+  });
+
+  it.each([[['a']], [['a', 'b', 'c']]])('lets the members %j start, append and take a new member', async (members) => {
+    await using scene = await opened(members);
+    const { world, engine, stream, add, read } = scene;
+    await add(0, 20);
+    await world.clock.run(500);
+    for (const id of members) await world.snapshot(id);
+    for (const id of members) await world.crash(id);
+    const [name] = (await world.volume('a').segments()).filter((one) => one.endsWith('-0.records'));
+    for (const id of members) await world.volume(id).files.remove(name!);
+    for (const id of members) await world.start(id);
+    await add(20, 22);
+    const { member } = await world.start('d', { members: undefined as never });
+    await world.run(world.running.get('a')!.member.changeMembers({ type: 'add', member: { id: 'd', address: null } }));
+    await world.lead('d');
+    expect(member.node.status().problems).toMatchObject([{ member: 'd', reason: 'journal-corrupt', isRunning: true }]);
+    await world.run(engine.trim(stream, 0, 10));
+    expect(await read()).toEqual(ids(10, 22));
+  });
+});
+
+describe('a repair', () => {
+  it('fetches only the damaged records, while the read waits', async () => {
+    const { damage, offer, good, page, sources, size } = await filled();
+    for (const offset of [0, 4, 8]) await damage(offset, HEAD);
+    offer(good);
+    expect(await page(0)).toHaveLength(9);
+    expect(sources.ask.mock.calls.map(([, { position, length }]) => [position, length])).toEqual(
+      [0, 4, 8].map((offset) => [offset * size, size]),
+    );
+  });
+
+  it('makes a whole file of two damaged copies', async () => {
+    const { files, good, page, sources, size } = await filled();
+    await files.remove(FILE);
+    sources.ask.mockImplementation(async (member, { position, length }) => {
+      const at = (member === 'b' ? 5 : 2) * size;
+      return good
+        .slice()
+        .fill(0, at, at + size + 9)
+        .slice(position, position + length);
+    });
+    await page(0);
+    expect(await files.read(FILE, 0, Infinity)).toEqual(good);
+  });
+
+  it('takes a bad sector for damage', async () => {
+    const { files, offer, good, page } = await filled();
+    offer(good);
+    vi.spyOn(files, 'read').mockRejectedValueOnce({ code: 'EIO' }).mockRejectedValueOnce({ code: 'EIO' });
+    expect(await page(0)).toHaveLength(9);
+  });
+
+  it('finishes an erasure that the damage stopped', async () => {
+    const { damage, offer, good, engine, info, files, machine } = await filled({ versioned: true });
+    await damage(4, HEAD);
+    await engine.erase(info, 0, 'k');
+    offer(good);
+    await machine.repairs.round();
+    expect(Buffer.from(await files.read(FILE, 0, Infinity)).includes('secret')).toBe(false);
+  });
+
+  it('needs no reader: each scan verifies the records and the manifest', async () => {
+    const { damage, offer, good, files, clock } = await filled();
+    const manifests = manifestsIn([...(await files.list()).keys()]);
+    expect(manifests).toEqual(['synced-10.records']);
+    const contents = () => Promise.all([FILE, ...manifests].map((name) => files.read(name, 0, Infinity)));
+    const before = await contents();
+    offer(good);
+    for (const harm of [() => damage(8, BODY), () => files.remove(FILE), () => flip(files, manifests[0]!, 9)]) {
+      await harm();
+      await clock.run(REST_MS + 100);
+      expect(await contents()).toEqual(before);
+    }
+  });
+});
