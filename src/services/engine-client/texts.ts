@@ -7,9 +7,9 @@ import { toJsonText } from '../../traffic/rpc/json.js';
 const MAX_NAME_BYTES = 255;
 
 /** @throws InvalidOptionError */
-export function checkName(option: string, name: unknown): string {
-  if (typeof name === 'string' && /^[\w.-]{1,64}$/.test(name)) return name;
-  throw new InvalidOptionError(option, name, '1 to 64 letters, digits, underscores, dots or hyphens');
+export function checkName(option: string, name: unknown, maxLength = 64): string {
+  if (typeof name === 'string' && name.length <= maxLength && /^[\w.-]+$/.test(name)) return name;
+  throw new InvalidOptionError(option, name, `1 to ${maxLength} letters, digits, underscores, dots or hyphens`);
 }
 
 /** Checks an id or a key. @throws InvalidOptionError */

@@ -26,7 +26,7 @@ export interface StreamRetention {
 
 /** A stream as an engine stores it. */
 export interface StreamInfo extends StreamLayout, StreamRetention {
-  /** The stream's name: up to 128 letters, digits and `_.-`. Names are case-sensitive. */
+  /** The stream's name: up to 128 letters, digits and `_.-`, or 249 with `maxNameLength`. Names are case-sensitive. */
   readonly name: string;
   /** Distinguishes this stream from an earlier one with the same name: up to 64 letters, digits and `_-`. */
   readonly id: string;
@@ -175,6 +175,8 @@ export interface StreamEngine {
   readonly name: string;
   readonly caps: StreamCapabilities;
   readonly groups: GroupEngine;
+  /** The length of the longest stream name that users may give, up to 249. @defaultValue 64 */
+  readonly maxNameLength?: number;
   /**
    * Returns the partition of a key. Implement it if the engine has its own hash function.
    *
@@ -228,6 +230,12 @@ export interface StreamEngine {
    * does not know the size.
    */
   bounds(stream: StreamInfo, options?: CallOptions): Promise<readonly (Bounds & { readonly bytes: number | null })[]>;
+  /**
+   * Returns the offsets of one partition. Implement it if `bounds` fails while another partition is unavailable.
+   *
+   * @defaultValue none: `bounds` is used
+   */
+  boundsOf?(stream: StreamInfo, partition: number, options?: CallOptions): Promise<Bounds>;
   /**
    * Returns an offset between `start` and `end`. A read from that offset begins with the first record that was appended
    * at or after `time`.
@@ -400,6 +408,7 @@ export interface GroupEngine {
 
 /** The limits of {@link StreamEngine}. */
 export const MAX_STREAMS = 1000;
+export const MAX_NAME_LENGTH = 249;
 export const MAX_PARTITIONS = 256;
 export const MAX_RECORDS = 1000;
 export const MAX_APPEND_BYTES = 768 * 1024;

@@ -3,7 +3,7 @@ import { reporter, type Report } from '../../base/core/report.js';
 import type { DriverQuery } from '../../io/sql/query.js';
 import type { Link } from '../engine-client/link.js';
 import { HASH, shardOf } from '../shards/layout.js';
-import type { RecordPage, StreamEngine, StreamInfo, StreamLayout, StreamRetention } from './engine.js';
+import type { Bounds, RecordPage, StreamEngine, StreamInfo, StreamLayout, StreamRetention } from './engine.js';
 import { checkPosition, foreignPosition, parsePosition, toPosition, type Offsets, type Position } from './position.js';
 import { SharedRequests } from './shared-requests.js';
 import { Sweeper } from './sweeper.js';
@@ -122,9 +122,16 @@ export class Log {
     this.#opened = undefined;
   }
 
-  /** Reads the bounds of the partitions in one attempt, shared with other callers. */
-  bounds(info: StreamInfo, given: AbortSignal): ReturnType<StreamEngine['bounds']> {
-    return this.shared.ask(`bounds ${info.id}`, given, (signal) => this.link.engine.bounds(info, { signal }));
+  /**
+   * Reads the bounds of the partitions in one attempt, shared with other callers.
+   *
+   * @param needed - the result may lack the other partitions
+   */
+  bounds(info: StreamInfo, given: AbortSignal, needed?: readonly number[]): Promise<Readonly<Record<number, Bounds>>> {
+    const { engine } = this.link;
+    if (needed?.length === 1 && engine.boundsOf !== undefined)
+      return engine.boundsOf(info, needed[0]!, { signal: given }).then((bounds) => ({ [needed[0]!]: bounds }));
+    return this.shared.ask(`bounds ${info.id}`, given, (signal) => engine.bounds(info, { signal }));
   }
 
   /** Reads a page in one attempt, shared with other callers. */
@@ -152,10 +159,12 @@ export class Log {
       const offsets = await Promise.all(all.map((one) => engine.offsetAt(info, one, from.getTime(), { signal })));
       return new Map(all.map((partition, at) => [partition, offsets[at]!]));
     }
-    const bounds = await this.bounds(info, signal);
-    if (from === 'start' || from === 'end')
+    if (from === 'start' || from === 'end') {
+      const bounds = await this.bounds(info, signal, all);
       return new Map(all.map((partition) => [partition, bounds[partition]![from as 'start' | 'end']]));
+    }
     const offsets = parsePosition(info, from);
+    const bounds = await this.bounds(info, signal, [...offsets.keys()]);
     for (const [partition, offset] of offsets)
       if (offset > bounds[partition]!.end) throw beyondEnd(info, partition, offset);
     if (partitions === undefined) return offsets;
@@ -173,7 +182,7 @@ export class Log {
   async startsOf(info: StreamInfo, from: From, signal: AbortSignal, partitions?: readonly number[]): Promise<Offsets> {
     const offsets = await this.offsetsOf(info, from, signal, partitions);
     if (typeof from === 'string') return offsets;
-    const bounds = await this.bounds(info, signal);
+    const bounds = await this.bounds(info, signal, partitions);
     for (const [partition, offset] of offsets) {
       if (offset === 0 || offset > bounds[partition]!.start) continue;
       const time = (await this.link.engine.trimmedTime?.(info, partition, { signal })) ?? null;

@@ -80,7 +80,7 @@ async function* untilEnd(log: Log, opened: Opened, from: Offsets, signal: AbortS
   const { info } = opened;
   const call = <Result>(request: (signal: AbortSignal) => Promise<Result>): Promise<Result> =>
     log.noticing(opened, link.call(signal, request));
-  const bounds = await call((signal) => log.bounds(info, signal));
+  const bounds = await call((signal) => log.bounds(info, signal, [...from.keys()]));
   const open = [...from].filter(([partition, offset]) => offset < bounds[partition]!.end);
   const trail = new Trail(link.engine, info);
   const nextPage = async (): Promise<PartitionPage | undefined> => {

@@ -87,7 +87,7 @@ export class Streams implements AsyncDisposable {
    * Returns a stream whose data is validated by a schema. This makes no request: the first call of one of the stream's
    * methods creates the stream if it is missing. Without a layout or limits, calls that only look or remove do not.
    *
-   * @param name - up to 64 letters, digits and `_.-`
+   * @param name - up to 64 letters, digits and `_.-`; on Kafka up to 249
    * @throws InvalidOptionError; QuorateError with code `not-supported` if the engine does not support `versioned`,
    * `maxBytes`, `maxAgeMs` or `format` and you set that option
    */
@@ -101,7 +101,7 @@ export class Streams implements AsyncDisposable {
   stream<Data = unknown>(name: string, options?: StreamOptions): Stream<Data>;
   stream(name: string, options: StreamOptions = {}): Stream {
     checkOptionKeys('stream', checkOptions('options', options), 'partitions versioned maxBytes maxAgeMs schema format');
-    const appender = this.#appenderOf(checkStreamName(name), wantedOf(this.engine, options));
+    const appender = this.#appenderOf(checkStreamName(this.engine, name), wantedOf(this.engine, options));
     const schema = options.schema === undefined ? undefined : checkSchema('schema', options.schema);
     const format = formatOf(this.engine, options.format);
     return new Stream({ appender, schema, format, deadOf: (group) => this.#appenderOf(deadName(name, group), {}) });
@@ -134,9 +134,9 @@ export class Streams implements AsyncDisposable {
 }
 
 /** The longer names of dead letters pass too, so that operators can read them. */
-function checkStreamName(name: string): string {
+function checkStreamName({ maxNameLength }: StreamEngine, name: string): string {
   const isOfDead = typeof name === 'string' && /^[\w.-]{1,64}\.[\w-]{1,48}\.dead$/.test(name);
-  return isOfDead ? name : checkName('name', name);
+  return isOfDead ? name : checkName('name', name, maxNameLength);
 }
 
 function formatOf({ name, caps }: StreamEngine, format: unknown = 'json'): Format {

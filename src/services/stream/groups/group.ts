@@ -1,9 +1,10 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { hashKey128 } from '../../../base/hashing/key.js';
 import { checkSignal, doubled, pause, withAnySignal, withLimit } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { signalOf } from '../../coordination/waits.js';
-import { countBetween, groupInUse, MAX_PAGE_BYTES, MAX_RECORDS, recordBytes } from '../engine.js';
+import { countBetween, MAX_NAME_LENGTH, groupInUse, MAX_PAGE_BYTES, MAX_RECORDS, recordBytes } from '../engine.js';
 import type { Bounds, GroupEngine, StoredGroup, StoredRecord, StreamEngine, StreamInfo } from '../engine.js';
 import { checkFrom, type From, type Log } from '../log.js';
 import { checkPosition, type Offsets, type Position } from '../position.js';
@@ -282,7 +283,8 @@ export async function untilAt(log: Log, group: string, offsets: Offsets, given: 
 
 /** The stream with the dead letters of a group. Groups have no dot in their names. */
 export function deadName(stream: string, group: string): string {
-  return `${stream}.${group}.dead`;
+  const name = `${stream}.${group}.dead`;
+  return name.length <= MAX_NAME_LENGTH ? name : `${stream.slice(0, 160)}-${hashKey128(stream)}.${group}.dead`;
 }
 
 /** The dead letters that were neither replayed nor dropped. */

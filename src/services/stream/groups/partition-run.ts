@@ -144,7 +144,7 @@ export class PartitionRun {
     } catch (error) {
       if (!skipsTrimmed || !isQuorateError(error, 'trimmed')) throw error;
       this.#report(error);
-      const bounds = await log.link.call(this.releasing, (signal) => log.link.engine.bounds(opened.info, { signal }));
+      const bounds = await log.link.call(this.releasing, (signal) => log.bounds(opened.info, signal, [partition]));
       this.#cursor?.close();
       this.#cursor = undefined;
       return { records: [], next: bounds[partition]!.start, end: bounds[partition]!.end };

@@ -18,6 +18,8 @@ export interface KafkaClient {
     rebalanceTimeout?: number;
     heartbeatInterval?: number;
     maxWaitTimeInMs?: number;
+    metadataMaxAge?: number;
+    partitionAssigners?: any[];
     retry?: { retries: number; initialRetryTime: number; restartOnFailure: () => Promise<boolean> };
   }): KafkaConsumer;
 }

@@ -8,8 +8,9 @@ import { BACK_OFF, LINK_KEYS } from '../../engine-client/link.js';
 import * as Seam from '../engine.js';
 import { Streams, type StreamsOptions } from '../streams.js';
 import type { KafkaClient } from './client.js';
+import { readerOf, type PartitionReader } from './direct-reader.js';
+import { GroupIds } from './group-ids.js';
 import { KafkaGroups } from './groups.js';
-import { Reader } from './reader.js';
 import { partitionOf } from './record.js';
 import { Topics } from './topics.js';
 import { Writer } from './writer.js';
@@ -18,6 +19,13 @@ import { Writer } from './writer.js';
 export interface KafkaStreamsOptions extends StreamsOptions {
   /** Your client, with its brokers, TLS and credentials: `new Kafka({ brokers })` of kafkajs. */
   readonly kafka: KafkaClient;
+  /**
+   * The ids of existing consumer groups whose offsets you keep, by `STREAM.GROUP`:
+   * `{ 'orders.billing': 'billing-service' }`. Each id can serve one stream. Stop its former consumers first.
+   *
+   * @defaultValue none: the id is `STREAM.GROUP`
+   */
+  readonly groupIds?: Readonly<Record<string, string>>;
 }
 
 /**
@@ -29,14 +37,14 @@ export interface KafkaStreamsOptions extends StreamsOptions {
  * @throws InvalidOptionError
  */
 export function kafkaStreams(options: KafkaStreamsOptions): Streams {
-  const { kafka } = checkOptionKeys('kafkaStreams', checkOptions('options', options), `kafka ${LINK_KEYS}`);
+  const { kafka } = checkOptionKeys('kafkaStreams', checkOptions('options', options), `kafka groupIds ${LINK_KEYS}`);
   const { admin, producer, consumer } = Object(kafka) as Readonly<Record<string, unknown>>;
   if (![admin, producer, consumer].every((method) => typeof method === 'function'))
     throw new InvalidOptionError('kafka', kafka, 'a client such as new Kafka({ brokers }) of kafkajs');
   return new Streams(new KafkaStreamEngine(options), pickOptions(options, LINK_KEYS));
 }
 
-/** How long the consumer of `read` stays without a call, in milliseconds. */
+/** How long the reader of `read` stays without a call, in milliseconds. */
 const IDLE_MS = 60_000;
 
 type Answer<Name extends 'open' | 'list' | 'append' | 'read' | 'bounds'> = ReturnType<Seam.StreamEngine[Name]>;
@@ -51,18 +59,19 @@ class KafkaStreamEngine implements Seam.StreamEngine {
     administers: false,
     bytes: true,
   };
+  readonly maxNameLength = Seam.MAX_NAME_LENGTH;
   readonly groups: KafkaGroups;
   readonly partitionOf = partitionOf;
   readonly #clock: Clock;
   readonly #topics: Topics;
   readonly #writer: Writer;
   /** By `keyOf`, each with what cancels its end. */
-  readonly #readers = new Map<string, { readonly reader: Reader; readonly keep: Cancel }>();
+  readonly #readers = new Map<string, { readonly reader: PartitionReader; readonly keep: Cancel }>();
   #closing: Promise<void> | undefined;
 
   constructor(options: KafkaStreamsOptions) {
     const clock = (this.#clock = checkClock(options.clock));
-    this.#topics = new Topics(options.kafka, clock);
+    this.#topics = new Topics(options.kafka, clock, new GroupIds(options.groupIds));
     this.#writer = new Writer(this.#topics, options);
     this.groups = new KafkaGroups(this.#topics, { ...BACK_OFF, clock, random: options.random });
   }
@@ -84,7 +93,7 @@ class KafkaStreamEngine implements Seam.StreamEngine {
   }
 
   async read(stream: Seam.StreamInfo, partition: number, from: number, options?: CallOptions): Answer<'read'> {
-    const { start, end } = (await this.#topics.bounds(stream, options?.signal))[partition]!;
+    const { start, end } = await this.boundsOf(stream, partition, options);
     if (from < start) throw Seam.trimmed(stream, partition, from, start);
     if (from >= end) return { records: [], next: from, end };
     const page = await this.#readerOf(stream).read(partition, from, options?.signal);
@@ -93,6 +102,10 @@ class KafkaStreamEngine implements Seam.StreamEngine {
 
   async bounds(stream: Seam.StreamInfo, options?: CallOptions): Answer<'bounds'> {
     return (await this.#topics.bounds(stream, options?.signal)).map((bounds) => ({ ...bounds, bytes: null }));
+  }
+
+  boundsOf(stream: Seam.StreamInfo, partition: number, options?: CallOptions): Promise<Seam.Bounds> {
+    return this.#topics.boundsOf(stream, partition, options?.signal);
   }
 
   offsetAt(stream: Seam.StreamInfo, partition: number, time: number, options?: CallOptions): Promise<number> {
@@ -131,13 +144,13 @@ class KafkaStreamEngine implements Seam.StreamEngine {
 
   async #close(): Promise<void> {
     await Promise.all([this.groups.close(), ...[...this.#readers.keys()].map((key) => this.#endReader(key))]);
-    await Promise.all([this.#writer.close(), this.#topics.admin.close()]);
+    await Promise.all([this.#writer.close(), this.#topics.close()]);
   }
 
-  #readerOf(stream: Seam.StreamInfo): Reader {
+  #readerOf(stream: Seam.StreamInfo): PartitionReader {
     if (this.#closing !== undefined) throw new ClosedError('the engine');
     const key = keyOf(stream);
-    const { reader = new Reader(this.#topics, stream), keep } = this.#readers.get(key) ?? {};
+    const { reader = readerOf(this.#topics, stream), keep } = this.#readers.get(key) ?? {};
     keep?.();
     this.#readers.set(key, { reader, keep: after(this.#clock, IDLE_MS, () => void this.#endReader(key)) });
     return reader;
@@ -147,7 +160,7 @@ class KafkaStreamEngine implements Seam.StreamEngine {
     const { reader, keep } = this.#readers.get(key) ?? {};
     this.#readers.delete(key);
     keep?.();
-    await reader?.close();
+    await reader?.close?.();
   }
 }
 

@@ -7,7 +7,8 @@ import { groupInUse, MAX_STREAMS } from '../engine.js';
 import type { GroupEngine, GroupMember, StoredGroup, StreamInfo } from '../engine.js';
 import type { KafkaAdmin } from './client.js';
 import { findKafkaError, unlessKafka } from './errors.js';
-import { groupIdOf, readMarks } from './marks.js';
+import type { GroupIds } from './group-ids.js';
+import { readMarks } from './marks.js';
 import { Membership } from './membership.js';
 import { MIN_TTL_MS } from './session.js';
 import type { Topics } from './topics.js';
@@ -24,6 +25,7 @@ interface Local {
 /** Consumer groups that are Kafka's own. */
 export class KafkaGroups implements GroupEngine {
   readonly #topics: Topics;
+  readonly #ids: GroupIds;
   readonly #retrying: RetryOptions;
   /** By the id of the group. */
   readonly #local = new Map<string, Local>();
@@ -33,16 +35,17 @@ export class KafkaGroups implements GroupEngine {
 
   constructor(topics: Topics, retrying: RetryOptions) {
     this.#topics = topics;
+    this.#ids = topics.groupIds;
     this.#retrying = retrying;
   }
 
   async join(stream: StreamInfo, group: string, member: GroupMember): Promise<{ close(): Promise<void> }> {
-    const id = groupIdOf(stream, group);
+    const id = this.#ids.idOf(stream, group);
     const local = this.#local.get(id) ?? { members: new Set(), isPaused: false };
     const membership = this.#enter(stream, group, member, () => local.isPaused);
     this.#local.set(id, local);
     local.members.add(membership);
-    membership.reader.start(); // so that both wait for their first rebalance at the same time
+    membership.reader.start?.(); // so that both wait for their first rebalance at the same time
     const close = async (): Promise<void> => {
       await this.#leave(membership);
       if (local.members.delete(membership) && local.members.size === 0) this.#local.delete(id);
@@ -51,12 +54,10 @@ export class KafkaGroups implements GroupEngine {
   }
 
   async list(stream: StreamInfo, options?: CallOptions): Promise<readonly string[]> {
-    const prefix = groupIdOf(stream, '');
     const listed = await this.#askIfAble((admin) => admin.listGroups(), options);
     const ids = new Set([...(listed?.groups ?? []).map(({ groupId }) => groupId), ...this.#local.keys()]);
-    const names = [...ids].filter((id) => id.startsWith(prefix)).map((id) => id.slice(prefix.length));
-    return names
-      .filter((name) => /^[\w-]{1,48}$/.test(name))
+    return [...ids]
+      .flatMap((id) => this.#ids.groupOf(stream, id) ?? [])
       .sort()
       .slice(0, MAX_STREAMS);
   }
@@ -80,12 +81,12 @@ export class KafkaGroups implements GroupEngine {
     const copies = marks.map(
       ({ offset, isCopy, seek }) => isCopy ?? (offset !== null && seek === null ? false : undefined),
     );
-    return { isPaused: this.#local.get(groupIdOf(stream, group))?.isPaused ?? false, members, partitions, copies };
+    return { isPaused: this.#local.get(this.#ids.idOf(stream, group))?.isPaused ?? false, members, partitions, copies };
   }
 
   async setPaused(stream: StreamInfo, group: string, isPaused: boolean, options?: CallOptions): Promise<void> {
     const others = await this.#others(stream, group, options);
-    const local = this.#local.get(groupIdOf(stream, group));
+    const local = this.#local.get(this.#ids.idOf(stream, group));
     const what = `Kafka cannot ${isPaused ? 'pause' : 'resume'} the group ${group} of the stream ${stream.name} from outside`;
     const remedy = 'call this in each process that has a consumer';
     if (local === undefined) throw new QuorateError('not-supported', `${what}; ${remedy}`);
@@ -120,7 +121,10 @@ export class KafkaGroups implements GroupEngine {
 
   async remove(stream: StreamInfo, group: string, options?: CallOptions): Promise<void> {
     if (this.#here(stream, group).length > 0) throw groupInUse(stream, group);
-    const removal = this.#topics.admin.use((admin) => admin.deleteGroups([groupIdOf(stream, group)]), options?.signal);
+    const removal = this.#topics.admin.use(
+      (admin) => admin.deleteGroups([this.#ids.idOf(stream, group)]),
+      options?.signal,
+    );
     await unlessKafka(/^GROUP_ID_NOT_FOUND/, removal).catch((error: unknown) => {
       throw findKafkaError(error, /^NON_EMPTY_GROUP/) === undefined ? error : groupInUse(stream, group);
     });
@@ -133,7 +137,12 @@ export class KafkaGroups implements GroupEngine {
 
   #enter(stream: StreamInfo, group: string, member: GroupMember, isPaused: () => boolean): Membership {
     this.#closed.signal.throwIfAborted();
-    const place = { topics: this.#topics, retrying: this.#retrying, stream, group, isPaused };
+    const hasOthers = (signal: AbortSignal): Promise<boolean> =>
+      this.#others(stream, group, { signal }).then(
+        ({ length }) => length > 0,
+        () => false,
+      );
+    const place = { topics: this.#topics, retrying: this.#retrying, stream, group, isPaused, hasOthers };
     const membership = new Membership(place, member);
     this.#all.add(membership);
     return membership;
@@ -145,12 +154,12 @@ export class KafkaGroups implements GroupEngine {
   }
 
   #here(stream: StreamInfo, group: string): readonly Membership[] {
-    return [...(this.#local.get(groupIdOf(stream, group))?.members ?? [])];
+    return [...(this.#local.get(this.#ids.idOf(stream, group))?.members ?? [])];
   }
 
   /** What Kafka calls the members in other processes. None, if it cannot tell. */
   async #others(stream: StreamInfo, group: string, options: CallOptions | undefined): Promise<readonly string[]> {
-    const described = await this.#askIfAble((admin) => admin.describeGroups([groupIdOf(stream, group)]), options);
+    const described = await this.#askIfAble((admin) => admin.describeGroups([this.#ids.idOf(stream, group)]), options);
     const here = this.#here(stream, group);
     const ids = (described?.groups[0]?.members ?? []).map(({ memberId }) => memberId);
     const others = ids.filter((id) => !here.some(({ memberId }) => memberId === id));

@@ -4,16 +4,16 @@ import { KeyTurns, linkAbort, retryForever, retryTemporary, WakeablePause } from
 import type { RetryOptions } from '../../../base/waiting/index.js';
 import { unavailableError, whenLasting } from '../../../io/client/errors.js';
 import type { Assignment, GroupMember } from '../engine.js';
+import type { PartitionReader } from './direct-reader.js';
 import { findKafkaError } from './errors.js';
 import type { Mark } from './marks.js';
-import type { Reader } from './reader.js';
 
 /** The part of a group member that a {@link Holding} uses. */
 export interface Holder {
   /** A name that identifies the group and the stream. */
   readonly name: string;
   readonly member: GroupMember;
-  readonly reader: Reader;
+  readonly reader: PartitionReader;
   readonly retrying: RetryOptions;
   /** How many times the member has joined the group. */
   readonly joins: number;
@@ -22,6 +22,8 @@ export interface Holder {
   readonly isWorking: boolean;
   /** Gives up all of the member's partitions if its Kafka session may have expired. */
   checkSession(): void;
+  /** Reports and counts a failure of the work on a partition. */
+  failed(partition: number, error: unknown): void;
   marks(): Promise<readonly Mark[]>;
   commit(partition: number, mark: Mark): Promise<void>;
 }
@@ -78,8 +80,9 @@ export class Holding {
     const { signal } = this.#over;
     const { retrying, member } = this.#holder;
     const work = (): Promise<void> => (this.#holder.isWorking ? this.#run() : this.#changed.wait(Infinity, signal));
+    const failed = (error: unknown): void => this.#holder.failed(this.#partition, error);
     try {
-      while (!signal.aborted) await retryForever({ ...retrying, signal }, work, member.report);
+      while (!signal.aborted) await retryForever({ ...retrying, signal }, work, failed);
     } catch (error) {
       // Something that the run needs was closed. The next heartbeat brings a new holding.
       if (!signal.aborted) member.report(error);

@@ -13,11 +13,6 @@ export interface Mark {
   readonly member?: string;
 }
 
-/** Group names have no dot, so no two pairs of stream and group have one id. */
-export function groupIdOf(stream: StreamInfo, group: string): string {
-  return `${stream.name}.${group}`;
-}
-
 export function toMetadata({ token, seek, isCopy, note, owner, member }: Mark): string {
   return JSON.stringify({ quorate: 1, token, seek, isCopy, note, owner, member });
 }
@@ -34,7 +29,7 @@ export async function readMarks(
   group: string,
   signal?: AbortSignal,
 ): Promise<readonly Mark[]> {
-  const request = { groupId: groupIdOf(stream, group), topics: [stream.name] };
+  const request = { groupId: topics.groupIds.idOf(stream, group), topics: [stream.name] };
   const [topic] = await topics.ask(stream, signal, (admin) => admin.fetchOffsets(request));
   return Array.from({ length: stream.partitions }, (_, partition) => {
     const { offset, metadata } = entryOf(topic?.partitions ?? [], partition);

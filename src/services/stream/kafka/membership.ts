@@ -1,12 +1,13 @@
-import { ClosedError } from '../../../base/core/errors.js';
-import { linkAbort, retryForever, waitAtMost, WakeablePause } from '../../../base/waiting/index.js';
+import { ClosedError, QuorateError } from '../../../base/core/errors.js';
+import { linkAbort, pauseInBackground, retryForever, waitAtMost, WakeablePause } from '../../../base/waiting/index.js';
 import type { RetryOptions } from '../../../base/waiting/index.js';
 import { unavailableError } from '../../../io/client/errors.js';
-import type { GroupMember, StreamInfo } from '../engine.js';
+import { Failures } from '../../shards/failures.js';
+import { isLossOfRecords, type GroupMember, type StreamInfo } from '../engine.js';
+import { readerOf, type PartitionReader } from './direct-reader.js';
 import { fromKafka, layoutChanged } from './errors.js';
 import { Holding, type Holder } from './holding.js';
-import { groupIdOf, readMarks, toMetadata, type Mark } from './marks.js';
-import { Reader } from './reader.js';
+import { readMarks, toMetadata, type Mark } from './marks.js';
 import { Session } from './session.js';
 import { isUsedWhole, type Topics } from './topics.js';
 
@@ -17,13 +18,15 @@ interface Place {
   readonly group: string;
   readonly retrying: RetryOptions;
   readonly isPaused: () => boolean;
+  /** Whether other processes are known to be in the group. */
+  readonly hasOthers: (signal: AbortSignal) => Promise<boolean>;
 }
 
 /** One consumer in a group of Kafka. It fetches nothing, so that neither a slow handler nor a moved leader disturbs its heartbeats. */
 export class Membership implements Holder {
   readonly name: string;
   readonly member: GroupMember;
-  readonly reader: Reader;
+  readonly reader: PartitionReader;
   readonly retrying: RetryOptions;
   readonly holdings = new Map<number, Holding>();
   joins = 0;
@@ -33,6 +36,7 @@ export class Membership implements Holder {
   readonly #place: Place;
   readonly #closed = new AbortController();
   readonly #renewed: WakeablePause;
+  readonly #failures: Failures;
   readonly #staying: Promise<unknown>;
   /** The partitions whose last commit the broker has taken. */
   readonly #confirmed = new Set<number>();
@@ -46,9 +50,10 @@ export class Membership implements Holder {
     const { signal } = this.#closed;
     this.name = `the group ${place.group} of the stream ${place.stream.name}`;
     this.member = member;
-    this.reader = new Reader(place.topics, place.stream);
+    this.reader = readerOf(place.topics, place.stream);
     this.retrying = place.retrying;
     this.#place = place;
+    this.#failures = new Failures(place.retrying.clock);
     this.#renewed = new WakeablePause(place.retrying.clock);
     // It rejects only when this or the engine is closed.
     this.#staying = retryForever({ ...place.retrying, signal }, () => this.#stay(), member.report).catch(() => null);
@@ -66,6 +71,15 @@ export class Membership implements Holder {
   /** Starts or stops the work on the member's partitions after `isWorking` has changed. */
   steer(): void {
     for (const holding of this.holdings.values()) void (this.isWorking ? holding.wake() : holding.release());
+  }
+
+  /** Kafka cannot move a single partition. So the member leaves for a while if all of its partitions keep failing. */
+  failed(partition: number, error: unknown): void {
+    this.member.report(error);
+    if (!isLossOfRecords(error)) this.#failures.add(partition);
+    const session = this.#session;
+    const why = `all partitions of ${this.name} keep failing in this process; it leaves them to the others for a while`;
+    void this.#shouldStayOut().then((should) => should && session?.fail(new QuorateError('not-held', why)));
   }
 
   checkSession(): void {
@@ -99,14 +113,22 @@ export class Membership implements Holder {
     const released = Promise.all(Array.from(this.holdings.values(), (holding) => holding.release()));
     await waitAtMost({ clock: this.retrying.clock, timeoutMs: this.member.drainMs }, released);
     this.#closed.abort(new ClosedError('the consumer'));
-    await Promise.all([this.#staying, this.reader.close()]);
+    await Promise.all([this.#staying, this.reader.close?.()]);
+  }
+
+  async #shouldStayOut(): Promise<boolean> {
+    const declined = this.#failures.declined();
+    const isFailing = this.#assigned.length > 0 && this.#assigned.every((partition) => partition in declined);
+    return isFailing && this.#place.hasOthers(this.#closed.signal);
   }
 
   /** One session. @throws what has ended it */
   async #stay(): Promise<void> {
     const { topics, stream, group } = this.#place;
     const { clock } = this.retrying;
-    const session = (this.#session = new Session(topics, groupIdOf(stream, group), this.member.ttlMs));
+    while (await this.#shouldStayOut()) await pauseInBackground(clock, this.member.ttlMs, this.#closed.signal);
+    this.#closed.signal.throwIfAborted();
+    const session = (this.#session = new Session(topics, topics.groupIds.idOf(stream, group), this.member.ttlMs));
     const over = new AbortController();
     const unlink = linkAbort(over, [session.signal, this.#closed.signal]);
     this.#listen(session);

@@ -47,17 +47,35 @@ class Window {
   }
 
   page(): RecordPage {
-    const all = this.#records;
-    let count = 0;
-    for (let bytes = 0; count < Math.min(all.length, MAX_RECORDS) && bytes <= MAX_PAGE_BYTES; count++)
-      bytes += recordBytes(all[count]!);
-    return { records: all.slice(0, count), next: all[count]?.offset ?? this.next, end: Math.max(this.end, this.next) };
+    return firstPage({ records: this.#records, next: this.next, end: this.end });
   }
 }
 
+/** The first records that fit into one page. */
+export function firstPage({ records, next, end }: RecordPage): RecordPage {
+  let count = 0;
+  for (let bytes = 0; count < Math.min(records.length, MAX_RECORDS) && bytes <= MAX_PAGE_BYTES; count++)
+    bytes += recordBytes(records[count]!);
+  return { records: records.slice(0, count), next: records[count]?.offset ?? next, end: Math.max(end, next) };
+}
+
+/** The end of a partition. @throws QuorateError with code `trimmed` or `foreign-position` if `from` is out of range */
+export async function endAfter(
+  topics: Topics,
+  stream: StreamInfo,
+  partition: number,
+  from: number,
+  signal: AbortSignal | undefined,
+): Promise<number> {
+  const { start, end } = await topics.boundsOf(stream, partition, signal);
+  if (from < start) throw trimmed(stream, partition, from, start);
+  if (from > end) throw beyondEnd(stream, partition, from);
+  return end;
+}
+
 /**
- * Reads any partition of a stream from any offset. The client fetches only within a group, so this is the only member of one that is made
- * up for it. The members of real groups do not fetch: at an offset out of range, kafkajs would overwrite the position of their group.
+ * Reads through a consumer, for clients that give no access to brokers. The consumer is alone in a group of its own.
+ * The members of real groups do not fetch: at an offset out of range, the client would overwrite the group's position.
  */
 export class Reader {
   readonly #topics: Topics;
@@ -160,10 +178,7 @@ export class Reader {
     const { from } = window;
     window.isInDoubt = false; // before the request, so that a gap that comes during it is checked too
     try {
-      const { start, end } = (await this.#topics.bounds(this.#stream, signal))[partition]!;
-      if (from < start) throw trimmed(this.#stream, partition, from, start);
-      if (from > end) throw beyondEnd(this.#stream, partition, from);
-      window.end = end;
+      window.end = await endAfter(this.#topics, this.#stream, partition, from, signal);
     } catch (error) {
       this.forget(partition);
       throw error;

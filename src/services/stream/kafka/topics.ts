@@ -1,17 +1,24 @@
 import { evictOldest } from '../../../base/collections/evict.js';
 import type { Clock } from '../../../base/core/clock.js';
+import { isTemporary } from '../../../base/core/error-meaning.js';
 import { QuorateError } from '../../../base/core/errors.js';
 import { hashKey128 } from '../../../base/hashing/key.js';
-import { unlessAborted } from '../../../base/waiting/index.js';
+import { unlessAborted, waitAtMost } from '../../../base/waiting/index.js';
 import { unavailableError } from '../../../io/client/errors.js';
 import { MAX_PARTITIONS, MAX_STREAMS, streamDeleted } from '../engine.js';
 import type { Bounds, StreamDefinition, StreamInfo } from '../engine.js';
 import type { KafkaAdmin, KafkaClient } from './client.js';
+import { clusterOf } from './cluster.js';
 import { connected, Connection } from './connection.js';
 import { findKafkaError, fromKafka, layoutChanged, unlessKafka } from './errors.js';
+import { GroupIds } from './group-ids.js';
+import { EARLIEST, LATEST, Leaders } from './leaders.js';
 
 /** For how long the number of partitions of a topic is believed, in milliseconds. */
 const BELIEVED_MS = 5000;
+
+/** How long a call waits for that number to be checked again, in milliseconds. */
+const RECHECK_MS = 1000;
 
 const NO_TOPIC = /^UNKNOWN_TOPIC_OR_PARTITION/;
 
@@ -30,14 +37,29 @@ function infoOf(name: string, partitions: number): StreamInfo {
 export class Topics {
   readonly kafka: KafkaClient;
   readonly clock: Clock;
+  readonly groupIds: GroupIds;
   readonly admin: Connection<KafkaAdmin>;
   /** When each was last seen with its partitions, the oldest first. */
   readonly #seen = new Map<string, { readonly partitions: number; readonly at: number }>();
+  #leaders: Leaders | null | undefined;
 
-  constructor(kafka: KafkaClient, clock: Clock) {
+  constructor(kafka: KafkaClient, clock: Clock, groupIds = new GroupIds()) {
+    this.groupIds = groupIds;
     this.kafka = kafka;
     this.clock = clock;
     this.admin = new Connection(clock, async () => connected(kafka.admin()));
+  }
+
+  /** `null` if the client gives no access to its brokers. */
+  get leaders(): Leaders | null {
+    if (this.#leaders !== undefined) return this.#leaders;
+    const cluster = clusterOf(this.kafka);
+    return (this.#leaders = cluster && new Leaders(cluster, this.clock));
+  }
+
+  async close(): Promise<void> {
+    this.#leaders ??= null; // so that a late call opens no connection
+    await Promise.all([this.admin.close(), this.#leaders?.close()]);
   }
 
   async open(definition: StreamDefinition, signal?: AbortSignal): Promise<StreamInfo> {
@@ -63,7 +85,7 @@ export class Topics {
   async list(signal?: AbortSignal): Promise<StreamInfo[]> {
     const { topics } = await this.admin.use((admin) => admin.fetchTopicMetadata(), signal);
     return topics
-      .filter(({ name }) => !name.startsWith('__') && name.length <= 128)
+      .filter(({ name }) => !name.startsWith('__'))
       .sort((a, b) => (a.name < b.name ? -1 : 1))
       .slice(0, MAX_STREAMS)
       .map(({ name, partitions }) => infoOf(name, partitions.length));
@@ -81,11 +103,12 @@ export class Topics {
   ): Promise<Result> {
     const seen = this.#seen.get(stream.name);
     const isFresh = seen !== undefined && this.clock.now() - seen.at < BELIEVED_MS;
-    const partitions = isFresh ? seen.partitions : await this.#look(stream.name, signal);
+    const partitions = isFresh ? seen.partitions : await this.#recheck(stream, signal);
     if (partitions === null) throw streamDeleted(stream);
     if (partitions !== stream.partitions && isUsedWhole(stream.name)) throw layoutChanged(stream, partitions);
     return request().catch((error: unknown) => {
-      this.#seen.delete(stream.name);
+      const last = this.#seen.get(stream.name);
+      if (last !== undefined) this.#seen.set(stream.name, { ...last, at: -Infinity });
       throw error;
     });
   }
@@ -99,8 +122,22 @@ export class Topics {
     });
   }
 
+  async boundsOf(stream: StreamInfo, partition: number, signal?: AbortSignal): Promise<Bounds> {
+    const { leaders } = this;
+    if (leaders === null) return (await this.bounds(stream, signal))[partition]!;
+    const at = (time: number): Promise<number> => leaders.offsetAt(stream.name, partition, time, signal);
+    const [start, end] = await this.checked(stream, signal, () => Promise.all([at(EARLIEST), at(LATEST)]));
+    return { start, end: Math.max(start, end) };
+  }
+
   async offsetAt(stream: StreamInfo, partition: number, time: number, signal?: AbortSignal): Promise<number> {
     const since = Math.max(0, time); // negative times are orders to Kafka
+    const { leaders } = this;
+    if (leaders !== null) {
+      const { end } = await this.boundsOf(stream, partition, signal);
+      const offset = await leaders.offsetAt(stream.name, partition, since, signal);
+      return offset < 0 ? end : offset;
+    }
     const all = await this.ask(stream, signal, (admin) => admin.fetchTopicOffsetsByTimestamp(stream.name, since));
     return Number(entryOf(all, partition).offset);
   }
@@ -125,6 +162,20 @@ export class Topics {
     request: (admin: KafkaAdmin) => Promise<Result>,
   ): Promise<Result> {
     return this.checked(stream, signal, () => this.admin.use(request, signal));
+  }
+
+  /** Keeps the last number of partitions if Kafka cannot tell: kafkajs gives none while one partition lacks a leader. */
+  async #recheck({ name }: StreamInfo, signal: AbortSignal | undefined): Promise<number | null> {
+    const last = this.#seen.get(name);
+    if (last === undefined) return this.#look(name, signal);
+    const looking = this.#look(name, undefined).catch((error: unknown) => {
+      if (!isTemporary(error)) throw error;
+      return undefined;
+    });
+    const partitions = await unlessAborted(waitAtMost({ clock: this.clock, timeoutMs: RECHECK_MS }, looking), signal);
+    if (partitions !== undefined) return partitions;
+    if (this.#seen.get(name) === last) this.#seen.set(name, { ...last, at: this.clock.now() });
+    return last.partitions;
   }
 
   /** How many partitions a topic has; `null` if it is not there. */

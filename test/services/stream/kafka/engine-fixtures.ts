@@ -15,9 +15,15 @@ class World {
   readonly orders = this.streams.stream<unknown>('orders');
 
   /** Another process. */
-  open() {
+  open(options = {}) {
     const { kafka, clock } = this;
-    const streams = kafkaStreams({ kafka, clock, onError: (error) => void this.errors.push(error), log: () => {} });
+    const streams = kafkaStreams({
+      kafka,
+      clock,
+      onError: (error) => void this.errors.push(error),
+      log: () => {},
+      ...options,
+    });
     this.opened.push(streams);
     return streams;
   }
@@ -57,5 +63,6 @@ export function test(name: string, run: (world: World) => Promise<void>): void {
     const closed = run(world).finally(() => Promise.all(world.opened.map(async (one) => one[Symbol.asyncDispose]())));
     await drive(world.clock, closed, 50);
     expect(world.kafka.connections).toBe(0);
+    expect(world.kafka.cluster.isConnected).toBe(false);
   });
 }

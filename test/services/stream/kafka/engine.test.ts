@@ -90,9 +90,9 @@ describe('topics', () => {
     await expect(other.append({ data: 2 })).rejects.toEqual(withCode('stream-deleted'));
   });
 
-  test('are listed by name, without internal ones and those with too long a name', async ({ streams, kafka }) => {
-    for (const name of ['b', '__consumer_offsets', 'c'.repeat(128), 'd'.repeat(129), '_a']) kafka.add(name, 1);
-    expect((await streams.engine.list()).map(({ name }) => name)).toEqual(['_a', 'b', 'c'.repeat(128)]);
+  test('are listed by name, without internal ones', async ({ streams, kafka }) => {
+    for (const name of ['b', '__consumer_offsets', 'c'.repeat(249), '_a']) kafka.add(name, 1);
+    expect((await streams.engine.list()).map(({ name }) => name)).toEqual(['_a', 'b', 'c'.repeat(249)]);
   });
 
   test('of dead letters use one partition, however many they have', async (world) => {
@@ -350,6 +350,54 @@ describe('a member', () => {
 });
 
 describe('a group', () => {
+  test('keeps the id and the offsets that another program gave it', async (world) => {
+    await world.append(1, 2, 3);
+    for (const id of ['old service', 'orders.h'])
+      world.kafka.offsets.set(id, new Map([[0, { offset: '2', metadata: null }]]));
+    const orders = world.open({ groupIds: { 'orders.g': 'old service', 'orders.h': 'unused' } }).stream('orders');
+    const { group, seen } = consume(orders);
+    await group.untilCaughtUp();
+    expect([seen, await orders.groups(), world.kafka.offsets.has('orders.g')]).toEqual([[3], ['g'], false]);
+  });
+
+  test('refuses ids that would be ignored or shared', async (world) => {
+    for (const groupIds of [{ g: 'x' }, { 'a.g': '' }, { 'a.g': 'x', 'b.g': 'x' }, new Map([['a.g', 'x']])])
+      expect(() => world.open({ groupIds })).toThrow('groupIds');
+  });
+
+  test('has dead letters on a topic with the longest name', async ({ streams, kafka }) => {
+    expect(() => streams.stream('a'.repeat(250))).toThrow('1 to 249');
+    for (const last of 'ab') {
+      const stream = streams.stream(last.padStart(249, 'a'));
+      await stream.append({ data: 1 });
+      const { group } = stream.consume('g'.repeat(48), () => Promise.reject(new Error('bad')), { maxAttempts: 1 });
+      await group.untilCaughtUp();
+      expect((await group.status()).dead).toBe(1);
+    }
+    expect(Math.max(...Array.from(kafka.topics.keys(), ({ length }) => length))).toBe(249);
+  });
+
+  test('loses a member whose partitions all fail, but only while it has another', async (world) => {
+    const member = {
+      id: 'sick',
+      ttlMs: 6000,
+      drainMs: 0,
+      report() {},
+      run: () => Promise.reject(new Error('no disk')),
+    };
+    const { engine } = world.streams;
+    await engine.groups.join(await engine.open(infoOf(1)), 'g', member);
+    const members = () => world.kafka.membersOf('orders.g');
+    await world.wait(10_000);
+    expect(members()).toHaveLength(1);
+    const healthy = consume(world.open().stream('orders'));
+    await world.wait(10_000);
+    await healthy.close();
+    expect(members()).toHaveLength(0);
+    await world.wait(6100);
+    expect(members()).toHaveLength(1);
+  });
+
   test('is apart from one with its name on another stream', async (world) => {
     const other = world.streams.stream('orders.eu');
     await world.append(1);

@@ -1,6 +1,7 @@
 import { EventEmitter } from 'node:events';
 import type { Clock } from '../../../../src/entries/core.js';
 import type * as Kafka from '../../../../src/entries/stream/kafka.js';
+import { FakeCluster } from './fake-cluster.js';
 
 /** An error as kafkajs makes it of an error code. */
 export function refusal(type: string): Error {
@@ -27,6 +28,9 @@ export class FakeKafka implements Kafka.KafkaClient {
   /** Each replaces the next call of its name, and may make that call. */
   readonly instead = new Map<string, (call: () => Promise<never>) => Promise<unknown>>();
   connections = 0;
+  /** Whether partition assigners get a cluster, as in kafkajs. */
+  offersCluster = false;
+  readonly cluster = new FakeCluster(this);
 
   constructor(readonly clock: Clock) {}
 
@@ -96,6 +100,10 @@ export class FakeKafka implements Kafka.KafkaClient {
   }
 
   consumer(config: Config): Kafka.KafkaConsumer {
+    if (config.partitionAssigners !== undefined) {
+      if (this.offersCluster) (config.partitionAssigners[0] as (given: object) => void)({ cluster: this.cluster });
+      return {} as never;
+    }
     return new FakeConsumer(this, config, `member-${this.calls.push(['consumer', config])}`).client;
   }
 

@@ -19,6 +19,7 @@ async function open() {
     member: { run, report: vi.fn() },
     reader: { forget: vi.fn() },
     retrying: { clock, backoffMs: 10, maxBackoffMs: 10 },
+    failed: vi.fn(),
     joins: 1,
     isRebalancing: false,
     isWorking: true,

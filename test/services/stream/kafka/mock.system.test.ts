@@ -94,6 +94,12 @@ if (isInstalled('kafka'))
         expect(seen.filter((n) => n % 2 === rest)).toEqual(Array.from({ length: 10 }, (_, at) => 2 * at + rest));
     });
 
+    test('read a partition while the leader of another is down', async ({ mock, orders, open, expect }) => {
+      await orders.append(recordsOf(0, 1, 2));
+      await mock.setUp(2, false);
+      expect(await all(open().stream('orders').read({ partition: 0 }))).toMatchObject([{ data: 0 }, { data: 2 }]);
+    });
+
     test('name what the broker refuses', async ({ mock, orders, open, expect }) => {
       await mock.fail(1, 'Produce', 'MESSAGE_TOO_LARGE');
       await expect(orders.append(recordsOf(0))).rejects.toMatchObject({ code: 'too-large', outcome: 'failed' });

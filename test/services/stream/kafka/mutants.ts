@@ -8,6 +8,10 @@ const bug = (name: string, file: string, find: string, replace: string): Mutant 
 
 /** Bugs by which streams on Kafka skip records, reorder them, or let an old owner commit. */
 export const kafkaStreamMutants: readonly Mutant[] = [
+  ...[
+    bug('a second aborted transaction is read', 'cluster', 'while (ahead.length', 'if (ahead.length'),
+    bug('a read gets the records of another offset', 'fetcher', 'same[0]!.from !== read.from', 'false'),
+  ].map((mutant) => ({ ...mutant, suite: 'test/services/stream/kafka/direct-reader.test.ts' })),
   bug('a reader takes the trim for compaction', 'reader', 'window.isInDoubt ||= followsGap;', ''),
   bug('a batch from before a seek skips records', 'reader', '(followsGap && window.maybeStale)', 'false'),
   bug('a late request overtakes the next', 'writer', 'this.#turns.run(stream.name,', 'new InTurn().run(stream.name,'),

@@ -21,7 +21,7 @@ function open() {
     fetchOffsets: vi.fn(),
     deleteTopicRecords: vi.fn(),
   };
-  return { admin, topics: new Topics({ admin: () => admin } as never, new VirtualClock()) };
+  return { admin, topics: new Topics({ admin: () => admin, consumer() {} } as never, new VirtualClock()) };
 }
 
 it('orders bounds by partition, with no end before its start', async () => {

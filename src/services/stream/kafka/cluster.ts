@@ -1,0 +1,82 @@
+import type { KafkaClient, KafkaMessage } from './client.js';
+
+/** A record as a broker sends it. Those of old formats have no batch. */
+interface RawMessage extends KafkaMessage {
+  readonly isControlRecord?: boolean;
+  readonly batchContext?: {
+    readonly firstOffset: string;
+    readonly lastOffsetDelta: number;
+    readonly producerId: string;
+    readonly inTransaction: boolean;
+  };
+}
+
+/** The answer to a fetch, for one partition. It may begin before the offset that was asked for. */
+export interface Fetched {
+  readonly partition: number;
+  readonly highWatermark: string;
+  readonly messages: readonly RawMessage[];
+  readonly abortedTransactions?: readonly { readonly producerId: string; readonly firstOffset: string }[];
+}
+
+type PerPartition<Fields> = { topic: string; partitions: ({ partition: number } & Fields)[] }[];
+
+/** The part of kafkajs's `Broker` that is used. */
+export interface Broker {
+  fetch(request: {
+    isolationLevel: number;
+    maxWaitTime: number;
+    topics: PerPartition<{ fetchOffset: string; maxBytes: number }>;
+  }): Promise<{ responses: { topicName: string; partitions: Fetched[] }[] }>;
+  listOffsets(request: {
+    isolationLevel: number;
+    topics: PerPartition<{ timestamp: number }>;
+  }): Promise<{ responses: { partitions: { offset: string }[] }[] }>;
+}
+
+/** The part of kafkajs's `Cluster` that is used. */
+export interface Cluster {
+  connect(): Promise<void>;
+  disconnect(): Promise<void>;
+  getNodeIds(): string[];
+  findBroker(node: { nodeId: string }): Promise<Broker>;
+  /** `null` if all brokers answer with an error. */
+  metadata(request: {
+    topics: string[];
+  }): Promise<{ topicMetadata: { partitionMetadata: { partitionId: number; leader: number }[] }[] } | null>;
+}
+
+/**
+ * Returns a pool of connections with the client's settings; `null` if the client offers none. kafkajs passes one to
+ * the partition assigners of a new consumer. That consumer is never started.
+ */
+export function clusterOf(kafka: KafkaClient): Cluster | null {
+  let found: Cluster | null = null;
+  kafka.consumer({
+    groupId: 'quorate',
+    allowAutoTopicCreation: false,
+    metadataMaxAge: 0,
+    retry: { retries: 2, initialRetryTime: 10, restartOnFailure: async () => false },
+    partitionAssigners: [({ cluster }: { cluster?: Cluster }) => void (found = cluster ?? null)],
+  });
+  return found;
+}
+
+/** The records from an offset on, without the markers of transactions and the records of aborted ones. */
+export function committedOf({ messages, abortedTransactions = [] }: Fetched, from: number): KafkaMessage[] {
+  const ahead = [...abortedTransactions].sort((a, b) => Number(b.firstOffset) - Number(a.firstOffset));
+  const aborting = new Set<string>();
+  return messages.filter(({ offset, isControlRecord = false, batchContext }) => {
+    while (ahead.length > 0 && Number(ahead.at(-1)!.firstOffset) <= Number(offset))
+      aborting.add(ahead.pop()!.producerId);
+    if (isControlRecord) aborting.delete(batchContext!.producerId);
+    const isAborted = batchContext?.inTransaction === true && aborting.has(batchContext.producerId);
+    return !isControlRecord && !isAborted && Number(offset) >= from;
+  });
+}
+
+/** Where the next fetch begins. Compaction may have removed the last records of a batch. */
+export function nextOf({ messages }: Fetched, from: number): number {
+  const { offset, batchContext: batch } = messages.at(-1)!;
+  return 1 + Math.max(from, batch === undefined ? Number(offset) : Number(batch.firstOffset) + batch.lastOffsetDelta);
+}

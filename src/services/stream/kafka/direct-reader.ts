@@ -1,0 +1,57 @@
+import { whileHeld } from '../../../base/waiting/index.js';
+import type { RecordPage, StreamInfo } from '../engine.js';
+import { committedOf, nextOf } from './cluster.js';
+import { findKafkaError } from './errors.js';
+import type { Leaders } from './leaders.js';
+import { endAfter, firstPage, Reader } from './reader.js';
+import { toStored } from './record.js';
+import type { Topics } from './topics.js';
+
+/** Reads any partition of a stream from any offset. The methods are as in {@link Reader}. */
+export type PartitionReader = Pick<Reader, 'read' | 'forget'> & Partial<Pick<Reader, 'start' | 'close'>>;
+
+/** Makes the best reader that the client allows. */
+export function readerOf(topics: Topics, stream: StreamInfo): PartitionReader {
+  const { leaders } = topics;
+  return leaders === null ? new Reader(topics, stream) : new DirectReader(topics, leaders, stream);
+}
+
+/** Fetches from the leaders. It has no group and no connection of its own. */
+class DirectReader implements PartitionReader {
+  readonly #topics: Topics;
+  readonly #leaders: Leaders;
+  readonly #stream: StreamInfo;
+  /** By partition, the records of the last fetch that did not fit into a page. */
+  readonly #rests = new Map<number, RecordPage>();
+
+  constructor(topics: Topics, leaders: Leaders, stream: StreamInfo) {
+    this.#topics = topics;
+    this.#leaders = leaders;
+    this.#stream = stream;
+  }
+
+  async read(partition: number, from: number, signal?: AbortSignal): Promise<RecordPage> {
+    const rest = this.#rests.get(partition);
+    const all = rest?.records[0]?.offset === from ? rest : await this.#fetch(partition, from, signal);
+    const page = firstPage(all);
+    this.#rests.set(partition, { ...all, records: all.records.slice(page.records.length) });
+    return page;
+  }
+
+  forget(partition: number): void {
+    this.#rests.delete(partition);
+  }
+
+  async #fetch(partition: number, from: number, signal: AbortSignal | undefined): Promise<RecordPage> {
+    const stream = this.#stream;
+    try {
+      const fetched = await whileHeld(this.#topics.clock, this.#leaders.fetch(stream.name, partition, from, signal));
+      const records = committedOf(fetched, from).map((message) => toStored(stream, partition, message));
+      return { records, next: nextOf(fetched, from), end: Number(fetched.highWatermark) };
+    } catch (error) {
+      if (findKafkaError(error, /^(OFFSET_OUT_OF_RANGE|UNKNOWN_TOPIC)/) !== undefined)
+        await endAfter(this.#topics, stream, partition, from, signal); // throws the exact error
+      throw error;
+    }
+  }
+}

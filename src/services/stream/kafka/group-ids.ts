@@ -1,0 +1,40 @@
+import { InvalidOptionError } from '../../../base/core/errors.js';
+import { checkOptions } from '../../../base/core/options.js';
+import { checkLabel } from '../../engine-client/texts.js';
+import type { StreamInfo } from '../engine.js';
+
+/** `STREAM.GROUP`. Group names have no dot, so no two pairs of stream and group give the same text. */
+const PAIR = /^([\w.-]+)\.([\w-]{1,48})$/;
+
+/** Maps groups to the ids that they have in Kafka, and back. */
+export class GroupIds {
+  readonly #ids = new Map<string, string>();
+  readonly #pairs = new Map<string, string>();
+
+  /** @throws InvalidOptionError */
+  constructor(given: Readonly<Record<string, string>> = {}) {
+    if (Symbol.iterator in checkOptions('groupIds', given))
+      throw new InvalidOptionError('groupIds', given, 'a plain object');
+    for (const [pair, id] of Object.entries(given)) {
+      const option = `groupIds['${pair}']`;
+      if (!PAIR.test(pair))
+        throw new InvalidOptionError('a key of groupIds', pair, 'STREAM.GROUP, such as orders.billing');
+      // kafkajs assigns only the topics of the group's leader, so the other stream would not be consumed.
+      if (this.#pairs.has(id))
+        throw new InvalidOptionError(option, id, 'an id of its own; copy the offsets to a new group');
+      this.#ids.set(pair, checkLabel(option, id));
+      this.#pairs.set(id, pair);
+    }
+  }
+
+  idOf(stream: StreamInfo, group: string): string {
+    const pair = `${stream.name}.${group}`;
+    return this.#ids.get(pair) ?? pair;
+  }
+
+  /** `undefined` if the id does not belong to a group of this stream. */
+  groupOf(stream: StreamInfo, id: string): string | undefined {
+    const group = PAIR.exec(this.#pairs.get(id) ?? id)?.[2];
+    return group !== undefined && this.idOf(stream, group) === id ? group : undefined;
+  }
+}

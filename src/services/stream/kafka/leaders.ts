@@ -1,0 +1,113 @@
+import { evictOldest } from '../../../base/collections/evict.js';
+import type { Clock } from '../../../base/core/clock.js';
+import { ClosedError } from '../../../base/core/errors.js';
+import { unlessAborted } from '../../../base/waiting/index.js';
+import { unavailableError } from '../../../io/client/errors.js';
+import { MAX_PARTITIONS, MAX_STREAMS } from '../engine.js';
+import type { Cluster, Fetched } from './cluster.js';
+import { disconnectAfter } from './connection.js';
+import { fromKafka, unlessKafka } from './errors.js';
+import { Fetcher } from './fetcher.js';
+
+/** The times that ask Kafka for the start and the end of a partition. */
+export const EARLIEST = -2;
+export const LATEST = -1;
+
+/** Sends requests to the leader of one partition, whatever the state of the others. All readers share its connections. */
+export class Leaders {
+  readonly #cluster: Cluster;
+  readonly #clock: Clock;
+  /** The id of the leader, by topic and partition. */
+  readonly #known = new Map<string, string>();
+  /** The requests for metadata that are under way, by topic. */
+  readonly #lookups = new Map<string, ReturnType<Cluster['metadata']>>();
+  /** By the id of the broker. */
+  readonly #fetchers = new Map<string, Fetcher>();
+  readonly #calls = new Set<Promise<unknown>>();
+  #isClosed = false;
+
+  constructor(cluster: Cluster, clock: Clock) {
+    this.#cluster = cluster;
+    this.#clock = clock;
+  }
+
+  /** Waits for an answer with at least one message. */
+  fetch(topic: string, partition: number, from: number, signal: AbortSignal | undefined): Promise<Fetched> {
+    return this.#ask(topic, partition, signal, (nodeId) =>
+      this.#fetcherOf(nodeId).fetch(topic, partition, from, signal),
+    );
+  }
+
+  /** The offset of the first record at or after a time; -1 if there is none. */
+  offsetAt(topic: string, partition: number, time: number, signal: AbortSignal | undefined): Promise<number> {
+    return this.#ask(topic, partition, signal, (nodeId) => this.#listOffset(nodeId, topic, partition, time));
+  }
+
+  close(): Promise<void> {
+    this.#isClosed = true;
+    return disconnectAfter(this.#clock, this.#calls, this.#cluster);
+  }
+
+  async #ask<Result>(
+    topic: string,
+    partition: number,
+    signal: AbortSignal | undefined,
+    request: (nodeId: string) => Promise<Result>,
+  ): Promise<Result> {
+    signal?.throwIfAborted();
+    const key = `${topic} ${partition}`;
+    try {
+      const nodeId = this.#known.get(key) ?? (await unlessAborted(this.#find(topic, partition), signal));
+      this.#known.set(key, nodeId);
+      evictOldest(this.#known, MAX_STREAMS * MAX_PARTITIONS);
+      return await unlessAborted(request(nodeId), signal);
+    } catch (error) {
+      this.#known.delete(key);
+      signal?.throwIfAborted();
+      throw fromKafka(error);
+    }
+  }
+
+  /** kafkajs gives no metadata of a topic while one partition lacks a leader. Then the broker that answers is the leader. */
+  async #find(topic: string, partition: number): Promise<string> {
+    const lookup =
+      this.#lookups.get(topic) ??
+      this.#call(() => this.#cluster.metadata({ topics: [topic] })).finally(() => this.#lookups.delete(topic));
+    this.#lookups.set(topic, lookup);
+    const metadata = await unlessKafka(/_NOT_AVAILABLE$/, lookup);
+    const entry = metadata?.topicMetadata[0]?.partitionMetadata.find(({ partitionId }) => partitionId === partition);
+    if (entry !== undefined && entry.leader >= 0) return `${entry.leader}`;
+    const probe = (nodeId: string): Promise<string> =>
+      this.#listOffset(nodeId, topic, partition, LATEST).then(() => nodeId);
+    return Promise.any(this.#cluster.getNodeIds().map(probe)).catch((cause: unknown) => {
+      throw unavailableError('Kafka', `partition ${partition} of the topic ${topic} has no leader`, { cause });
+    });
+  }
+
+  #listOffset(nodeId: string, topic: string, partition: number, timestamp: number): Promise<number> {
+    return this.#call(async () => {
+      const broker = await this.#cluster.findBroker({ nodeId });
+      const topics = [{ topic, partitions: [{ partition, timestamp }] }];
+      const { responses } = await broker.listOffsets({ isolationLevel: 0, topics }); // as the admin asks
+      return Number(responses[0]!.partitions[0]!.offset);
+    });
+  }
+
+  #fetcherOf(nodeId: string): Fetcher {
+    const fetcher =
+      this.#fetchers.get(nodeId) ??
+      new Fetcher(this.#clock, (request) =>
+        this.#call(async () => (await this.#cluster.findBroker({ nodeId })).fetch(request)),
+      );
+    this.#fetchers.set(nodeId, fetcher);
+    return fetcher;
+  }
+
+  /** Makes a request that `close` waits for. */
+  async #call<Result>(request: () => Promise<Result>): Promise<Result> {
+    if (this.#isClosed) throw new ClosedError('the engine');
+    const call = this.#cluster.connect().then(request);
+    this.#calls.add(call);
+    return call.finally(() => this.#calls.delete(call));
+  }
+}

@@ -1,0 +1,104 @@
+import { expect, it } from 'vitest';
+import { committedOf, nextOf } from '../../../../src/services/stream/kafka/cluster.js';
+import { range } from '../../jobs/world.js';
+import { test } from './engine-fixtures.js';
+import { refusal, type FakeKafka } from './fake-kafka.js';
+
+/** Three partitions, each with `count` records. */
+function fill(kafka: FakeKafka, count = 3, topic = 'orders') {
+  const messages = range(count).map((at) => ({
+    offset: `${at}`,
+    timestamp: `${10 * at}`,
+    key: null,
+    value: Buffer.from('1'),
+  }));
+  const partitions = range(3).map(() => ({ start: 0, end: count, messages }));
+  kafka.offersCluster = true;
+  kafka.topics.set(topic, partitions);
+  return partitions;
+}
+
+async function offsetsOf(records: AsyncIterable<{ offset: number }>): Promise<number[]> {
+  const all = [];
+  for await (const { offset } of records) all.push(offset);
+  return all;
+}
+
+test('idle consumers share two fetches a second, and each gets only its own records', async (world) => {
+  const seen: string[] = [];
+  for (const topic of 'abc') {
+    fill(world.kafka, 0, topic).forEach((partition) => (partition.messages = []));
+    for (const group of 'gh') world.streams.stream(topic).consume(group, () => seen.push(topic + group));
+  }
+  await world.wait(2000);
+  const { fetches } = world.kafka.cluster;
+  fetches.length = 0;
+  await world.wait(2000);
+  expect(fetches).toMatchObject(Array(4).fill({ isolationLevel: 1, maxWaitTime: 500, topics: { length: 9 } }));
+  await world.streams.stream('b').append({ data: 1 });
+  await world.wait();
+  expect([seen.sort(), world.kafka.consumers.size]).toEqual([['bg', 'bh'], 6]);
+  expect(fetches.map(({ maxWaitTime }) => maxWaitTime)).toContain(10);
+});
+
+test('one fetch serves several pages', async ({ kafka, orders }) => {
+  fill(kafka, 2001);
+  expect(await offsetsOf(orders.read({ partition: 1 }))).toEqual(range(2001));
+  expect(kafka.cluster.fetches).toHaveLength(1);
+});
+
+test('a read gets its turn beside a consumer that waits at the end', async ({ kafka, orders }) => {
+  fill(kafka);
+  await orders.consume('g', () => {}).group.untilCaughtUp();
+  expect(await offsetsOf(orders.read({ partition: 1, from: new Date(5) }))).toEqual([1, 2]);
+  expect(await offsetsOf(orders.read({ partition: 1, from: new Date(21) }))).toEqual([]);
+});
+
+test('a partition out of range fails only its own read', async (world) => {
+  fill(world.kafka)[1]!.start = 2;
+  const { runs } = await world.member();
+  const reads = runs.map((run) => run.read!(run.partition === 2 ? 99 : 1, run.signal));
+  expect(await Promise.allSettled(reads)).toMatchObject([
+    { status: 'fulfilled' },
+    { reason: { code: 'trimmed' } },
+    { reason: { code: 'foreign-position' } },
+  ]);
+});
+
+test('a moved leader is found while another partition has none', async (world) => {
+  fill(world.kafka);
+  await offsetsOf(world.orders.read());
+  world.kafka.cluster.leaders = [-1, 2, 1];
+  for (const call of ['fetchTopicMetadata', 'fetchTopicOffsets']) world.failOnce(call, refusal('LEADER_NOT_AVAILABLE'));
+  world.kafka.calls.length = 0;
+  expect(await offsetsOf(world.orders.read({ partition: 1 }))).toEqual([0, 1, 2]);
+  expect([world.kafka.callsOf('fetchTopicMetadata').length, world.kafka.callsOf('fetchTopicOffsets')]).toEqual([1, []]);
+});
+
+/** Each letter is a record of that producer, and a capital letter ends its transaction. */
+function fetched(letters: string, lastOffsetDelta = 0) {
+  const messages = Array.from(letters, (letter, at) => ({
+    offset: `${10 + at}`,
+    timestamp: '0',
+    key: null,
+    value: null,
+    isControlRecord: letter < 'a',
+    batchContext: { firstOffset: `${10 + at}`, lastOffsetDelta, producerId: letter.toLowerCase(), inTransaction: true },
+  }));
+  return { partition: 0, highWatermark: '99', messages };
+}
+
+it('leaves out aborted records, also if a fetch begins inside two transactions', () => {
+  const abortedTransactions = [
+    { producerId: 'a', firstOffset: '17' },
+    { producerId: 'a', firstOffset: '1' },
+    { producerId: 'b', firstOffset: '2' },
+  ];
+  const from = (first: number) =>
+    committedOf({ ...fetched('bacABaAa'), abortedTransactions }, first).map(({ offset }) => +offset);
+  expect([from(10), from(13)]).toEqual([[12, 15], [15]]);
+});
+
+it('goes on after a batch whose last records were compacted', () => {
+  expect([nextOf(fetched('ab', 3), 10), nextOf(fetched('ab'), 20)]).toEqual([15, 21]);
+});
