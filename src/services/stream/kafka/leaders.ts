@@ -1,7 +1,7 @@
 import { evictOldest } from '../../../base/collections/evict.js';
 import type { Clock } from '../../../base/core/clock.js';
 import { ClosedError } from '../../../base/core/errors.js';
-import { unlessAborted } from '../../../base/waiting/index.js';
+import { KeyTurns, unlessAborted } from '../../../base/waiting/index.js';
 import { unavailableError } from '../../../io/client/errors.js';
 import { MAX_PARTITIONS, MAX_STREAMS } from '../engine.js';
 import type { Cluster, Fetched } from './cluster.js';
@@ -23,6 +23,8 @@ export class Leaders {
   readonly #lookups = new Map<string, ReturnType<Cluster['metadata']>>();
   /** By the id of the broker. */
   readonly #fetchers = new Map<string, Fetcher>();
+  /** After a broker has closed an idle connection, kafkajs would open and leak one for each concurrent request. */
+  readonly #turns = new KeyTurns<string>('requests to a broker');
   readonly #calls = new Set<Promise<unknown>>();
   #isClosed = false;
 
@@ -72,7 +74,9 @@ export class Leaders {
   async #find(topic: string, partition: number): Promise<string> {
     const lookup =
       this.#lookups.get(topic) ??
-      this.#call(() => this.#cluster.metadata({ topics: [topic] })).finally(() => this.#lookups.delete(topic));
+      this.#call('metadata', () => this.#cluster.metadata({ topics: [topic] })).finally(() =>
+        this.#lookups.delete(topic),
+      );
     this.#lookups.set(topic, lookup);
     const metadata = await unlessKafka(/_NOT_AVAILABLE$/, lookup);
     const entry = metadata?.topicMetadata[0]?.partitionMetadata.find(({ partitionId }) => partitionId === partition);
@@ -85,7 +89,7 @@ export class Leaders {
   }
 
   #listOffset(nodeId: string, topic: string, partition: number, timestamp: number): Promise<number> {
-    return this.#call(async () => {
+    return this.#call(`offsets ${nodeId}`, async () => {
       const broker = await this.#cluster.findBroker({ nodeId });
       const topics = [{ topic, partitions: [{ partition, timestamp }] }];
       const { responses } = await broker.listOffsets({ isolationLevel: 0, topics }); // as the admin asks
@@ -97,17 +101,19 @@ export class Leaders {
     const fetcher =
       this.#fetchers.get(nodeId) ??
       new Fetcher(this.#clock, (request) =>
-        this.#call(async () => (await this.#cluster.findBroker({ nodeId })).fetch(request)),
+        this.#call(`fetch ${nodeId}`, async () => (await this.#cluster.findBroker({ nodeId })).fetch(request)),
       );
     this.#fetchers.set(nodeId, fetcher);
     return fetcher;
   }
 
-  /** Makes a request that `close` waits for. */
-  async #call<Result>(request: () => Promise<Result>): Promise<Result> {
-    if (this.#isClosed) throw new ClosedError('the engine');
-    const call = this.#cluster.connect().then(request);
-    this.#calls.add(call);
-    return call.finally(() => this.#calls.delete(call));
+  /** Makes a request after the earlier ones of its queue. `close` waits for it. */
+  #call<Result>(queue: string, request: () => Promise<Result>): Promise<Result> {
+    return this.#turns.run(queue, undefined, async () => {
+      if (this.#isClosed) throw new ClosedError('the engine');
+      const call = this.#cluster.connect().then(request);
+      this.#calls.add(call);
+      return call.finally(() => this.#calls.delete(call));
+    });
   }
 }

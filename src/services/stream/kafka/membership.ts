@@ -126,7 +126,8 @@ export class Membership implements Holder {
   async #stay(): Promise<void> {
     const { topics, stream, group } = this.#place;
     const { clock } = this.retrying;
-    while (await this.#shouldStayOut()) await pauseInBackground(clock, this.member.ttlMs, this.#closed.signal);
+    while (this.joins > 0 && (await this.#shouldStayOut()))
+      await pauseInBackground(clock, this.member.ttlMs, this.#closed.signal);
     this.#closed.signal.throwIfAborted();
     const session = (this.#session = new Session(topics, topics.groupIds.idOf(stream, group), this.member.ttlMs));
     const over = new AbortController();
