@@ -29,8 +29,8 @@ export class Cursor {
   readonly #report: Report;
   readonly #trail: Trail;
   readonly #pause: WakeablePause;
-  /** The partitions that may have records, in their turn. */
-  readonly #due: Set<number>;
+  /** The partitions that may have records, in their turn, each with its end if all its wakes named the same. */
+  readonly #due: Map<number, number | undefined>;
 
   /**
    * @param report - called with the error if an outage continues for a long time
@@ -49,12 +49,13 @@ export class Cursor {
     this.#report = whenLasting(log.link.clock, report);
     this.#pause = new WakeablePause(log.link.clock);
     this.offsets = new Map(offsets);
-    this.#due = new Set(offsets.keys());
+    this.#due = new Map(Array.from(offsets.keys(), (partition) => [partition, undefined]));
     this.close = opened.tail.follow(this);
   }
 
-  wake(partition: number): void {
-    this.#due.add(partition);
+  wake(partition: number, end?: number): void {
+    const differs = this.#due.has(partition) && this.#due.get(partition) !== end;
+    this.#due.set(partition, differs ? undefined : end);
     this.#pause.wake();
   }
 
@@ -69,7 +70,7 @@ export class Cursor {
     return withAnySignal([given, closed], async (signal) => {
       for (;;) {
         signal.throwIfAborted();
-        const [partition] = this.#due;
+        const [partition] = this.#due.keys();
         if (partition === undefined) await whileHeld(clock, this.#pause.wait(Infinity, signal));
         else {
           const from = this.offsets.get(partition)!;
@@ -99,7 +100,8 @@ export class Cursor {
       );
     const page = await this.#log.noticing(this.#opened, this.#trail.read(partition, from, read));
     this.offsets.set(partition, page.next);
-    if (page.next < page.end) this.#due.add(partition);
+    if (page.next < page.end) this.#due.set(partition, undefined);
+    else if (this.#due.get(partition) === page.next) this.#due.delete(partition); // the wake was for this page
     return page;
   }
 }

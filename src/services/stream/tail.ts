@@ -7,8 +7,8 @@ import type { Offsets } from './position.js';
 /** A reader that waits for records. */
 export interface Follower {
   readonly offsets: Offsets;
-  /** One of its partitions may have more. */
-  wake(partition: number): void;
+  /** One of its partitions may have more: up to `end`, if that is known. */
+  wake(partition: number, end?: number): void;
 }
 
 /** Wakes the readers of a stream in this process. They share one watch, and one poll of all partitions. */
@@ -52,7 +52,7 @@ export class Tail {
       const bounds = await link.attempt(signal, (signal) => engine.bounds(this.#info, { signal })).catch(() => null);
       for (const follower of this.#followers)
         for (const [partition, offset] of follower.offsets)
-          if (bounds?.[partition]?.end !== offset) follower.wake(partition);
+          if (bounds?.[partition]?.end !== offset) follower.wake(partition, bounds?.[partition]?.end);
     }
     unwatch();
     unlink();

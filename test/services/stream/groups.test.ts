@@ -5,7 +5,7 @@ import { rulesOf } from '../../../src/services/stream/groups/rules.js';
 import { Owners } from '../coordination/owners.js';
 import { away, never, range } from '../jobs/world.js';
 import { failing, filled } from './filled.js';
-import { recordOf } from './samples.js';
+import { infoOf, recordOf } from './samples.js';
 import { overlay, World } from './world.js';
 
 describe('order', () => {
@@ -577,6 +577,35 @@ describe('operating', () => {
     consume(undefined, {}, { groups: storeGroups(overlay(world.store, { get })) });
     await world.end(world.sleep(500));
     expect(seen).toEqual([0]);
+  });
+
+  it('does not show an earlier seek for a position that has seen a later one', async () => {
+    const { world, stream, group, consume, caughtUp } = await filled(3, 1);
+    const { id } = await world.end(stream.status());
+    await world.end(group.seek('start'));
+    const earlier = await world.store.get(`stream/${id}/groups/g`);
+    await world.end(group.seek('start'));
+    consume();
+    await caughtUp();
+    const get = vi.fn((key: string) => world.store.get(key)).mockResolvedValueOnce(earlier);
+    const groups = storeGroups(overlay(world.store, { get }));
+    for (const reads of [2, 3]) {
+      expect(await groups.get({ ...infoOf(), id, partitions: 1 }, 'g')).toMatchObject({ partitions: [{ offset: 3 }] });
+      expect(get).toHaveBeenCalledTimes(reads);
+    }
+  });
+
+  it('stores the positions of busy groups at the same moments', async () => {
+    const { world, consume, caughtUp } = await filled(60, 1);
+    const times: number[] = [];
+    const put: typeof world.store.put = (key, text, options) => {
+      if (key.includes('/positions/')) times.push(world.clock.now());
+      return world.store.put(key, text, options);
+    };
+    await world.run(37);
+    consume(() => world.sleep(7), {}, { groups: storeGroups(overlay(world.store, { put })) });
+    await caughtUp();
+    expect(times.slice(-3).map((time) => time % 100)).toEqual([0, 0, 0]);
   });
 
   it('does not take a damaged position for none', async () => {

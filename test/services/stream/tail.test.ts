@@ -1,6 +1,8 @@
 import { expect, it, vi } from 'vitest';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { Link } from '../../../src/services/engine-client/link.js';
+import { Cursor } from '../../../src/services/stream/cursor.js';
+import { Log } from '../../../src/services/stream/log.js';
 import { Tail } from '../../../src/services/stream/tail.js';
 import { range } from '../jobs/world.js';
 import { infoOf } from './samples.js';
@@ -22,7 +24,10 @@ it('wakes a reader for the partitions in which it is behind or ahead', async () 
   const { clock, follow } = open();
   const { wake } = follow();
   await clock.run(150);
-  expect(wake.mock.calls).toEqual([[0], [2]]);
+  expect(wake.mock.calls).toEqual([
+    [0, 4],
+    [2, 6],
+  ]);
 });
 
 it('polls until the last reader has left, and again for a new one', async () => {
@@ -37,4 +42,26 @@ it('polls until the last reader has left, and again for a new one', async () => 
   follow();
   await clock.run(110);
   expect(bounds).toHaveBeenCalledTimes(4);
+});
+
+it.each([
+  [[3, 3], 1],
+  [[4], 2],
+  [[2], 2],
+  [[undefined, 3], 2],
+  [[3, undefined], 2],
+])('wakes for the ends %j during a read that ends at 3 lead to %i reads', async (ends, count) => {
+  const clock = new VirtualClock();
+  const read = vi.fn(async () => {
+    if (read.mock.calls.length === 1) for (const end of ends) cursor.wake(0, end);
+    return { records: [], next: 3, end: 3 };
+  });
+  const engine = { name: 'the engine', caps: { wakes: false }, async close() {}, read };
+  const log = new Log(new Link('Streams', engine, { clock }) as never, 'orders', {});
+  const opened = { info: infoOf(), tail: { follow: () => () => {} } };
+  const cursor: Cursor = new Cursor(log, opened as never, new Map([[0, 0]]), () => {});
+  const { signal } = new AbortController();
+  void cursor.next(signal).then(() => cursor.next(signal));
+  await clock.run(10);
+  expect(read).toHaveBeenCalledTimes(count);
 });

@@ -95,17 +95,20 @@ export function storeGroups(store: CoordinationStore): GroupEngine {
     },
     async get(stream, group, options = {}) {
       const keys = keysOf(stream, group);
-      const { entries } = await store.list(keys.positions, options);
-      // After the positions, so that it has each seek that they have seen.
-      const [entry, view] = await Promise.all([
+      const [{ entries }, entry, view] = await Promise.all([
+        store.list(keys.positions, options),
         store.get(keys.control, options),
         ShardView.read(store, keys.shards, options),
       ]);
-      const { isPaused, seeks, starts } = parse<Control>(entry) ?? UNTOUCHED;
       const byKey = new Map(entries.map((position) => [position.key, position]));
       const stored = Array.from({ length: stream.partitions }, (_, at) =>
         parse<Progress>(byKey.get(keys.positions + at)),
       );
+      const control = parse<Control>(entry);
+      // A position may have seen a seek that was made after the control was read.
+      const mayBeOld = stored.some((progress, at) => progress?.seek && progress.seek !== control?.seeks[at]?.id);
+      const { isPaused, seeks, starts } =
+        (mayBeOld ? parse<Control>(await store.get(keys.control, options)) : control) ?? UNTOUCHED;
       const copies = stored.map((progress, at) =>
         progress?.offset === offsetOf(progress, seeks[at]) && progress.offset !== null ? progress.isCopy : undefined,
       );
