@@ -143,11 +143,7 @@ export interface StreamCapabilities {
    * again to detect the loss.
    */
   readonly reusesOffsets?: boolean;
-  /**
-   * Whether the engine returns each record's `data` unchanged, even if it is not JSON. `format: 'bytes'` requires this.
-   *
-   * @defaultValue `false`
-   */
+  /** Whether `data` comes back unchanged even if it is not JSON, as `format: 'bytes'` requires. @defaultValue `false` */
   readonly bytes?: boolean;
 }
 

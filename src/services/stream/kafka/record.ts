@@ -50,6 +50,7 @@ function keyAndHeaders(record: NewRecord): { readonly key: Bytes.Value | null; r
 /** kafkajs would write a plain `Uint8Array` as a list of numbers. Wherever it runs, there is a `Buffer`. */
 function toSent(value: Bytes.Value | null): Bytes.Value | null {
   if (value === null || typeof value === 'string') return value;
+  // eslint-disable-next-line no-restricted-globals -- a Buffer needs no clock, randomness or I/O
   const platform = globalThis as { readonly Buffer?: { from(bytes: Uint8Array): Uint8Array } };
   return platform.Buffer?.from(value) ?? value;
 }
