@@ -7,6 +7,7 @@ import { BACK_OFF } from '../engine-client/link.js';
 import type { RecordPage } from './engine.js';
 import type { Log, Opened } from './log.js';
 import type { Offsets } from './position.js';
+import { ReadAhead } from './read-ahead.js';
 import { Trail } from './trail.js';
 
 /** A page, and whose it is. */
@@ -23,7 +24,8 @@ type InTurn = (signal: AbortSignal, read: () => Promise<RecordPage>) => Promise<
  */
 export class Cursor {
   readonly offsets: Map<number, number>;
-  readonly close: Cancel;
+  readonly #unfollow: Cancel;
+  readonly #ahead: ReadAhead;
   readonly #log: Log;
   readonly #opened: Opened;
   readonly #report: Report;
@@ -50,7 +52,13 @@ export class Cursor {
     this.#pause = new WakeablePause(log.link.clock);
     this.offsets = new Map(offsets);
     this.#due = new Map(Array.from(offsets.keys(), (partition) => [partition, undefined]));
-    this.close = opened.tail.follow(this);
+    this.#ahead = new ReadAhead(log, opened.info);
+    this.#unfollow = opened.tail.follow(this);
+  }
+
+  close(): void {
+    this.#unfollow();
+    this.#ahead.close();
   }
 
   wake(partition: number, end?: number): void {
@@ -84,10 +92,9 @@ export class Cursor {
   async #read(partition: number, from: number, signal: AbortSignal, inTurn: InTurn): Promise<RecordPage> {
     const { link } = this.#log;
     const { clock, random } = link;
-    const { info } = this.#opened;
     this.#due.delete(partition); // before the request, so that an append during it is not missed
     const attempt = (from: number): Promise<RecordPage> =>
-      link.attempt(signal, (signal) => this.#log.read(info, partition, from, signal));
+      link.attempt(signal, (signal) => this.#ahead.read(partition, from, signal));
     const read = (from: number): Promise<RecordPage> =>
       retryTemporary(
         { ...BACK_OFF, clock, random, signal },

@@ -37,6 +37,8 @@ export class Log {
   readonly name: string;
   /** Merges equal requests, so that a thousand readers in a process cost the engine about as much as one reader. */
   readonly shared = new SharedRequests();
+  /** How many pages its readers have fetched ahead; see `ReadAhead`. */
+  pagesAhead = 0;
   readonly #wanted: Wanted;
   readonly #reportTrimmed: Report;
   #opened: Opened | undefined;

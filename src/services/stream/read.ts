@@ -6,6 +6,7 @@ import { Cursor, type PartitionPage } from './cursor.js';
 import type { InTransaction, StoredRecord, StreamInfo } from './engine.js';
 import { checkFrom, notVersioned, requireVersioned, type From, type Log, type Opened } from './log.js';
 import { foreignPosition, positionHead, type Offsets } from './position.js';
+import { ReadAhead } from './read-ahead.js';
 import { parseRecord, toRecord, type Decoding, type StreamRecord } from './record.js';
 import { Trail } from './trail.js';
 
@@ -83,23 +84,30 @@ async function* untilEnd(log: Log, opened: Opened, from: Offsets, signal: AbortS
   const bounds = await call((signal) => log.bounds(info, signal, [...from.keys()]));
   const open = [...from].filter(([partition, offset]) => offset < bounds[partition]!.end);
   const trail = new Trail(link.engine, info);
+  const pages = new ReadAhead(log, info);
   const nextPage = async (): Promise<PartitionPage | undefined> => {
     if (open.length === 0) return undefined;
     const [partition, offset] = open.shift()!;
     const { end } = bounds[partition]!;
-    const page = await trail.read(partition, offset, (from) =>
-      call((signal) => log.read(info, partition, from, signal)),
-    );
+    const page = await trail.read(partition, offset, (from) => call((signal) => pages.read(partition, from, signal)));
     if (page.next > offset && page.next < end) open.push([partition, page.next]);
     const records = page.next > end ? page.records.filter((record) => record.offset < end) : page.records;
     return { partition, records, next: Math.min(page.next, end), end };
   };
-  // The engine works on the next page while the reader works on this one.
+  try {
+    yield* oneAhead(nextPage, signal);
+  } finally {
+    pages.close();
+  }
+}
+
+/** Yields pages until there is none. The engine works on the next page while the reader works on this one. */
+async function* oneAhead<Page>(nextPage: () => Promise<Page | undefined>, signal?: AbortSignal): AsyncGenerator<Page> {
   for (let page = await nextPage(); page !== undefined;) {
     const ahead = nextPage();
     ahead.catch(() => null); // the reader gets the error, unless it stops before
     yield page;
-    signal.throwIfAborted();
+    signal?.throwIfAborted();
     page = await ahead;
   }
 }

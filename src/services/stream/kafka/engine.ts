@@ -57,6 +57,7 @@ class KafkaStreamEngine implements Seam.StreamEngine {
     transactions: false,
     deduplicates: false,
     administers: false,
+    fetchesAhead: true,
     bytes: true,
   };
   readonly maxNameLength = Seam.MAX_NAME_LENGTH;

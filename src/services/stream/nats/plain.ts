@@ -24,7 +24,11 @@ export async function appendPlain(
 ): Promise<Appended[]> {
   const unsent = new Map<string, Unsent>();
   const plans = appends.map(({ records }) => {
-    const all = records.map((record) => ({ ...record, draft: plainDraft(partition.subject, record) }));
+    const all = records.map((record) => ({
+      id: record.id,
+      key: record.key,
+      draft: plainDraft(partition.subject, record),
+    }));
     for (const { draft } of all) {
       const refused = partition.oversize(draft, LINK_BYTES);
       if (refused !== undefined) return { refused };

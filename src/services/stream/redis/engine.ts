@@ -115,8 +115,8 @@ export class RedisStreamEngine implements Seam.StreamEngine {
   ): Promise<Seam.RecordPage> {
     const args = ['read', stream.id, from];
     // `next` is a text since it may be `from`, and the client rounds the largest safe integers.
-    const [entries, next, end] = await this.#run<[string[], string, number]>(stream, [partition], args, options);
-    return { records: entries.map(recordOf), next: Number(next), end };
+    const [entries, next, end] = await this.#run<[string, string, number]>(stream, [partition], args, options);
+    return { records: recordsOf(entries), next: Number(next), end };
   }
 
   async bounds(stream: Seam.StreamInfo, options?: CallOptions): Answer<'bounds'> {
@@ -140,9 +140,9 @@ export class RedisStreamEngine implements Seam.StreamEngine {
     options?: CallOptions,
   ): Answer<'readKey'> {
     const args = ['read_key', stream.id, key, afterVersion];
-    const [entries, version] = await this.#run<[string[], number]>(stream, [partition], args, options);
+    const [entries, version] = await this.#run<[string, number]>(stream, [partition], args, options);
     if (version < 0) throw Seam.keyErased(stream, key);
-    return { records: entries.map(recordOf), version };
+    return { records: recordsOf(entries), version };
   }
 
   erase(stream: Seam.StreamInfo, partition: number, key: string, options?: CallOptions): Promise<void> {
@@ -257,11 +257,16 @@ function appendedOf(stream: Seam.StreamInfo, { expected }: Seam.Append, decision
   }
 }
 
-/** @param entry - its id, and the names and values of its fields, parted by NUL */
-function recordOf(entry: string): Seam.StoredRecord {
-  const parts = entry.split('\0');
+/** An entry as `XRANGE` gives it. Its fields are names and values in turn. */
+type Entry = readonly [id: string, fields: readonly string[]];
+
+function recordsOf(json: string): Seam.StoredRecord[] {
+  return (JSON.parse(json) as Entry[]).map(recordOf);
+}
+
+function recordOf([id, fields]: Entry): Seam.StoredRecord {
   const field = (name: string): string | null => {
-    for (let at = 1; at < parts.length; at += 2) if (parts[at] === name) return parts[at + 1]!;
+    for (let at = 0; at < fields.length; at += 2) if (fields[at] === name) return fields[at + 1]!;
     return null;
   };
   const [version, headers] = [field('version'), field('headers')];
@@ -270,7 +275,7 @@ function recordOf(entry: string): Seam.StoredRecord {
     key: field('key'),
     data: field('data')!,
     headers: headers === null ? {} : (JSON.parse(headers) as Record<string, string>),
-    offset: parseInt(parts[0]!, 10),
+    offset: parseInt(id, 10),
     time: Number(field('time')),
     version: version === null ? null : Number(version),
   };

@@ -198,10 +198,12 @@ local page, page_bytes = {}, 0
 
 local function is_page_full() return #page >= MAX_RECORDS or page_bytes > MAX_PAGE_BYTES end
 
--- One text costs both sides less than its parts.
 local function show(entry)
-  page[#page + 1], page_bytes = entry[1] .. '\0' .. table.concat(entry[2], '\0'), page_bytes + bytes_of(entry)
+  page[#page + 1], page_bytes = entry, page_bytes + entry[2][4]
 end
+
+-- One text costs both sides less than its parts.
+local function shown() return #page > 0 and cjson.encode(page) or '[]' end
 
 local function refuse_trimmed(partition, from)
   refuse(string.format('TRIMMED %s %d %d', partition.name, from, partition.start))
@@ -216,11 +218,11 @@ function operations.read()
     local entries = range(partition, from, chunk)
     for _, entry in ipairs(entries) do
       show(entry)
-      if is_page_full() then return { page, digits(offset_of(entry) + 1), partition.next } end
+      if is_page_full() then return { shown(), digits(offset_of(entry) + 1), partition.next } end
     end
     from = #entries == chunk and offset_of(entries[chunk]) + 1 or math.max(from, partition.next)
   until from >= partition.next
-  return { page, digits(from), partition.next }
+  return { shown(), digits(from), partition.next }
 end
 
 function operations.read_key()
@@ -234,7 +236,7 @@ function operations.read_key()
     if not entry then refuse_trimmed(load_checked(1), offset) end
     show(entry)
   end
-  return { page, last }
+  return { shown(), last }
 end
 
 function operations.bounds()

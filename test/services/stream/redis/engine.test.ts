@@ -55,7 +55,8 @@ it('gives each append its own result', async () => {
 it('reads records, also with values that look like names of fields', async () => {
   const { run, engine } = open();
   const entries = ['12-1 id key key data data 1 time 50 version 3 headers {"h":"v"}', '13-1 id b data 1 time 51'];
-  run.mockResolvedValue([entries.map((entry) => entry.replaceAll(' ', '\0')), '14', 20]);
+  const page = entries.map((entry) => entry.split(' ')).map(([id, ...fields]) => [id, fields]);
+  run.mockResolvedValue([JSON.stringify(page), '14', 20]);
   const records = [
     { id: 'key', key: 'data', data: '1', headers: { h: 'v' }, offset: 12, time: 50, version: 3 },
     { ...recordOf('b'), offset: 13, time: 51, version: null },
@@ -66,7 +67,7 @@ it('reads records, also with values that look like names of fields', async () =>
 it('tells a new key from an erased one', async () => {
   const { run, engine } = open();
   const read = () => engine.readKey(infoOf(), { partition: 1, key: 'k', afterVersion: 0 });
-  run.mockResolvedValueOnce([[], 0]).mockResolvedValueOnce([[], -1]);
+  run.mockResolvedValueOnce(['[]', 0]).mockResolvedValueOnce(['[]', -1]);
   expect(await read()).toEqual({ records: [], version: 0 });
   await expect(read()).rejects.toThrow('erased');
 });

@@ -1,0 +1,71 @@
+import { unlessAborted, withAnySignal } from '../../base/waiting/index.js';
+import { MAX_RECORDS, type RecordPage, type StreamInfo } from './engine.js';
+import type { Log } from './log.js';
+
+/** How many pages are fetched ahead for one partition of a reader, and for all readers of a stream in a process. */
+const DEPTH = 2;
+const MOST_PAGES = 16;
+
+/** Reads the pages of one reader. While it catches up, the engine works on its next pages. */
+export class ReadAhead {
+  readonly #log: Log;
+  readonly #info: StreamInfo;
+  readonly #closed = new AbortController();
+  /** By partition, in the order of their offsets. A request that failed gives `null`. */
+  readonly #queues = new Map<number, { readonly from: number; readonly page: Promise<RecordPage | null> }[]>();
+
+  constructor(log: Log, info: StreamInfo) {
+    this.#log = log;
+    this.#info = info;
+  }
+
+  /** Makes one attempt, as `Log.read` does. */
+  async read(partition: number, from: number, signal: AbortSignal): Promise<RecordPage> {
+    const early = await unlessAborted(this.#take(partition, from), signal);
+    // Only a fresh page may say that the reader has reached the end.
+    const isUsable = early !== null && early.next < early.end;
+    const page = isUsable ? early : await this.#log.read(this.#info, partition, from, signal);
+    this.#fetchAfter(partition, from, page);
+    return page;
+  }
+
+  close(): void {
+    this.#closed.abort();
+    for (const partition of this.#queues.keys()) this.#drop(partition);
+  }
+
+  async #take(partition: number, from: number): Promise<RecordPage | null> {
+    const queue = this.#queues.get(partition);
+    if (queue?.[0]?.from !== from) {
+      this.#drop(partition);
+      return null;
+    }
+    this.#log.pagesAhead--;
+    return queue.shift()!.page;
+  }
+
+  #drop(partition: number): void {
+    this.#log.pagesAhead -= this.#queues.get(partition)?.length ?? 0;
+    this.#queues.delete(partition);
+  }
+
+  #fetchAfter(partition: number, from: number, { records, next, end }: RecordPage): void {
+    const log = this.#log;
+    const { caps } = log.link.engine;
+    const first = caps.reusesOffsets === true ? (records.at(-1)?.offset ?? from) : next; // see `Trail`
+    const step = first - from;
+    if (step <= 0 || caps.fetchesAhead === true || this.#closed.signal.aborted) return;
+    const queue = this.#queues.get(partition) ?? [];
+    this.#queues.set(partition, queue);
+    // Only after a full page without gaps is it likely where the second next one begins.
+    const depth = records.length === MAX_RECORDS && next - from === MAX_RECORDS ? DEPTH : 1;
+    while (queue.length < depth && log.pagesAhead < MOST_PAGES && next + (queue.length + 1) * step < end) {
+      const offset = first + queue.length * step;
+      const page = withAnySignal([this.#closed.signal, log.link.closed], (either) =>
+        log.link.attempt(either, (signal) => log.read(this.#info, partition, offset, signal)),
+      );
+      queue.push({ from: offset, page: page.catch(() => null) });
+      log.pagesAhead++;
+    }
+  }
+}
