@@ -11,6 +11,7 @@ import { peer } from '../peers.js';
 import { freePorts } from '../ports.js';
 import { CLUSTER } from '../stream/contenders.js';
 import type { Answer, Question } from '../stream/large.js';
+import { statementCases } from '../stream/statements.js';
 import type { Figures, Trial } from '../stream/trial.js';
 import { Trials } from '../trials.js';
 
@@ -109,7 +110,7 @@ const suite: Suite = async () => {
       ];
     });
   });
-  return [...cases, large[0]!, { ...large[1]!, close: stop }];
+  return [...cases, ...(await statementCases(urls.PostgreSQL)), large[0]!, { ...large[1]!, close: stop }];
 };
 
 export default suite;

@@ -143,6 +143,10 @@ export interface StreamCapabilities {
    * again to detect the loss.
    */
   readonly reusesOffsets?: boolean;
+  /** Whether the engine fetches ahead by itself. Otherwise a reader that is behind asks for several pages at once. */
+  readonly fetchesAhead?: boolean;
+  /** Whether each offset of a stream that is not versioned gets a record. If so, readers report a gap as a loss. */
+  readonly fillsOffsets?: boolean;
   /** Whether `data` comes back unchanged even if it is not JSON, as `format: 'bytes'` requires. @defaultValue `false` */
   readonly bytes?: boolean;
 }

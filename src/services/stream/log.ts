@@ -49,7 +49,7 @@ export class Log {
     this.#wanted = wanted;
     this.#reportTrimmed = reporter(
       { ...link.reporting, clock: link.clock },
-      `a reader of the stream ${name} starts late`,
+      `a reader of the stream ${name} misses records`,
     );
   }
 
@@ -138,9 +138,14 @@ export class Log {
 
   /** Reads a page in one attempt, shared with other callers. */
   read(info: StreamInfo, partition: number, from: number, given: AbortSignal): Promise<RecordPage> {
-    return this.shared.ask(`read ${info.id} ${partition} ${from}`, given, (signal) =>
-      this.link.engine.read(info, partition, from, { signal }),
-    );
+    return this.shared.ask(`read ${info.id} ${partition} ${from}`, given, async (signal) => {
+      const { engine } = this.link;
+      const page = await engine.read(info, partition, from, { signal });
+      const hasGap = page.records.length < page.next - from;
+      if (hasGap && engine.caps.fillsOffsets === true && !info.versioned)
+        this.#reportTrimmed(deletedOutside(info, partition, from, page));
+      return page;
+    });
   }
 
   partitionOf({ partitions }: StreamInfo, key: string, headers?: Readonly<Record<string, string>>): number {
@@ -224,6 +229,12 @@ export class Log {
       `the stream ${name} partitions its keys by the unknown hash ${info.hash}; upgrade quorate`,
     );
   }
+}
+
+function deletedOutside({ name }: StreamInfo, partition: number, from: number, page: RecordPage): QuorateError {
+  const what = `partition ${partition} of the stream ${name} has only ${page.records.length} records`;
+  const why = 'the others were deleted on the server, and are skipped; remove records only by trim or retention';
+  return new QuorateError('trimmed', `${what} at offsets ${from} to ${page.next - 1}: ${why}`);
 }
 
 /** A reader would skip the records that get the offsets up to its own. */

@@ -95,20 +95,24 @@ async function* untilEnd(log: Log, opened: Opened, from: Offsets, signal: AbortS
     return { partition, records, next: Math.min(page.next, end), end };
   };
   try {
-    yield* oneAhead(nextPage, signal);
+    yield* pagesOf(nextPage, true, signal);
   } finally {
     pages.close();
   }
 }
 
-/** Yields pages until there is none. The engine works on the next page while the reader works on this one. */
-async function* oneAhead<Page>(nextPage: () => Promise<Page | undefined>, signal?: AbortSignal): AsyncGenerator<Page> {
+/** Yields pages until there is none. With `fetchesAhead`, the engine works on the next page while the reader works on this one. */
+async function* pagesOf<Page>(
+  nextPage: () => Promise<Page | undefined>,
+  fetchesAhead: boolean,
+  signal?: AbortSignal,
+): AsyncGenerator<Page> {
   for (let page = await nextPage(); page !== undefined;) {
-    const ahead = nextPage();
-    ahead.catch(() => null); // the reader gets the error, unless it stops before
+    const ahead = fetchesAhead ? nextPage() : undefined;
+    ahead?.catch(() => null); // the reader gets the error, unless it stops before
     yield page;
     signal?.throwIfAborted();
-    page = await ahead;
+    page = await (ahead ?? nextPage());
   }
 }
 
@@ -131,14 +135,19 @@ export async function* readKey(
     const page = await log.link.engine.readKey(info, { partition, key, afterVersion }, options);
     return { ...page, partition, head: positionHead(info, partition) };
   };
-  for (let hasMore = true; hasMore;) {
-    const { records, version, partition, head } = await (query === undefined
+  let hasMore = true;
+  const nextPage = async () => {
+    if (!hasMore) return undefined;
+    const page = await (query === undefined
       ? log.call(given, (info, signal) => read(info, { signal }))
       : log.useIn(query, (info) => read(info, { query, signal: given })));
+    afterVersion = page.records.at(-1)?.version ?? page.version;
+    hasMore = afterVersion < page.version;
+    return page;
+  };
+  // A request that the reader does not await could outlive its transaction.
+  for await (const { records, partition, head } of pagesOf(nextPage, query === undefined, given))
     yield* decoded(records, partition, head, decoding);
-    afterVersion = records.at(-1)?.version ?? version;
-    hasMore = afterVersion < version;
-  }
 }
 
 /** One batch, or none for no records. The records before a wrong one come before its error. */

@@ -19,6 +19,27 @@ const bug = (name: string, suite: string, file: string, find: string, replace: s
 
 /** Bugs of logs and consumer groups, above any engine. */
 export const streamMutants: readonly Mutant[] = [
+  bug(
+    'a trimmed record of the very time is not missed',
+    'test/services/stream/missing.test.ts',
+    'log',
+    'time < from.getTime()',
+    'time <= from.getTime()',
+  ),
+  bug(
+    'a limit of another process is ignored',
+    'test/services/stream/missing.test.ts',
+    'sweeper',
+    'this.#info = stored;',
+    'return;',
+  ),
+  bug(
+    'a page from another offset is taken',
+    'test/services/stream/read-ahead.test.ts',
+    'read-ahead',
+    'queue?.[0]?.from !== from',
+    'queue?.[0] === undefined',
+  ),
   bug('the position of another stream is taken', log, 'position', 'id === stream.id && ', ''),
   bug('the four bytes null become a tombstone', bytes, 'bytes', "text === NO_VALUE || text === ''", "text === ''"),
   bug('text that looks like base64 is decoded', bytes, 'bytes', ' || text.startsWith(PREFIX) ?', ' ?'),

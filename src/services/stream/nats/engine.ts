@@ -41,6 +41,7 @@ export class NatsStreamEngine implements StreamEngine {
     transactions: false,
     deduplicates: true,
     administers: true,
+    fillsOffsets: true,
     bytes: true,
     reusesOffsets: true,
   };

@@ -44,6 +44,7 @@ export class RedisStreamEngine implements Seam.StreamEngine {
     transactions: false,
     deduplicates: true,
     administers: true,
+    fillsOffsets: true,
     bytes: true,
     reusesOffsets: true,
   };
@@ -95,14 +96,12 @@ export class RedisStreamEngine implements Seam.StreamEngine {
 
   async append(stream: Seam.StreamInfo, appends: readonly Seam.Append[], options?: CallOptions): Answer<'append'> {
     const partitions = [...new Set(appends.map(({ partition }) => partition))];
-    const args: ScriptArgument[] = ['append', stream.id];
-    for (const { partition, expected, records } of appends) {
-      args.push(partitions.indexOf(partition) + 1, expected, records.length);
-      for (const record of records) {
-        const headers = JSON.stringify(record.headers);
-        args.push(record.id, record.key, headers === '{}' ? null : headers, record.data, Seam.recordBytes(record));
-      }
-    }
+    const sent = appends.map(({ partition, expected, records }) => ({
+      partition: partitions.indexOf(partition) + 1,
+      expected: expected ?? undefined,
+      records: records.map(toSent),
+    }));
+    const args = ['append', stream.id, JSON.stringify(sent)];
     const decisions = await this.#run<Decision[]>(stream, partitions, args, options);
     return decisions.map((decision, at) => appendedOf(stream, appends[at]!, decision));
   }
@@ -255,6 +254,13 @@ function appendedOf(stream: Seam.StreamInfo, { expected }: Seam.Append, decision
     default:
       return { added: decision[0], next: decision[1], version: decision[2] ?? null };
   }
+}
+
+/** A record as the script takes it. Fields without a value are left out, since the `null` of JSON is true in Lua. */
+function toSent(record: Seam.NewRecord): Record<string, string | undefined> {
+  const { id, key, data } = record;
+  const headers = Object.keys(record.headers).length > 0 ? JSON.stringify(record.headers) : undefined;
+  return { id, key: key ?? undefined, headers, data, bytes: String(Seam.recordBytes(record)) };
 }
 
 /** An entry as `XRANGE` gives it. Its fields are names and values in turn. */

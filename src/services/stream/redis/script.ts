@@ -100,15 +100,13 @@ end
 
 -- The appends of the call, and by partition and id the version of each of their records that is known.
 local function take_appends(partitions)
-  local appends, fields, known = {}, {}, {}
-  while taken < #ARGV do
-    local append = { partition = partitions[number()], expected = number(), records = {} }
-    for at = 1, number() do
-      local record = { id = text(), key = text(), headers = text(), data = text(), bytes = text() }
+  local appends, fields, known = cjson.decode(text()), {}, {}
+  for _, append in ipairs(appends) do
+    append.partition = partitions[append.partition]
+    for _, record in ipairs(append.records) do
       record.field = append.partition.name .. ' ' .. record.id
-      append.records[at], fields[#fields + 1] = record, record.field
+      fields[#fields + 1] = record.field
     end
-    appends[#appends + 1] = append
   end
   for at = 0, #fields > 0 and 1 or -1 do
     for place, version in ipairs(call('HMGET', IDS[at], unpack(fields))) do

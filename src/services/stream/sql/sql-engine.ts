@@ -53,6 +53,7 @@ export class SqlStreamEngine implements Seam.StreamEngine {
       transactions: true,
       deduplicates: true,
       administers: true,
+      fillsOffsets: dialect !== 'postgres', // there a duplicate from a concurrent append leaves a gap
       bytes: true,
       reusesOffsets: true,
     };

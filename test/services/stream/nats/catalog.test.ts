@@ -109,3 +109,25 @@ it('refuses an entry that is not JSON', async () => {
   await store.put('streams/s', '{');
   await expect(bench.open()).rejects.toMatchObject({ code: 'state-damaged' });
 });
+
+it.each([true, false])('creates a stream with versioned and deny_purge both %s', async (versioned) => {
+  expect((await opened({ versioned })).first.config.deny_purge).toBe(versioned);
+});
+
+it('denies the purge of an older versioned stream, and warns if it may not', async () => {
+  const { engine, stream, first, admin, warn } = await opened({ versioned: true });
+  first.config.deny_purge = false;
+  beforeNext(admin, 'update', () => Promise.reject(new Error('not allowed')));
+  await engine.open(stream);
+  expect(warn).toHaveBeenCalledWith(expect.stringContaining('deny_purge'));
+  await engine.open(stream);
+  expect(first.config.deny_purge).toBe(true);
+});
+
+it('refuses appends once a limit of an operator has dropped events', async () => {
+  const { bench, stream, first } = await opened({ versioned: true });
+  first.config.max_msgs = 2;
+  for (const id of 'abc') await bench.append(stream, [{ id, key: id }]);
+  first.messages.shift();
+  await expect(bench.append(stream, [{ id: 'd', key: 'a' }])).rejects.toMatchObject({ code: 'state-damaged' });
+});

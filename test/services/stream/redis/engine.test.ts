@@ -34,7 +34,13 @@ it('points each append at the key of its partition', async () => {
   ];
   await engine.append(infoOf(), appends, options);
   const [args, signal, keys] = run.mock.lastCall!;
-  expect(args.join()).toBe('append,s1,1,0,1,a,k,{"h":"v"},1,45,2,,2,b,,,1,34,c,,,1,34,1,4,1,d,,,1,34');
+  const sent = (id: string) => ({ id, data: '1', bytes: '34' });
+  expect(args.slice(0, 2)).toEqual(['append', 's1']);
+  expect(JSON.parse(args[2] as string)).toEqual([
+    { partition: 1, expected: 0, records: [{ ...sent('a'), key: 'k', headers: '{"h":"v"}', bytes: '45' }] },
+    { partition: 2, records: [sent('b'), sent('c')] },
+    { partition: 1, expected: 4, records: [sent('d')] },
+  ]);
   expect(signal).toBe(options.signal);
   expect(keys?.slice(3)).toEqual(['p:stream:orders:2', 'p:stream:orders:0']);
 });

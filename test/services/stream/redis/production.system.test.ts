@@ -204,6 +204,7 @@ describe.runIf(isInstalled('redis'))('streams on Redis', () => {
     await engine.open({ ...info, maxBytes: 1 });
     expect([await engine.sweep(info), await server.call('XLEN', RECORDS)]).toEqual([true, 999]);
     expect([await engine.sweep(info), await server.call('XLEN', RECORDS)]).toEqual([false, 1]);
+    await engine.open({ ...info, maxBytes: null });
     await Promise.all(drafts(40).map(() => stream.append({ data: 'x'.repeat(500_000) })));
     expect(await count('xtrim', () => stream.trim('end'))).toBe(2);
   });

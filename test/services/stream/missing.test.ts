@@ -1,0 +1,124 @@
+import { describe, expect, it, vi } from 'vitest';
+import type { Stream, StreamEngine } from '../../../src/entries/stream.js';
+import { collect, dataIn, World } from './world.js';
+
+describe('a stream that does not exist', () => {
+  it.each<[string, (stream: Stream) => Promise<unknown>, unknown]>([
+    ['the status of a group', async (stream) => (await stream.group('g').status()).lag, 0],
+    ['a wait for a group', (stream) => stream.group('g').untilCaughtUp({ timeoutMs: 50 }), 'timeout'],
+    ['deleting a group', (stream) => stream.group('g').delete(), undefined],
+    ['groups', (stream) => stream.groups(), []],
+    ['read', (stream) => collect(stream.read()), []],
+    ['read from the end', (stream) => collect(stream.read({ from: 'end' })), []],
+    ['read from a time', (stream) => collect(stream.read({ from: new Date(0) })), []],
+    ['read from a position', (stream) => collect(stream.read({ from: 'old:0.3' })), 'foreign-position'],
+    ['readKey', (stream) => collect(stream.readKey('k')), 'not-supported'],
+    ['erase', (stream) => stream.erase('k'), 'not-supported'],
+    ['trim', (stream) => stream.trim('end'), undefined],
+    ['delete', (stream) => stream.delete(), undefined],
+  ])('is not created by %s', async (_, call, result) => {
+    const world = new World();
+    const open = vi.spyOn(world.engine, 'open');
+    const answer = call(world.open().stream('s')).catch((error: unknown) => (error as { code: string }).code);
+    expect(await world.end(answer)).toEqual(result);
+    expect(open).not.toHaveBeenCalled();
+  });
+
+  it('is created by any call of a handle that defines it', async () => {
+    const streams = new World().open();
+    await streams.stream('s', { partitions: 3 }).groups();
+    expect(await streams.streams()).toMatchObject([{ partitions: 3 }]);
+  });
+});
+
+describe('a start at a time', () => {
+  /** Has records from 0, 10, 20 and 30 ms, of which the first two are trimmed. */
+  async function trimmed(changes: Partial<StreamEngine> = {}, before = 15) {
+    const world = new World();
+    const stream = world.open(changes).stream('s');
+    const start = world.clock.wall();
+    const at = (ms: number) => new Date(start + ms);
+    for (const data of [0, 10, 20, 30]) {
+      await stream.append({ data });
+      world.clock.advance(10);
+    }
+    await stream.trim(at(before));
+    return { world, stream, at };
+  }
+
+  it.each([
+    [10, 1],
+    [11, 0],
+  ])('of %i ms gives %i reports', async (ms, count) => {
+    const { world, stream, at } = await trimmed();
+    expect(await dataIn(stream.read({ from: at(ms) }))).toEqual([20, 30]);
+    expect(world.reports).toHaveLength(count);
+  });
+
+  it.each([
+    [11, 15, 1],
+    [21, 15, 0],
+    [-5, 0, 0],
+  ])('of %i ms after a trim at %i ms that kept no time gives %i reports', async (ms, before, count) => {
+    const { world, stream, at } = await trimmed({ trimmedTime: async () => null }, before);
+    await collect(stream.read({ from: at(ms) }));
+    expect(world.reports).toHaveLength(count);
+  });
+
+  it('that was trimmed is reported for a seek and for a new group', async () => {
+    const { world, stream, at } = await trimmed();
+    await world.end(stream.group('a').seek(at(5)));
+    await world.end(stream.consume('b', () => {}, { from: at(5) }).group.untilCaughtUp());
+    expect(world.reports).toMatchObject([{ code: 'trimmed' }, { code: 'trimmed' }]);
+  });
+});
+
+it.each([
+  [{ fillsOffsets: true, versioned: false, key: 'b' }, 1],
+  [{ fillsOffsets: true, versioned: false, key: 'none' }, 0],
+  [{ fillsOffsets: true, versioned: true, key: 'b' }, 0],
+  [{ fillsOffsets: false, versioned: false, key: 'b' }, 0],
+])('a deletion on the server with %j gives %i reports', async ({ fillsOffsets, versioned, key }, count) => {
+  const world = new World();
+  const stream = world.open({ caps: { ...world.engine.caps, fillsOffsets } }).stream('s', { versioned });
+  await stream.append(['a', 'b', 'c'].map((key) => ({ key, data: 1 })));
+  await world.engine.erase(await stream.status(), 0, key);
+  await collect(stream.read());
+  expect(world.reports).toHaveLength(count);
+});
+
+describe('a limit that another process has set', () => {
+  async function limited() {
+    const world = new World();
+    const stream = world.open().stream('s');
+    const add = (length: number) => stream.append([1, 2, 3].map(() => ({ data: 'x'.repeat(length) })));
+    await add(1000);
+    await world.engine.open({ ...(await stream.status()), maxBytes: 500 });
+    await world.clock.run(1000);
+    return { world, stream, add };
+  }
+
+  it('holds within a minute', async () => {
+    const { world, stream } = await limited();
+    await world.clock.run(60_000);
+    expect(await stream.status()).toMatchObject({ maxBytes: 500, bounds: [{ start: 2 }] });
+  });
+
+  it.each([
+    [300_000, 0],
+    [400_000, 5],
+  ])('is looked for after a mebibyte: three records of %i bytes move the start to %i', async (length, start) => {
+    const { world, stream, add } = await limited();
+    await add(length);
+    await world.clock.run(10);
+    expect((await stream.status()).bounds).toMatchObject([{ start }]);
+  });
+
+  it('is not looked for once the stream is deleted', async () => {
+    const { world, stream } = await limited();
+    await world.engine.delete(await stream.status());
+    const find = vi.spyOn(world.engine, 'find');
+    await world.clock.run(200_000);
+    expect(find).toHaveBeenCalledOnce();
+  });
+});

@@ -1,0 +1,71 @@
+import { expect, it, vi } from 'vitest';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { Link } from '../../../src/services/engine-client/link.js';
+import { Log } from '../../../src/services/stream/log.js';
+import { ReadAhead } from '../../../src/services/stream/read-ahead.js';
+import { away, range } from '../jobs/world.js';
+import { infoOf } from './samples.js';
+
+/** A reader of partitions with 5,000 records. */
+function open(caps = {}, size = 1000) {
+  const clock = new VirtualClock();
+  const pageAt = async (_stream: unknown, _partition: number, from: number) => ({
+    records: range(size).map((at) => ({ offset: from + at })),
+    next: from + size,
+    end: 5000,
+  });
+  const request = vi.fn(pageAt);
+  const engine = { name: 'the engine', caps: { wakes: true, ...caps }, async close() {}, read: request };
+  const log = new Log(new Link('Streams', engine, { clock }) as never, 's', {});
+  const ahead = new ReadAhead(log, infoOf());
+  const read = async (from: number, partition = 0) => {
+    const page = await ahead.read(partition, from, log.link.closed);
+    await clock.run(1);
+    return page;
+  };
+  return { log, ahead, read, request, pageAt, asked: () => request.mock.calls.map((call) => call[2]) };
+}
+
+it.each([
+  [{}, 1000, [0, 1000, 2000]],
+  [{}, 30, [0, 30]],
+  [{}, 0, [0]],
+  [{ reusesOffsets: true }, 1000, [0, 999, 1998]],
+  [{ fetchesAhead: true }, 1000, [0]],
+])('with %j and pages of %i records, the first read asks for %j', async (caps, size, offsets) => {
+  const { read, asked } = open(caps, size);
+  await read(0);
+  expect(asked()).toEqual(offsets);
+});
+
+it('asks for each page once', async () => {
+  const { log, read, asked } = open();
+  const offsets = [0, 1000, 2000, 3000, 4000];
+  for (const from of offsets) expect((await read(from)).next).toBe(from + 1000);
+  expect([asked(), log.pagesAhead]).toEqual([offsets, 0]);
+});
+
+it('drops its pages when the reader goes on elsewhere', async () => {
+  const { log, read } = open();
+  await read(0);
+  expect([(await read(3500)).next, log.pagesAhead]).toEqual([4500, 0]);
+});
+
+it.each([
+  ['failed', () => Promise.reject(away())],
+  ['reached the end', async () => ({ records: [], next: 5000, end: 5000 })],
+])('asks again for an early page that %s', async (_, answer) => {
+  const { read, request, pageAt } = open();
+  request.mockImplementationOnce(pageAt).mockImplementationOnce(answer);
+  await read(0);
+  expect((await read(1000)).next).toBe(2000);
+});
+
+it('holds at most 16 pages, and none once it is closed', async () => {
+  const { log, ahead, read, asked } = open({}, 3);
+  for (const partition of range(20)) await read(0, partition);
+  expect(asked()).toHaveLength(36);
+  ahead.close();
+  await read(0);
+  expect(log.pagesAhead).toBe(0);
+});
