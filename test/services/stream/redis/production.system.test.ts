@@ -191,9 +191,16 @@ describe.runIf(isInstalled('redis'))('streams on Redis', () => {
 
   it('are 1,000 at most', async () => {
     const { server, streams, stream } = await start();
-    await server.call('ZADD', 'quorate:streams', ...drafts(999).flatMap(({ data }) => [0, `other${data}`]));
+    await server.call(
+      'ZADD',
+      'quorate:streams',
+      0,
+      'a.g.dead',
+      ...drafts(999).flatMap(({ data }) => [0, `other${data}`]),
+    );
     await stream.status();
     await expect(streams.stream('more').status()).rejects.toMatchObject({ code: 'stream-full' });
+    await streams.stream('b.g.dead').append({ data: 1 });
   });
 
   it('are trimmed and swept in steps of records or bytes', async () => {
