@@ -153,7 +153,7 @@ export function exactlyOnceCases(here: DatabasesHere): void {
       // It has passed all checks of its own.
       if (text.includes('SET place')) await ((isCut = true), inside.resolve(), thawed.promise);
       const rows = await send();
-      if (isCut && /^(COMMIT|ROLLBACK)/.test(text)) ended.resolve(text);
+      if (isCut && text === 'ROLLBACK') ended.resolve(text); // a look at the positions may commit meanwhile
       return rows;
     });
     (await streamOn(cut, name)).consume('g', write, { database, ttlMs: 2000 });
