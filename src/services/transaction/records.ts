@@ -12,6 +12,12 @@ export const BEGIN = `${MARK}begin `;
 /** Before a token: the coordinator with that claim gave the transaction back. */
 export const PAUSE = `${MARK}pause `;
 
+/** Before the name of an event: its value, or that its time limit came first. */
+export const EVENT = `${MARK}event `;
+
+/** Before a token: an operator asked for a retry during that claim. */
+export const RETRY = `${MARK}retry `;
+
 /** The name of the record which says that a step was confirmed or cancelled. */
 export function finishedMark(operation: 'confirm' | 'cancel', step: string): string {
   return `${MARK}${operation} ${step}`;

@@ -16,6 +16,15 @@ export interface Trace {
 export interface Begun extends Trace {
   /** The step whose outcome led to this one, if other steps were under way then. */
   readonly after?: string;
+  readonly wait?: StoredWait;
+}
+
+/** A call of `step.sleep` or `step.event`. */
+export interface StoredWait {
+  readonly type: 'sleep' | 'event';
+  readonly name: string;
+  /** The age of the transaction at which the wait ends; `null` for an event without a time limit. */
+  readonly untilAgeMs: number | null;
 }
 
 /** How a step ended. Older coordinators store only `value`, or `error` and `hadEffect`. */
@@ -88,6 +97,11 @@ export class History {
   /** The steps that have a record. */
   get labels(): readonly string[] {
     return [...new Set([...this.#begun.keys(), ...this.#outcomes.keys()])];
+  }
+
+  /** The waits that have begun and have no outcome. */
+  get waits(): readonly StoredWait[] {
+    return [...this.#begun].flatMap(([label, { wait }]) => (this.#outcomes.has(label) ? [] : (wait ?? [])));
   }
 
   /**

@@ -93,6 +93,11 @@ export interface TransactionCount {
   readonly open: number;
   /** The number of unfinished transactions that have a `problem`. */
   readonly stuck: number;
+  /**
+   * The number of transactions that sleep or wait for an event: they are `open` or `committing`, are not due, and have
+   * no owner, no failed attempts and no `problem`. Absent if there are none, or if the store does not count them.
+   */
+  readonly waiting?: number;
   /** The age of the oldest unfinished transaction, in milliseconds. */
   readonly oldestMs: number;
   /** How long the most overdue transaction has been claimable, in milliseconds; 0 if no transaction is claimable. */
@@ -121,7 +126,10 @@ export interface TransactionStore {
   create(transaction: NewTransaction): Promise<TransactionRecord | null>;
   /** Returns a transaction with the results of its steps, or `null` if no transaction has this id. */
   get(id: string): Promise<TransactionHistory | null>;
-  /** Claims transactions that are due, the longest due first. */
+  /**
+   * Claims transactions that are due, the longest due first. May claim fewer than `limit`, to keep its answer small: the
+   * coordinator asks again until it gets none. Should write nothing when none is due.
+   */
   claim(options: ClaimOptions): Promise<readonly TransactionHistory[]>;
   /** Extends this owner's claims to `leaseMs` from now. Claims that other owners have taken are not changed. */
   renew(owner: string, ids: readonly string[], leaseMs: number): Promise<void>;
@@ -130,6 +138,20 @@ export interface TransactionStore {
    * is stored: the first decision wins.
    */
   update(id: string, token: number, change: TransactionChange): Promise<boolean>;
+  /**
+   * As {@link update}, for a change that ends the claim to wait for events. If the transaction has a step record with a
+   * name in `wakeOn`, it is due at once, whatever `change.dueInMs` says. This is atomic: an `update` that adds such a
+   * record is either seen by this call, or takes effect after it.
+   *
+   * Without this method, the coordinator reads the records after `update`. A crash between the two could hide an event,
+   * so it also resumes each transaction that waits for an event once an hour.
+   */
+  suspend?(id: string, token: number, change: TransactionChange, wakeOn: readonly string[]): Promise<boolean>;
+  /**
+   * Returns the distinct names of the transactions that have been claimable for more than `overdueMs`, without reading
+   * those that are not due. Without this method, each coordinator calls {@link count} once a minute.
+   */
+  overdueNames?(overdueMs: number): Promise<readonly string[]>;
   /** Counts the transactions that have not ended, for each name. */
   count(): Promise<readonly TransactionCount[]>;
   /** Lists the transactions that have not ended, oldest first. */
