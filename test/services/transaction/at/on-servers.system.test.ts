@@ -1,8 +1,8 @@
-import { ALL_SERVERS, onDatabases, onEachServer } from '../databases.js';
+import { onEachServer } from '../databases.js';
 import { branchCases } from './branch-cases.js';
 import { logicCases } from './logic-cases.js';
 import { operationCases } from './operation-cases.js';
 
 onEachServer('a branch that undoes itself', branchCases);
 onEachServer('AT under migrations and settings', operationCases);
-onDatabases(ALL_SERVERS, 'an undo of tables with logic', logicCases);
+onEachServer('an undo of tables with logic', logicCases);

@@ -3,7 +3,7 @@ import type { Mutant } from '../../../mutants.js';
 const folder = 'services/transaction/paxos-commit';
 const roles = 'test/services/transaction/paxos-commit/roles.test.ts';
 const machine = 'test/services/transaction/paxos-commit/machine.test.ts';
-const explorer = 'test/services/transaction/paxos-commit/explorer.test.ts';
+const explorer = 'test/services/transaction/paxos-commit/explorer.system.test.ts';
 const simulation = 'test/services/transaction/paxos-commit/simulation.test.ts';
 const costs = 'test/services/transaction/paxos-commit/costs.test.ts';
 

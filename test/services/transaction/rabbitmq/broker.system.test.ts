@@ -8,6 +8,7 @@ import {
   type RabbitMqConsumerOptions,
   type RabbitMqHandler,
 } from '../../../../src/entries/transaction/rabbitmq.js';
+import { isThorough } from '../../../budget.js';
 import { layCable } from '../../../engines/cable.js';
 import { isInstalled } from '../../../engines/installed.js';
 import { startRabbitMq, type RabbitMqServer } from '../../../engines/rabbitmq.js';
@@ -161,7 +162,7 @@ describe.runIf(isInstalled('rabbitmq'))('RabbitMQ', () => {
     await expect.poll(handled).toEqual([1, 2]);
   });
 
-  it('times out while the broker blocks publishers, and says why', { timeout: SLOW_MS }, async () => {
+  it.runIf(isThorough)('times out while the broker blocks publishers, and says why', { timeout: SLOW_MS }, async () => {
     await add(1);
     await broker.control('set_vm_memory_high_watermark', 'absolute', '1');
     const send = toRabbitMq(connect, { queue, timeoutMs: 500 });
@@ -176,25 +177,29 @@ describe.runIf(isInstalled('rabbitmq'))('RabbitMQ', () => {
     await expect.poll(handled).toEqual([1]);
   });
 
-  it('handles each message once and in order through a kill of the broker', { timeout: SLOW_MS }, async () => {
-    // A quorum queue may not come back if its only server is killed within a second of its creation.
-    await declare((queue = 'killed'), { 'x-queue-type': 'classic' });
-    const bodies = Array.from({ length: 300 }, (_, body) => body);
-    const [halfway, killed] = [new Moment(), new Moment()];
-    await using _ = outbox.relay(toRabbitMq(connect, { queue }), { pausesMs: [50], pollMs: 50, onError() {} });
-    const handler: RabbitMqHandler = async (...given) => {
-      await store(...given);
-      if (given[0].body === 50) await (halfway.come(), killed.comes);
-    };
-    consume(handler, { onError() {} });
-    await add(...bodies.slice(0, 200));
-    await halfway.comes;
-    const restarted = broker.restart();
-    killed.come();
-    await add(...bodies.slice(200));
-    await restarted;
-    await expect.poll(async () => (await handled()).length, { timeout: SLOW_MS }).toBe(300);
-    const byKey = (list: number[]) => [...list].sort((a, b) => (a % 5) - (b % 5));
-    expect(byKey(await handled())).toEqual(byKey(bodies));
-  });
+  it.runIf(isThorough)(
+    'handles each message once and in order through a kill of the broker',
+    { timeout: SLOW_MS },
+    async () => {
+      // A quorum queue may not come back if its only server is killed within a second of its creation.
+      await declare((queue = 'killed'), { 'x-queue-type': 'classic' });
+      const bodies = Array.from({ length: 300 }, (_, body) => body);
+      const [halfway, killed] = [new Moment(), new Moment()];
+      await using _ = outbox.relay(toRabbitMq(connect, { queue }), { pausesMs: [50], pollMs: 50, onError() {} });
+      const handler: RabbitMqHandler = async (...given) => {
+        await store(...given);
+        if (given[0].body === 50) await (halfway.come(), killed.comes);
+      };
+      consume(handler, { onError() {} });
+      await add(...bodies.slice(0, 200));
+      await halfway.comes;
+      const restarted = broker.restart();
+      killed.come();
+      await add(...bodies.slice(200));
+      await restarted;
+      await expect.poll(async () => (await handled()).length, { timeout: SLOW_MS }).toBe(300);
+      const byKey = (list: number[]) => [...list].sort((a, b) => (a % 5) - (b % 5));
+      expect(byKey(await handled())).toEqual(byKey(bodies));
+    },
+  );
 });

@@ -1,6 +1,7 @@
 import pg from 'pg';
 import { beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { postgresDatabase, XaBranches, type Branch, type Query } from '../../../../src/entries/transaction.js';
+import { isThorough } from '../../../budget.js';
 import { ALL_SERVERS, onDatabases } from '../databases.js';
 import { TestCoordinator } from '../test-coordinator.js';
 
@@ -83,7 +84,7 @@ onDatabases(ALL_SERVERS, 'a branch by XA', (here) => {
     await credit.cancel(context);
   });
 
-  it('survives two crashes of the server', async () => {
+  it.runIf(isThorough)('survives two crashes of the server', async () => {
     // Its log has branches of the other format.
     if (here.name === 'mysql') await here.database.connection((query) => query('FLUSH BINARY LOGS'));
     const [done, undone] = [await start(), await start()];
