@@ -433,20 +433,6 @@ export function isLossOfRecords(error: unknown): boolean {
   return isQuorateError(error, 'trimmed') || isQuorateError(error, 'foreign-position');
 }
 
-/** About how many records lie between two offsets. */
-export function countBetween(
-  engine: StreamEngine,
-  stream: StreamInfo,
-  partition: number,
-  from: number,
-  end: number,
-): number {
-  let offsets = Math.max(0, end - from);
-  for (const gap of stream.gaps ?? [])
-    if (gap.partition === partition) offsets -= Math.max(0, Math.min(end, gap.to) - Math.max(from, gap.from));
-  return Math.ceil(offsets / (engine.strideOf?.(stream) ?? 1));
-}
-
 /**
  * Creates the error that an engine throws when it has no stream with this id.
  *

@@ -1,7 +1,8 @@
 import { isQuorateError } from '../../base/core/errors.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
 import { inRounds, notListed } from '../engine-client/operate.js';
-import { countBetween, type StreamEngine, type StreamInfo } from './engine.js';
+import { countBetween } from './count.js';
+import type { StreamEngine, StreamInfo } from './engine.js';
 import { deadName, deadRange, groupStatus, type Group, type GroupStatus } from './groups/group.js';
 import type { Stream, StreamStatus } from './stream.js';
 import type { Streams } from './streams.js';

@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { countBetween } from '../../../src/services/stream/engine.js';
+import { countBetween } from '../../../src/services/stream/count.js';
 import { countStreams } from '../../../src/services/stream/operate.js';
 import { away } from '../jobs/world.js';
 import { infoOf } from './samples.js';

@@ -5,7 +5,7 @@ import type { StreamEngine } from '../../../../services/stream/engine.js';
 import { bounded, type ConformanceCase } from '../case.js';
 import { StreamBench, type StreamTest } from './bench.js';
 import { groupCases } from './groups.js';
-import { byteCases, raceCases, recordCases, retentionCases, sizeCases, streamCases } from './log.js';
+import { byteCases, optionalCases, raceCases, recordCases, retentionCases, sizeCases, streamCases } from './log.js';
 import { partitionCases, removalCases } from './partitions.js';
 import { keyCases, versionCases } from './versions.js';
 
@@ -63,6 +63,7 @@ export function streamEngineCases(setup: StreamEngineSetup): readonly Conformanc
     recordCases,
     byteCases,
     sizeCases,
+    optionalCases,
     raceCases,
     retentionCases,
     streamCases,

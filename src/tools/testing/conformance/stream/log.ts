@@ -132,21 +132,6 @@ export function sizeCases(test: StreamTest): ConformanceCase[] {
       const before = pages.map((page) => page.slice(0, -1).reduce((sum, record) => sum + recordBytes(record), 0));
       holds(Math.max(...before) <= MAX_PAGE_BYTES, 'a page to end with the record that passes 1 MiB', before);
     }),
-    test('find, if the engine has it, returns a stream and creates none', async (bench) => {
-      if (bench.other.find === undefined) return;
-      const { name, id } = await bench.open();
-      same('the id', (await bench.other.find(name))?.id, id);
-      holds((await bench.other.find(`${name}-none`)) === undefined, 'no stream with another name');
-    }),
-    test('trimmedTime, if the engine has it, is the time of the last trimmed record', async (bench) => {
-      if (bench.other.trimmedTime === undefined) return;
-      const stream = await bench.open();
-      for (const id of ['a', 'b', 'c']) await bench.pause(15).then(() => bench.append(stream, [id]));
-      for (const { offset, time } of (await bench.all(stream)).slice(1)) {
-        await bench.engine.trim(stream, 0, offset + 1);
-        same('the time', await bench.other.trimmedTime(stream, 0), time);
-      }
-    }),
     test('a time leads to the first record of that time', async (bench) => {
       const stream = await bench.open();
       for (const id of ['a', 'b', 'c']) await bench.pause(15).then(() => bench.append(stream, [id]));
@@ -175,6 +160,26 @@ export function sizeCases(test: StreamTest): ConformanceCase[] {
       },
       'deduplicates',
     ),
+  ];
+}
+
+export function optionalCases(test: StreamTest): ConformanceCase[] {
+  return [
+    test('find, if the engine has it, returns a stream and creates none', async (bench) => {
+      if (bench.other.find === undefined) return;
+      const { name, id } = await bench.open();
+      same('the id', (await bench.other.find(name))?.id, id);
+      holds((await bench.other.find(`${name}-none`)) === undefined, 'no stream with another name');
+    }),
+    test('trimmedTime, if the engine has it, is the time of the last trimmed record', async (bench) => {
+      if (bench.other.trimmedTime === undefined) return;
+      const stream = await bench.open();
+      for (const id of ['a', 'b', 'c']) await bench.pause(15).then(() => bench.append(stream, [id]));
+      for (const { offset, time } of (await bench.all(stream)).slice(1)) {
+        await bench.engine.trim(stream, 0, offset + 1);
+        same('the time', await bench.other.trimmedTime(stream, 0), time);
+      }
+    }),
   ];
 }
 
