@@ -12,6 +12,7 @@ import { MemberAddresses } from '../../io/driver/member-addresses.js';
 import { idsOf, type Member } from '../../io/driver/members.js';
 import { isRoutine, tell } from '../../io/driver/node-events.js';
 import { checkCallOptions } from '../../io/requests/call-options.js';
+import { addedProblems } from './added-problems.js';
 import { AppliedLog, type AnyEntry, type AppliedLogOptions } from './applied-log.js';
 import { ClusterGate, type Senders } from './cluster-gate.js';
 import { clusterIds } from './cluster-requests.js';
@@ -127,7 +128,6 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
   readonly witness: Witness<Message>;
   readonly messageLimits: MessageLimits;
   steward: Steward | null = null;
-  machineProblems: () => readonly MemberProblem[] = () => [];
   #leader: NodeId | null = null;
   #leaderChanges = 0;
   readonly #roundTrips: RoundTrips<Message>;
@@ -448,7 +448,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     if (this.driver.over !== null) return [];
     const found = this.#watch.find(this.driver.diskSilentMs);
     const explained = this.steward?.explain(found) ?? found;
-    return [...this.#gate.problems, ...explained, ...this.witness.problems, ...this.machineProblems()];
+    return [...this.#gate.problems, ...explained, ...this.witness.problems, ...addedProblems(this.#options.events)];
   }
 
   /** Combines the status of machine, queues and host. A node that has stopped shows as a follower. */

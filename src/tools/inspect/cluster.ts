@@ -115,7 +115,7 @@ export function viewOf(part: string, own: LogStatus, others: readonly LogStatus[
   const well = members.filter(({ id, state }) => seen.voters.includes(id) && state === 'well').length;
   const mayFail = leader === null || seen.isChanging ? 0 : mayFailOf(seen, members, well);
   const store = seen.store ?? own.store;
-  const verdict = isBlind(seen) ? cannotSee(own) : judge({ leader, seen, well, mayFail, members, store });
+  const verdict = isBlind(seen) ? cannotSee(own) : judge({ all, leader, seen, well, mayFail, members, store });
   const isOutside = !isBlind(seen) && !ids.includes(own.id);
   return {
     part,
@@ -164,7 +164,13 @@ function leaderOf(all: readonly LogStatus[]): NodeId | null {
 const ofAll: readonly string[] = ['no-majority', 'no-leader'];
 
 /** A member with these problems takes part all the same. */
-const differences: readonly string[] = ['clock-differs', 'state-differs', 'version-differs', 'journal-reverted'];
+const differences: readonly string[] = [
+  'clock-differs',
+  'state-differs',
+  'version-differs',
+  'journal-reverted',
+  'journal-corrupt',
+];
 
 /** Whether a problem keeps its member from taking part. */
 export function stopsMember({ reason, isRunning }: MemberProblem): boolean {
@@ -199,6 +205,7 @@ function memberOf(id: NodeId, leader: NodeId | null, seen: LogStatus, all: reado
 
 interface Findings extends Pick<ClusterView, 'leader' | 'mayFail' | 'members'> {
   readonly seen: LogStatus;
+  readonly all: readonly LogStatus[];
   readonly store: StoreView | null;
   /** How many voters are well. */
   readonly well: number;
@@ -207,7 +214,7 @@ interface Findings extends Pick<ClusterView, 'leader' | 'mayFail' | 'members'> {
 /** From this share of its limit on, a store is worth a warning: as in the alert `QuorateStoreNearlyFull`. */
 const NEARLY_FULL = 0.8;
 
-function judge({ leader, seen, well, mayFail, members, store }: Findings): Verdict {
+function judge({ all, leader, seen, well, mayFail, members, store }: Findings): Verdict {
   const total = seen.voters.length;
   if (seen.inSync === undefined && well < Math.floor(total / 2) + 1) {
     const are = well === 1 ? 'is' : 'are';
@@ -229,7 +236,7 @@ function judge({ leader, seen, well, mayFail, members, store }: Findings): Verdi
     const percent = Math.min(Math.floor(used * 100), 100);
     return { level: 'warning', verdict: `The store is ${percent} % full: delete keys, or raise its limit.` };
   }
-  if (seen.problems.some(({ reason }) => reason === 'journal-corrupt'))
+  if (all.some(({ problems }) => problems.some(({ reason }) => reason === 'journal-corrupt')))
     return { level: 'warning', verdict: 'The cluster works, but some records are damaged.' };
   if (members.some(({ problem }) => problem !== null))
     return { level: 'warning', verdict: 'The cluster works, but its members differ.' };

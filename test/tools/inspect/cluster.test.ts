@@ -39,6 +39,12 @@ it('warns of a clock that differs, and counts its member as well', () => {
   expect(view.members[2]).toMatchObject({ state: 'well', problem: { message: 'its clock is ahead' } });
 });
 
+it('warns of damaged records on a follower, and counts it as well', () => {
+  const problems = [{ member: 'c', reason: 'journal-corrupt', message: 'lost', remedy: 'trim', isRunning: true }];
+  const view = viewOf('log', says('a', 'a'), [says('b', 'a'), says('c', 'a', { problems })]);
+  expect(view).toMatchObject({ verdict: 'The cluster works, but some records are damaged.', mayFail: 1 });
+});
+
 it('says of two members that both are needed', () => {
   const two = { members: ['a', 'b'], addresses: { a: 'a:1', b: 'b:1' } };
   const view = viewOf('log', says('a', 'a', two), [says('b', 'a', two)]);

@@ -210,12 +210,8 @@ export class Repairs {
         await pauseInBackground(clock, Math.max(length / SCAN_BYTES_PER_MS, SCAN_CALL_MS), signal);
         return this.#disk.read(file.name, at, length);
       };
-      const ranges = await findDamage(file, { from: file.start, to: file.to }, slowly).catch((error: unknown) => {
-        if (!isQuorateError(error, 'journal-read')) throw error;
-        this.#sources.report(error);
-        return [];
-      });
-      const error = ranges.map(({ from }) => new DamageError(file, from)).find((one) => !this.has(one));
+      const ranges = await findDamage(file, { from: file.start, to: file.to }, slowly).catch(this.#reportUnreadable);
+      const error = ranges?.map(({ from }) => new DamageError(file, from)).find((one) => !this.has(one));
       if (error === undefined || !this.#state().segments().has(file.name)) continue;
       this.suspect(error);
       this.#sources.report(error);
@@ -223,7 +219,7 @@ export class Repairs {
   }
 
   /** Any other error of the disk ends the member at its next command. */
-  readonly #reportUnreadable = (error: unknown): void => {
+  readonly #reportUnreadable = (error: unknown): undefined => {
     if (isQuorateError(error, 'journal-read')) this.#sources.report(error);
   };
 

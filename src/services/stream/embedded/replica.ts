@@ -4,6 +4,7 @@ import { reporter } from '../../../base/core/report.js';
 import { checkClock, systemRandom } from '../../../base/core/system.js';
 import { advisedPayloadBytes } from '../../../io/driver/group.js';
 import { ChannelRequests } from '../../../io/requests/request.js';
+import { addProblems } from '../../../replication/log/added-problems.js';
 import { keepInCluster } from '../../../replication/log/cluster-requests.js';
 import { NotLeaderError } from '../../../replication/log/log-errors.js';
 import { onNodeFailure } from '../../../replication/log/node-failure.js';
@@ -235,7 +236,7 @@ class Records {
     this.#opened.unshift(node);
     keepInCluster(requests, node);
     machine.start();
-    node.showProblems(() => machine.repairs.problems(transport.id));
+    addProblems(node, () => machine.repairs.problems(transport.id));
     requests.serve((body) => machine.piece(body));
     const stamp = () => ({ time: (store as CollectionMachine).time.read(), ...this.#limits });
     const keyWanted = (): string | undefined => {

@@ -10,7 +10,7 @@ import { silentSuccessorError } from '../../../log/log-errors.js';
 import { LogHost } from '../../../log/log-host.js';
 import { NewVoters } from '../../../log/new-voters.js';
 import type { ProtocolMembers } from '../../../log/member-changes.js';
-import type { MemberProblem, ProtocolStanding } from '../../../log/problems.js';
+import type { ProtocolStanding } from '../../../log/problems.js';
 import type { ReadyOptions } from '../../../log/ready.js';
 import type {
   ChangeMembersOptions,
@@ -186,11 +186,6 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
   /** @internal */
   set steward(steward: Steward | null) {
     this.#host.steward = steward;
-  }
-
-  /** Adds the problems of the state machine to the status. @internal */
-  showProblems(find: () => readonly MemberProblem[]): void {
-    this.#host.machineProblems = find;
   }
 
   /** Makes a node that was opened without members, and has no log, a founding member. @internal */
