@@ -78,7 +78,8 @@ export interface TransactionBounds {
   readonly indivisible?: boolean;
 }
 
-const localBounds = (begin: string): TransactionBounds => ({
+/** The bounds of a transaction that begins with this statement. */
+export const localBounds = (begin: string): TransactionBounds => ({
   begin: (query) => query(begin),
   end: (query) => query('COMMIT'),
   undo: (query) => query('ROLLBACK'),

@@ -12,11 +12,16 @@ export const NOW: Readonly<Record<SqlDialect, string>> = {
   sqlite: "CAST((julianday('now') - 2440587.5) * 86400000 AS integer)",
 };
 
-/** What a call of `update` asks for. */
+/** Ends a SELECT that must see what was committed since its transaction began. */
+export const LATEST: Readonly<Record<SqlDialect, string>> = { postgres: '', mysql: 'LOCK IN SHARE MODE', sqlite: '' };
+
+/** What a call of `update` or `suspend` asks for. */
 export interface Update {
   readonly id: string;
   readonly token: number;
   readonly change: TransactionChange;
+  /** See `TransactionStore.suspend`. */
+  readonly wakeOn?: readonly string[];
 }
 
 /** A change of the row of a transaction. */
@@ -118,13 +123,40 @@ export class BulkWrites {
       const isOpen = Number(row['due']) > 0 && (changed === undefined || !hasEnded(changed));
       const before = changed ?? (row['state'] as TransactionState);
       if (!(change.state === undefined ? isOpen : statesBefore[change.state].includes(before))) return false;
+      if (change.state === before && isOpen) delete change.state; // only a condition
       changes.set(id, { ...changes.get(id), ...change });
       for (const { name, value } of steps) results.push([id, name, value]);
       return true;
     });
     if (results.length > 0) await this.#addResults(query, results);
     for (const alike of this.#groupsOf(changes)) await this.#change(query, alike);
+    await this.wake(
+      query,
+      updates.filter((_, at) => allowed[at]),
+    );
     return allowed;
+  }
+
+  /**
+   * Makes the transactions due that have a record of their `wakeOn`. Their rows must be locked by an earlier statement:
+   * whoever adds a record has then committed, or waits.
+   */
+  async wake(query: Query, updates: readonly Update[]): Promise<void> {
+    const parameters = new Parameters();
+    const awaited = updates.flatMap(({ id, wakeOn = [] }) =>
+      wakeOn.length === 0 ? [] : `(transaction_id = ${parameters.add(id)} AND step IN (${parameters.list(wakeOn)}))`,
+    );
+    if (awaited.length === 0) return;
+    const select = `SELECT transaction_id FROM ${this.#steps} WHERE ${awaited.join(' OR ')} ${LATEST[this.#dialect]}`;
+    const found = await this.#run(query, select, parameters);
+    if (found.length === 0) return;
+    const woken = new Parameters();
+    const ids = woken.list(found.map((row) => row['transaction_id']));
+    await this.#run(
+      query,
+      `UPDATE ${this.#table} SET due = ${NOW[this.#dialect]} WHERE due > 0 AND id IN (${ids})`,
+      woken,
+    );
   }
 
   /** A claim waits for the lock or skips the row, so tokens and states stay as they are read. */

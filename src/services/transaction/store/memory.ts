@@ -3,8 +3,9 @@ import { OverloadedError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { checkClock } from '../../../base/core/system.js';
 import { checkName } from '../../../io/sql/table.js';
+import { SortedPages } from '../../../replication/state/collections/sorted-pages.js';
 import {
-  countByName,
+  Counts,
   hasEnded,
   idToFind,
   LIST_OPTIONS,
@@ -34,6 +35,8 @@ export interface MemoryTransactionStoreOptions {
 
 /** A transaction, with times by the clock of the store in place of durations. */
 interface Entry extends Omit<TransactionRecord, 'ageMs' | 'dueInMs'> {
+  /** Counts up with each new transaction. */
+  readonly serial: number;
   readonly createdAt: number;
   /** Once it has ended: when it did. */
   readonly dueAt: number;
@@ -46,6 +49,9 @@ export class MemoryTransactionStore implements TransactionStore {
   readonly #maxTransactions: number;
   readonly #open = new Map<string, Entry>();
   readonly #ended = new Map<string, Entry>();
+  /** An index of the open transactions. */
+  readonly #due = new SortedPages<readonly [dueAt: number, serial: number], Entry>();
+  #created = 0;
 
   /** @throws InvalidOptionError */
   constructor(options: MemoryTransactionStoreOptions = {}) {
@@ -64,8 +70,8 @@ export class MemoryTransactionStore implements TransactionStore {
       throw new OverloadedError('the store of transactions', this.#maxTransactions);
     const createdAt = this.#clock.now();
     const begun = { id, name: checkName('name', name), state, token: 1, owner, input, output: null, attempts: 0 };
-    const entry: Entry = { ...begun, problem: null, createdAt, dueAt: createdAt + dueInMs, steps: new Map() };
-    this.#keep(entry);
+    const serial = this.#created++;
+    this.#keep({ ...begun, problem: null, serial, createdAt, dueAt: createdAt + dueInMs, steps: new Map() });
     return null;
   }
 
@@ -77,9 +83,12 @@ export class MemoryTransactionStore implements TransactionStore {
 
   async claim({ owner, names, leaseMs, limit }: ClaimOptions): Promise<readonly TransactionHistory[]> {
     const now = this.#clock.now();
-    const due = Array.from(this.#open.values()).filter(({ name, dueAt }) => dueAt <= now && names.includes(name));
-    due.sort((a, b) => a.dueAt - b.dueAt);
-    return due.slice(0, limit).map((entry) => {
+    const due: Entry[] = [];
+    for (const [, entry] of this.#due.entries({ to: [now, this.#created] })) {
+      if (due.length + 1 > limit) break;
+      if (names.includes(entry.name)) due.push(entry);
+    }
+    return due.map((entry) => {
       const claimed: Entry = { ...entry, owner, token: entry.token + 1, dueAt: now + leaseMs };
       this.#keep(claimed);
       return this.#historyOf(claimed);
@@ -95,6 +104,18 @@ export class MemoryTransactionStore implements TransactionStore {
   }
 
   async update(id: string, token: number, change: TransactionChange): Promise<boolean> {
+    return this.#update(id, token, change);
+  }
+
+  /** As `update`, but the transaction is due at once if it has a step record with a name in `wakeOn`. */
+  async suspend(id: string, token: number, change: TransactionChange, wakeOn: readonly string[]): Promise<boolean> {
+    if (!this.#update(id, token, change)) return false;
+    const { steps } = this.#find(id)!;
+    if (wakeOn.some((name) => steps.has(name))) this.#update(id, token, { dueInMs: 0 });
+    return true;
+  }
+
+  #update(id: string, token: number, change: TransactionChange): boolean {
     const { steps = [], dueInMs, ...changes } = change;
     const entry = this.#find(id);
     if (entry?.token !== token || !allows(entry, change)) return false;
@@ -104,8 +125,17 @@ export class MemoryTransactionStore implements TransactionStore {
     return true;
   }
 
+  /** Returns the names of the transactions that have been claimable for more than `overdueMs`. */
+  async overdueNames(overdueMs: number): Promise<readonly string[]> {
+    const overdue = this.#due.entries({ to: [this.#clock.now() - overdueMs, 0] });
+    return [...new Set(Array.from(overdue, ([, { name }]) => name))];
+  }
+
   async count(): Promise<readonly TransactionCount[]> {
-    return countByName(Array.from(this.#open.values(), (entry) => this.#recordOf(entry)));
+    const now = this.#clock.now();
+    const counts = new Counts();
+    for (const entry of this.#open.values()) counts.add(entry, now - entry.createdAt, entry.dueAt - now);
+    return counts.all;
   }
 
   async list(options: ListOptions = {}): Promise<readonly TransactionRecord[]> {
@@ -131,15 +161,18 @@ export class MemoryTransactionStore implements TransactionStore {
   }
 
   #keep(entry: Entry): void {
+    const before = this.#open.get(entry.id);
+    if (before !== undefined) this.#due.delete([before.dueAt, before.serial]);
     if (hasEnded(entry.state)) {
       this.#open.delete(entry.id);
       this.#ended.set(entry.id, { ...entry, owner: null, dueAt: this.#clock.now() });
     } else {
       this.#open.set(entry.id, entry);
+      this.#due.set([entry.dueAt, entry.serial], entry);
     }
   }
 
-  #recordOf({ createdAt, dueAt, steps: _, ...entry }: Entry): TransactionRecord {
+  #recordOf({ createdAt, dueAt, steps: _, serial: _serial, ...entry }: Entry): TransactionRecord {
     const now = this.#clock.now();
     return { ...entry, ageMs: now - createdAt, dueInMs: hasEnded(entry.state) ? null : dueAt - now };
   }

@@ -1,8 +1,20 @@
+import { isQuorateError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys } from '../../../base/core/options.js';
 import { checkName } from '../../../io/sql/table.js';
 import type { Calls } from '../../../replication/state/define.js';
 import type { transactionState } from './state.js';
-import { idToFind, LIST_OPTIONS, type TransactionStore } from './store.js';
+import {
+  hasEnded,
+  idToFind,
+  LIST_OPTIONS,
+  type StepRecord,
+  type TransactionHistory,
+  type TransactionRecord,
+  type TransactionStore,
+} from './store.js';
+import { overdueNamesByCount, suspendByUpdates } from './fallbacks.js';
+
+type StateCalls = Calls<typeof transactionState>;
 
 /**
  * Keeps transactions in a replicated state: they need no database, and go on while a majority of the members is up.
@@ -12,9 +24,9 @@ import { idToFind, LIST_OPTIONS, type TransactionStore } from './store.js';
 export function replicatedTransactions(calls: Calls<typeof transactionState>): TransactionStore {
   const get = async (given: string) => {
     const id = idToFind(given);
-    return id === null ? null : ((await calls.get([id]))[0] ?? null);
+    return id === null ? null : ((await histories(calls, [id]))[0] ?? null);
   };
-  return {
+  const store: TransactionStore = {
     async create(transaction) {
       checkName('id', transaction.id);
       checkName('name', transaction.name);
@@ -23,9 +35,11 @@ export function replicatedTransactions(calls: Calls<typeof transactionState>): T
     get,
     async claim({ owner, names, leaseMs, limit }) {
       if (limit < 1) return [];
-      const ids = await calls.claim(owner, names, leaseMs, Math.floor(limit));
-      if (ids.length === 0) return [];
-      return (await calls.get(ids)).filter((found) => found.owner === owner);
+      const most = Math.floor(limit);
+      const count = await orOnOlderMembers(calls.claimable(names, most), () => most);
+      if (count === 0) return [];
+      const ids = await calls.claim(owner, names, leaseMs, count);
+      return (await histories(calls, ids)).filter((found) => found.owner === owner);
     },
     async renew(owner, ids, leaseMs) {
       if (ids.length > 0) await calls.renew(owner, ids, leaseMs);
@@ -34,13 +48,67 @@ export function replicatedTransactions(calls: Calls<typeof transactionState>): T
       for (const { name } of change.steps ?? []) checkName('step', name);
       return calls.update(id, token, change);
     },
+    async suspend(id, token, change, wakeOn) {
+      for (const { name } of change.steps ?? []) checkName('step', name);
+      return orOnOlderMembers(calls.suspend(id, token, change, wakeOn), () =>
+        suspendByUpdates(store, id, token, change, wakeOn),
+      );
+    },
+    overdueNames: (overdueMs) =>
+      orOnOlderMembers(calls.overdueNames(overdueMs), () => overdueNamesByCount(store, overdueMs)),
     count: () => calls.count(),
     list(options = {}) {
       const { stuck = false, limit = 100 } = checkOptionKeys('list', options, LIST_OPTIONS);
       const count = limit > 0 ? Math.floor(limit) : limit;
-      return count === 0 ? Promise.resolve([]) : calls.list(stuck, count);
+      if (count === 0) return Promise.resolve([]);
+      return orOnOlderMembers(listInPages(calls, stuck, count), () => calls.list(stuck, count));
     },
-    clean: async (olderThanMs, limit = 1000) =>
-      calls.clean(checkNumber('olderThanMs', olderThanMs, { min: 0 }), checkNumber('limit', limit, { min: 1 })),
+    async clean(olderThanMs, limit = 1000) {
+      checkNumber('olderThanMs', olderThanMs, { min: 0 });
+      checkNumber('limit', limit, { min: 1 });
+      return (await orOnOlderMembers(calls.cleanable(olderThanMs), () => true)) ? calls.clean(olderThanMs, limit) : 0;
+    },
   };
+  return store;
+}
+
+/** Falls back if the members run release 0.2.0 or older, which lacks the function that was called. */
+function orOnOlderMembers<Result>(call: Promise<Result>, fallback: () => Result | Promise<Result>): Promise<Result> {
+  return call.catch((error: unknown) => {
+    if (isQuorateError(error, 'unknown-function') || isQuorateError(error, 'command-unavailable')) return fallback();
+    throw error;
+  });
+}
+
+function histories(calls: StateCalls, ids: readonly string[]): Promise<TransactionHistory[]> {
+  return orOnOlderMembers(readPages(calls, ids, true), async () => {
+    const found: TransactionHistory[] = [];
+    for (const id of ids) found.push(...(await calls.get([id]))); // several may not fit into a message
+    return found;
+  });
+}
+
+async function listInPages(calls: StateCalls, stuck: boolean, limit: number): Promise<TransactionRecord[]> {
+  const found = await readPages(calls, await calls.listIds(stuck, limit), false);
+  const isStillListed = ({ state, problem }: TransactionRecord): boolean =>
+    !hasEnded(state) && (!stuck || problem !== null);
+  return found.filter(isStillListed).map(({ steps: _, ...record }) => record);
+}
+
+/** Steps never change, so each history has at least the steps that it had when its record was read. */
+async function readPages(calls: StateCalls, ids: readonly string[], withSteps: boolean): Promise<TransactionHistory[]> {
+  const found: (TransactionRecord & { readonly steps: StepRecord[] })[] = [];
+  let left = ids;
+  let fromStep: string | null = null;
+  while (left.length > 0) {
+    const { items, next } = await calls.page(left, withSteps, fromStep);
+    for (const item of items) {
+      if ('id' in item) found.push({ ...item, steps: [] });
+      else found.at(-1)!.steps.push(item);
+    }
+    if (next === null) break;
+    left = left.slice(next.at);
+    fromStep = next.step;
+  }
+  return found;
 }

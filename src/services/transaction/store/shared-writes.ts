@@ -1,5 +1,5 @@
 import { isQuorateError } from '../../../base/core/errors.js';
-import { lostAnswer, type Database } from '../../../io/sql/database.js';
+import { localBounds, lostAnswer, type Database } from '../../../io/sql/database.js';
 import { faultOf } from '../../../io/sql/errors.js';
 import type { Query } from '../../../io/sql/query.js';
 import { Batch } from '../../../base/waiting/batch.js';
@@ -45,10 +45,19 @@ export class SharedWrites {
     return write.end() as Result;
   }
 
+  /** Runs a transaction that is not shared. After a wait for a lock, PostgreSQL shows it what the holder wrote. */
+  transaction<Result>(work: (query: Query) => Promise<Result>): Promise<Result> {
+    const isPostgres = this.#database.dialect === 'postgres';
+    return this.#database.transaction(
+      work,
+      isPostgres ? localBounds('BEGIN ISOLATION LEVEL READ COMMITTED') : undefined,
+    );
+  }
+
   async #run(writes: readonly Write[]): Promise<void> {
     if (writes.length === 1) return this.#runAlone(writes[0]!);
     try {
-      const results = await this.#database.transaction((query) => runTogether(query, writes));
+      const results = await this.transaction((query) => runTogether(query, writes));
       for (const write of writes) write.end = () => results.get(write);
     } catch (error) {
       if (isQuorateError(error)) for (const write of writes) write.end = () => fail(error);
@@ -63,7 +72,7 @@ export class SharedWrites {
     const work = (query: Query): Promise<unknown> => kind.one(query, item);
     try {
       const isBare = database.dialect !== 'sqlite' && (kind.isSingle?.(item) ?? true);
-      const result = await (isBare ? writeBare(database, work) : database.transaction(work));
+      const result = await (isBare ? writeBare(database, work) : this.transaction(work));
       write.end = () => result;
     } catch (error) {
       write.end = () => fail(error);

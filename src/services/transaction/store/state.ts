@@ -2,7 +2,7 @@ import { map } from '../../../replication/state/collections/map.js';
 import { orderedMap } from '../../../replication/state/collections/ordered-map.js';
 import { defineState, type CommandState, type QueryState } from '../../../replication/state/define.js';
 import {
-  countByName,
+  Counts,
   hasEnded,
   statesBefore,
   type NewTransaction,
@@ -36,6 +36,12 @@ type Readable = QueryState<typeof collections>;
 /** Results of commands are kept only if they are small: more ids than this might be too much. */
 const MAX_CLAIMED = 100;
 
+/** The most characters in a page or a claim, unless its first item alone has more. */
+const PAGE_LENGTH = 250_000;
+
+/** About how many characters the names and numbers of a record take. */
+const OVERHEAD = 150;
+
 /**
  * Transactions as a replicated state: `openMember({ id, members, directory, state: transactionState })` opens a member, and
  * `replicatedTransactions(member.state)` is the store.
@@ -56,9 +62,8 @@ export const transactionState = /* @__PURE__ */ defineState(
     claim(state, owner: string, names: readonly string[], leaseMs: number, limit: number): readonly string[] {
       const now = state.context.time;
       const claimed: string[] = [];
-      for (const id of state.due.values({ to: placeOf(now + 1, '') })) {
+      for (const id of dueIds(state, names)) {
         const row = state.rows.get(id)!;
-        if (!names.includes(row.name)) continue;
         put(state, id, { ...row, owner, token: row.token + 1, at: now + leaseMs });
         if (claimed.push(id) === Math.min(limit, MAX_CLAIMED)) break;
       }
@@ -72,26 +77,17 @@ export const transactionState = /* @__PURE__ */ defineState(
       }
     },
     /** Returns whether it was changed. */
-    update(state, id: string, token: number, change: TransactionChange): boolean {
-      const { steps = [], dueInMs, ...changes } = change;
-      const row = state.rows.get(id);
-      if (row?.token !== token) return false;
-      const next = changes.state;
-      if (next === undefined ? hasEnded(row.state) : !statesBefore[next].includes(row.state)) return false;
-      for (const { name, value } of steps) {
-        const key = `${id}\0${name}`;
-        if (!state.steps.has(key)) state.steps.set(key, value);
-      }
-      const now = state.context.time;
-      const changed = { ...row, ...changes };
-      if (hasEnded(changed.state)) put(state, id, { ...changed, owner: null, at: now });
-      else put(state, id, dueInMs === undefined ? changed : { ...changed, owner: null, at: now + dueInMs });
+    update,
+    /** As `update`, but the transaction is due at once if it has a step record with a name in `wakeOn`. */
+    suspend(state, id: string, token: number, change: TransactionChange, wakeOn: readonly string[]): boolean {
+      if (!update(state, id, token, change)) return false;
+      if (wakeOn.some((name) => state.steps.has(`${id}\0${name}`))) update(state, id, token, { dueInMs: 0 });
       return true;
     },
     /** Returns how many were deleted. */
     clean(state, olderThanMs: number, limit: number): number {
       let count = 0;
-      for (const [place, id] of state.ended.entries({ to: placeOf(state.context.time - olderThanMs + 1, '') })) {
+      for (const [place, id] of state.ended.entries(upTo(state.context.time - olderThanMs))) {
         if (count++ === limit) return limit;
         state.ended.delete(place);
         state.rows.delete(id);
@@ -104,27 +100,103 @@ export const transactionState = /* @__PURE__ */ defineState(
     /** Returns the transactions with these ids that exist. */
     get: (state, ids: readonly string[]): TransactionHistory[] =>
       ids.filter((id) => state.rows.has(id)).map((id) => historyOf(state, id)),
-    /** Counts those that have not ended, by name. */
-    count: (state): TransactionCount[] => countByName(Array.from(state.due.values(), (id) => recordOf(state, id))),
-    /** Returns those that have not ended. */
-    list(state, stuck: boolean, limit: number): TransactionRecord[] {
-      const found: TransactionRecord[] = [];
-      for (const [id, row] of state.rows) {
-        if (hasEnded(row.state) || (stuck && row.problem === null)) continue;
-        if (found.push(recordOf(state, id)) === limit) break;
+    /**
+     * Returns the beginning of `get` that fits into a message: each transaction, followed by its steps. `next` is the
+     * first item that did not fit. With `fromStep`, the page begins at that step of the first transaction.
+     */
+    page(state, ids: readonly string[], withSteps: boolean, fromStep: string | null) {
+      const items: (TransactionRecord | StepRecord)[] = [];
+      let length = 0;
+      for (const [at, id] of ids.entries()) {
+        for (const item of itemsOf(state, id, withSteps, at === 0 ? fromStep : null)) {
+          length += lengthOf(item);
+          if (length > PAGE_LENGTH && items.length > 0)
+            return { items, next: { at, step: 'id' in item ? null : item.name } };
+          items.push(item);
+        }
       }
-      return found;
+      return { items, next: null };
     },
+    /** Returns how many transactions to claim: those that are due and fit into a page. */
+    claimable(state, names: readonly string[], limit: number): number {
+      let count = 0;
+      let length = 0;
+      for (const id of dueIds(state, names)) {
+        for (const item of itemsOf(state, id, true, null)) length += lengthOf(item);
+        if (length > PAGE_LENGTH) return Math.max(count, 1);
+        if (++count === Math.min(limit, MAX_CLAIMED)) break;
+      }
+      return count;
+    },
+    /** Returns whether `clean` would delete anything. */
+    cleanable(state, olderThanMs: number): boolean {
+      const [oldest] = state.ended.keys(upTo(state.context.time - olderThanMs));
+      return oldest !== undefined;
+    },
+    /** Returns the names of the transactions that have been claimable for more than `overdueMs`. */
+    overdueNames({ rows, due, context }, overdueMs: number): string[] {
+      const ids = due.values({ to: placeOf(context.time - overdueMs, '') });
+      return [...new Set(Array.from(ids, (id) => rows.get(id)!.name))];
+    },
+    /** Counts those that have not ended, by name. */
+    count({ rows, due, context: { time } }): TransactionCount[] {
+      const counts = new Counts();
+      for (const id of due.values()) {
+        const row = rows.get(id)!;
+        counts.add(row, time - row.began, row.at - time);
+      }
+      return counts.all;
+    },
+    /** Returns those that have not ended. */
+    list: (state, stuck: boolean, limit: number): TransactionRecord[] =>
+      listIds(state, stuck, limit).map((id) => recordOf(state, id)),
+    /** Returns the ids of those that have not ended. */
+    listIds,
   },
 );
+
+function update(state: Writable, id: string, token: number, change: TransactionChange): boolean {
+  const { steps = [], dueInMs, ...changes } = change;
+  const row = state.rows.get(id);
+  if (row?.token !== token) return false;
+  const next = changes.state;
+  if (next === undefined ? hasEnded(row.state) : !statesBefore[next].includes(row.state)) return false;
+  for (const { name, value } of steps) {
+    const key = `${id}\0${name}`;
+    if (!state.steps.has(key)) state.steps.set(key, value);
+  }
+  const now = state.context.time;
+  const changed = { ...row, ...changes };
+  if (hasEnded(changed.state)) put(state, id, { ...changed, owner: null, at: now });
+  else put(state, id, dueInMs === undefined ? changed : { ...changed, owner: null, at: now + dueInMs });
+  return true;
+}
+
+function listIds({ rows }: Readable, stuck: boolean, limit: number): string[] {
+  const found: string[] = [];
+  for (const [id, row] of rows) {
+    if (hasEnded(row.state) || (stuck && row.problem === null)) continue;
+    if (found.push(id) === limit) break;
+  }
+  return found;
+}
+
+function* dueIds({ rows, due, context }: Readable, names: readonly string[]): Iterable<string> {
+  for (const id of due.values(upTo(context.time))) if (names.includes(rows.get(id)!.name)) yield id;
+}
+
+/** The places up to and including a time. */
+function upTo(at: number): { readonly to: string } {
+  return { to: placeOf(at + 1, '') };
+}
 
 /** Keys in the order of time: it has 13 digits until the year 2286. */
 function placeOf(at: number, id: string): string {
   return `${String(Math.max(Math.ceil(at), 0)).padStart(16, '0')} ${id}`;
 }
 
-function stepsOf(id: string): { readonly from: string; readonly to: string } {
-  return { from: `${id}\0`, to: `${id}\x01` };
+function stepsOf(id: string, fromStep = ''): { readonly from: string; readonly to: string } {
+  return { from: `${id}\0${fromStep}`, to: `${id}\x01` };
 }
 
 /** Stores a row, and its place by time. */
@@ -141,8 +213,24 @@ function recordOf({ rows, context }: Readable, id: string): TransactionRecord {
 }
 
 function historyOf(state: Readable, id: string): TransactionHistory {
-  const steps = Array.from(state.steps.entries(stepsOf(id)), ([key, value]): StepRecord => {
-    return { name: key.slice(id.length + 1), value };
-  });
-  return { ...recordOf(state, id), steps };
+  return { ...recordOf(state, id), steps: [...stepRecordsOf(state, id, '')] };
+}
+
+function* stepRecordsOf({ steps }: Readable, id: string, fromStep: string): Iterable<StepRecord> {
+  for (const [key, value] of steps.entries(stepsOf(id, fromStep))) yield { name: key.slice(id.length + 1), value };
+}
+
+function* itemsOf(
+  state: Readable,
+  id: string,
+  withSteps: boolean,
+  fromStep: string | null,
+): Iterable<TransactionRecord | StepRecord> {
+  if (fromStep === null && state.rows.has(id)) yield recordOf(state, id);
+  if (withSteps) yield* stepRecordsOf(state, id, fromStep ?? '');
+}
+
+function lengthOf(item: TransactionRecord | StepRecord): number {
+  if ('value' in item) return OVERHEAD + item.value.length;
+  return OVERHEAD + item.input.length + (item.output?.length ?? 0) + (item.problem?.length ?? 0);
 }

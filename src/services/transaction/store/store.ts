@@ -190,20 +190,32 @@ export function idToFind(id: string): string | null {
   }
 }
 
+/** What a count reads of a transaction that has not ended. */
+type Standing = Pick<TransactionRecord, 'name' | 'state' | 'owner' | 'attempts' | 'problem'>;
+
 /** Counts transactions that have not ended, by their names. */
-export function countByName(records: readonly TransactionRecord[]): TransactionCount[] {
-  const counts = new Map<string, TransactionCount>();
-  for (const { name, problem, ageMs, dueInMs } of records) {
-    const { open, stuck, oldestMs, overdueMs } = counts.get(name) ?? { open: 0, stuck: 0, oldestMs: 0, overdueMs: 0 };
-    counts.set(name, {
-      name,
-      open: open + 1,
-      stuck: stuck + Number(problem !== null),
-      oldestMs: Math.max(oldestMs, ageMs),
-      overdueMs: Math.max(overdueMs, -dueInMs!),
-    });
+export class Counts {
+  readonly #byName = new Map<string, { -readonly [Key in keyof TransactionCount]: TransactionCount[Key] }>();
+
+  add(transaction: Standing, ageMs: number, dueInMs: number): void {
+    const { name, problem } = transaction;
+    const count = this.#byName.get(name) ?? { name, open: 0, stuck: 0, oldestMs: 0, overdueMs: 0 };
+    this.#byName.set(name, count);
+    count.open++;
+    if (problem !== null) count.stuck++;
+    if (isWaiting(transaction, dueInMs)) count.waiting = (count.waiting ?? 0) + 1;
+    count.oldestMs = Math.max(count.oldestMs, ageMs);
+    count.overdueMs = Math.max(count.overdueMs, -dueInMs);
   }
-  return [...counts.values()];
+
+  get all(): TransactionCount[] {
+    return [...this.#byName.values()];
+  }
+}
+
+/** See {@link TransactionCount.waiting}. */
+function isWaiting({ state, owner, attempts, problem }: Standing, dueInMs: number): boolean {
+  return state !== 'aborting' && owner === null && attempts === 0 && problem === null && dueInMs > 0;
 }
 
 /** A store in a database, which can write in a transaction that is under way there. */

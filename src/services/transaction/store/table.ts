@@ -9,6 +9,7 @@ import {
   BulkWrites,
   intoTransactions,
   isSmall,
+  LATEST,
   MAX_BULK_LENGTH,
   MAX_BULK_STEPS,
   NOW,
@@ -139,7 +140,7 @@ export class TransactionTable implements TransactionStore {
     const parameters = new Parameters();
     const into = intoTransactions(this.database.dialect, this.#table.name, [transaction], parameters);
     if (await this.#insert(query, into, parameters.values)) return null;
-    const select = `SELECT ${this.#columns} FROM ${this.#table.name} WHERE id = $1 ${this.#latest}`;
+    const select = `SELECT ${this.#columns} FROM ${this.#table.name} WHERE id = $1 ${LATEST[this.database.dialect]}`;
     const [row] = await this.#run(query, select, [id]);
     return recordOf(row!);
   }
@@ -159,16 +160,11 @@ export class TransactionTable implements TransactionStore {
 
   async claim({ owner, names, leaseMs, limit }: ClaimOptions): Promise<readonly TransactionHistory[]> {
     if (names.length === 0 || limit < 1) return [];
-    const { dialect } = this.database;
-    const now = NOW[dialect];
-    await this.#table.checkFormat();
-    return this.database.transaction(async (query) => {
-      const found = await this.#run(
-        query,
-        `SELECT ${this.#columns} FROM ${this.#table.name} WHERE due > 0 AND due <= ${now} AND name IN (${list(names, 1)})
-         ORDER BY due LIMIT ${Math.floor(limit)} ${dialect === 'sqlite' ? '' : 'FOR UPDATE SKIP LOCKED'}`,
-        names,
-      );
+    const now = NOW[this.database.dialect];
+    const due = `due > 0 AND due <= ${now} AND name IN (${list(names, 1)}) ORDER BY due`;
+    if (!(await this.#hasAny(due, names))) return [];
+    return this.#writes.transaction(async (query) => {
+      const found = await this.#run(query, this.#selectToLock(this.#columns, due, Math.floor(limit)), names);
       if (found.length === 0) return [];
       const claimed = found.map(recordOf).map((old) => ({ ...old, owner, token: old.token + 1, dueInMs: leaseMs }));
       await this.#run(
@@ -188,16 +184,30 @@ export class TransactionTable implements TransactionStore {
     await this.#writes.add(renewal, [owner, Math.ceil(leaseMs), ...ids]);
   }
 
-  async update(id: string, token: number, change: TransactionChange): Promise<boolean> {
-    for (const { name } of change.steps ?? []) checkName('step', name); // not in the transaction that others share
-    if ((change.steps?.length ?? 0) > MAX_BULK_STEPS)
-      return this.database.transaction((query) => this.updateIn(query, id, token, change));
-    return this.#writes.add(isSmall(change) ? this.#updates : this.#update, { id, token, change });
+  update(id: string, token: number, change: TransactionChange): Promise<boolean> {
+    return this.#write({ id, token, change });
+  }
+
+  /** As `update`, but the transaction is due at once if it has a step record with a name in `wakeOn`. */
+  suspend(id: string, token: number, change: TransactionChange, wakeOn: readonly string[]): Promise<boolean> {
+    return this.#write({ id, token, change, wakeOn });
+  }
+
+  async #write(update: Update): Promise<boolean> {
+    const { steps = [] } = update.change;
+    for (const { name } of steps) checkName('step', name); // not in the transaction that others share
+    if (steps.length > MAX_BULK_STEPS) return this.#writes.transaction((query) => this.#update.one(query, update));
+    return this.#writes.add(isSmall(update.change) ? this.#updates : this.#update, update);
   }
 
   readonly #update: WriteKind<Update, boolean> = {
-    one: (query, { id, token, change }) => this.updateIn(query, id, token, change),
-    isSingle: ({ change }) => this.database.dialect === 'postgres' || hasOnlySteps(change) || !change.steps?.length,
+    one: async (query, update) => {
+      const isAllowed = await this.updateIn(query, update.id, update.token, update.change);
+      if (isAllowed) await this.#bulk.wake(query, [update]);
+      return isAllowed;
+    },
+    isSingle: ({ change, wakeOn }) =>
+      !wakeOn?.length && (this.database.dialect === 'postgres' || hasOnlySteps(change) || !change.steps?.length),
   };
 
   readonly #updates: WriteKind<Update, boolean> = {
@@ -222,12 +232,12 @@ export class TransactionTable implements TransactionStore {
 
   /** As {@link update}, in a transaction of the database that is under way. @internal */
   updateIn(query: Query, id: string, token: number, change: TransactionChange): Promise<boolean> {
-    if (hasOnlySteps(change)) return this.#addSteps(query, id, token, change.steps!);
+    if (hasOnlySteps(change)) return this.#addSteps(query, id, token, change);
     return this.#change(query, { id, token, change });
   }
 
   /** Adds records in one statement. */
-  async #addSteps(query: Query, id: string, token: number, steps: readonly StepRecord[]): Promise<boolean> {
+  async #addSteps(query: Query, id: string, token: number, { state, steps = [] }: TransactionChange): Promise<boolean> {
     const { dialect } = this.database;
     const { add, values } = new Parameters();
     const rows = steps.map(
@@ -236,9 +246,9 @@ export class TransactionTable implements TransactionStore {
     const from = `${this.#table.name} AS claimed, (${rows.join(' UNION ALL ')}) AS records`;
     // The lock lets a claim wait: what it reads is all that there will be of the former owner.
     const lock = { postgres: 'FOR SHARE OF claimed', mysql: 'LOCK IN SHARE MODE', sqlite: '' }[dialect];
-    const source = `SELECT id, new_step, new_value FROM ${from} WHERE id = ${add(id)} AND token = ${add(token)} AND due > 0 ${lock}`;
+    const source = `SELECT id, new_step, new_value FROM ${from} WHERE id = ${add(id)} AND token = ${add(token)} AND ${allowing(state)} ${lock}`;
     const insert = `${this.#intoSteps} ${source}${dialect === 'mysql' ? ' ON DUPLICATE KEY UPDATE step = step' : ''}`;
-    return (await this.#insert(query, insert, values)) || this.#allows(query, id, token, undefined);
+    return (await this.#insert(query, insert, values)) || this.#allows(query, id, token, state);
   }
 
   get #intoSteps(): string {
@@ -272,24 +282,28 @@ export class TransactionTable implements TransactionStore {
 
   /** Whether a change is allowed, or was made. */
   async #allows(query: Query, id: string, token: number, state: TransactionState | undefined): Promise<boolean> {
-    const select = `SELECT 1 AS found FROM ${this.#table.name} WHERE id = $1 AND token = $2 AND ${allowing(state)} ${this.#latest}`;
+    const select = `SELECT 1 AS found FROM ${this.#table.name} WHERE id = $1 AND token = $2 AND ${allowing(state)} ${LATEST[this.database.dialect]}`;
     return (await this.#run(query, select, [id, token])).length > 0;
   }
 
-  /** A plain SELECT of MySQL may not see what was committed since the transaction began. */
-  get #latest(): string {
-    return this.database.dialect === 'mysql' ? 'LOCK IN SHARE MODE' : '';
+  /** Returns the names of the transactions that have been claimable for more than `overdueMs`. */
+  async overdueNames(overdueMs: number): Promise<readonly string[]> {
+    const select = `SELECT DISTINCT name FROM ${this.#table.name} WHERE due > 0 AND due < ${NOW[this.database.dialect]} - $1`;
+    return (await this.#read(select, [Math.floor(overdueMs)])).map((row) => row['name'] as string);
   }
 
   async count(): Promise<readonly TransactionCount[]> {
-    await this.#table.checkFormat();
-    const select = `SELECT name, COUNT(*) AS number, COUNT(problem) AS stuck, MIN(began) AS began, MIN(due) AS due, ${NOW[this.database.dialect]} AS now_ms
+    const now = NOW[this.database.dialect];
+    const isWaiting = `state <> 'aborting' AND owner IS NULL AND attempts = 0 AND problem IS NULL AND due > ${now}`;
+    const select = `SELECT name, COUNT(*) AS number, COUNT(problem) AS stuck, MIN(began) AS began, MIN(due) AS due,
+      COUNT(CASE WHEN ${isWaiting} THEN 1 END) AS waiting, ${now} AS now_ms
       FROM ${this.#table.name} WHERE due > 0 GROUP BY name`;
-    const rows = await this.database.connection((query) => this.#run(query, select, []));
+    const rows = await this.#read(select);
     return rows.map((row) => ({
       name: row['name'] as string,
       open: Number(row['number']),
       stuck: Number(row['stuck']),
+      ...(Number(row['waiting']) > 0 && { waiting: Number(row['waiting']) }),
       oldestMs: Number(row['now_ms']) - Number(row['began']),
       overdueMs: Math.max(Number(row['now_ms']) - Number(row['due']), 0),
     }));
@@ -299,24 +313,37 @@ export class TransactionTable implements TransactionStore {
     const { stuck = false, limit = 100 } = checkOptionKeys('list', options, LIST_OPTIONS);
     const which = `due > 0 ${stuck ? 'AND problem IS NOT NULL' : ''}`;
     const select = `SELECT ${this.#columns} FROM ${this.#table.name} WHERE ${which} ORDER BY began, id LIMIT ${checkNumber('limit', limit, { min: 0 })}`;
-    await this.#table.checkFormat();
-    return (await this.database.connection((query) => this.#run(query, select, []))).map(recordOf);
+    return (await this.#read(select)).map(recordOf);
   }
 
   async clean(olderThanMs: number, limit = 1000): Promise<number> {
     checkNumber('olderThanMs', olderThanMs, { min: 0 });
     checkNumber('limit', limit, { min: 1 });
-    const { dialect } = this.database;
-    await this.#table.checkFormat();
+    const old = `due < 0 AND due >= $1 - ${NOW[this.database.dialect]} ORDER BY due DESC`;
+    const values = [Math.ceil(olderThanMs)];
+    if (!(await this.#hasAny(old, values))) return 0;
     return this.database.transaction(async (query) => {
-      const select = `SELECT id FROM ${this.#table.name} WHERE due < 0 AND due >= $1 - ${NOW[dialect]}
-        ORDER BY due DESC LIMIT ${limit} ${dialect === 'sqlite' ? '' : 'FOR UPDATE SKIP LOCKED'}`;
-      const ids = (await this.#run(query, select, [Math.ceil(olderThanMs)])).map((row) => row['id']);
+      const ids = (await this.#run(query, this.#selectToLock('id', old, limit), values)).map((row) => row['id']);
       if (ids.length === 0) return 0;
       await this.#run(query, `DELETE FROM ${this.#steps.name} WHERE transaction_id IN (${list(ids, 1)})`, ids);
       await this.#run(query, `DELETE FROM ${this.#table.name} WHERE id IN (${list(ids, 1)})`, ids);
       return ids.length;
     });
+  }
+
+  /** Spares an idle coordinator a transaction, which in SQLite would take the write lock. */
+  async #hasAny(which: string, values: readonly unknown[]): Promise<boolean> {
+    return (await this.#read(`SELECT 1 AS found FROM ${this.#table.name} WHERE ${which} LIMIT 1`, values)).length > 0;
+  }
+
+  #selectToLock(columns: string, which: string, limit: number): string {
+    const lock = this.database.dialect === 'sqlite' ? '' : 'FOR UPDATE SKIP LOCKED';
+    return `SELECT ${columns} FROM ${this.#table.name} WHERE ${which} LIMIT ${limit} ${lock}`;
+  }
+
+  async #read(select: string, values: readonly unknown[] = []): Promise<readonly Row[]> {
+    await this.#table.checkFormat();
+    return this.database.connection((query) => this.#run(query, select, values));
   }
 
   async #withSteps(query: Query, records: readonly TransactionRecord[]): Promise<TransactionHistory[]> {
@@ -347,9 +374,9 @@ export class TransactionTable implements TransactionStore {
   }
 }
 
-/** Whether a change adds a few records, and nothing else. */
-function hasOnlySteps({ steps = [], ...others }: TransactionChange): boolean {
-  return steps.length > 0 && steps.length <= MAX_BULK_STEPS && Object.keys(others).length === 0;
+/** Whether a change adds a few records, and nothing else. The state `open` is only a condition: no other leads to it. */
+function hasOnlySteps({ steps = [], state = 'open', ...others }: TransactionChange): boolean {
+  return state === 'open' && steps.length > 0 && steps.length <= MAX_BULK_STEPS && Object.keys(others).length === 0;
 }
 
 /** Parameters for each item, beginning with this number. */

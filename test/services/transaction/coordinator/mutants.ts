@@ -93,6 +93,20 @@ export const coordinatorMutants: readonly Mutant[] = [
     replace: '',
   },
   {
+    name: 'transactions that are suspended together miss their events',
+    suite: sharedWrites,
+    file: 'services/transaction/store/bulk-writes.ts',
+    find: '(_, at) => allowed[at]',
+    replace: '() => false',
+  },
+  {
+    name: 'a history ends with its first page',
+    suite: 'test/services/transaction/store/state.test.ts',
+    file: 'services/transaction/store/replicated.ts',
+    find: 'if (next === null) break;',
+    replace: 'if (next?.step !== null) break;',
+  },
+  {
     name: 'of two decisions that are written together the last one wins',
     suite: sharedWrites,
     file: 'services/transaction/store/bulk-writes.ts',

@@ -69,6 +69,67 @@ export function storeConformance(title: string, open: () => StoreScene | Promise
       expect(await claim('a', 60_000, 1.5)).toHaveLength(1);
     });
 
+    const paid = { steps: [{ name: 'paid', value: '1' }] };
+    const century = { dueInMs: 100 * 365 * 86_400_000 };
+    const dueIds = async () => (await claim('b', 60_000, 100)).map((one) => one.id).sort();
+
+    it.each(['in turn', 'at once'])('suspends only transactions without an awaited record, %s', async (how) => {
+      const waits = [[], ['sent'], ['sent', 'paid'], ['paid'], ['paid'], ['paid']];
+      for (const at of waits.keys()) {
+        await create(`${id}-${at}`, 60_000);
+        if (at !== 3) await store.update(`${id}-${at}`, 1, paid);
+      }
+      const calls: Promise<boolean>[] = [];
+      for (const [at, wakeOn] of waits.entries()) {
+        calls.push(store.suspend!(`${id}-${at}`, at === 4 ? 2 : 1, century, wakeOn));
+        if (how === 'in turn') await calls[at];
+      }
+      expect(await Promise.all(calls)).toEqual([true, true, true, true, false, true]);
+      expect(await dueIds()).toEqual([`${id}-2`, `${id}-5`]);
+      expect((await store.get(`${id}-3`))!.dueInMs).toBeGreaterThan(century.dueInMs - 60_000);
+    });
+
+    it('does not wake a transaction that ends', async () => {
+      await create();
+      await store.suspend!(id, 1, { ...paid, state: 'aborted' }, ['paid']);
+      expect(await dueIds()).toEqual([]);
+    });
+
+    it('refuses a record for an open transaction after the decision', async () => {
+      await create();
+      await store.update(id, 1, { state: 'aborting' });
+      expect(await store.update(id, 1, { ...paid, state: 'open' })).toBe(false);
+      expect(await store.get(id)).toMatchObject({ state: 'aborting', steps: [] });
+    });
+
+    it('counts as waiting only what is not owned, due, failing or aborting', async () => {
+      await store.create({ id, name, input: '', owner: 'a', ...century });
+      const changes: TransactionChange[] = [
+        { dueInMs: 0 },
+        { attempts: 1 },
+        { problem: 'stuck' },
+        { state: 'aborting' },
+        {},
+        { state: 'committing' },
+      ];
+      const counts: unknown[] = [];
+      for (const [at, change] of changes.entries()) {
+        await create(`${id}-${at}`);
+        await store.update(`${id}-${at}`, 1, { ...century, ...change });
+        counts.push((await mine())!.waiting);
+      }
+      expect(counts).toEqual([undefined, undefined, undefined, undefined, 1, 2]);
+    });
+
+    it('names overdue transactions once, until they end', async () => {
+      const overdue = async (ms: number) => (await store.overdueNames!(ms)).filter((found) => found === name);
+      for (const end of 'xyz') await create(id + end);
+      await scene.pass(2000);
+      expect([await overdue(1000), await overdue(60_000)]).toEqual([[name], []]);
+      for (const end of 'xyz') await store.update(id + end, 1, { state: 'committed' });
+      expect(await overdue(1000)).toEqual([]);
+    });
+
     it('finds nothing under an impossible id', async () => {
       await create();
       expect(await store.get(`${id} `)).toBeNull();

@@ -47,7 +47,7 @@ it('a lone write is repeated after a conflict', async () => {
 });
 
 it.each(['postgres', 'mysql'] as const)('a claim in %s locks the rows that it reads', async (dialect) => {
-  const { database } = script(dialect, { 'FOR UPDATE SKIP LOCKED': [{ id: 'a', token: '2' }] });
+  const { database } = script(dialect, { 'AS found': [{}], 'FOR UPDATE SKIP LOCKED': [{ id: 'a', token: '2' }] });
   expect(await new TransactionTable(database).claim({ owner: 'me', names: ['n'], leaseMs: 7, limit: 3 })).toMatchObject(
     [{ id: 'a', token: 3 }],
   );
@@ -133,6 +133,33 @@ it('empty lists, which servers refuse, are not sent', async () => {
 });
 
 it('cleaning on a server locks the rows that it will delete', async () => {
-  const { database } = script('postgres', { 'LIMIT 5 FOR UPDATE SKIP LOCKED': [{ id: 'a' }, { id: 'b' }] });
+  const { database } = script('postgres', {
+    'AS found': [{}],
+    'LIMIT 5 FOR UPDATE SKIP LOCKED': [{ id: 'a' }, { id: 'b' }],
+  });
   expect(await new TransactionTable(database).clean(0, 5)).toBe(2);
+});
+
+it.each(['postgres', 'mysql', 'sqlite'] as const)('an idle table in %s is only read', async (dialect) => {
+  const { database, sent } = script(dialect);
+  const table = new TransactionTable(database);
+  await table.claim({ owner: 'me', names: ['n'], leaseMs: 7, limit: 3 });
+  await table.clean(0);
+  expect(sent.join()).not.toMatch(/BEGIN|START|UPDATE/);
+});
+
+it.each([
+  ['postgres', /READ COMMITTED,UPDATE.*,SELECT transaction_id.*,COMMIT/s],
+  ['mysql', /START TRANSACTION,UPDATE.*,SELECT transaction_id.*SHARE MODE,COMMIT/s],
+] as const)('suspend in %s reads the latest records while it locks the row', async (dialect, expected) => {
+  const { database, sent } = script(dialect, { 'AND token =': [{}], ROW_COUNT: [{ changed: 1 }] });
+  await new TransactionTable(database).suspend('a', 2, { dueInMs: 9 }, ['paid']);
+  expect(sent.join()).toMatch(expected);
+});
+
+it('steps of a transaction that stays open do not rewrite its row', async () => {
+  const { database, sent } = script('postgres', { 'ORDER BY id': [{ id: 'a', token: 2, state: 'open', due: 9 }] });
+  const table = new TransactionTable(database);
+  await Promise.all(Array.from({ length: 5 }, () => table.update('a', 2, { state: 'open', steps })));
+  expect(sent.join()).not.toContain(' SET ');
 });

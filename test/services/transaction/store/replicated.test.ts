@@ -1,8 +1,14 @@
 import { expect, it, vi } from 'vitest';
+import { QuorateError } from '../../../../src/entries/core.js';
 import { replicatedTransactions } from '../../../../src/entries/transaction.js';
 
 const get = async (ids: string[]) => ids.map((id) => ({ id, owner: id === 'taken' ? 'other' : 'me' }));
-const over = (calls: object) => replicatedTransactions({ get, ...calls } as never);
+const refuse = (code: string) => () => Promise.reject(new QuorateError(code, 'refused'));
+const lacking = ['page', 'claimable', 'cleanable', 'listIds', 'overdueNames'].map(
+  (name) => [name, refuse('unknown-function')] as const,
+);
+/** A store on members of release 0.2.0. */
+const over = (calls: object) => replicatedTransactions({ ...Object.fromEntries(lacking), get, ...calls } as never);
 
 it('a claim leaves out a transaction that another owner has taken since', async () => {
   const claim = vi.fn(async () => ['a', 'taken', 'c']);
@@ -44,4 +50,34 @@ it('a replicated store lists no more than a limit of 0 or a fraction', async () 
   expect(await over({ list }).list({ limit: 0 })).toEqual([]);
   await over({ list }).list({ limit: 2.5 });
   expect(list.mock.calls).toEqual([[false, 2]]);
+});
+
+it.each([
+  ['unknown-function', 'paid', true, [3_600_000, 0]],
+  ['command-unavailable', 'sent', true, [3_600_000]],
+  ['unknown-function', 'paid', false, [3_600_000]],
+])('suspend falls back to updates after %s (record: %s, allowed: %s)', async (code, name, isAllowed, dues) => {
+  const update = vi.fn(async () => isAllowed);
+  const store = over({ suspend: refuse(code), update, get: async () => [{ steps: [{ name }] }] });
+  expect(await store.suspend!('a', 3, { dueInMs: 1e9 }, ['paid'])).toBe(isAllowed);
+  expect(update.mock.calls).toEqual(dues.map((dueInMs) => ['a', 3, { dueInMs }]));
+});
+
+it('other errors cause no fallback', async () => {
+  await expect(over({ page: refuse('timeout') }).get('a')).rejects.toMatchObject({ code: 'timeout' });
+});
+
+it('older members tell overdue names by their counts', async () => {
+  const count = async () => [4, 5, 6].map((overdueMs) => ({ name: `${overdueMs}`, overdueMs }));
+  expect(await over({ count }).overdueNames!(5)).toEqual(['6']);
+});
+
+it('a list leaves out what has ended or recovered between its queries', async () => {
+  const items = [
+    { id: 'a', state: 'aborted', problem: 'stuck' },
+    { id: 'b', state: 'open', problem: null },
+    { id: 'c', state: 'open', problem: 'stuck' },
+  ];
+  const store = over({ listIds: async () => [...'abc'], page: async () => ({ items, next: null }) });
+  expect(await store.list({ stuck: true })).toEqual([items[2]]);
 });

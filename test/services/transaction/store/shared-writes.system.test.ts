@@ -24,6 +24,26 @@ onEachServer('writes to a table of transactions on a server', (here) => {
     expect([allowed, claimed.filter(({ state }) => state === 'open')]).toEqual([[true, true, true, true], []]);
   });
 
+  it('wake a transaction whose event commits after suspend began, also at REPEATABLE READ', async () => {
+    const [id] = newIds(1) as [string];
+    const sender = new TransactionTable(here.database);
+    await create(sender, id);
+    await here.database.connection(async (query, discard) => {
+      discard();
+      if (here.dialect === 'postgres') await query("SET default_transaction_isolation = 'repeatable read'");
+      const run = async (text: string, values: unknown[]) => {
+        if (text.includes('owner = NULL')) {
+          await query('SELECT COUNT(*) FROM quorate_transactions_steps'); // takes the snapshot
+          await sender.update(id, 1, { state: 'open', steps: [{ name: 'paid', value: '1' }] });
+        }
+        return query(text, values);
+      };
+      const database = new Database({ dialect: here.dialect, connect: () => ({ query: run, release() {} }) });
+      await new TransactionTable(database).suspend(id, 1, { dueInMs: HOUR_MS }, ['paid']);
+    });
+    expect((await sender.get(id))!.dueInMs).toBeLessThanOrEqual(0);
+  });
+
   it('are repeated after a deadlock', async () => {
     let attempts = 0;
     const deadlock = Object.assign(new Error('deadlock'), { code: '40P01', errno: 1213 });

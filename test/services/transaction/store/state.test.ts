@@ -10,11 +10,22 @@ import { storeConformance } from './conformance.js';
 const cluster = new StateCluster<typeof transactionState>();
 /** Its calls let virtual time pass until they have their answers. */
 let store: TransactionStore;
+/** The calls of the state, with the lengths of their answers. */
+let answers: { readonly name: string; readonly length: number }[] = [];
 
 beforeAll(async () => {
   const { state } = await cluster.open('a', transactionState, { ...FEW_HEARTBEATS, members: { a: null } });
   await cluster.until(() => cluster.leader !== undefined);
-  store = new Proxy(replicatedTransactions(state), {
+  const recorded = new Proxy({} as typeof state, {
+    get:
+      (_, name: keyof typeof state) =>
+      async (...given: never[]) => {
+        const answer = await (state[name] as (...all: never[]) => Promise<unknown>)(...given);
+        answers.push({ name, length: JSON.stringify([answer]).length });
+        return answer;
+      },
+  });
+  store = new Proxy(replicatedTransactions(recorded), {
     get:
       (target, name: keyof TransactionStore) =>
       (...given: never[]) =>
@@ -37,4 +48,28 @@ it('a transaction that ended twice is cleaned once, and no more than the limit a
 
 it('a step with an impossible name is refused', async () => {
   await expect(store.update('a', 1, { steps: [{ name: '\0', value: '' }] })).rejects.toMatchObject({ option: 'step' });
+});
+
+const claim = (name: string) => store.claim({ owner: 'me', names: [name], leaseMs: 60_000, limit: 9 });
+
+it('an idle store gets only queries', async () => {
+  await store.create({ id: 'later', name: 'idle', input: '', dueInMs: 60_000 });
+  await store.create({ id: 'over', name: 'idle', input: '', dueInMs: 0, state: 'committed' });
+  answers = [];
+  await claim('idle');
+  await store.clean(3_600_000);
+  expect(answers.map(({ name }) => name)).toEqual(['claimable', 'cleanable']);
+});
+
+it('large transactions are listed and claimed in pages', async () => {
+  const value = 'x'.repeat(100_000);
+  const steps = [...'abcde'].map((name) => ({ name, value: name === 'c' ? value.repeat(3) : value }));
+  for (const id of 'vwxyz') await store.create({ id, name: 'large', input: value, dueInMs: 0 });
+  await store.update('x', 1, { steps, output: value, problem: value });
+  answers = [];
+  const listed = (await store.list({ limit: 1000 })).filter(({ name }) => name === 'large');
+  const claims = [await claim('large'), await claim('large'), await claim('large')];
+  expect([listed, ...claims].map((all) => all.map(({ id }) => id).join(''))).toEqual(['vwxyz', 'vw', 'x', 'yz']);
+  expect(claims[1]![0]!.steps).toEqual(steps);
+  expect(Math.max(...answers.map(({ length }) => length))).toBeLessThan(301_000);
 });
