@@ -133,4 +133,11 @@ export const branchesMutants: readonly Mutant[] = [
     find: ' COLLATE BINARY IS ',
     replace: ' IS ',
   },
+  {
+    name: 'an undo does not look for lost triggers',
+    suite: 'test/services/transaction/at/schema-watch.test.ts',
+    file: 'services/transaction/at/schema-watch.ts',
+    find: 'doubts.push(...(await this.#lostTriggers(query)));',
+    replace: '',
+  },
 ];

@@ -30,7 +30,8 @@ export interface AtOptions extends LogOptions {
   /**
    * Whether to refuse tables that an undo might not restore exactly. If `true`, `install` refuses such a table, and
    * `run` refuses a table that has changed into such a table or cannot be installed again. If `false`, `install` and
-   * `run` only warn.
+   * `run` only warn. In MariaDB and MySQL, `true` also refuses to undo an insert, a delete or a change of a key in a
+   * table that has gained a cascading foreign key.
    *
    * @defaultValue `false`
    */
@@ -104,6 +105,7 @@ export class AtBranches {
     const name = await this.#installer.find(table);
     await this.createTables();
     await this.#installer.install(name);
+    this.#watch.include(name);
   }
 
   /**
@@ -177,7 +179,8 @@ export class AtBranches {
     let hasBegun = false;
     const undo = async (query: Query): Promise<void> => {
       hasBegun = true;
-      await new Undo(dialect, query, context, approach).run();
+      const changes = await new Undo(dialect, query, context, approach).run();
+      await this.#watch.checkUndo(query, context, changes);
       await forgetChanges(dialect, query, context);
     };
     try {

@@ -111,8 +111,11 @@ export interface Dialect {
   installed(query: Query): Promise<readonly TableName[]>;
   /** Runs in each branch, so it must be cheap. */
   touched(query: Query, names: BranchNames): Promise<readonly Touched[]>;
-  /** The installed tables that have lost their triggers. Only for a database where {@link touched} misses such migrations. */
-  withoutTriggers?(query: Query): Promise<readonly TableName[]>;
+  /**
+   * The installed tables of a schema that have lost a trigger; `null` if this user may not see triggers. Only for a
+   * database where {@link touched} misses such migrations.
+   */
+  withoutTriggers?(query: Query, schema: string | null): Promise<readonly TableName[] | null>;
   /** Whether the triggers of an installed table are known to record nothing for this connection. */
   isUnrecorded?(query: Query, name: TableName): Promise<boolean>;
   /** Whether the triggers write to the log that this connection reads. Each schema may have one. */

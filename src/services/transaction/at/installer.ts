@@ -4,7 +4,8 @@ import type { Database } from '../../../io/sql/database.js';
 import { faultOf, fullReasonOf, isForbidden } from '../../../io/sql/errors.js';
 import type { Query } from '../../../io/sql/query.js';
 import { statement } from '../../../io/sql/statement.js';
-import { isOurs, runAll, type Dialect, type LockTable, type TrackedTable } from './dialect.js';
+import { isOurs, runAll, type Dialect, type LockTable, type TrackedTable, type Trigger } from './dialect.js';
+import { EVENTS } from './fragments.js';
 import { alterImages, createImages, isInUse, tableInUse } from './images.js';
 import { forgetOrphans, orphanedLocks } from './log.js';
 import { digestOf, LOG, parseName, SHARE_LOG, type TableName } from './names.js';
@@ -91,6 +92,10 @@ export class Installer {
   /** Warns that a table might not be restored exactly. */
   doubt({ text }: TableName, doubt: string): void {
     const message = `an undo might not restore ${text} exactly: ${doubt}. With strict: true, AtBranches refuses such a table`;
+    this.warn(message);
+  }
+
+  warn(message: string): void {
     warn(this.#options, 'inexact-undo', message);
   }
 
@@ -153,7 +158,7 @@ export class Installer {
     for (const former of await this.#dialect.predecessors(query, name)) {
       await this.#dropTriggers(query, former);
       const message = `${former.text} was installed as ${name.text}, and is no longer recorded; install it if branches write to it`;
-      warn(this.#options, 'inexact-undo', message);
+      this.warn(message);
     }
   }
 
@@ -170,7 +175,7 @@ export class Installer {
       await lock();
       if (hasOtherLog) {
         if (await isInUse(query, name)) throw tableInUse(name, OTHER_LOG);
-        warn(this.#options, 'inexact-undo', `${name.text} was installed for another ${LOG}; ${SHARE_LOG}`);
+        this.warn(`${name.text} was installed for another ${LOG}; ${SHARE_LOG}`);
       }
       // Only MariaDB and MySQL keep what was done before a failure, and only SQLite checks triggers when a table is altered.
       if (dialect.name === 'sqlite') await this.#dropTriggers(query, name);
@@ -178,8 +183,13 @@ export class Installer {
         this.doubt(name, `its column ${column} is gone, and open branches have values of it`);
       const { table } = await describeTable(dialect, query, name);
       const { texts } = await this.#triggersOf(query, table);
-      await this.#dropTriggers(query, name);
+      const recorders = (await this.#dropTriggers(query, name)).filter(({ isBefore }) => !isBefore);
       await runAll(query, texts);
+      // From here on, no undo can see that triggers were missing.
+      if (dialect.withoutTriggers !== undefined && found.images.length > 0 && recorders.length < EVENTS.length)
+        this.warn(
+          `${name.text} had lost triggers; if branches wrote to it meanwhile and abort, restore those rows by hand`,
+        );
     });
   }
 
@@ -224,9 +234,11 @@ export class Installer {
     );
   }
 
-  async #dropTriggers(query: Query, name: TableName): Promise<void> {
-    for (const trigger of await this.#dialect.triggers(query, name))
-      if (isOurs(trigger)) await query(this.#dialect.dropTrigger(name, trigger.name));
+  /** @returns the dropped triggers */
+  async #dropTriggers(query: Query, name: TableName): Promise<Trigger[]> {
+    const triggers = (await this.#dialect.triggers(query, name)).filter(isOurs);
+    for (const trigger of triggers) await query(this.#dialect.dropTrigger(name, trigger.name));
+    return triggers;
   }
 
   async #migrate(name: TableName, work: (query: Query, lock: LockTable) => Promise<void>): Promise<void> {

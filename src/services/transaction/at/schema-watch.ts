@@ -3,11 +3,12 @@ import { causesOf } from '../../../base/core/reason.js';
 import type { Database } from '../../../io/sql/database.js';
 import { faultOf, fullReasonOf } from '../../../io/sql/errors.js';
 import type { Query } from '../../../io/sql/query.js';
-import type { BranchNames } from '../finish.js';
+import { nameOf, type BranchNames } from '../finish.js';
+import type { Change } from './changes.js';
 import type { Dialect, Touched } from './dialect.js';
 import type { Installer } from './installer.js';
 import { parseName, type TableName } from './names.js';
-import { isPassing } from './undo.js';
+import { isPassing, undoRefused } from './undo.js';
 
 /** Rolls back the work of a branch, of which the triggers may have missed a part. */
 class OutdatedTables extends Error {
@@ -47,6 +48,9 @@ export class SchemaWatch {
   readonly #isStrict: boolean;
   /** The version of each table at which there was nothing more to do. */
   readonly #versions = new Map<string, string>();
+  /** The schemas in which an undo looks for lost triggers. `null` is the default one. */
+  readonly #schemas = new Set<string | null>([null]);
+  readonly #uncheckedSchemas = new Set<string | null>();
   #nextSweepAt = -Infinity;
   #sweeping: Promise<void> | undefined;
 
@@ -62,12 +66,69 @@ export class SchemaWatch {
     for (const seen of await this.#dialect.touched(query, names)) {
       if (this.#versions.get(keyOf(seen)) === seen.version) continue;
       const name = parseName(this.#dialect.name, seen.table);
+      this.include(name);
       if (seen.doubt !== undefined) this.#installer.refuseOrWarn(name, [seen.doubt]);
       const { outdated, doubts } = await this.#installer.review(query, name);
       if (seen.isWritten) this.#installer.refuseOrWarn(name, doubts);
       if (outdated.length > 0) throw new OutdatedTables(outdated, seen);
       this.#remember(seen);
     }
+  }
+
+  /** Lets each undo check the schema of this table. */
+  include({ schema }: TableName): void {
+    this.#schemas.add(schema);
+  }
+
+  /**
+   * Warns of migrations that {@link check} cannot see, and that may have made an undo inexact. Call it in the undo's
+   * transaction, with the changes of each table.
+   *
+   * @throws QuorateError with code `undo-refused` instead, with `strict`, if the changes are of a kind that cascades
+   */
+  async checkUndo(query: Query, names: BranchNames, tables: readonly (readonly Change[])[]): Promise<void> {
+    if (this.#dialect.withoutTriggers === undefined) return;
+    const doubts: string[] = [];
+    for (const changes of tables) {
+      const { table } = changes[0]!;
+      this.include(table);
+      const found = await this.#cascades(query, table);
+      if (this.#isStrict && found.length > 0 && changes.some((change) => change.old?.key !== change.new?.key))
+        throw undoRefused(names, `${found.join('; and ')}. Restore by hand any rows that a cascade has changed`);
+      doubts.push(...found);
+    }
+    doubts.push(...(await this.#lostTriggers(query)));
+    if (doubts.length > 0)
+      this.#installer.warn(
+        `the undo of ${nameOf(names)} may be incomplete, so check its rows: ${doubts.join('; and ')}`,
+      );
+  }
+
+  async #cascades(query: Query, table: TableName): Promise<string[]> {
+    const doubts = (await this.#dialect.doubts(query, table)).map((doubt) => `${table.text}: ${doubt}`);
+    const obstacle = await this.#dialect.obstacle(query, table);
+    if (obstacle !== undefined) doubts.push(`${table.text} must be ${obstacle}`);
+    if (doubts.length > 0) this.#versions.clear();
+    return doubts;
+  }
+
+  /** Looks at all tables: a write to one without triggers leaves no trace. */
+  async #lostTriggers(query: Query): Promise<string[]> {
+    const doubts: string[] = [];
+    for (const schema of this.#schemas) {
+      const lost = await this.#dialect.withoutTriggers!(query, schema);
+      if (lost === null) this.#warnUnchecked(schema);
+      else doubts.push(...lost.map(({ text }) => `${text} has lost triggers; call install for it`));
+    }
+    if (doubts.length > 0) this.#nextSweepAt = -Infinity;
+    return doubts;
+  }
+
+  #warnUnchecked(schema: string | null): void {
+    if (this.#uncheckedSchemas.has(schema)) return;
+    this.#uncheckedSchemas.add(schema);
+    const remedy = `grant TRIGGER on ${schema ?? 'the database'} directly to this user`;
+    this.#installer.warn(`an undo cannot check for lost triggers; ${remedy}`);
   }
 
   /** Runs the transaction of a branch; again after tables had to be installed for it. */
@@ -93,7 +154,8 @@ export class SchemaWatch {
     const [dialect, { clock }] = [this.#dialect, this.#database];
     if (dialect.withoutTriggers === undefined || clock.now() < this.#nextSweepAt) return;
     this.#versions.clear();
-    for (const table of await this.#database.connection((query) => dialect.withoutTriggers!(query)))
+    const lost = await this.#database.connection((query) => dialect.withoutTriggers!(query, null));
+    for (const table of lost ?? [])
       await this.#installer.update(table).catch((error: unknown) => this.#warn(table, error));
     this.#nextSweepAt = clock.now() + SWEEP_MS;
   }

@@ -63,10 +63,11 @@ export class Undo {
   }
 
   /**
+   * @returns the changes of the branch, by table
    * @throws QuorateError with code `row-changed`: others have changed one of the rows since
    * @throws QuorateError with code `undo-refused`: a rule of the database forbids it
    */
-  async run(): Promise<void> {
+  async run(): Promise<Change[][]> {
     const tables = await this.#read();
     for (const changes of tables) await this.#refuseChanged(changes);
     const changes = tables.flat().sort((one, other) => Number(one.seq) - Number(other.seq));
@@ -78,6 +79,7 @@ export class Undo {
       await this.#repair(); // deferred triggers have run
     }
     await runAll(this.#query, this.#ends);
+    return tables;
   }
 
   /** The changes so far, for each table that has some. */
@@ -263,7 +265,7 @@ const skip = (table: TableName, seqs: readonly string[]): string =>
   `delete ${rowsOf(table, seqs)} (by seq), and try again`;
 
 /** Says that an undo fails, where no single change of the branch is to blame. */
-export function undoRefused(names: BranchNames, why: string, cause: unknown): QuorateError {
+export function undoRefused(names: BranchNames, why: string, cause?: unknown): QuorateError {
   const message =
     `${nameOf(names)} is not undone: ${why}. Remove the cause and try again. Or, to leave all its rows as they are and free them, ` +
     'call confirm of the branch, and try again';

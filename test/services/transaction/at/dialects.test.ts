@@ -283,14 +283,14 @@ describe('AT in MySQL', () => {
 
   it.each([
     ['ann@%', ['y']],
-    ['bob@%', []],
+    ['bob@%', undefined],
   ])('finds lost triggers only if the user may see them: %s', async (me, lost) => {
     const query = on({
       grantee: [{ grantee: "'ann'@'%'", me }],
       '.tables': ['x', 'y', 'z', 'quorate_lock_x', 'quorate_lock_y'].map((name) => ({ name })),
       '.triggers': [{ name: 'x' }],
     });
-    expect((await mysql.withoutTriggers!(query)).map(({ text }) => text)).toEqual(lost);
+    expect((await mysql.withoutTriggers!(query, null))?.map(({ text }) => text)).toEqual(lost);
   });
 
   it.each([

@@ -109,6 +109,40 @@ export function operationCases(here: DatabasesHere): void {
 
   if (dialect === 'sqlite') return;
 
+  if (dialect === 'mysql') {
+    it.each(['i', 'u', 'd'])('names the undone branch that ran without the trigger quorate_%s', async (letter) => {
+      await expectUndone();
+      expect(warnings).toEqual([]);
+      await run(`DROP TRIGGER quorate_${letter}_${t}`);
+      const cancel = await open();
+      await cancel();
+      expect(warnings.join()).toMatch(new RegExp(`t${count}.* ${t} has lost triggers`));
+      await at.install(t);
+      expect(warnings.at(-1)).toContain(`${t} had lost triggers`);
+    });
+
+    it('reports at the undo a rebuilt table of another database', async () => {
+      await run('CREATE SCHEMA far');
+      await create('far.items');
+      await at.install('far.items');
+      await run('DROP TABLE far.items');
+      await create('far.items');
+      const cancel = await open(at, 'far.items');
+      await cancel();
+      expect(warnings.join()).toContain('far.items has lost triggers');
+    });
+
+    it('refuses an undo that a new cascade would carry to the rows of others', async () => {
+      const cancel = await open();
+      await run(`CREATE TABLE notes (item int, FOREIGN KEY (item) REFERENCES ${t} (id) ON DELETE CASCADE)`);
+      await run('INSERT INTO notes VALUES (3)');
+      await expect(cancel()).rejects.toThrow(/not undone.*notes/);
+      expect(await rows('notes')).toHaveLength(1);
+      await run('DROP TABLE notes');
+      await cancel();
+    });
+  }
+
   it('loses no changes to a program that has another quorate_undo', async () => {
     await expectUndone();
     await run('CREATE SCHEMA other');

@@ -1,5 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import { QuorateError } from '../../../../src/entries/core.js';
+import type { Change } from '../../../../src/services/transaction/at/changes.js';
 import { mysql } from '../../../../src/services/transaction/at/dialects/mysql.js';
 import type { Installer } from '../../../../src/services/transaction/at/installer.js';
 import { parseName, type TableName } from '../../../../src/services/transaction/at/names.js';
@@ -8,10 +9,11 @@ import { refusal, script } from '../script.js';
 
 const tables = ['x', 'y', 'z'].map((text) => parseName('mysql', text));
 
-function start(isStrict = false, lost: TableName[] = []) {
+function start(isStrict = false, lost: TableName[] | null = []) {
   const { database, query, clock } = script('mysql');
   const seen = tables.map(({ table }) => ({ table, version: '1', isWritten: true }));
   const outdated = new Set<string>();
+  const cascading = new Set<string>();
   const installer = {
     review: vi.fn(async (_: unknown, name: TableName) => ({
       outdated: outdated.has(name.table) ? [name] : [],
@@ -20,16 +22,24 @@ function start(isStrict = false, lost: TableName[] = []) {
     update: vi.fn(async ({ table }: TableName) => outdated.delete(table)),
     refuseOrWarn: vi.fn(),
     doubt: vi.fn(),
+    warn: vi.fn(),
   };
   const dialect = {
     ...mysql,
     touched: async () => seen,
     installed: async () => tables,
     withoutTriggers: async () => lost,
+    obstacle: async (_: unknown, { table }: TableName) => (cascading.has(table) ? 'without cascades' : undefined),
+    doubts: async () => [],
   };
   const watch = new SchemaWatch(database, dialect, installer as unknown as Installer, isStrict);
   const run = () => watch.withCurrentTables(() => watch.check(query, { transaction: 't', branch: 'b' }));
-  return { clock, seen, outdated, installer, watch, run };
+  /** Checks the undo of a change of the row with key 1 in each table. */
+  const undo = (newKey = '1') => {
+    const changes = tables.map((table) => [{ table, old: { key: '1' }, new: { key: newKey } } as Change]);
+    return watch.checkUndo(query, { transaction: 't', branch: 'b' }, changes);
+  };
+  return { cascading, undo, clock, seen, outdated, installer, watch, run };
 }
 
 it.each([{ version: '2' }, { isWritten: false }, { doubt: 'off' }])(
@@ -94,4 +104,41 @@ it('a branch gives up on a table that stays outdated', async () => {
   outdated.add('x');
   installer.update.mockResolvedValue(true);
   await expect(run()).rejects.toThrow('x has changed');
+});
+
+it('an undo reports lost triggers, and the next branch installs them', async () => {
+  const lost: TableName[] = [];
+  const { installer, run, undo } = start(true, lost);
+  await run();
+  await undo('2');
+  lost.push(...tables);
+  await undo();
+  expect(installer.warn.mock.calls).toEqual([[expect.stringMatching(/x has lost.*y has lost.*z has lost/)]]);
+  await run();
+  expect(installer.update).toHaveBeenCalledTimes(3);
+});
+
+it('an undo says once in which schemas it cannot see triggers', async () => {
+  const { installer, watch, undo } = start(true, null);
+  watch.include(parseName('mysql', 'far.x'));
+  await undo();
+  await undo();
+  expect(installer.warn.mock.calls.flat()).toEqual([
+    expect.stringContaining('on the database'),
+    expect.stringContaining('on far'),
+  ]);
+});
+
+it.each([
+  [true, '2', 'rejected', 0],
+  [true, '1', 'fulfilled', 1],
+  [false, '2', 'fulfilled', 1],
+])('with strict: %s and a new cascade, the undo of key 1 to %s is %s', async (isStrict, key, status, warnings) => {
+  const { cascading, installer, run, undo } = start(isStrict);
+  await run();
+  cascading.add('z');
+  expect(await Promise.allSettled([undo(key)])).toMatchObject([{ status }]);
+  expect(installer.warn).toHaveBeenCalledTimes(warnings);
+  await run();
+  expect(installer.review).toHaveBeenCalledTimes(6);
 });

@@ -56,9 +56,13 @@ const WITHOUT_TRANSACTIONS = `
   SELECT t.engine AS name FROM information_schema.tables t JOIN information_schema.engines e ON e.engine = t.engine
   WHERE table_schema = ${SCHEMA} AND table_name = $2 AND e.transactions <> 'YES'`;
 
+const TABLES = `SELECT table_name AS name FROM information_schema.tables WHERE table_schema = ${SCHEMA}`;
+
+/** The tables whose inserts, updates and deletes are all recorded. */
 const RECORDED = `
   SELECT event_object_table AS name FROM information_schema.triggers
-  WHERE event_object_schema = DATABASE() AND LEFT(trigger_name, 10) = 'quorate_i_'`;
+  WHERE event_object_schema = ${SCHEMA} AND LEFT(trigger_name, 10) IN ('quorate_i_', 'quorate_u_', 'quorate_d_')
+  GROUP BY event_object_table, CAST(event_object_table AS BINARY) HAVING COUNT(*) >= ${EVENTS.length}`;
 
 const PREDECESSORS = `
   SELECT event_object_table AS name FROM information_schema.triggers WHERE event_object_schema = ${SCHEMA} AND trigger_name = $2`;
@@ -66,7 +70,7 @@ const PREDECESSORS = `
 /** To other users, a table seems to have no triggers. */
 const SEES_TRIGGERS = `
   SELECT grantee, CURRENT_USER() AS me FROM (SELECT grantee, privilege_type FROM information_schema.user_privileges UNION ALL
-    SELECT grantee, privilege_type FROM information_schema.schema_privileges WHERE DATABASE() LIKE table_schema) p
+    SELECT grantee, privilege_type FROM information_schema.schema_privileges WHERE ${SCHEMA} LIKE table_schema) p
   WHERE privilege_type = 'TRIGGER'`;
 
 /** Takes each stored date, and a key of 0, as it is. How the driver must escape stays the same. */
@@ -261,15 +265,13 @@ async function touched(query: Query, names: BranchNames): Promise<Touched[]> {
 const namesOf = (rows: readonly Row[], schema: string | null = null): TableName[] =>
   rows.map((row) => tableName('mysql', schema, String(row['name'])));
 
-async function withoutTriggers(query: Query): Promise<TableName[]> {
-  const grants = await ask(query, SEES_TRIGGERS);
-  if (!grants.some(({ grantee, me }) => String(grantee).replaceAll("'", '') === String(me))) return [];
-  const tables = namesOf(
-    await ask(query, 'SELECT table_name AS name FROM information_schema.tables WHERE table_schema = DATABASE()'),
-  );
+async function withoutTriggers(query: Query, schema: string | null): Promise<TableName[] | null> {
+  const grants = await ask(query, SEES_TRIGGERS, schema);
+  if (!grants.some(({ grantee, me }) => String(grantee).replaceAll("'", '') === String(me))) return null;
+  const tables = namesOf(await ask(query, TABLES, schema), schema);
   const there = new Set(tables.map(({ table }) => table));
-  const recorded = new Set((await mysql.installed(query)).map(({ table }) => table));
-  return tables.filter(({ table, lock }) => there.has(lock) && !recorded.has(table));
+  const recorded = new Set(namesOf(await ask(query, RECORDED, schema)).map(({ table }) => table));
+  return tables.filter(({ table, suffix }) => there.has(`quorate_lock_${suffix}`) && !recorded.has(table));
 }
 
 const logOf: Dialect['logOf'] = async (query, name) => {
@@ -341,7 +343,7 @@ export const mysql: Dialect = {
     ];
   },
   hidesRows: () => Promise.resolve(false),
-  installed: async (query) => namesOf(await ask(query, RECORDED)),
+  installed: async (query) => namesOf(await ask(query, RECORDED, null)),
   touched,
   withoutTriggers,
   logOf,
