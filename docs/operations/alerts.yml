@@ -240,3 +240,32 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} of {{ $labels.job }} cannot count its streams.'
           description: Their engine does not answer, or is too slow. onError of streamMetrics gets the reason.
+
+  - name: quorate-transactions
+    rules:
+      - alert: QuorateTransactionsStuck
+        expr: max by (job, name) (quorate_transactions_stuck) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The saga {{ $labels.name }} has {{ $value }} transactions that need attention.
+          description: quorate transactions --stuck shows why. Remove the cause, or finish them by hand and settle them.
+
+      - alert: QuorateTransactionsOverdue
+        expr: max by (job, name) (quorate_transactions_overdue_seconds) > 60
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The saga {{ $labels.name }} waits for a coordinator.
+          description: Start a coordinator that defines it, or raise maxRunning.
+
+      - alert: QuorateTransactionsNotCounted
+        expr: quorate_transactions_counted == 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: A process of {{ $labels.job }} cannot count its transactions.
+          description: Their store does not answer, or is too slow. The inspection page shows the reason.

@@ -14,13 +14,8 @@ export { consumerMetrics, shardMetrics, streamMetrics } from '../tools/metrics/c
 export type { StreamsReading } from '../tools/metrics/collectors/streams.js';
 export type { CountingOptions } from '../tools/metrics/collectors/counting.js';
 export { membershipMetrics, type GroupReading } from '../tools/metrics/collectors/membership.js';
-export {
-  breakerMetrics,
-  cacheMetrics,
-  commitMetrics,
-  limitMetrics,
-  transactionMetrics,
-} from '../tools/metrics/collectors/policies.js';
+export { breakerMetrics, cacheMetrics, commitMetrics, limitMetrics } from '../tools/metrics/collectors/policies.js';
+export { transactionMetrics } from '../tools/metrics/collectors/transactions.js';
 export type { LimitStatus } from '../tools/metrics/collectors/policies.js';
 export { primaryBackupMetrics, type InSyncReading } from '../tools/metrics/collectors/primary-backup.js';
 export { raftMetrics, sessionMetrics, storeMetrics } from '../tools/metrics/collectors/raft.js';

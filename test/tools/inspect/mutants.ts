@@ -115,4 +115,11 @@ export const inspectMutants: readonly Mutant[] = [
     find: ' || value.length > MAX_TEXT',
     replace: '',
   },
+  {
+    name: 'the inputs of sagas are shown',
+    suite: 'test/tools/inspect/transactions.test.ts',
+    file: 'tools/inspect/kinds/transactions.ts',
+    find: 'input: _, ',
+    replace: '',
+  },
 ];

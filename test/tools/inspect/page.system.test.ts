@@ -9,6 +9,7 @@ import { VERSION } from '../../../src/tools/inspect/version.js';
 import { isThorough } from '../../budget.js';
 import { findProgram, isInstalled } from '../../engines/installed.js';
 import { Queues, stalledQueues } from '../queues.js';
+import { waitingSagas } from '../sagas.js';
 import { Logs } from '../streams.js';
 import { TOKEN } from './ask.js';
 import { serve } from './serve.js';
@@ -76,6 +77,17 @@ describe.runIf(isInstalled('chromium'))('the page', () => {
     await page.click('dialog .go');
     await heading(page, 'No job is dead, and no queue is paused.');
     expect([(await mail.counts()).waiting, mistakes]).toEqual([1, []]);
+  });
+
+  it('shows what sagas wait for, and settles a stuck one', async () => {
+    const { coordinator } = await waitingSagas();
+    const page = await visit(`${(await open({ sagas: coordinator }, { token: TOKEN })).url}#token=${TOKEN}`);
+    await page.waitForSelector('td:has-text("event paid until")');
+    expect(await page.textContent('.stalled')).toBe('refund-7 needs attention: the <b>account</b> is closed');
+    await page.click('[aria-label="Settle refund-7"]');
+    await page.click('dialog .go');
+    await heading(page, 'No transaction needs attention.');
+    expect(mistakes).toEqual([]);
   });
 
   it('shows what holds up queues, and clears one', async () => {

@@ -278,3 +278,34 @@ tests:
           - { labels: '{alertname="QuorateStreamGroupTrimmed", group="stuck"}', value: 1 }
           - { labels: '{alertname="QuorateStreamDeadLetters", group="slow"}', value: 1 }
           - { labels: '{alertname="QuorateStreamsNotCounted"}', value: 1 }
+
+  - interval: 1m
+    input_series:
+      - { series: 'quorate_transactions_stuck{job="shop", name="order"}', values: '0x9 2x20' }
+      - { series: 'quorate_transactions_overdue_seconds{job="shop", name="order"}', values: '0x9 61x20' }
+      - { series: 'quorate_transactions_counted{job="shop", instance="a"}', values: '1x9 0x20' }
+    alert_rule_test:
+      - { alertname: QuorateTransactionsStuck, eval_time: 14m }
+      - alertname: QuorateTransactionsStuck
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: { job: shop, name: order, severity: warning }
+            exp_annotations:
+              summary: The saga order has 2 transactions that need attention.
+              description: quorate transactions --stuck shows why. Remove the cause, or finish them by hand and settle them.
+      - { alertname: QuorateTransactionsOverdue, eval_time: 14m }
+      - alertname: QuorateTransactionsOverdue
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: { job: shop, name: order, severity: warning }
+            exp_annotations:
+              summary: The saga order waits for a coordinator.
+              description: Start a coordinator that defines it, or raise maxRunning.
+      - { alertname: QuorateTransactionsNotCounted, eval_time: 14m }
+      - alertname: QuorateTransactionsNotCounted
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: { job: shop, instance: a, severity: warning }
+            exp_annotations:
+              summary: A process of shop cannot count its transactions.
+              description: Their store does not answer, or is too slow. The inspection page shows the reason.

@@ -15,4 +15,11 @@ export const metricsMutants: readonly Mutant[] = [
     find: 'if (keys?.delete(key) && keys.size === 0) this.#named.delete(name);',
     replace: 'if (keys?.delete(key)) this.#named.delete(name);',
   },
+  {
+    name: 'a count expires during a long pause',
+    suite: 'test/tools/inspect/transactions.test.ts',
+    file: 'tools/metrics/collectors/counting.ts',
+    find: 'ageMs > pauseMs',
+    replace: 'ageMs > everyMs',
+  },
 ];

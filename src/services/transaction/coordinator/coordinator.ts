@@ -217,6 +217,11 @@ export class Coordinator implements AsyncDisposable {
     });
   }
 
+  /** @internal For metrics, which count the store by this clock until the coordinator closes. */
+  get lifetime(): Pick<CoordinatorSettings, 'clock'> & { readonly isClosed: boolean } {
+    return { clock: this.#options.clock, isClosed: this.#isClosing };
+  }
+
   /** Returns the coordinator's current status. */
   status(): CoordinatorStatus {
     const [running, waiting] = [this.#runs.size, this.#waiters.size];

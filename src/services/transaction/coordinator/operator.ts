@@ -1,5 +1,5 @@
 import { QuorateError } from '../../../base/core/errors.js';
-import { BEGIN, PAUSE } from '../records.js';
+import { BEGIN, PAUSE, RETRY } from '../records.js';
 import {
   checkStore,
   type ListOptions,
@@ -10,7 +10,27 @@ import {
   type TransactionStore,
 } from '../store/store.js';
 import { storedError } from './errors.js';
+import { History } from './history.js';
 import type { StoredResult } from './results.js';
+
+function waitsOf(history: TransactionHistory): Pick<TransactionRecord, 'waits'> {
+  const { state, steps, ageMs } = history;
+  // Other users of a store write records that History cannot parse.
+  const isSaga = steps.some(({ name }) => name.startsWith(BEGIN));
+  if (!isSaga || (state !== 'open' && state !== 'committing')) return {};
+  const waits = new History(history).waits.map(({ type, name, untilAgeMs }) => ({
+    type,
+    name,
+    endsInMs: untilAgeMs === null ? null : Math.max(untilAgeMs - ageMs, 0),
+  }));
+  return waits.length > 0 ? { waits } : {};
+}
+
+/** Lists up to `limit` stuck transactions, and then the others among the `limit` oldest. */
+export async function listStuckFirst(operator: TransactionOperator, limit: number): Promise<TransactionRecord[]> {
+  const records = [...(await operator.list({ stuck: true, limit })), ...(await operator.list({ limit }))];
+  return [...new Map(records.map((record) => [record.id, record])).values()];
+}
 
 /**
  * Lets an operator inspect, retry, abort and settle the transactions in a store. Works from any process that reaches
@@ -25,24 +45,33 @@ export class TransactionOperator {
   }
 
   /**
-   * Returns, for each transaction name, how many transactions have not ended, how many of them are stuck, and the age
-   * of the oldest.
+   * Returns, for each transaction name, how many transactions have not ended, how many of them are stuck or wait, and
+   * the age of the oldest.
    */
   count(): Promise<readonly TransactionCount[]> {
     return this.#store.count();
   }
 
-  /** Lists the transactions that have not ended, oldest first. `problem` says why a transaction is stuck. */
-  list(options?: ListOptions): Promise<readonly TransactionRecord[]> {
-    return this.#store.list(options);
+  /**
+   * Lists the transactions that have not ended, oldest first. `problem` says why a transaction is stuck, and `waits`
+   * what it waits for. Each waiting saga in the list costs one more read.
+   */
+  async list(options?: ListOptions): Promise<readonly TransactionRecord[]> {
+    const records: TransactionRecord[] = [];
+    for (const record of await this.#store.list(options)) {
+      const mayWait = record.owner === null && record.attempts === 0 && (record.dueInMs ?? 0) > 0;
+      const history = mayWait ? await this.#store.get(record.id) : null;
+      records.push(history === null ? record : { ...record, ...waitsOf(history) });
+    }
+    return records;
   }
 
-  /** Returns a transaction with the results of its steps. */
+  /** Returns a transaction with the results of its steps, and what it waits for. */
   async get(id: string): Promise<TransactionHistory | null> {
     const found = await this.#store.get(id);
-    return (
-      found && { ...found, steps: found.steps.filter(({ name }) => !name.startsWith(BEGIN) && !name.startsWith(PAUSE)) }
-    );
+    if (found === null) return null;
+    const steps = found.steps.filter(({ name }) => ![BEGIN, PAUSE, RETRY].some((mark) => name.startsWith(mark)));
+    return { ...found, ...waitsOf(found), steps };
   }
 
   /**

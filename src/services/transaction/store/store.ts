@@ -36,6 +36,13 @@ export interface TransactionRecord {
    * once it has ended.
    */
   readonly dueInMs: number | null;
+  /** The sleeps and events that a saga waits for, if any. `TransactionOperator` adds this field; stores do not. */
+  readonly waits?: readonly {
+    readonly type: 'sleep' | 'event';
+    readonly name: string;
+    /** The time until the wait ends, in milliseconds; `null` for an event without a time limit. */
+    readonly endsInMs: number | null;
+  }[];
 }
 
 /** The result of a step of a transaction. */

@@ -1,13 +1,9 @@
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { connect } from '../../../replication/state/node/connect.js';
-import { TransactionOperator } from '../../../services/transaction/coordinator/operator.js';
+import { listStuckFirst, TransactionOperator } from '../../../services/transaction/coordinator/operator.js';
 import { replicatedTransactions } from '../../../services/transaction/store/replicated.js';
 import { transactionState } from '../../../services/transaction/store/state.js';
-import type {
-  TransactionHistory,
-  TransactionRecord,
-  TransactionStore,
-} from '../../../services/transaction/store/store.js';
+import type { TransactionHistory, TransactionStore } from '../../../services/transaction/store/store.js';
 import { TransactionTable } from '../../../services/transaction/store/table.js';
 import { helpOf } from '../help.js';
 import type { Streams } from '../shell.js';
@@ -53,10 +49,9 @@ async function list(
   { stuck, limit, json }: ListCommand,
   print: (text: string) => void,
 ): Promise<void> {
-  const found = new Map<string, TransactionRecord>();
-  for (const record of await operator.list({ stuck: true, limit })) found.set(record.id, record);
-  if (!stuck) for (const record of await operator.list({ limit })) found.set(record.id, record);
-  const records = [...found.values()].slice(0, limit);
+  const records = stuck
+    ? await operator.list({ stuck, limit })
+    : (await listStuckFirst(operator, limit)).slice(0, limit);
   const counts = await operator.count();
   if (!json) {
     print(listText(records, counts, stuck));

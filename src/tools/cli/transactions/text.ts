@@ -22,6 +22,8 @@ export function listText(
   const totals = counts.map(({ name, open, stuck, oldestMs, overdueMs }) =>
     [name, String(open), String(stuck), duration(oldestMs), duration(overdueMs)].map(oneLine),
   );
+  const waits = records.flatMap(({ id, waits = [] }) => waits.map((wait) => [id, waitText(wait)].map(oneLine)));
+  const waiting = counts.reduce((sum, count) => sum + (count.waiting ?? 0), 0);
   const more =
     all > records.length
       ? `showing ${records.length} of ${all} ${which} transactions; raise --limit to see more\n`
@@ -29,14 +31,17 @@ export function listText(
   return [
     table([['name', 'id', 'state', 'age', 'attempts', 'problem'], ...rows]),
     more,
+    waits.length > 0 ? `\n${table([['id', 'waits for'], ...waits])}` : '',
     '\n',
     table([['name', 'open', 'stuck', 'oldest', 'overdue'], ...totals]),
+    waiting > 0 ? `sleeping or waiting for an event: ${waiting}\n` : '',
   ].join('');
 }
 
 /** A transaction with the results of its steps, for people. */
 export function historyText(history: TransactionHistory): string {
-  const { id, name, state, ageMs, attempts, problem, owner, dueInMs, input, output, steps } = history;
+  const { id, name, state, ageMs, attempts, problem, owner, dueInMs, input, output, steps, waits = [] } = history;
+  const isAsleep = waits.length > 0 && owner === null && attempts === 0 && (dueInMs ?? 0) > 0;
   const facts = [
     ['id', id],
     ['name', name],
@@ -44,13 +49,18 @@ export function historyText(history: TransactionHistory): string {
     ['age', duration(ageMs)],
     ['attempts', String(attempts)],
     ...(problem === null ? [] : [['problem', problem]]),
-    ...(dueInMs === null ? [] : [['next', nextText(owner, dueInMs)]]),
+    ...waits.map((wait) => ['waits for', waitText(wait)]),
+    ...(dueInMs === null || isAsleep ? [] : [['next', nextText(owner, dueInMs)]]),
     ['input', input],
     ...(output === null ? [] : [['output', output]]),
   ];
   const rows = steps.map(({ name: step, value }) => [step, value].map(oneLine));
   const results = rows.length === 0 ? 'no step has a result\n' : table([['step', 'result'], ...rows]);
   return `${table(facts.map((fact) => fact.map(oneLine)))}\n${results}`;
+}
+
+function waitText({ type, name, endsInMs }: NonNullable<TransactionRecord['waits']>[number]): string {
+  return `${type} ${name}, ${endsInMs === null ? 'no time limit' : `${duration(endsInMs)} left`}`;
 }
 
 function nextText(owner: string | null, dueInMs: number): string {

@@ -1,7 +1,26 @@
+import type { Clock } from '../../../base/core/clock.js';
 import type { CommitNode } from '../../../services/transaction/commit/node.js';
 import type { Coordinator } from '../../../services/transaction/coordinator/coordinator.js';
-import type { PartArgument } from '../part.js';
+import { listStuckFirst } from '../../../services/transaction/coordinator/operator.js';
+import type { TransactionCount, TransactionRecord } from '../../../services/transaction/store/store.js';
+import type { Part, PartArgument } from '../part.js';
 import { hasMethods, liveUnlessFailed, type Kind } from './kind.js';
+import { cut, sentence, Survey, type EngineView } from './survey.js';
+
+/** How many stuck transactions are shown, and how many of the oldest. */
+const MAX_SHOWN = 20;
+
+/** How long a due transaction may wait for a coordinator without a warning. */
+const MAX_OVERDUE_MS = 60_000;
+
+/** The open transactions in the store of a coordinator. */
+export interface TransactionsView extends EngineView {
+  readonly counts: readonly TransactionCount[];
+  /** Stuck ones first, and then the oldest. Input and output may be private. */
+  readonly transactions: readonly Omit<TransactionRecord, 'input' | 'output'>[];
+}
+
+type Found = Omit<TransactionsView, keyof EngineView>;
 
 const id: PartArgument = { type: 'text', description: 'the id of the transaction' };
 const reason: PartArgument = { type: 'text', description: 'the reason, for waiting callers and for the record' };
@@ -9,31 +28,62 @@ const reason: PartArgument = { type: 'text', description: 'the reason, for waiti
 /** Sagas: a `Coordinator`. */
 export const transactionsKind: Kind = {
   kind: 'transactions',
-  complete(part) {
+  complete(part, clock) {
     const { operator } = part as Partial<Coordinator>;
     if (!hasMethods<Coordinator['operator']>(operator, 'retry', 'abort', 'settle')) return null;
+    const survey = surveyOf(operator, clock);
+    const changed = async (change: Promise<void>): Promise<void> => {
+      await change;
+      survey.endRest();
+    };
     return {
+      ...(hasMethods<Coordinator['operator']>(operator, 'count', 'list') && {
+        status: async () => ({ store: await survey.look(), ...((await (part as Part).status()) as object) }),
+        verdict: () => survey.verdict(),
+      }),
       commands: {
         retry: {
           description: 'Retries a waiting transaction now.',
           args: { id },
-          run: (args) => operator.retry(args['id'] as string),
+          run: (args) => changed(operator.retry(args['id'] as string)),
         },
         abort: {
           description: 'Aborts a transaction: its steps are undone.',
           args: { id, reason },
-          run: (args) => operator.abort(args['id'] as string, args['reason'] as string),
+          run: (args) => changed(operator.abort(args['id'] as string, args['reason'] as string)),
         },
         settle: {
           description:
             'Marks a transaction as finished, with no further attempts. Do its remaining steps by hand first.',
           args: { id },
-          run: (args) => operator.settle(args['id'] as string),
+          run: (args) => changed(operator.settle(args['id'] as string)),
         },
       },
     };
   },
 };
+
+function surveyOf(operator: Coordinator['operator'], clock: Clock): Survey<Found> {
+  const read = async (): Promise<Found> => ({
+    counts: await operator.count(),
+    transactions: (await listStuckFirst(operator, MAX_SHOWN)).map(({ input: _, output: __, problem, ...record }) => ({
+      ...record,
+      problem: problem && cut(problem),
+    })),
+  });
+  const nothing = { counts: [], transactions: [] };
+  const well = 'No transaction needs attention.';
+  return new Survey({ what: 'transactions', engine: 'the store', nothing, read, warnings, well }, clock);
+}
+
+function warnings({ counts }: Found): string[] {
+  const stuck = counts.filter((count) => count.stuck > 0).map(({ name }) => name);
+  const overdue = counts.filter(({ overdueMs }) => overdueMs > MAX_OVERDUE_MS).map(({ name }) => name);
+  return [
+    ...sentence('saga', stuck, 'has transactions that need attention', 'have transactions that need attention'),
+    ...sentence('saga', overdue, 'waits for a coordinator', 'wait for a coordinator'),
+  ];
+}
 
 /** Atomic commitment: a `CommitNode`. */
 export const commitKind: Kind = {

@@ -54,3 +54,8 @@ export function moreOf(count) {
 export function momentOf(at) {
   return at === null ? '–' : moment(new Date(at).toISOString());
 }
+
+/** @param {string} text - shown whole under the pointer */
+export function shortened(text) {
+  return element('bdi', { class: 'short', title: text }, text);
+}

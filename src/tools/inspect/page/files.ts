@@ -13,6 +13,7 @@ const files: Readonly<Record<string, { readonly type: string; readonly text: str
   '/events.js': { type: SCRIPT, text: read('./events.js') },
   '/jobs.js': { type: SCRIPT, text: read('./jobs.js') },
   '/streams.js': { type: SCRIPT, text: read('./streams.js') },
+  '/transactions.js': { type: SCRIPT, text: read('./transactions.js') },
   '/counts.js': { type: SCRIPT, text: read('./counts.js') },
   '/steer.js': { type: SCRIPT, text: read('./steer.js') },
   '/source.js': { type: SCRIPT, text: read('./source.js') },

@@ -1,5 +1,5 @@
 import { element } from './dom.js';
-import { countedOf, momentOf, moreOf, offerOf, tableOf } from './counts.js';
+import { countedOf, momentOf, moreOf, offerOf, shortened, tableOf } from './counts.js';
 import { capital, duration, round } from './words.js';
 
 /** @typedef {import('../kinds/jobs.js').QueueView} QueueView */
@@ -66,11 +66,6 @@ function listOf({ name: queue, jobs = [], running, waiting, done }, offer) {
   const part = count > rows.length ? `: ${rows.length} of ${round(count)}` : '';
   const names = ['job', 'state', 'key', 'attempts', 'due or done', 'waits for', 'progress', 'last error', '', ''];
   return element('div', {}, element('h3', {}, `Jobs in ${queue}${part}`), tableOf(names, rows));
-}
-
-/** @param {string} text - shown whole under the pointer */
-function shortened(text) {
-  return element('bdi', { class: 'short', title: text }, text);
 }
 
 /**

@@ -1,6 +1,7 @@
 import { element } from './dom.js';
 import { jobsOf } from './jobs.js';
 import { streamsOf } from './streams.js';
+import { transactionsOf } from './transactions.js';
 import { capital, inWords, named, round, time } from './words.js';
 
 /** How many rows of a list are shown: the others are at `/status`. */
@@ -32,6 +33,10 @@ export function statusOf(name, part) {
   const { kind, status } = part;
   if (kind === 'jobs' && Array.isArray(status?.queues) && 'moreQueues' in status) return jobsOf(name, part);
   if (kind === 'streams' && Array.isArray(status?.streams) && 'moreGroups' in status) return streamsOf(name, part);
+  if (kind === 'transactions' && Array.isArray(status?.store?.counts)) {
+    const { store: _, ...own } = status;
+    return element('div', {}, transactionsOf(name, part), element('h3', {}, 'In this process'), valueOf(own));
+  }
   if (kind === 'coordination' && Array.isArray(status?.locks) && Array.isArray(status.services)) {
     const tables = [status.locks, status.services].filter((rows) => rows.length > 0).map(tableOf);
     return tables.length > 0 ? element('div', {}, tables) : element('p', { class: 'none' }, 'There are none.');

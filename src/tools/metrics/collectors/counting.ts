@@ -24,6 +24,8 @@ interface Subject<Counts> {
   readonly what: string;
   readonly engine: string;
   readonly count: (signal: AbortSignal) => Promise<Counts>;
+  /** Lengthens the pause after a costly count. */
+  readonly minPauseMs?: (counts: Counts) => number;
 }
 
 /** How long the engine has for one count. */
@@ -36,7 +38,7 @@ const COUNT_WITHIN_MS = 20_000;
  * @throws InvalidOptionError
  */
 export function keepCounting<Counts>(
-  { call, what, engine, count }: Subject<Counts>,
+  { call, what, engine, count, minPauseMs }: Subject<Counts>,
   options: CountingOptions,
 ): () => (Counts & { readonly ageMs: number }) | null {
   checkOptionKeys(call, checkOptions('options', options), 'everyMs signal clock onError log');
@@ -45,22 +47,24 @@ export function keepCounting<Counts>(
   const report = reporter(options, `the ${what} on ${engine} cannot be counted, and their metrics are missing`);
   const limit = { clock, signal, what: engine, timeoutMs: COUNT_WITHIN_MS, letsProcessEnd: true };
   let last: { readonly counts: Counts; readonly at: number } | null = null;
+  let pauseMs = everyMs;
   const run = async (): Promise<void> => {
     for (;;) {
       try {
         last = { at: clock.now(), counts: await withLimit(limit, count) };
+        pauseMs = Math.max(everyMs, minPauseMs?.(last.counts) ?? 0);
       } catch (error) {
         if (signal?.aborted === true || isQuorateError(error, 'closed')) throw error;
         last = null;
         report(error);
       }
-      await pauseInBackground(clock, everyMs, signal);
+      await pauseInBackground(clock, pauseMs, signal);
     }
   };
   run().catch(() => (last = null));
   return () => {
     const ageMs = last === null ? Infinity : clock.now() - last.at;
-    return ageMs > everyMs + 2 * COUNT_WITHIN_MS ? null : { ...last!.counts, ageMs }; // older only after a freeze
+    return ageMs > pauseMs + 2 * COUNT_WITHIN_MS ? null : { ...last!.counts, ageMs }; // older only after a freeze
   };
 }
 

@@ -1,5 +1,4 @@
 import type { CommitStatus } from '../../../services/transaction/commit/protocol.js';
-import type { CoordinatorStatus } from '../../../services/transaction/coordinator/coordinator.js';
 import type { CacheStatus } from '../../../traffic/cache/options.js';
 import type { CircuitBreakerStatus } from '../../../traffic/resilience/breaker/circuit-breaker.js';
 import { collector, type Collector } from '../metrics.js';
@@ -76,27 +75,6 @@ export function cacheMetrics(cache: { status(): CacheStatus }): Collector<CacheS
       gauge('quorate_cache_loads_running', 'Loads under way.', ({ loading }) => loading),
       counter('quorate_cache_loads_total', 'Loads begun.', ({ loads }) => loads),
       counter('quorate_cache_failed_loads_total', 'Loads that failed.', ({ failedLoads }) => failedLoads),
-    ],
-  );
-}
-
-/** Collects metrics of a `Coordinator` of `quorate/transaction`. */
-export function transactionMetrics(coordinator: { status(): CoordinatorStatus }): Collector<CoordinatorStatus> {
-  return collector(
-    () => coordinator.status(),
-    [
-      gauge('quorate_transactions_running', 'Transactions that run here.', ({ running }) => running),
-      gauge('quorate_transactions_waiting', 'Calls that wait for the end of a transaction.', ({ waiting }) => waiting),
-      gauge(
-        'quorate_transactions_missing',
-        'Kinds of transactions that are due, but that no process defines.',
-        ({ missing }) => missing.length,
-      ),
-      gauge(
-        'quorate_transactions_store_up',
-        'Whether the last call to the store was answered.',
-        ({ storeProblem }) => storeProblem === null,
-      ),
     ],
   );
 }

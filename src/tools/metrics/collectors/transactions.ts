@@ -1,0 +1,85 @@
+import { ClosedError } from '../../../base/core/errors.js';
+import type { Coordinator, CoordinatorStatus } from '../../../services/transaction/coordinator/coordinator.js';
+import type { TransactionCount } from '../../../services/transaction/store/store.js';
+import { gauge, type Metric, type MetricRow } from '../metric.js';
+import { collector, type Collector } from '../metrics.js';
+import { keepCounting } from './counting.js';
+
+interface Counted {
+  readonly counts: readonly TransactionCount[];
+}
+
+interface Reading extends CoordinatorStatus {
+  /** `null` if there is no recent count; absent if the store is not being counted. */
+  readonly store?: Counted | null | undefined;
+}
+
+/**
+ * Collects metrics of a `Coordinator` of `quorate/transaction`, and of all transactions in its store. It counts these
+ * in the background until the coordinator closes: every 10 seconds, or one second apart for each 1,000 open
+ * transactions if that is longer.
+ */
+export function transactionMetrics(coordinator: { status(): CoordinatorStatus }): Collector<CoordinatorStatus> {
+  const read = 'lifetime' in Object(coordinator) ? countStore(coordinator as Coordinator) : undefined;
+  return collector<Reading>(
+    () => ({ ...coordinator.status(), ...(read && { store: read() }) }),
+    [
+      gauge('quorate_transactions_running', 'Transactions that run here.', ({ running }) => running),
+      gauge('quorate_transactions_waiting', 'Calls that wait for the end of a transaction.', ({ waiting }) => waiting),
+      gauge(
+        'quorate_transactions_missing',
+        'Kinds of transactions that are due, but that no process defines.',
+        ({ missing }) => missing.length,
+      ),
+      gauge(
+        'quorate_transactions_store_up',
+        'Whether the last call to the store was answered.',
+        ({ storeProblem }) => storeProblem === null,
+      ),
+      gauge('quorate_transactions_counted', 'Whether the store could be counted.', ({ store }) =>
+        store === undefined ? undefined : store !== null,
+      ),
+      byName('quorate_transactions_open', 'Transactions that have not ended.', ({ open }) => open),
+      byName('quorate_transactions_stuck', 'Transactions that need attention.', ({ stuck }) => stuck),
+      byName('quorate_transactions_suspended', 'Sagas that sleep or wait for an event.', ({ waiting = 0 }) => waiting),
+      byName(
+        'quorate_transactions_oldest_seconds',
+        'The age of the oldest open transaction.',
+        ({ oldestMs }) => oldestMs / 1000,
+      ),
+      byName(
+        'quorate_transactions_overdue_seconds',
+        'The longest wait of a due transaction for a coordinator.',
+        ({ overdueMs }) => overdueMs / 1000,
+      ),
+    ],
+  );
+}
+
+function byName(name: string, help: string, read: (count: TransactionCount) => number): Metric<Reading> {
+  return gauge(
+    name,
+    help,
+    ['name'],
+    ({ store }) => store?.counts.map((count): MetricRow => [count.name, read(count)]) ?? [],
+  );
+}
+
+function countStore(coordinator: Coordinator): () => Reading['store'] {
+  const read = keepCounting<Counted>(
+    {
+      call: 'transactionMetrics',
+      what: 'transactions',
+      engine: 'the store',
+      async count() {
+        if (coordinator.lifetime.isClosed) throw new ClosedError('the coordinator');
+        return { counts: await coordinator.operator.count() };
+      },
+      // A count may read each open transaction.
+      minPauseMs: ({ counts }) => counts.reduce((sum, { open }) => sum + open, 0),
+    },
+    // The coordinator itself reports a store that fails.
+    { clock: coordinator.lifetime.clock, onError: () => {} },
+  );
+  return () => (coordinator.lifetime.isClosed ? undefined : read());
+}

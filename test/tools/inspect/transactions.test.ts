@@ -1,0 +1,111 @@
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { inspect } from '../../../src/entries/inspect.js';
+import { Metrics, transactionMetrics } from '../../../src/entries/metrics.js';
+import { historyText, listText } from '../../../src/tools/cli/transactions/text.js';
+import { DAY, waitingSagas } from '../sagas.js';
+import { ask } from './ask.js';
+
+describe('an operator', () => {
+  it('sees what sagas wait for, and reads the steps of no others', async () => {
+    const { operator, store } = await waitingSagas();
+    await store.create({ id: 'running', name: 'order', input: '', owner: 'a', dueInMs: DAY });
+    await store.create({ id: 'unclaimed', name: 'order', input: '', dueInMs: 0 });
+    const get = vi.spyOn(store, 'get');
+    expect((await operator.list()).flatMap(({ waits = [] }) => waits)).toEqual([
+      { type: 'event', name: 'paid', endsInMs: 3 * DAY - 1000 },
+      { type: 'sleep', name: 'cooling-off', endsInMs: DAY - 1000 },
+      { type: 'event', name: 'approved', endsInMs: null },
+    ]);
+    expect(get).toHaveBeenCalledTimes(3);
+  });
+
+  it.each([
+    ['committing', true],
+    ['aborting', false],
+    ['committed', false],
+  ] as const)('sees the waits of a saga that is %s: %s', async (state, isShown) => {
+    const { operator, store } = await waitingSagas();
+    await store.update('order-0', 1, { state });
+    expect('waits' in (await operator.get('order-0'))!).toBe(isShown);
+  });
+
+  it('reads the waits on the command line', async () => {
+    const { operator } = await waitingSagas();
+    const counts = [{ name: 'order', open: 4, stuck: 0, waiting: 3, oldestMs: 0, overdueMs: 0 }];
+    expect(listText(await operator.list(), counts, false)).toMatch(
+      /order-1 +sleep cooling-off, 23 h left\norder-2 +event approved, no time limit\n.*event: 3\n$/s,
+    );
+    expect(historyText((await operator.get('order-0'))!)).toMatch(/waits for +event paid, 2 days left\ninput/);
+  });
+});
+
+describe('the status of a coordinator', () => {
+  async function start() {
+    const scene = await waitingSagas();
+    const inspection = inspect({ sagas: scene.coordinator }, { clock: scene.clock });
+    onTestFinished(() => inspection.close());
+    return { ...scene, look: async () => (await ask(inspection, '/status')).text };
+  }
+
+  it('has stuck transactions first, then the 20 oldest, and no inputs', async () => {
+    const { store, look } = await start();
+    for (let at = 0; at < 30; at++) await store.create({ id: `x${at}`, name: 'order', input: '', dueInMs: DAY });
+    const text = await look();
+    expect(text).toMatch(/The saga refund has transactions that need attention.*refund-7.*is closed.*order-0.*paid/s);
+    expect(text.match(/"id":"/g)).toHaveLength(20);
+    expect(text).not.toContain('private');
+  });
+
+  it('warns of a saga that is overdue by more than a minute, and not of those that wait', async () => {
+    const { clock, store, operator, look } = await start();
+    await operator.settle('refund-7');
+    await store.create({ id: 'x', name: 'mail', input: '', dueInMs: 0 });
+    await clock.run(60_000);
+    expect(await look()).toContain('No transaction needs attention.');
+    await clock.run(1);
+    expect(await look()).toContain('The saga mail waits for a coordinator.');
+  });
+});
+
+describe('the metrics of a coordinator', () => {
+  async function start(open = 9) {
+    const scene = await waitingSagas();
+    const counts = [{ name: 'order', open, stuck: 2, waiting: 3, oldestMs: 4000, overdueMs: 5000 }];
+    const count = vi.spyOn(scene.operator, 'count').mockResolvedValue(counts);
+    const metrics = new Metrics();
+    metrics.add(transactionMetrics(scene.coordinator));
+    await scene.clock.run(0);
+    const read = () => metrics.render().body.match(/(?<=^quorate_transactions_)(counted|\w+\{).*/gm);
+    return { ...scene, count, read };
+  }
+
+  it('count the store by name', async () => {
+    expect((await start()).read()!.sort()).toEqual([
+      'counted 1',
+      'oldest_seconds{name="order"} 4',
+      'open{name="order"} 9',
+      'overdue_seconds{name="order"} 5',
+      'stuck{name="order"} 2',
+      'suspended{name="order"} 3',
+    ]);
+  });
+
+  it.each([
+    [9, 10_000],
+    [100_000, 100_000],
+  ])('keep a count of %i transactions for %i ms, and drop it if the next one fails', async (open, ms) => {
+    const { clock, count, read } = await start(open);
+    count.mockRejectedValue(new Error('down'));
+    await clock.run(ms - 1);
+    expect(read()).toContain('counted 1');
+    await clock.run(1);
+    expect(read()).toEqual(['counted 0']);
+  });
+
+  it('stop counting when it closes', async () => {
+    const { clock, coordinator, count, read } = await start();
+    await coordinator.close();
+    await clock.run(30_000);
+    expect([count.mock.calls.length, read()]).toEqual([1, null]);
+  });
+});
