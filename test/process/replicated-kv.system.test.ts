@@ -44,7 +44,7 @@ function file(name: string, content: string | Uint8Array): string {
 }
 
 describe.concurrent('the replicated key-value example', () => {
-  it.each(['raft', 'paxos', 'zab'])(
+  it.each(budget(['raft'], ['raft', 'paxos', 'zab']))(
     'survives two kills without losing anything, and says so in one line of JSON, on %s',
     { timeout: TIMEOUT_MS },
     async (engine) => {

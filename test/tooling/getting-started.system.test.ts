@@ -101,13 +101,13 @@ describe('the lock of the first steps', () => {
 
   it('runs in one process, and in another one when that is killed', () => expectTakeover(job));
 
-  it.runIf(isInstalled('etcd'))('does so on etcd, with one line changed', async () => {
+  it.runIf(isThorough && isInstalled('etcd'))('does so on etcd, with one line changed', async () => {
     const server = await startEtcd();
     onTestFinished(() => server.stop());
     await expectTakeover(jobWith(etcdLine.replace(':2379', `:${server.port}`)));
   });
 
-  it.runIf(isInstalled('postgres'))('does so on PostgreSQL, with one line changed', async () => {
+  it.runIf(isThorough && isInstalled('postgres'))('does so on PostgreSQL, with one line changed', async () => {
     const server = await startPostgres();
     onTestFinished(() => server.stop());
     await expectTakeover(jobWith(postgresLine), {

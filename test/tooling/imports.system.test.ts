@@ -1,11 +1,11 @@
 import { resolve } from 'node:path';
 import { build } from 'esbuild';
-import ts from 'typescript';
 import { beforeAll, describe, expect, it } from 'vitest';
 import * as root from '../../src/index.js';
 import { isThorough } from '../budget.js';
 import { run } from './installed-package.js';
 import { portable } from './portable-entries.js';
+import { typeErrors } from './type-errors.js';
 
 beforeAll(() => void run('.', process.execPath, ['scripts/build-when-needed.js']), 600_000);
 
@@ -34,22 +34,18 @@ it.each(await sharedNames())('$name weighs no more from the root than from $outp
 });
 
 describe('without @types/node and skipLibCheck', () => {
-  function errorsOf(keys: readonly string[], lib: string[]): string[] {
-    const options = { strict: true, module: ts.ModuleKind.NodeNext, lib, types: [], skipDefaultLibCheck: true };
-    const files = keys.map((key) => `dist/${key}.d.ts`);
-    const errors = ts.getPreEmitDiagnostics(ts.createProgram(files, options));
-    return errors.map(
-      ({ file, messageText }) => `${file?.fileName}: ${ts.flattenDiagnosticMessageText(messageText, ' ')}`,
-    );
+  function errorsOf(keys: readonly string[], lib: string): string[] {
+    const options = ['--ignoreConfig', '--strict', '--skipDefaultLibCheck', '--module', 'nodenext', '--lib', lib];
+    return typeErrors('.', [...options, ...keys.map((key) => `dist/${key}.d.ts`)]);
   }
   const all = portable.map(({ key }) => key);
   const alone = isThorough ? all : ['entries/raft', 'entries/quorum', 'entries/storage/memory'];
 
   it.each(alone)('the types of %s compile alone', (key) => {
-    expect(errorsOf([key], ['lib.es2022.d.ts'])).toEqual([]);
+    expect(errorsOf([key], 'es2022')).toEqual([]);
   });
 
-  it.each(['lib.es2022.d.ts', 'lib.es2022.full.d.ts'])('the types of all portable entries compile with %s', (lib) => {
-    expect(errorsOf(all, [lib])).toEqual([]);
+  it.each(['es2022', 'es2022,dom'])('the types of all portable entries compile with %s', (lib) => {
+    expect(errorsOf(all, lib)).toEqual([]);
   });
 });

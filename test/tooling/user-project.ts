@@ -1,9 +1,10 @@
 import { execFile } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { basename, join, resolve } from 'node:path';
+import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import ts from 'typescript';
+import { typeErrors } from './type-errors.js';
 
 /** A project of a user. It has the package as it is built, and the packages that this project has for its tests. */
 export class UserProject {
@@ -21,19 +22,12 @@ export class UserProject {
 
   /** What the compiler has against these modules, with the options of this project. */
   diagnose(modules: ReadonlyMap<string, string>): string[] {
-    const paths = Array.from(modules, ([name, code]) => {
-      writeFileSync(join(this.#folder, name), code);
-      return join(this.#folder, name);
-    });
-    const { config } = ts.readConfigFile('tsconfig.json', (path) => ts.sys.readFile(path));
-    const { options } = ts.parseJsonConfigFileContent({ ...config, include: [], files: paths }, ts.sys, resolve('.'));
+    for (const [name, code] of modules) writeFileSync(join(this.#folder, name), code);
     // Without paths, the names of the package lead to its declarations and not to its sources, as for users.
-    const program = ts.createProgram(paths, { ...options, paths: {}, typeRoots: ['node_modules/@types'] });
-    const of = (path: string): readonly ts.Diagnostic[] => {
-      const file = program.getSourceFile(path);
-      return [...program.getSyntacticDiagnostics(file), ...program.getSemanticDiagnostics(file)];
-    };
-    return paths.flatMap(of).map(sentence);
+    const compilerOptions = { paths: {} };
+    const config = { extends: resolve('tsconfig.json'), compilerOptions, include: [], files: [...modules.keys()] };
+    writeFileSync(join(this.#folder, 'tsconfig.json'), JSON.stringify(config));
+    return typeErrors(this.#folder, ['-p', '.']);
   }
 
   /** Runs a TypeScript program in an empty folder. Rejects unless it ends by itself, and well. */
@@ -54,9 +48,4 @@ export class UserProject {
   close(): void {
     rmSync(this.#folder, { recursive: true, force: true });
   }
-}
-
-function sentence({ file, start = 0, messageText }: ts.Diagnostic): string {
-  const { line } = file!.getLineAndCharacterOfPosition(start);
-  return `${basename(file!.fileName)}, line ${line + 1}: ${ts.flattenDiagnosticMessageText(messageText, ' ')}`;
 }

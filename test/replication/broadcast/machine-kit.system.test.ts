@@ -44,7 +44,7 @@ const setup: MachineSetup<BroadcastMessage, BroadcastCommand, BroadcastOutput, n
     },
   }),
   parseMessage,
-  runs: budget(10, 40),
+  runs: budget(3, 40),
 };
 
 describe('the machine of causal broadcast', () => {

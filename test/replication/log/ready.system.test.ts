@@ -8,6 +8,7 @@ import {
 import { MultiPaxosNode } from '../../../src/entries/paxos.js';
 import { RaftNode } from '../../../src/entries/raft.js';
 import { ZabNode } from '../../../src/entries/zab.js';
+import { isThorough } from '../../budget.js';
 import { line, startLogCluster, type LogCluster, type MemberOptions } from './log-cluster.js';
 
 type Options = LogNodeOptions<string> & { readonly electionTimeoutMs?: number; readonly stalledWriteMs?: number };
@@ -19,7 +20,7 @@ const protocols: [string, (options: Options) => Promise<Node>][] = [
   ['Multi-Paxos', (options) => MultiPaxosNode.open(options)],
 ];
 
-describe.each(protocols)('%s: a node', (_, open) => {
+describe.each(protocols)('%s: a node', (protocol, open) => {
   const start = (
     options: MemberOptions<Options> & { readonly ids?: string[] } = {},
   ): Promise<LogCluster<Node, Options>> => startLogCluster<Node, Options>(open, options);
@@ -173,19 +174,22 @@ describe.each(protocols)('%s: a node', (_, open) => {
     expect(await failure).toBe(reason);
   });
 
-  it('is waited for 30 s when the caller does not say for how long', async () => {
-    const cluster = await start();
-    await cluster.stop('c');
-    let over = false;
-    cluster
-      .get('a')
-      .node.ready()
-      .catch(() => (over = true));
-    await cluster.run(29_900);
-    expect(over).toBe(false);
-    await cluster.run(200);
-    expect(over).toBe(true);
-  });
+  it.runIf(isThorough || protocol === 'Raft')(
+    'is waited for 30 s when the caller does not say for how long',
+    async () => {
+      const cluster = await start();
+      await cluster.stop('c');
+      let over = false;
+      cluster
+        .get('a')
+        .node.ready()
+        .catch(() => (over = true));
+      await cluster.run(29_900);
+      expect(over).toBe(false);
+      await cluster.run(200);
+      expect(over).toBe(true);
+    },
+  );
 
   it('gives a change of members up when a new voter does not answer, and says why', async () => {
     const cluster = await start({ ids: ['a'], callTimeoutMs: 500 });

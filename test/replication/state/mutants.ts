@@ -195,7 +195,7 @@ export const stateMutants: readonly Mutant[] = [
   },
   {
     name: 'sends calls to a member that is being opened, and waits for their whole time',
-    suite: 'test/services/coordination/embedded/restarts.system.test.ts',
+    suite: 'test/services/coordination/embedded/restarts.long.test.ts',
     file: 'replication/sessions/leader-route.ts',
     find: 'if (this.#hasMet) return',
     replace: 'if (id !== null) return',

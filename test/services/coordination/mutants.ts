@@ -272,14 +272,14 @@ export const coordinationMutants: readonly Mutant[] = [
   },
   {
     name: 'sends write after write to a PostgreSQL whose standby is away',
-    suite: 'test/services/coordination/postgres/standby.system.test.ts',
+    suite: 'test/services/coordination/postgres/standby.long.test.ts',
     file: 'services/coordination/postgres/statements.ts',
     find: 'if (event === null) return;',
     replace: "if (event !== '') return;",
   },
   {
     name: 'cancels a commit that waits for a standby',
-    suite: 'test/services/coordination/postgres/standby.system.test.ts',
+    suite: 'test/services/coordination/postgres/standby.long.test.ts',
     file: 'io/sql/postgres-client.ts',
     find: 'if (isQueued) void query.cancel();',
     replace: 'void query.cancel();',

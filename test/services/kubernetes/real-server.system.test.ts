@@ -3,7 +3,7 @@ import { seededRandom } from '../../../src/base/core/random.js';
 import { pause, pauseInBackground } from '../../../src/base/waiting/index.js';
 import { systemClock } from '../../../src/entries/core.js';
 import { connectKubernetes, LeaseMutex, type LeaseOptions } from '../../../src/entries/kubernetes.js';
-import { budget } from '../../budget.js';
+import { budget, isThorough } from '../../budget.js';
 import { isInstalled } from '../../engines/installed.js';
 import { startKubernetes, type KubernetesServer } from '../../engines/kubernetes.js';
 import { LeaseServer, type Answer, type LeaseObject, type Method } from './api-server.js';
@@ -175,34 +175,38 @@ if (isInstalled('kubernetes')) {
 
     // client-go has no way to know that it was frozen: it leads on after it wakes, until its renewals have failed for the renew deadline.
     // So such a term counts until the freeze, and ours must begin a whole duration after its last renewal. All other terms count in full.
-    it('never have two leaders in a contest with kube-controller-manager', { timeout: ROUNDS * 60_000 }, async () => {
-      await using ours = await startOurs(server, 'contest', await account('candidate', VERBS));
-      await using go = await startGo(server, 'contest');
-      const contest = new Contest(ours, go);
-      for (let round = 0; round < ROUNDS; round++) await contest.play(round);
-      await contest.untilRenewed();
-      await go.stop('SIGKILL');
-      await expect.poll(() => contest.leader === ours && ours.terms.at(-1)!.to === Infinity).toBe(true);
-      expect(await ours.stop('SIGTERM')).toBe(0);
-      expect((await read('contest')).spec.holderIdentity).toBe('');
+    it.runIf(isThorough)(
+      'never have two leaders in a contest with kube-controller-manager',
+      { timeout: ROUNDS * 60_000 },
+      async () => {
+        await using ours = await startOurs(server, 'contest', await account('candidate', VERBS));
+        await using go = await startGo(server, 'contest');
+        const contest = new Contest(ours, go);
+        for (let round = 0; round < ROUNDS; round++) await contest.play(round);
+        await contest.untilRenewed();
+        await go.stop('SIGKILL');
+        await expect.poll(() => contest.leader === ours && ours.terms.at(-1)!.to === Infinity).toBe(true);
+        expect(await ours.stop('SIGTERM')).toBe(0);
+        expect((await read('contest')).spec.holderIdentity).toBe('');
 
-      const endOf = (term: Term): number => {
-        const freeze = contest.freezes.get(term);
-        return freeze === undefined ? term.to : Math.min(term.to, Math.max(freeze.at, freeze.renewedAt + TTL_MS));
-      };
-      const overlaps = go.terms.flatMap((theirs) =>
-        ours.terms.filter(({ from, to }) => from < endOf(theirs) && theirs.from < to).map((term) => [term, theirs]),
-      );
-      expect(overlaps).toEqual([]);
-      expect(Math.min(ours.terms.length, go.terms.length)).toBeGreaterThanOrEqual(Math.floor(ROUNDS / 2));
-      const tokens = ours.terms.map(({ token }) => token!);
-      expect(tokens.filter((token, index) => token <= (tokens[index - 1] ?? 0n))).toEqual([]);
-      if (process.env['ROUNDS'] === undefined) return;
-      const late = [...contest.freezes.keys()].map(
-        ({ from, to }) => to - ours.terms.find((next) => next.from > from)!.from,
-      );
-      const terms = { ours: ours.terms.length, go: go.terms.length };
-      console.log({ terms, faults: contest.faults, 'ms that Go led on after a freeze': late.map(Math.round).join() });
-    });
+        const endOf = (term: Term): number => {
+          const freeze = contest.freezes.get(term);
+          return freeze === undefined ? term.to : Math.min(term.to, Math.max(freeze.at, freeze.renewedAt + TTL_MS));
+        };
+        const overlaps = go.terms.flatMap((theirs) =>
+          ours.terms.filter(({ from, to }) => from < endOf(theirs) && theirs.from < to).map((term) => [term, theirs]),
+        );
+        expect(overlaps).toEqual([]);
+        expect(Math.min(ours.terms.length, go.terms.length)).toBeGreaterThanOrEqual(Math.floor(ROUNDS / 2));
+        const tokens = ours.terms.map(({ token }) => token!);
+        expect(tokens.filter((token, index) => token <= (tokens[index - 1] ?? 0n))).toEqual([]);
+        if (process.env['ROUNDS'] === undefined) return;
+        const late = [...contest.freezes.keys()].map(
+          ({ from, to }) => to - ours.terms.find((next) => next.from > from)!.from,
+        );
+        const terms = { ours: ours.terms.length, go: go.terms.length };
+        console.log({ terms, faults: contest.faults, 'ms that Go led on after a freeze': late.map(Math.round).join() });
+      },
+    );
   });
 }

@@ -89,7 +89,7 @@ function run(seed: number): { roles: Set<string>; names: number } {
 
 describe('a machine that is given forged inputs', () => {
   it('does not throw in any role, and keeps nothing of strangers', { timeout: 120_000 }, () => {
-    const results = seedsFor(300, 1000).map(namingSeed(run));
+    const results = seedsFor(100, 1000).map(namingSeed(run));
     expect(Math.max(...results.map(({ names }) => names))).toBeLessThanOrEqual(4); // the members, and one that a record names
     if (!hasDefaultSeeds) return;
     expect(new Set(results.flatMap(({ roles }) => [...roles]))).toEqual(new Set(['follower', 'candidate', 'leader']));

@@ -15,7 +15,7 @@ import { postgresUrl, startPostgres } from '../../engines/postgres.js';
 import { startRedis } from '../../engines/redis.js';
 import { embeddedPlace } from '../coordination/embedded/place.js';
 
-const COUNT = budget(96, 1024);
+const COUNT = budget(48, 1024);
 
 type Open = () => CoordinationStore | Promise<CoordinationStore>;
 

@@ -25,7 +25,7 @@ async function sql(dialect: (typeof dialectsHere)[number]): Promise<Place> {
 
 describe.each(
   budget(
-    dialectsHere.filter((name) => name !== 'mysql'),
+    dialectsHere.filter((name) => name === 'sqlite'),
     dialectsHere,
   ),
 )('quorate jobs on %s', (dialect) => testJobsCommands(() => sql(dialect), { hasTables: true }));

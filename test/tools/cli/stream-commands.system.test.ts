@@ -2,6 +2,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { connectNatsStreams } from '../../../src/entries/stream/nats.js';
 import { connectRedisStreams } from '../../../src/entries/stream/redis.js';
 import { sqlStreams } from '../../../src/entries/stream/sql.js';
+import { isThorough } from '../../budget.js';
 import { isInstalled } from '../../engines/installed.js';
 import { startNats } from '../../engines/nats.js';
 import { startRedis } from '../../engines/redis.js';
@@ -32,7 +33,9 @@ async function sql(dialect: (typeof dialectsHere)[number]): Promise<Place> {
 }
 
 const places: (readonly [string, () => Promise<Place>])[] = [
-  ...dialectsHere.map((dialect) => [dialect, () => sql(dialect)] as const),
+  ...dialectsHere
+    .filter((dialect) => isThorough || dialect !== 'mysql')
+    .map((dialect) => [dialect, () => sql(dialect)] as const),
   ...(isInstalled('redis') ? [['Redis', redis] as const] : []),
   ...(isInstalled('nats') ? [['NATS', nats] as const] : []),
 ];

@@ -274,7 +274,7 @@ const bugs: Readonly<Record<string, readonly (readonly [string, string, string, 
       'true ||',
     ],
   ],
-  'grpc/server-memory.system': [
+  'grpc/server-memory.long': [
     ['a closed call keeps its bytes', 'grpc/incoming-call.ts', 'this.#hold(-this.#heldBytes);', ''],
   ],
   'grpc/server': [

@@ -1,4 +1,5 @@
 import { describe } from 'vitest';
+import { isThorough } from '../../../budget.js';
 import { runCases } from '../../../tools/testing/conformance/run-cases.js';
 import { allStoreCases } from '../store-cases.js';
 import { embeddedPlace, onMultiPaxos, onZab } from './place.js';
@@ -7,7 +8,7 @@ describe('the embedded store on Raft', () => {
   runCases(allStoreCases({ place: () => embeddedPlace(['a']), maxExpiryDelayMs: 1000 }));
 });
 
-describe.each([
+describe.runIf(isThorough).each([
   ['Multi-Paxos', onMultiPaxos],
   ['Zab', onZab],
 ])('the embedded store on %s, with three members', (_, openMember) => {

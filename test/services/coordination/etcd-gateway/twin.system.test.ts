@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { etcdGateway, type GatewayHandler } from '../../../../src/entries/coordination/etcd-gateway.js';
 import { seededRandom } from '../../../../src/entries/core.js';
-import { budget, FIRST_SEED } from '../../../budget.js';
+import { budget, FIRST_SEED, isThorough } from '../../../budget.js';
 import { startEtcd } from '../../../engines/etcd.js';
 import { isInstalled } from '../../../engines/installed.js';
 import { embeddedPlace } from '../embedded/place.js';
@@ -61,7 +61,7 @@ describe.runIf(isInstalled('etcd'))('the gateway of an embedded store', () => {
   describe('with random requests', () => {
     const ask = useTwins();
 
-    it(`answers as etcd does (seed ${FIRST_SEED})`, async () => {
+    it.runIf(isThorough)(`answers as etcd does (seed ${FIRST_SEED})`, async () => {
       for (const ID of LEASES) await same(ask, ['lease/grant', { ID, TTL: 3600 }]);
       const requests = new RandomRequests(seededRandom(FIRST_SEED));
       for (let left = budget(500, 10_000); left > 0; left--) {

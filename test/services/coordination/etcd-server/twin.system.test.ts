@@ -128,7 +128,7 @@ describe.runIf(isInstalled('etcd'))('the gRPC API of an embedded store', () => {
       const collected = streams.map(collect);
       for (const ID of LEASES) await same(['lease/grant', { ID, TTL: 3600 }]);
       const requests = new RandomRequests(seededRandom(FIRST_SEED + 1));
-      for (let left = budget(500, 3000); left > 0 || requests.revision < 50; left--) {
+      for (let left = budget(200, 3000); left > 0 || requests.revision < 50; left--) {
         const call = requests.next();
         // etcd reads prev_kv when it sends an event, so a compaction would race with that.
         if (call[0] !== 'kv/compaction') requests.revision = (await same(call)) || requests.revision;
@@ -146,7 +146,7 @@ describe.runIf(isInstalled('etcd'))('the gRPC API of an embedded store', () => {
     it(`answers as etcd does while revisions are compacted (seed ${FIRST_SEED})`, async () => {
       const requests = new RandomRequests(seededRandom(FIRST_SEED + 2));
       requests.revision = await same(['kv/put', { key: base64('a') }]);
-      for (let left = budget(300, 2000); left > 0; left--)
+      for (let left = budget(150, 2000); left > 0; left--)
         requests.revision = (await same(requests.next())) || requests.revision;
     });
 

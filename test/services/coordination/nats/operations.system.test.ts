@@ -6,6 +6,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { Mutex } from '../../../../src/entries/coordination.js';
 import { connectNats } from '../../../../src/entries/coordination/nats.js';
 import { runCommand } from '../../../../src/tools/cli/run.js';
+import { isThorough } from '../../../budget.js';
 import { isInstalled } from '../../../engines/installed.js';
 import { startNatsWith } from '../../../engines/nats.js';
 import { writeTlsFiles } from '../../../engines/tls-files.js';
@@ -156,7 +157,7 @@ describe.runIf(isInstalled('nats'))('a bucket of NATS', () => {
     expect(errors).toContainEqual(expect.objectContaining({ code: 'went-back' }));
   });
 
-  it('hands a lock over at the same cost among ten times as many clients', async () => {
+  it.runIf(isThorough)('hands a lock over at the same cost among ten times as many clients', async () => {
     const { server, servers } = await start();
     const open = () => connectNats({ servers, pollMs: 10_000, callTimeoutMs: 60_000 });
     const requests = async () => (await server.monitor<{ in_msgs: number }>('varz')).in_msgs;

@@ -7,7 +7,7 @@ import type { MemberJobs } from '../../../../src/entries/jobs/embedded.js';
 import { connectJobs, openJobs } from '../../../../src/entries/jobs/node.js';
 import { jobEngineCases } from '../../../../src/entries/testing.js';
 import { freePorts } from '../../../process/free-ports.js';
-import { runCases } from '../../../tools/testing/conformance/run-cases.js';
+import { runCases, sampleOf } from '../../../tools/testing/conformance/run-cases.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'quorate-jobs-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
@@ -31,7 +31,8 @@ describe('three members', () => {
     for (const jobs of opened) await jobs.close();
   });
 
-  runCases(jobEngineCases({ place: () => ({ open: async () => (await connectJobs({ members })).engine }) }));
+  const open = async () => (await connectJobs({ members })).engine;
+  runCases(sampleOf(jobEngineCases({ place: () => ({ open }) })));
 
   it('run a job on a member that a client has added, and serve operators', async () => {
     await using client = await connectJobs({ members });

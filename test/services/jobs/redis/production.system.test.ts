@@ -3,6 +3,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { deferred } from '../../../../src/base/waiting/index.js';
 import type { Claim, Jobs, JobLimits } from '../../../../src/entries/jobs.js';
 import { connectRedisJobs, type RedisJobsOptions } from '../../../../src/entries/jobs/redis.js';
+import { isThorough } from '../../../budget.js';
 import { isInstalled } from '../../../engines/installed.js';
 import { startRedis, startRedisCluster, startSentinels, untilCopied } from '../../../engines/redis.js';
 import { writeTlsFiles } from '../../../engines/tls-files.js';
@@ -224,7 +225,7 @@ describe.runIf(isInstalled('redis'))('jobs on Redis', () => {
     expect({ status, stdout: String(stdout) }).toEqual({ status: 0, stdout: '2\n' });
   });
 
-  it('follow a failover by sentinels', async () => {
+  it.runIf(isThorough)('follow a failover by sentinels', async () => {
     const { primary, replica, sentinels, hosts, stop } = await startSentinels();
     onTestFinished(stop);
     const jobs = await open(`redis+sentinel://${hosts}/main`);

@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, describe, it } from 'vitest';
 import { connectPostgresJobs, sqlJobs } from '../../../../src/entries/jobs/sql.js';
 import { jobEngineCases } from '../../../../src/entries/testing.js';
-import { budget, isThorough } from '../../../budget.js';
+import { budget } from '../../../budget.js';
 import { isInstalled } from '../../../engines/installed.js';
 import { postgresUrl, startPgbouncer, startPostgres, type PostgresServer } from '../../../engines/postgres.js';
-import { runCases } from '../../../tools/testing/conformance/run-cases.js';
+import { runCases, sampleOf } from '../../../tools/testing/conformance/run-cases.js';
 import { onEachServer, onSqlite } from '../../transaction/databases.js';
 import { compareWithModel } from '../twin.js';
 import { isHeavy } from './bench.js';
@@ -20,7 +20,7 @@ onEachServer('the engine of jobs', (here) => {
 
   it('answers random calls as the model does', async () => {
     await using jobs = sqlJobs({ database: here.database });
-    await compareWithModel(jobs.engine, budget(10, 200));
+    await compareWithModel(jobs.engine, budget(3, 200));
   });
 });
 
@@ -33,5 +33,5 @@ describe.runIf(isInstalled('postgres'))('by url, serializable and behind PgBounc
   });
   afterAll(() => pooler.stop().then(() => server.stop()));
   const open = async () => (await connectPostgresJobs({ url: postgresUrl(pooler.port) })).engine;
-  runCases(jobEngineCases({ place: () => ({ open }) }).filter((one) => isThorough || !isHeavy(one)));
+  runCases(sampleOf(jobEngineCases({ place: () => ({ open }) })));
 });

@@ -1,6 +1,7 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { deferred } from '../../../../src/base/waiting/index.js';
 import { sqlJobs } from '../../../../src/entries/jobs/sql.js';
+import { isThorough } from '../../../budget.js';
 import { until } from '../../../engines/until.js';
 import { onEachServer } from '../../transaction/databases.js';
 import { begin, benchOn, intercepted } from './bench.js';
@@ -113,32 +114,35 @@ onEachServer('jobs', (here) => {
     await expect(claiming).rejects.toMatchObject({ code: 'unavailable' });
   });
 
-  it('keeps each key in order among several engines and transactions, across a crash of the server', async () => {
-    const databases = [here.open(), here.open(), here.open()];
-    const all = databases.map((database) => sqlJobs({ database, onError: () => {} }));
-    onTestFinished(async () => void (await Promise.all(all.map((jobs) => jobs.close()))));
-    const queues = all.map((jobs) => jobs.queue<number>('ordered'));
-    const seen: number[][] = [[], [], []];
-    for (const queue of queues)
-      queue.work(({ key, input }) => void seen[Number(key)]!.push(input), { concurrency: 2, ttlMs: 2000 });
-    const inputs = Array.from({ length: 20 }, (_, input) => input);
-    const addAll = (part: number[]) =>
-      Promise.all(
-        queues.map(async (queue, key) => {
-          for (const input of part) {
-            const options = { key: `${key}`, id: `${key}-${input}` };
-            if (input % 2 === 0) await queue.add(input, options);
-            else
-              await until(() =>
-                databases[key]!.transaction((query) => queue.add(input, { ...options, query })).then(() => true),
-              );
-          }
-        }),
-      );
-    await addAll(inputs.slice(0, 10));
-    await here.server!.restart();
-    await addAll(inputs.slice(10));
-    await until(async () => (await queues[0]!.counts()).done === 60);
-    for (const list of seen) expect(list.filter((input, at) => input !== list[at - 1])).toEqual(inputs);
-  });
+  it.runIf(isThorough)(
+    'keeps each key in order among several engines and transactions, across a crash of the server',
+    async () => {
+      const databases = [here.open(), here.open(), here.open()];
+      const all = databases.map((database) => sqlJobs({ database, onError: () => {} }));
+      onTestFinished(async () => void (await Promise.all(all.map((jobs) => jobs.close()))));
+      const queues = all.map((jobs) => jobs.queue<number>('ordered'));
+      const seen: number[][] = [[], [], []];
+      for (const queue of queues)
+        queue.work(({ key, input }) => void seen[Number(key)]!.push(input), { concurrency: 2, ttlMs: 2000 });
+      const inputs = Array.from({ length: 20 }, (_, input) => input);
+      const addAll = (part: number[]) =>
+        Promise.all(
+          queues.map(async (queue, key) => {
+            for (const input of part) {
+              const options = { key: `${key}`, id: `${key}-${input}` };
+              if (input % 2 === 0) await queue.add(input, options);
+              else
+                await until(() =>
+                  databases[key]!.transaction((query) => queue.add(input, { ...options, query })).then(() => true),
+                );
+            }
+          }),
+        );
+      await addAll(inputs.slice(0, 10));
+      await here.server!.restart();
+      await addAll(inputs.slice(10));
+      await until(async () => (await queues[0]!.counts()).done === 60);
+      for (const list of seen) expect(list.filter((input, at) => input !== list[at - 1])).toEqual(inputs);
+    },
+  );
 });

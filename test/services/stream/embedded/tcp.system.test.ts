@@ -10,6 +10,7 @@ import { backupFileJournal } from '../../../../src/entries/storage/file.js';
 import { connectStreams, openStreams } from '../../../../src/entries/stream/node.js';
 import { DirectoryFiles, MOST_OPEN_FILES } from '../../../../src/services/stream/node/files.js';
 import { runJournalCommand } from '../../../../src/tools/cli/journal.js';
+import { isThorough } from '../../../budget.js';
 import { freePorts } from '../../../process/free-ports.js';
 import { append, definition, readAll, record } from './world.js';
 
@@ -51,42 +52,49 @@ it.each(['client', 'directory'])('restores records and groups from a backup by a
   expect((await a.engine.groups.get(stream, 'g')).partitions).toMatchObject([{ offset: 5 }]);
 });
 
-it('loses nothing when its process is killed during and after snapshots', async () => {
-  const options = { id: 'a', members: await addresses('a'), directory: join(folder, 'killed'), ...SMALL };
-  const program = fileURLToPath(new URL('member.ts', import.meta.url));
-  const start = () =>
-    spawn(process.execPath, ['--import', 'tsx', program, JSON.stringify(options)], {
-      stdio: ['pipe', 'pipe', 'inherit'],
-    });
-  mkdirSync(options.directory);
-  let child = start();
-  try {
-    await using client = await connectStreams({ members: options.members, timeoutMs: Infinity, onError() {} });
-    const stream = client.stream<number>('s');
-    let [count, isOver] = [0, false];
-    const writing = (async () => {
-      while (!isOver) await stream.append({ data: count++ });
-    })();
-    // The first file that a snapshot changes is a checkpoint, then come the records, then the note of their sync.
-    for (const moment of [/^checkpoint/, /^\d.*records$/, /^synced/, null]) {
-      await once(child.stdout, 'data');
-      const watcher = watch(options.directory, (_, name) => moment?.test(name ?? '') === true && child.kill('SIGKILL'));
-      if (moment === null) child.kill('SIGKILL');
+it.runIf(isThorough)(
+  'loses nothing when its process is killed during and after snapshots',
+  async () => {
+    const options = { id: 'a', members: await addresses('a'), directory: join(folder, 'killed'), ...SMALL };
+    const program = fileURLToPath(new URL('member.ts', import.meta.url));
+    const start = () =>
+      spawn(process.execPath, ['--import', 'tsx', program, JSON.stringify(options)], {
+        stdio: ['pipe', 'pipe', 'inherit'],
+      });
+    mkdirSync(options.directory);
+    let child = start();
+    try {
+      await using client = await connectStreams({ members: options.members, timeoutMs: Infinity, onError() {} });
+      const stream = client.stream<number>('s');
+      let [count, isOver] = [0, false];
+      const writing = (async () => {
+        while (!isOver) await stream.append({ data: count++ });
+      })();
+      // The first file that a snapshot changes is a checkpoint, then come the records, then the note of their sync.
+      for (const moment of [/^checkpoint/, /^\d.*records$/, /^synced/, null]) {
+        await once(child.stdout, 'data');
+        const watcher = watch(
+          options.directory,
+          (_, name) => moment?.test(name ?? '') === true && child.kill('SIGKILL'),
+        );
+        if (moment === null) child.kill('SIGKILL');
+        await once(child, 'exit');
+        watcher.close();
+        child = start();
+      }
+      isOver = true;
+      await writing;
+      const records = await readAll(client.engine, (await client.streams())[0]!);
+      expect(records.map(({ offset, data }) => [offset, data])).toEqual(
+        Array.from({ length: count }, (_, n) => [n, `${n}`]),
+      );
+    } finally {
+      child.kill('SIGKILL');
       await once(child, 'exit');
-      watcher.close();
-      child = start();
     }
-    isOver = true;
-    await writing;
-    const records = await readAll(client.engine, (await client.streams())[0]!);
-    expect(records.map(({ offset, data }) => [offset, data])).toEqual(
-      Array.from({ length: count }, (_, n) => [n, `${n}`]),
-    );
-  } finally {
-    child.kill('SIGKILL');
-    await once(child, 'exit');
-  }
-}, 240_000);
+  },
+  240_000,
+);
 
 it.skipIf(process.platform !== 'linux')('keeps only so many files open', async () => {
   const files = new DirectoryFiles(mkdtempSync(join(folder, 'many')));

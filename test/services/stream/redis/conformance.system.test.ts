@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe } from 'vitest';
 import { connectRedisStreams } from '../../../../src/entries/stream/redis.js';
 import { streamEngineCases } from '../../../../src/entries/testing.js';
+import { budget } from '../../../budget.js';
 import { isInstalled } from '../../../engines/installed.js';
 import { startRedis, startRedisCluster } from '../../../engines/redis.js';
 import { runCases } from '../../../tools/testing/conformance/run-cases.js';
@@ -20,13 +21,18 @@ async function startCluster() {
   return { url: `redis+cluster://app:PASSWORD@127.0.0.1:${second.port}`, stop };
 }
 
-describe.runIf(isInstalled('redis')).each([
+const servers = [
   ['Redis', startServer],
   ['Redis Cluster', startCluster],
-])('streams on %s, with the least rights of the guide', (_, start) => {
-  let server: Awaited<ReturnType<typeof start>>;
-  beforeAll(async () => void (server = await start()));
-  afterAll(() => server.stop());
-  const open = async () => (await connectRedisStreams({ url: server.url })).engine;
-  runCases(streamEngineCases({ place: () => ({ open }) }));
-});
+] as const;
+
+describe.runIf(isInstalled('redis')).each(servers.slice(0, budget(1, 2)))(
+  'streams on %s, with the least rights of the guide',
+  (_, start) => {
+    let server: Awaited<ReturnType<typeof start>>;
+    beforeAll(async () => void (server = await start()));
+    afterAll(() => server.stop());
+    const open = async () => (await connectRedisStreams({ url: server.url })).engine;
+    runCases(streamEngineCases({ place: () => ({ open }) }));
+  },
+);

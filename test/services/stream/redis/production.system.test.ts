@@ -3,6 +3,7 @@ import { Redis } from 'ioredis';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { Stream, StreamOptions, Streams } from '../../../../src/entries/stream.js';
 import { connectRedisStreams, type RedisStreamsOptions } from '../../../../src/entries/stream/redis.js';
+import { isThorough } from '../../../budget.js';
 import { isInstalled } from '../../../engines/installed.js';
 import { startRedis, startRedisCluster, startSentinels, untilCopied } from '../../../engines/redis.js';
 import { writeTlsFiles } from '../../../engines/tls-files.js';
@@ -308,7 +309,7 @@ describe.runIf(isInstalled('redis'))('streams on Redis', () => {
     expect({ status, stdout: String(stdout) }).toEqual({ status: 0, stdout: '2\n' });
   });
 
-  it('follow a failover by sentinels', async () => {
+  it.runIf(isThorough)('follow a failover by sentinels', async () => {
     const { primary, replica, sentinels, hosts, stop } = await startSentinels();
     onTestFinished(stop);
     const roundTrip = await consuming(`redis+sentinel://${hosts}/main`);

@@ -3,7 +3,7 @@ import { connectPostgresStreams, sqlStreams } from '../../../../src/entries/stre
 import { streamEngineCases } from '../../../../src/entries/testing.js';
 import { isInstalled } from '../../../engines/installed.js';
 import { postgresUrl, startPgbouncer, startPostgres, type PostgresServer } from '../../../engines/postgres.js';
-import { runCases } from '../../../tools/testing/conformance/run-cases.js';
+import { runCases, sampleOf } from '../../../tools/testing/conformance/run-cases.js';
 import { isHeavy } from '../../jobs/sql/bench.js';
 import { onEachServer, onSqlite } from '../../transaction/databases.js';
 
@@ -26,5 +26,5 @@ describe.runIf(isInstalled('postgres'))('by url, serializable and behind PgBounc
   });
   afterAll(() => pooler.stop().then(() => server.stop()));
   const open = async () => (await connectPostgresStreams({ url: postgresUrl(pooler.port) })).engine;
-  runCases(streamEngineCases({ place: () => ({ open }) }));
+  runCases(sampleOf(streamEngineCases({ place: () => ({ open }) })));
 });

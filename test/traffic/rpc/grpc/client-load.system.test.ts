@@ -3,13 +3,13 @@ import { promisify } from 'node:util';
 import { describe, expect, it } from 'vitest';
 import { deferred } from '../../../../src/base/waiting/index.js';
 import { implement, protobufCodec } from '../../../../src/entries/rpc.js';
-import { budget } from '../../../budget.js';
+import { budget, isThorough } from '../../../budget.js';
 import { bare, clientOf, drain, echo, failureOf, kinds } from './client-scene.js';
 import { interop, interopRoot } from './interop.js';
 import { grpcJsServer } from './peer-servers.js';
 import { serve } from './scene.js';
 
-describe('under load', () => {
+describe.runIf(isThorough)('under load', () => {
   /** Makes calls from 16 loops until `action` is done. */
   async function during(
     call: (number: number) => Promise<unknown>,

@@ -4,6 +4,7 @@ import { fromJSON } from '@grpc/proto-loader';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { protobufCodec } from '../../../../src/entries/rpc.js';
 import type { GrpcServerOptions } from '../../../../src/entries/rpc/grpc.js';
+import { isThorough } from '../../../budget.js';
 import { Authority } from '../../../io/transport/certificates.js';
 import { INITIAL, interopHandlers, interopRoot, ofSize, TRAILING, type Message } from './interop.js';
 import { serve } from './scene.js';
@@ -177,7 +178,7 @@ describe('the interop cases of errors and metadata, with grpc-js as the client',
     await closed;
   });
 
-  it('fails no call of a busy grpc-js when it closes, and another server is there', async () => {
+  it.runIf(isThorough)('fails no call of a busy grpc-js when it closes, and another server is there', async () => {
     const other = await serve({ services: [interopHandlers], codecs: [protobufCodec(interopRoot)] });
     const spread = { 'grpc.service_config': '{"loadBalancingConfig":[{"round_robin":{}}]}' };
     const { call, grpc, callers } = await start({ client: spread, other: other.grpc.address });

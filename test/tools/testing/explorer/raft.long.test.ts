@@ -106,14 +106,14 @@ describe('the Raft machine with a planted bug', () => {
 
   const separately: Mutant = {
     name: 'explored - appends a configuration while another is open',
-    suite: 'test/tools/testing/explorer/raft.system.test.ts',
+    suite: 'test/tools/testing/explorer/raft.long.test.ts',
     file: 'replication/consensus/leader-log/membership.ts',
     find: 'configurationIndex(state) > commitIndex || ',
     replace: '',
   };
   const tooEarly: Mutant = {
     name: 'explored - changes members before an entry of its own term is committed',
-    suite: 'test/tools/testing/explorer/raft.system.test.ts',
+    suite: 'test/tools/testing/explorer/raft.long.test.ts',
     file: 'replication/consensus/leader-log/membership.ts',
     find: ' || commitIndex < termStartIndex',
     replace: '',

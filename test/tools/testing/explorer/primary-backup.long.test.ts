@@ -184,7 +184,7 @@ const bugs: readonly Bug[] = [
 ];
 
 function mutantOf({ name, file, find, replace }: Bug): Mutant {
-  const suite = 'test/tools/testing/explorer/primary-backup.system.test.ts';
+  const suite = 'test/tools/testing/explorer/primary-backup.long.test.ts';
   return { name: `explored primary - ${name}`, suite, file, find, replace };
 }
 
