@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url';
 /** A known bug, planted by replacing one passage of one source file. */
 export interface Mutant {
   readonly name: string;
-  /** The test file that must fail, relative to the project. */
+  /** The test file that must fail, relative to the project. `NAME.` stands for the files of that name in all runs. */
   readonly suite: string;
   /** Relative to `src/`. */
   readonly file: string;

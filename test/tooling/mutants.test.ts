@@ -1,8 +1,10 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { allMutants } from '../all-mutants.js';
+import { testFiles } from '../suites.js';
 
 const root = new URL('../../', import.meta.url);
+const files = testFiles();
 
 describe.each(Object.entries(allMutants))('the mutants of %s', (_, mutants) => {
   it('can be planted: their passages are in the sources once each', () => {
@@ -13,7 +15,9 @@ describe.each(Object.entries(allMutants))('the mutants of %s', (_, mutants) => {
   });
 
   it('change something, have suites that are there, and names of their own', () => {
-    const wrong = mutants.filter(({ suite, find, replace }) => find === replace || !existsSync(new URL(suite, root)));
+    const wrong = mutants.filter(
+      ({ suite, find, replace }) => find === replace || !files.some((file) => file.startsWith(suite)),
+    );
     expect(wrong.map(({ name }) => name)).toEqual([]);
     expect(new Set(mutants.map(({ name }) => name)).size).toBe(mutants.length);
   });

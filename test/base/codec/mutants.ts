@@ -1,7 +1,7 @@
 import type { Mutant } from '../../mutants.js';
 
 const decoding = { suite: 'test/base/codec/decoder.test.ts', file: 'base/codec/decoder.ts' };
-const roundTrips = { suite: 'test/base/codec/messagepack.test.ts', file: 'base/codec/utf8.ts' };
+const roundTrips = { suite: 'test/base/codec/messagepack.', file: 'base/codec/utf8.ts' };
 const inJsdom = { suite: 'test/tooling/jsdom-globals.system.test.ts', file: 'base/core/utf8.ts' };
 
 /** Bugs that decoders have had, or might. Each must be found by its suite. */

@@ -53,14 +53,14 @@ export const hashingMutants: readonly Mutant[] = [
   },
   {
     name: 'a ring keeps the points of a node whose weight has changed',
-    suite: 'test/base/hashing/ring-changes.test.ts',
+    suite: 'test/base/hashing/ring-changes.system.test.ts',
     file: 'base/hashing/points.ts',
     find: ' && this.#sizes[old] === sizes[number]',
     replace: '',
   },
   {
     name: 'a point that two nodes have stays with the one that was there first',
-    suite: 'test/base/hashing/ring-changes.test.ts',
+    suite: 'test/base/hashing/ring-changes.system.test.ts',
     file: 'base/hashing/points.ts',
     find: 'hash < otherHash || (hash === otherHash && node < otherNode)',
     replace: 'hash <= otherHash',
@@ -144,7 +144,7 @@ export const hashingMutants: readonly Mutant[] = [
   },
   {
     name: 'a plan that takes a copy back loses the way to it',
-    suite: 'test/base/hashing/sharding/flow.test.ts',
+    suite: 'test/base/hashing/sharding/flow.system.test.ts',
     file: 'base/hashing/sharding/flow.ts',
     find: 'this.#arcs[this.#arcs[arc + TWIN]! + CAPACITY]! += amount;',
     replace: 'if (this.#arcs[arc + COST]! >= 0) this.#arcs[this.#arcs[arc + TWIN]! + CAPACITY]! += amount;',

@@ -39,7 +39,7 @@ export const quorumMutants: readonly Mutant[] = [
   },
   {
     name: 'the proof that quorums meet skips pairs',
-    suite: 'test/base/quorum/pairs.test.ts',
+    suite: 'test/base/quorum/pairs.system.test.ts',
     file: 'base/quorum/intersection.ts',
     find: 'const key = `${from} ${one.key} ${other.key}`;',
     replace: 'const key = `${from} ${one.key}`;',
@@ -60,21 +60,21 @@ export const quorumMutants: readonly Mutant[] = [
   },
   {
     name: 'leaves an older version with a write quorum',
-    suite: 'test/base/quorum/read-repair.test.ts',
+    suite: 'test/base/quorum/read-repair.',
     file: 'base/quorum/read-repair.ts',
     find: '[...yes.values()].sort(order).at(-1)!',
     replace: '[...yes.values()][0]!',
   },
   {
     name: 'returns what it read before a write quorum has it',
-    suite: 'test/base/quorum/read-repair.test.ts',
+    suite: 'test/base/quorum/read-repair.',
     file: 'base/quorum/read-repair.ts',
     find: 'if (isQuorum(systems.write, holders)) return { value, repaired: [] };',
     replace: 'if (isQuorum(systems.read, holders)) return { value, repaired: [] };',
   },
   {
     name: 'cuts writes off once it has a quorum',
-    suite: 'test/base/quorum/read-repair.test.ts',
+    suite: 'test/base/quorum/read-repair.',
     file: 'base/quorum/read-repair.ts',
     find: 'first: members.filter((member) => yes.has(member)),',
     replace: 'first: members.filter((member) => yes.has(member)), stopRest: true,',
@@ -102,7 +102,7 @@ export const quorumMutants: readonly Mutant[] = [
   },
   {
     name: 'the write back ignores the signal',
-    suite: 'test/base/quorum/read-repair.test.ts',
+    suite: 'test/base/quorum/read-repair.',
     file: 'base/quorum/read-repair.ts',
     find: '    ...shared,\n',
     replace: '    ...shared,\n    signal: undefined,\n',

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { gather } from '../../../src/entries/quorum.js';
+import { gather, readRepair } from '../../../src/entries/quorum.js';
 import { checkLinearizability, registerModel } from '../../../src/entries/testing.js';
-import { budget } from '../../budget.js';
+import { budget, seedsFor } from '../../budget.js';
 import { compare, history, type Reader } from './read-repair-fixtures.js';
 
 /** The same without the second half. */
@@ -10,7 +10,25 @@ const plain: Reader = async ({ clock, read }, { read: system }) => {
   return [...yes.values()].sort(compare).at(-1)!;
 };
 
+const repairing: Reader = async (cluster, systems) => {
+  const { clock, read, write } = cluster;
+  return (await readRepair({ clock, systems, read, write, compare, timeoutMs: 1000, hedgeAfterMs: 40 })).value;
+};
+
 describe('a register that is read with readRepair', () => {
+  it('is atomic: the history of its clients is linearizable', async () => {
+    const seeds = seedsFor(4, 150);
+    let reads = 0;
+    for (const seed of seeds) {
+      const operations = await history(seed, repairing);
+      const result = checkLinearizability(operations, registerModel('none'));
+      expect(result.verdict, `seed ${seed}`).toBe('ok');
+      reads += operations.filter(({ input, outcome }) => input.op === 'read' && outcome === 'ok').length;
+    }
+
+    expect(reads).toBeGreaterThan(0.9 * 18 * seeds.length);
+  });
+
   it('is not without the write back: a second read finds what is older', async () => {
     let violations = 0;
     for (let seed = 0; seed < budget(12, 150); seed++) {

@@ -9,10 +9,8 @@ import {
   type ReadRepairOptions,
   type ReadWriteSystem,
 } from '../../../src/entries/quorum.js';
-import { checkLinearizability, registerModel } from '../../../src/entries/testing.js';
-import { seedsFor } from '../../budget.js';
 import { broken, CountingClock, failed, watch, type Watched } from './scripted.js';
-import { compare, history, three, type Reader } from './read-repair-fixtures.js';
+import { three } from './read-repair-fixtures.js';
 
 /** What one replica does: its version, after how long it answers reads and writes, and how writes end. */
 type Line = readonly [version: number, readMs: number, writeMs: number, writes?: 'fails' | 'never'];
@@ -140,26 +138,6 @@ describe('readRepair', () => {
     const options = { first: ['a'], hedgeAfterMs: 30 };
     const { at, value } = await run({ a: [7, 5, 1], b: [7, 99, 1], c: [7, 5, 1] }, three, options);
     expect([at, value]).toEqual([35, { value: 7, repaired: [] }]);
-  });
-});
-
-const repairing: Reader = async (cluster, systems) => {
-  const { clock, read, write } = cluster;
-  return (await readRepair({ clock, systems, read, write, compare, timeoutMs: 1000, hedgeAfterMs: 40 })).value;
-};
-
-describe('a register that is read with readRepair', () => {
-  it('is atomic: the history of its clients is linearizable', async () => {
-    const seeds = seedsFor(4, 150);
-    let reads = 0;
-    for (const seed of seeds) {
-      const operations = await history(seed, repairing);
-      const result = checkLinearizability(operations, registerModel('none'));
-      expect(result.verdict, `seed ${seed}`).toBe('ok');
-      reads += operations.filter(({ input, outcome }) => input.op === 'read' && outcome === 'ok').length;
-    }
-
-    expect(reads).toBeGreaterThan(0.9 * 18 * seeds.length);
   });
 });
 

@@ -1,8 +1,6 @@
 import { expect, it, vi } from 'vitest';
-import { deferred } from '../../../src/base/waiting/index.js';
 import { Runner } from '../../../src/base/waiting/runner.js';
 import { FinalError, RetryLaterError, verdictOf } from '../../../src/base/waiting/verdict.js';
-import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
 
 const rules = { backoffMs: 10, maxBackoffMs: 10 };
 
@@ -16,25 +14,6 @@ it('starts handlers in order, for 10 ms of each turn of the event loop', async (
     [1, 2, 3, 4, 5].map((id) => runner.run({ what: 'it', holdMs: 0 }, () => (events.push(id), (now += 5)))),
   );
   expect(events).toEqual([1, 2, 'turn', 3, 4, 'turn', 5]);
-});
-
-it('reports stuck handlers each minute, and lets others replace 1,000 of them at a time', async () => {
-  const clock = new VirtualClock();
-  const counts = { reports: 0, replaced: 0 };
-  const runner = new Runner({ clock, timeoutMs: 100, report: () => void counts.reports++ });
-  const terms = { what: 'it', holdMs: Infinity, onStuck: () => void counts.replaced++ };
-  const hang = async (length: number, ms: number) => {
-    const { promise, resolve } = deferred();
-    const runs = Array.from({ length }, () => runner.run(terms, () => promise));
-    await clock.run(ms);
-    resolve();
-    return new Set((await Promise.allSettled(runs)).map(({ status }) => status));
-  };
-  expect(await hang(1, 1099)).toEqual(new Set(['rejected']));
-  await hang(1, 121_100);
-  expect(counts).toEqual({ reports: 3, replaced: 1 });
-  await hang(1001, 1100);
-  expect(counts).toEqual({ reports: 1004, replaced: 1001 });
 });
 
 it('repeats the last fixed pause, and gives up at maxAttempts', () => {

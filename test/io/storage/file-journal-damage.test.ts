@@ -49,7 +49,7 @@ describe.each([
 ])('a file journal whose records came in $how', ({ together }) => {
   it('loses only what was cut off, wherever the file ends, and goes on', async () => {
     const { layer, intact } = await prepare(4, together);
-    for (let size = 0; size <= intact.length; size += budget(3, 1)) {
+    for (let size = 0; size <= intact.length; size += budget(7, 1)) {
       layer.damage(SEGMENT, intact.subarray(0, size));
       const whole = Math.max(0, Math.floor((size - HEADER_BYTES) / FRAME_BYTES));
       expect(await outcome(layer), `cut at ${size}`).toEqual(expected(whole));

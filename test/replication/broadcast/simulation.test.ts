@@ -84,14 +84,14 @@ function run(
 
 describe('causal broadcast in simulations', () => {
   it('delivers everything to all in causal order while messages are lost and members are cut off', () => {
-    const { delivered, misses } = run(budget(3, 300), noCrashes, 60_000);
-    expect(delivered).toBeGreaterThan(budget(3, 300) * 300);
+    const { delivered, misses } = run(budget(1, 300), noCrashes, 60_000);
+    expect(delivered).toBeGreaterThan(budget(1, 300) * 300);
     expect(misses).toBe(0);
   });
 
   it('goes on after crashes, says when something is missed, and comes to rest', () => {
-    const { delivered, misses } = run(budget(3, 300), {}, 2000);
-    expect(delivered).toBeGreaterThan(budget(3, 300) * 100);
+    const { delivered, misses } = run(budget(1, 300), {}, 2000);
+    expect(delivered).toBeGreaterThan(budget(1, 300) * 100);
     expect(misses).toBeGreaterThan(0);
   });
 });

@@ -3,27 +3,27 @@ import type { Mutant } from '../../mutants.js';
 const driver = 'test/io/driver/driver.test.ts';
 const channelDriver = 'test/io/driver/channel-driver.test.ts';
 const raftCalls = 'test/replication/raft/node-calls.system.test.ts';
-const paxosNode = 'test/replication/paxos/multi-paxos/node.test.ts';
+const paxosNode = 'test/replication/paxos/multi-paxos/node.';
 
 /** Mistakes of those that run machines. Both kinds of log must notice what goes wrong between them and their users. */
 export const hostMutants: readonly Mutant[] = [
   {
     name: 'a node that closes forgets its last commits',
-    suite: 'test/house/destroying.test.ts',
+    suite: 'test/house/destroying.system.test.ts',
     file: 'replication/log/log-host.ts',
     find: 'void storeLastCommit(this.#options);',
     replace: '',
   },
   {
     name: 'a snapshot replaces committed entries that it lacks',
-    suite: 'test/house/destroying.test.ts',
+    suite: 'test/house/destroying.system.test.ts',
     file: 'replication/consensus/history.ts',
     find: 'index <= snapshot.index &&',
     replace: 'index > snapshot.index &&',
   },
   {
     name: 'logs that used a term twice are taken for equal',
-    suite: 'test/replication/log/lost-commits.test.ts',
+    suite: 'test/replication/log/lost-commits.system.test.ts',
     file: 'replication/consensus/leader-log/node/samples.ts',
     find: 'trySend(channel, to, sample);',
     replace: '',
@@ -72,7 +72,7 @@ export const hostMutants: readonly Mutant[] = [
   },
   {
     name: 'whoever waits for a failed node is not told',
-    suite: 'test/replication/raft/node-failures.test.ts',
+    suite: 'test/replication/raft/node-failures.system.test.ts',
     file: 'io/driver/channel-driver.ts',
     find: 'this.#options.ended(reason);',
     replace: '',
@@ -189,7 +189,7 @@ export const hostMutants: readonly Mutant[] = [
   },
   {
     name: 'a change that is given up is not taken back',
-    suite: 'test/replication/raft/node-members.test.ts',
+    suite: 'test/replication/raft/node-members.system.test.ts',
     file: 'replication/log/pending-requests.ts',
     find: "() => this.#submit({ type: 'cancelChange', id })",
     replace: '() => {}',
@@ -280,7 +280,7 @@ export const hostMutants: readonly Mutant[] = [
   },
   {
     name: 'checkCommand that says no by its result refuses nothing',
-    suite: 'test/replication/log/state-machine.test.ts',
+    suite: 'test/replication/log/state-machine.system.test.ts',
     file: 'replication/log/state-machine.ts',
     find: 'if (returned !== false && !isPromise(returned)) return;',
     replace: 'if (!isPromise(returned)) return;',
@@ -490,28 +490,28 @@ export const hostMutants: readonly Mutant[] = [
   },
   {
     name: 'a cluster id is final once any follower has it',
-    suite: 'test/replication/log/cluster-id.test.ts',
+    suite: 'test/replication/log/cluster-id.system.test.ts',
     file: 'replication/log/cluster-id.ts',
     find: 'answers.every(',
     replace: 'answers.some(',
   },
   {
     name: 'a member without a leader binds clients to its cluster',
-    suite: 'test/replication/log/cluster-id.test.ts',
+    suite: 'test/replication/log/cluster-id.system.test.ts',
     file: 'replication/log/cluster-id.ts',
     find: 'leader === null ? undefined : this.final',
     replace: 'leader === null ? this.final : this.final',
   },
   {
     name: 'a client moves to the cluster that answered last',
-    suite: 'test/replication/log/cluster-id.test.ts',
+    suite: 'test/replication/log/cluster-id.system.test.ts',
     file: 'replication/log/cluster-requests.ts',
     find: 'expected ??= found',
     replace: 'expected = found',
   },
   {
     name: 'a client follows one of its members to another cluster',
-    suite: 'test/replication/log/cluster-id.test.ts',
+    suite: 'test/replication/log/cluster-id.system.test.ts',
     file: 'replication/log/cluster-requests.ts',
     find: '.every((id) => members.has(id))',
     replace: '.some((id) => members.has(id))',

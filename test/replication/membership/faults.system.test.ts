@@ -1,7 +1,17 @@
 import { describe, expect, it } from 'vitest';
-import { SEEDS, links, settled } from './faults-setup.js';
+import { links, SEEDS, settled } from './faults-setup.js';
 
 describe.each(SEEDS)('a group, seed %i', (seed) => {
+  it('becomes one again by itself after it was cut in two', () => {
+    const group = settled(30, seed);
+    const [left, right] = [group.names.slice(0, 15), group.names.slice(15)];
+    group.simulation.fault({ type: 'cut', ms: 120_000, links: [...links(left, right), ...links(right, left)] });
+    group.simulation.run(119_000);
+    expect(group.strangers()).toHaveLength(2 * 15 * 15);
+    group.simulation.run(90_000);
+    expect(group.strangers()).toEqual([]);
+  });
+
   it('keeps a member that some others do not hear', () => {
     const group = settled(30, seed);
     group.simulation.fault({ type: 'cut', ms: Infinity, links: links(['m3'], group.names.slice(20)) });

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { isThorough } from '../../budget.js';
 import { Group } from './group-simulation.js';
-import { SEEDS, links, settled } from './faults-setup.js';
+import { SEEDS, settled } from './faults-setup.js';
 
 describe.each(SEEDS)('a group, seed %i', (seed) => {
   it.runIf(isThorough)('loses almost nobody when 30 % of all messages are lost', () => {
@@ -11,16 +11,6 @@ describe.each(SEEDS)('a group, seed %i', (seed) => {
     expect(group.said('failed').length).toBeLessThan(5);
     group.simulation.heal();
     group.simulation.run(60_000);
-    expect(group.strangers()).toEqual([]);
-  });
-
-  it('becomes one again by itself after it was cut in two', () => {
-    const group = settled(30, seed);
-    const [left, right] = [group.names.slice(0, 15), group.names.slice(15)];
-    group.simulation.fault({ type: 'cut', ms: 120_000, links: [...links(left, right), ...links(right, left)] });
-    group.simulation.run(119_000);
-    expect(group.strangers()).toHaveLength(2 * 15 * 15);
-    group.simulation.run(90_000);
     expect(group.strangers()).toEqual([]);
   });
 

@@ -124,7 +124,7 @@ const setup: MachineSetup<MembershipMessage, MembershipCommand, MembershipOutput
       },
     };
   },
-  runs: budget(2, 40),
+  runs: budget(6, 40),
 };
 
 describe('the machine of memberships', () => {

@@ -1,8 +1,8 @@
 import type { Mutant } from '../../mutants.js';
 
 const rules = 'test/replication/membership/rules.test.ts';
-const faults = 'test/replication/membership/faults.test.ts';
-const explored = 'test/replication/membership/explored.test.ts';
+const faults = 'test/replication/membership/faults.';
+const explored = 'test/replication/membership/explored.system.test.ts';
 
 /** Bugs that implementations of SWIM have had, or might. Each must be found by its suite. */
 export const membershipMutants: readonly Mutant[] = [
@@ -92,7 +92,7 @@ export const membershipMutants: readonly Mutant[] = [
   },
   {
     name: 'a member leaves only when it has passed on what all others say',
-    suite: 'test/replication/membership/group.test.ts',
+    suite: 'test/replication/membership/group.system.test.ts',
     file: 'replication/membership/machine.ts',
     find: 'this.#news.finish(now)',
     replace: 'this.#news.hurry(now)',
@@ -156,21 +156,21 @@ export const membershipMutants: readonly Mutant[] = [
   },
   {
     name: 'members pass on what others know already',
-    suite: 'test/replication/membership/digest.test.ts',
+    suite: 'test/replication/membership/digest.system.test.ts',
     file: 'replication/membership/machine.ts',
     find: 'if (this.#exchange.answered(from, sync, this.#news.waiting.updates, now)) this.#news.spread();',
     replace: 'this.#exchange.answered(from, sync, this.#news.waiting.updates, now);',
   },
   {
     name: 'a member that asks what others know does not tell what they lack',
-    suite: 'test/replication/membership/digest.test.ts',
+    suite: 'test/replication/membership/digest.system.test.ts',
     file: 'replication/membership/exchange.ts',
     find: 'if (differing !== null && differing.length > 0) this.#send(from, false, differing);',
     replace: '',
   },
   {
     name: 'a restarted member is not found by its digest',
-    suite: 'test/replication/membership/digest.test.ts',
+    suite: 'test/replication/membership/digest.system.test.ts',
     file: 'replication/membership/digest.ts',
     find: 'hashAscii(member.run, ',
     replace: "hashAscii('', ",

@@ -1,7 +1,25 @@
 import { describe, expect, it } from 'vitest';
 import { parseToken, Session, SessionReplica } from '../../../src/entries/session-token.js';
+import { DurableGroup, HOUR_MS, runsOf } from './forgetting-setup.js';
 import { textOf } from './group.js';
-import { HOUR_MS, runsOf, DurableGroup } from './forgetting-setup.js';
+
+describe('replicas forget', () => {
+  it('runs of which nothing is left, once all members have all of them', async () => {
+    const group = new DurableGroup();
+    const ids = ['a', 'b', 'c'];
+    for (const id of ids) await group.start(id, ids);
+    for (let i = 0; i < 10; i++) {
+      const replica = await group.start(ids[i % 3]!, ids);
+      replica.data.tags.add(i);
+      await group.equal();
+      replica.data.tags.delete(i);
+    }
+    expect(runsOf(group.all[0]!).length).toBeGreaterThan(5);
+    await group.clock.run(2 * HOUR_MS);
+    for (const replica of group.all) expect(runsOf(replica).length).toBeLessThanOrEqual(3);
+    expect(group.all.map(textOf)).toEqual(group.all.map(() => '[[],null,[]]'));
+  });
+});
 
 describe('replicas beside one of an older version', () => {
   it('forget nothing, and go on with one that went back to it', async () => {

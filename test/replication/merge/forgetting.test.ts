@@ -5,22 +5,6 @@ import { textOf, type Replica } from './group.js';
 import { HOUR_MS, runsOf, DurableGroup } from './forgetting-setup.js';
 
 describe('replicas forget', () => {
-  it('runs of which nothing is left, once all members have all of them', async () => {
-    const group = new DurableGroup();
-    const ids = ['a', 'b', 'c'];
-    for (const id of ids) await group.start(id, ids);
-    for (let i = 0; i < 10; i++) {
-      const replica = await group.start(ids[i % 3]!, ids);
-      replica.data.tags.add(i);
-      await group.equal();
-      replica.data.tags.delete(i);
-    }
-    expect(runsOf(group.all[0]!).length).toBeGreaterThan(5);
-    await group.clock.run(2 * HOUR_MS);
-    for (const replica of group.all) expect(runsOf(replica).length).toBeLessThanOrEqual(3);
-    expect(group.all.map(textOf)).toEqual(group.all.map(() => '[[],null,[]]'));
-  });
-
   it('nothing while a member is away, which then goes on', async () => {
     const group = new DurableGroup();
     const ids = ['a', 'b', 'c'];

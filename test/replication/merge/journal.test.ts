@@ -1,6 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { counter, map, MergeState, register } from '../../../src/entries/merge.js';
-import { openMergeReplica } from '../../../src/entries/merge/replica.js';
+import { counter, MergeState, register } from '../../../src/entries/merge.js';
 import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import { Group } from './group.js';
 
@@ -48,29 +47,6 @@ it('each flush waits for its own change to be durable, and so do the peers', asy
   writes[0]!();
   await group.clock.run(10);
   expect([flushed, [...b.data.tags]]).toEqual([[1], [1]]);
-});
-
-it('a replica restores all pieces of a checkpoint, and the changes after it, in its own group only', async () => {
-  const group = new Group();
-  const journal = new MemoryJournal();
-  const checkpoint = vi.spyOn(journal, 'checkpoint');
-  const shape = { values: map(register<Uint8Array>()) };
-  const transport = group.network.transport('a');
-  const open = (name: string) =>
-    openMergeReplica({ transport, journal, shape, members: {}, clock: group.clock, group: name });
-  const replica = await open('one');
-  for (let i = 0; i < 34; i++) {
-    replica.data.values.get(String(i % 3)).set(new Uint8Array(500_000).fill(i));
-    await group.settled(replica.flush());
-  }
-  expect(checkpoint).toHaveBeenCalledOnce();
-  await checkpoint.mock.results[0]?.value;
-  replica.data.values.get('3').set(Uint8Array.of(7));
-  await replica.close();
-  await using restored = await open('one');
-  await using other = await open('two');
-  expect([...'0123'].map((key) => restored.data.values.get(key).get()?.[0])).toEqual([33, 31, 32, 7]);
-  expect(other.status().entries).toBe(0);
 });
 
 it('a failed journal rejects every flush that waits', async () => {

@@ -4,6 +4,6 @@ import { compareWithTwins } from './twins.js';
 
 describe('merged states', () => {
   it('show what naive twins show when each has what the others wrote, and have equal bytes', () => {
-    for (const seed of seedsFor(3, 100)) compareWithTwins(seed, 500);
+    for (const seed of seedsFor(1, 100)) compareWithTwins(seed, 500);
   });
 });

@@ -2,9 +2,9 @@ import type { Mutant } from '../../mutants.js';
 
 const laws = 'test/replication/merge/laws.test.ts';
 const types = 'test/replication/merge/types.test.ts';
-const deltas = 'test/replication/merge/deltas.test.ts';
+const deltas = 'test/replication/merge/deltas.system.test.ts';
 const replica = 'test/replication/merge/replica.test.ts';
-const forgetting = 'test/replication/merge/forgetting.test.ts';
+const forgetting = 'test/replication/merge/forgetting.';
 const sessions = 'test/replication/merge/sessions.system.test.ts';
 const catchingUp = 'test/replication/merge/catching-up.system.test.ts';
 const limits = 'test/replication/merge/limits.system.test.ts';

@@ -34,7 +34,7 @@ describe('replicas of merged values', () => {
     expect(group.all.map(textOf)).toEqual(group.all.map(() => '[["left","old","right"],null,[["x",3]]]'));
   });
 
-  it.each(seedsFor(2, 50))('find what was lost on the way, removals too (seed %i)', async (seed) => {
+  it.each(seedsFor(1, 50))('find what was lost on the way, removals too (seed %i)', async (seed) => {
     const group = await Group.start(['a', 'b', 'c'], {}, seed);
     group.lossRate = 0.3;
     for (let i = 0; i < 50; i++) {

@@ -1,44 +1,11 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { OverloadedError } from '../../../src/base/core/errors.js';
 import { deferred } from '../../../src/base/waiting/index.js';
-import type { Channel, ChannelListener } from '../../../src/entries/core.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import { Forwarding } from '../../../src/replication/consensus/leader-log/forwarding.js';
 import { HeldCallers } from '../../../src/replication/consensus/leader-log/node/held-callers.js';
-import type { ResolvedNodeOptions } from '../../../src/replication/consensus/leader-log/node/options.js';
 import { NotLeaderError } from '../../../src/replication/log/log-errors.js';
-
-it('a proposal that comes again is known among the last 16384, and forgotten in the end', () => {
-  let listener: ChannelListener;
-  const channel: Channel = {
-    name: 'raft/forward',
-    supports: { ordered: true, maxBytes: 1000 },
-    send: () => true,
-    listen: (given) => {
-      listener = given;
-      return () => {};
-    },
-  };
-  const clock = new VirtualClock();
-  const options = { transport: { channel: () => channel }, group: 'raft', clock, callTimeoutMs: 1000 };
-  const proposed: number[] = [];
-  const held = new HeldCallers({ clock, isFull: () => false, drained: () => {} });
-  new Forwarding(options as unknown as ResolvedNodeOptions<unknown>, held, {
-    propose: ([byte]) => proposed.push(byte!) as unknown as Promise<unknown>,
-    drained: () => Promise.resolve(),
-  });
-  const receive = (id: number, byte: number): void => {
-    listener.message('b', { type: 'request', run: 1, id, body: Uint8Array.of(byte) });
-  };
-  for (let id = 1; id <= 16_384; id++) receive(id, 0);
-  receive(16_385, 0);
-  receive(1, 7);
-  expect(proposed.includes(7)).toBe(false);
-  for (let id = 16_386; id <= 3 * 16_384; id++) receive(id, 0);
-  receive(1, 7);
-  expect(proposed.includes(7)).toBe(true);
-});
 
 /** A follower whose leader `a` refuses every proposal. */
 function refusedWith(error: Error) {

@@ -1,8 +1,8 @@
 import type { Mutant } from '../../mutants.js';
 
-const members = 'test/replication/raft/node-members.test.ts';
+const members = 'test/replication/raft/node-members.system.test.ts';
 const queues = 'test/replication/raft/node-queues.system.test.ts';
-const leadership = 'test/replication/consensus/leadership.test.ts';
+const leadership = 'test/replication/consensus/leadership.system.test.ts';
 
 /** Mistakes of the node that runs the machine. */
 export const nodeMutants: readonly Mutant[] = [
@@ -29,7 +29,7 @@ export const nodeMutants: readonly Mutant[] = [
   },
   {
     name: 'a leader that stops takes the proposals of others',
-    suite: 'test/replication/raft/node-handover.test.ts',
+    suite: 'test/replication/raft/node-handover.system.test.ts',
     file: 'replication/consensus/leader-log/node/node.ts',
     find: '  async #proposeHere(command: Uint8Array, options?: CallOptions): Promise<Result> {\n    this.#requireTaking();\n',
     replace: '  async #proposeHere(command: Uint8Array, options?: CallOptions): Promise<Result> {\n',
@@ -57,14 +57,14 @@ export const nodeMutants: readonly Mutant[] = [
   },
   {
     name: 'a proposal that comes again is forgotten when many came since',
-    suite: 'test/replication/raft/forwarding.test.ts',
+    suite: 'test/replication/raft/forwarding.',
     file: 'replication/consensus/leader-log/forwarding.ts',
     find: ' || this.#older.has(key)',
     replace: '',
   },
   {
     name: 'remembers every proposal of others',
-    suite: 'test/replication/raft/forwarding.test.ts',
+    suite: 'test/replication/raft/forwarding.',
     file: 'replication/consensus/leader-log/forwarding.ts',
     find: 'this.#recent.size === REMEMBERED',
     replace: 'this.#recent.size === Infinity',

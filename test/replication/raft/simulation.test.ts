@@ -9,7 +9,7 @@ import * as raft from '../../../src/entries/raft.js';
 
 describe('Raft in simulation', () => {
   it('delivers the updates of primaries in primary order', () => {
-    const runs = seedsFor(2, 50).map((seed) => runScenario(withPrimaries(scenarioOf({ seed })), raft));
+    const runs = seedsFor(1, 50).map((seed) => runScenario(withPrimaries(scenarioOf({ seed })), raft));
     if (!hasDefaultSeeds) return;
     expect(runs.reduce((sum, { updates }) => sum + updates, 0)).toBeGreaterThan(20 * runs.length);
   });

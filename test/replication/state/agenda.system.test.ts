@@ -1,9 +1,20 @@
 import { describe, expect, it } from 'vitest';
 import { openTestCluster } from '../../../src/entries/state/testing.js';
-import { ids } from './cluster.js';
 import { state } from './agenda-setup.js';
+import { ids } from './cluster.js';
 
 describe('an entry with a time', () => {
+  it('expires after a restart from a snapshot, and under another leader', async () => {
+    await using cluster = await openTestCluster(state);
+    await cluster.state.set('k', { ttlMs: 60_000 });
+    await cluster.catchUp();
+    for (const id of ids) await cluster.member(id).snapshot();
+    for (const id of ids) await cluster.crash(id).then(() => cluster.restart(id));
+    expect(await cluster.state.keys()).toEqual(['k']);
+    await cluster.advance(60_000);
+    for (const id of ids) expect(cluster.member(id).local.keys()).toEqual([]);
+  });
+
   it('is seen by no command after that, however many expire at once; queries see them go together', async () => {
     await using cluster = await openTestCluster(state);
     const expiresAt = Math.floor(cluster.clock.wall()) + 20_000;
@@ -17,5 +28,18 @@ describe('an entry with a time', () => {
     expect(count).toBe(0);
     expect(seen.filter(([values, index]) => index !== 2 * values!)).toEqual([]);
     expect(new Set(seen.map(([values]) => values))).toContain(0);
+  });
+});
+
+describe('a scheduled command', () => {
+  it('runs once, though its leader is cut off while it does', async () => {
+    await using cluster = await openTestCluster(state);
+    await cluster.state.later('note', ['once'], { delayMs: 100 });
+    await cluster.advance(50);
+    cluster.isolate(await cluster.leader());
+    await cluster.advance(10_000);
+    cluster.heal();
+    await cluster.catchUp();
+    for (const id of ids) expect(cluster.member(id).local.ran()).toEqual(['once']);
   });
 });

@@ -1,7 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { defineState, type Expiry } from '../../../src/entries/state.js';
 import { openTestCluster, openTestState } from '../../../src/entries/state/testing.js';
-import { ids } from './cluster.js';
 import { collections, state } from './agenda-setup.js';
 
 describe('an entry with a time', () => {
@@ -48,17 +47,6 @@ describe('an entry with a time', () => {
     expect(await Promise.all([one.state.set('k', { expiresAt: 5 }), one.state.has('k')])).toEqual([undefined, false]);
   });
 
-  it('expires after a restart from a snapshot, and under another leader', async () => {
-    await using cluster = await openTestCluster(state);
-    await cluster.state.set('k', { ttlMs: 60_000 });
-    await cluster.catchUp();
-    for (const id of ids) await cluster.member(id).snapshot();
-    for (const id of ids) await cluster.crash(id).then(() => cluster.restart(id));
-    expect(await cluster.state.keys()).toEqual(['k']);
-    await cluster.advance(60_000);
-    for (const id of ids) expect(cluster.member(id).local.keys()).toEqual([]);
-  });
-
   it.each<[string, unknown]>([
     ['ttlMs', { ttlMs: 0 }],
     ['ttlMs', { ttlMs: '5' }],
@@ -85,17 +73,6 @@ describe('a scheduled command', () => {
     expect(one.local.ran()).toEqual(['first']);
     await one.advance(30 * 86_400_000);
     expect(one.local.ran()).toEqual(['first', 'second', 'month']);
-  });
-
-  it('runs once, though its leader is cut off while it does', async () => {
-    await using cluster = await openTestCluster(state);
-    await cluster.state.later('note', ['once'], { delayMs: 100 });
-    await cluster.advance(50);
-    cluster.isolate(await cluster.leader());
-    await cluster.advance(10_000);
-    cluster.heal();
-    await cluster.catchUp();
-    for (const id of ids) expect(cluster.member(id).local.ran()).toEqual(['once']);
   });
 
   it('may change its arguments, as when it is called', async () => {

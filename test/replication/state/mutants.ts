@@ -1,12 +1,12 @@
 import type { Mutant } from '../../mutants.js';
 
-const pages = 'test/replication/state/sorted-pages.test.ts';
+const pages = 'test/replication/state/sorted-pages.system.test.ts';
 const keys = 'test/replication/state/sorted-keys.system.test.ts';
-const collections = 'test/replication/state/collections.test.ts';
+const collections = 'test/replication/state/collections.system.test.ts';
 const machine = 'test/replication/state/machine.test.ts';
-const snapshot = 'test/replication/state/snapshot.test.ts';
+const snapshot = 'test/replication/state/snapshot.system.test.ts';
 const batch = 'test/replication/state/batch.test.ts';
-const replica = 'test/replication/state/replica.test.ts';
+const replica = 'test/replication/state/replica.';
 
 /** Bugs by which members come to different states, or a call happens by halves, twice or not at all. */
 export const stateMutants: readonly Mutant[] = [
@@ -251,119 +251,119 @@ export const stateMutants: readonly Mutant[] = [
   },
   {
     name: 'onApplied is silent when a member catches up by a snapshot',
-    suite: 'test/replication/state/edges.test.ts',
+    suite: 'test/replication/state/edges.system.test.ts',
     file: 'replication/state/machine.ts',
     find: 'this.observer.changedAll();\n    this.#applied();',
     replace: 'this.observer.changedAll();',
   },
   {
     name: 'a key that a failed command added stays in an ordered map',
-    suite: 'test/replication/state/edges.test.ts',
+    suite: 'test/replication/state/edges.system.test.ts',
     file: 'replication/state/collections/ordered-map.ts',
     find: 'this.write(key, before);',
     replace: 'if (before !== undefined) this.write(key, before);',
   },
   {
     name: 'a value that a failed command pushed stays in a queue',
-    suite: 'test/replication/state/edges.test.ts',
+    suite: 'test/replication/state/edges.system.test.ts',
     file: 'replication/state/collections/queue.ts',
     find: 'if (before === undefined) this.#values.delete(number);',
     replace: 'if (before === undefined) return;',
   },
   {
     name: 'a snapshot is read into a collection of another kind',
-    suite: 'test/replication/state/snapshot.test.ts',
+    suite: 'test/replication/state/snapshot.system.test.ts',
     file: 'replication/state/store.ts',
     find: '    if (known === undefined || this.#foreign.includes(known)) throw',
     replace: '    if (name in this.#declared) return this.#declared[name]!;\n    if (known === undefined) throw',
   },
   {
     name: 'a program that has lost a command is not announced',
-    suite: 'test/replication/state/guards.test.ts',
+    suite: 'test/replication/state/guards.system.test.ts',
     file: 'replication/state/programs.ts',
     find: 'known?.size === commands.length && ',
     replace: 'known !== undefined && ',
   },
   {
     name: 'a program with as many other commands is not announced',
-    suite: 'test/replication/state/guards.test.ts',
+    suite: 'test/replication/state/guards.system.test.ts',
     file: 'replication/state/programs.ts',
     find: ' && commands.every((name) => known.has(name))',
     replace: '',
   },
   {
     name: 'a query can shift a queue',
-    suite: 'test/replication/state/guards.test.ts',
+    suite: 'test/replication/state/guards.system.test.ts',
     file: 'replication/state/collections/queue.ts',
     find: 'shift(): V | undefined {\n    this.#changes.requireOpen();',
     replace: 'shift(): V | undefined {',
   },
   {
     name: 'a query can delete from a map',
-    suite: 'test/replication/state/guards.test.ts',
+    suite: 'test/replication/state/guards.system.test.ts',
     file: 'replication/state/collections/map-collection.ts',
     find: 'this.changes.requireOpen();\n    const key',
     replace: 'const key',
   },
   {
     name: 'a query can add to a counter',
-    suite: 'test/replication/state/guards.test.ts',
+    suite: 'test/replication/state/guards.system.test.ts',
     file: 'replication/state/collections/counter.ts',
     find: 'this.#changes.requireOpen();',
     replace: '',
   },
   {
     name: 'restored values of a queue are not frozen',
-    suite: 'test/replication/state/guards.test.ts',
+    suite: 'test/replication/state/guards.system.test.ts',
     file: 'replication/state/collections/queue.ts',
     find: 'load([value]: [V]): void {\n    this.#append(keptValue(value));',
     replace: 'load([value]: [V]): void {\n    this.#append(value);',
   },
   {
     name: 'restored values of an ordered map are not frozen',
-    suite: 'test/replication/state/guards.test.ts',
+    suite: 'test/replication/state/guards.system.test.ts',
     file: 'replication/state/collections/map-collection.ts',
     find: 'this.put(checkStateKey(key), keptValue(value));',
     replace: 'this.put(key, value);',
   },
   {
     name: 'restored values of a map are not frozen',
-    suite: 'test/replication/state/guards.test.ts',
+    suite: 'test/replication/state/guards.system.test.ts',
     file: 'replication/state/collections/map.ts',
     find: 'keptValue(value), this.#epoch',
     replace: 'value, this.#epoch',
   },
   {
     name: 'a snapshot is added to what the member had',
-    suite: 'test/replication/state/guards.test.ts',
+    suite: 'test/replication/state/guards.system.test.ts',
     file: 'replication/state/machine.ts',
     find: 'const contents = new Contents(this.#definition, this.#warn);',
     replace: 'const { contents } = this;',
   },
   {
     name: 'a date of several numbers is the time of the log',
-    suite: 'test/replication/state/guards.test.ts',
+    suite: 'test/replication/state/guards.system.test.ts',
     file: 'replication/state/calls/log-platform.ts',
     find: "args.length === 0 ? [use('new Date()').time] : args",
     replace: "args.length !== 1 ? [use('new Date()').time] : args",
   },
   {
     name: 'a list keeps -0',
-    suite: 'test/replication/state/guards.test.ts',
+    suite: 'test/replication/state/guards.system.test.ts',
     file: 'replication/state/seal.ts',
     find: '(part as number) + 0',
     replace: 'part',
   },
   {
     name: 'a call with an undefined argument is refused',
-    suite: 'test/replication/state/guards.test.ts',
+    suite: 'test/replication/state/guards.system.test.ts',
     file: 'replication/state/values.ts',
     find: 'if (kind !== UNDEFINED) reader.skipBlock();',
     replace: 'reader.skipBlock();',
   },
   {
     name: 'a call with 255 arguments is refused',
-    suite: 'test/replication/state/guards.test.ts',
+    suite: 'test/replication/state/guards.system.test.ts',
     file: 'replication/state/command.ts',
     find: 'args.length > MOST_ARGUMENTS',
     replace: 'args.length >= MOST_ARGUMENTS',
@@ -377,7 +377,7 @@ export const stateMutants: readonly Mutant[] = [
   },
   {
     name: 'probes stop when the first of several watches ends',
-    suite: 'test/replication/state/watch.test.ts',
+    suite: 'test/replication/state/watch.',
     file: 'replication/state/watches/watches.ts',
     find: 'this.#open.delete(watch) && this.#open.size === 0 && this.#stopProbing()',
     replace: 'this.#open.delete(watch) && this.#stopProbing()',

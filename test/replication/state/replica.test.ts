@@ -3,8 +3,7 @@ import type { QuorateError } from '../../../src/entries/core.js';
 import { NotLeaderError } from '../../../src/entries/host.js';
 import { defineState, map, openClient } from '../../../src/entries/state.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { budget } from '../../budget.js';
-import { CALLS, FEW_HEARTBEATS, ids, StateCluster } from './cluster.js';
+import { CALLS, ids, StateCluster } from './cluster.js';
 import { store } from './replica-setup.js';
 
 describe('the members of a state', () => {
@@ -68,19 +67,6 @@ describe('the members of a state', () => {
     await cluster.crash('b');
     await cluster.crash('c');
     expect(await cluster.settled(cluster.replicas.get('a')!.with({ reads: 'local' }).get('k'))).toBe(1);
-  });
-});
-
-describe('the log of a state', () => {
-  it('holds the commands of many callers in few entries, soon after all members are there', async () => {
-    const cluster = await StateCluster.start(store);
-    const client = cluster.client(store);
-    await cluster.clock.run(3000);
-    const { node } = cluster.leader!;
-    const before = node.status().lastIndex;
-    await cluster.settled(Promise.all(Array.from({ length: 100 }, () => client.state.add())));
-    expect(node.status().lastIndex - before).toBeLessThan(10);
-    expect(await cluster.settled(client.state.adds())).toBe(100);
   });
 });
 
@@ -184,23 +170,6 @@ describe('a client of a state', () => {
     expect(client.status().knownLeader).toBe(cluster.leader!.transport.id);
   });
 
-  it('has each command applied once while leaders die', async () => {
-    const cluster = await StateCluster.start(store);
-    const client = cluster.client(store);
-    let added = 0;
-    for (let round = 0; round < budget(3, 6); round++) {
-      const calls = Array.from({ length: 20 }, () => client.state.add());
-      added += calls.length;
-      await cluster.clock.run(3);
-      const id = cluster.leader?.node.status().id;
-      if (id !== undefined) await cluster.crash(id);
-      const results = await cluster.settled(Promise.all(calls));
-      expect(Math.max(...results)).toBe(added);
-      if (id !== undefined) await cluster.open(id, store);
-    }
-    expect(await cluster.settled(client.state.adds())).toBe(added);
-  });
-
   it('says in the error what the last attempt met with, when the time is up', async () => {
     const cluster = new StateCluster<typeof store>();
     const client = cluster.client(store, { callTimeoutMs: 5000 });
@@ -244,18 +213,6 @@ describe('a client of a state', () => {
     for (const call of open) await expect(cluster.settled(call)).rejects.toMatchObject({ code: 'closed' });
     await cluster.settled(closed);
     await expect(client.state.get('k')).rejects.toMatchObject({ code: 'closed' });
-  });
-
-  it('opens one session for all commands that find its own forgotten', async () => {
-    const cluster = await StateCluster.start(store, FEW_HEARTBEATS);
-    const client = cluster.client(store);
-    await cluster.settled(client.state.add());
-    await cluster.clock.run(760_000);
-    const results = await cluster.settled(Promise.all(Array.from({ length: 200 }, () => client.state.add())));
-    expect(Math.max(...results)).toBe(201);
-    expect(cluster.leader!.status().sessions.sessions).toBe(4);
-    await cluster.settled(client.close());
-    expect(cluster.leader!.status().sessions.sessions).toBe(3); // those of the members
   });
 });
 
@@ -332,17 +289,6 @@ describe('what a member does besides its state', () => {
     await cluster.until(() => member!.local.adds() === 2);
     expect(seen.at(-1)).toBe(1);
     expect(seen).toHaveLength(before);
-  });
-
-  it('has applied what its calls changed, when asked to, or says that it cannot tell', async () => {
-    const { cluster, late } = await StateCluster.startWithLateFollower(store);
-    const seen = late.applied(() => late.state.add()).then(() => late.local.adds());
-    expect(await cluster.settled(seen)).toBe(1);
-    const addThenCut = async (): Promise<void> => {
-      await late.state.add();
-      for (const id of ids) if (id !== late.transport.id) cluster.network.disconnect(id, late.transport.id);
-    };
-    expect(await cluster.rejection(late.applied(addThenCut))).toMatchObject({ outcome: 'unknown' });
   });
 });
 

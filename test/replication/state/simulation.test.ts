@@ -66,7 +66,7 @@ interface History {
 
 async function work(cluster: TestCluster<State>, name: string, { drawn, failed, stale }: History): Promise<void> {
   const { state } = cluster.client();
-  for (let round = 0; round < budget(10, 25); round++) {
+  for (let round = 0; round < budget(6, 25); round++) {
     const draw = (id: string) =>
       state.draw(id).then(
         (made) => drawn.set(id, made),
@@ -113,7 +113,7 @@ async function simulate(seed: number, options: object, versions: number): Promis
   const all = cluster.member('a').local.all();
   const draws = new Map(all.draws);
   for (const id of cluster.ids) expect(cluster.member(id).local.all()).toEqual(all);
-  expect(history.drawn.size).toBeGreaterThan(budget(20, 50));
+  expect(history.drawn.size).toBeGreaterThan(budget(12, 50));
   for (const [id, draw] of history.drawn) expect(draws.get(id)).toEqual(draw);
   expect([history.failed.filter((id) => draws.has(id)), history.stale, all.recent]).toEqual([[], [], []]);
   expect(all.draws.map(([, draw]) => draw[2])).toEqual(all.draws.map((_, at) => at + 1));

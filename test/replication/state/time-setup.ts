@@ -13,3 +13,9 @@ export const state = defineState(
 export async function errorOf(cluster: TestCluster<typeof state>): Promise<number> {
   return Math.round(((await cluster.state.time()) - cluster.clock.wall()) / 1000) + 0;
 }
+
+export async function restartAll(cluster: TestCluster<typeof state>, pauseMs = 0): Promise<void> {
+  for (const id of cluster.ids) await cluster.crash(id);
+  await cluster.advance(pauseMs);
+  for (const id of cluster.ids) await cluster.restart(id);
+}

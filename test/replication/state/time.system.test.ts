@@ -1,11 +1,43 @@
 import { describe, expect, it } from 'vitest';
 import { openTestCluster } from '../../../src/entries/state/testing.js';
-import { YEAR_MS, state, errorOf } from './time-setup.js';
+import { ids } from './cluster.js';
+import { errorOf, restartAll, state, YEAR_MS } from './time-setup.js';
 
 describe.each([YEAR_MS, -YEAR_MS])('a clock that is off by %i ms does not move context.time', (ms) => {
+  it.each(ids)('on %s from its start, after all were down for a day', async (id) => {
+    await using cluster = await openTestCluster(state);
+    await cluster.state.time();
+    cluster.setClockOffset(id, ms);
+    await restartAll(cluster, 86_400_000);
+    expect(await errorOf(cluster)).toBe(0);
+  });
+
   it('for good, on the leader alone', async () => {
     await using cluster = await openTestCluster(state);
     cluster.setClockOffset(await cluster.leader(), ms);
     for (let i = 0; i < 40; i++) expect(await cluster.advance(500).then(() => errorOf(cluster))).toBe(0);
   });
+});
+
+it('an entry expires that was set while all clocks were a year ahead', async () => {
+  await using cluster = await openTestCluster(state);
+  for (const id of ids) cluster.setClockOffset(id, YEAR_MS);
+  await cluster.advance(15_000);
+  await cluster.state.hold(60_000);
+  for (const id of ids) cluster.setClockOffset(id, 0);
+  await restartAll(cluster);
+  await cluster.advance(61_000);
+  expect(await cluster.state.isHeld()).toBe(false);
+});
+
+it.each(ids)('a log of calls does not follow the clock of %s alone after a restart', async (id) => {
+  await using cluster = await openTestCluster(state, {
+    replicate: 'calls',
+    electionTimeoutMs: 300,
+    heartbeatIntervalMs: 100,
+  });
+  await cluster.state.time();
+  cluster.setClockOffset(id, YEAR_MS);
+  await restartAll(cluster);
+  expect(await errorOf(cluster)).toBe(0);
 });

@@ -3,12 +3,7 @@ import { openTestCluster, type TestCluster } from '../../../src/entries/state/te
 import { budget } from '../../budget.js';
 import { FEW_HEARTBEATS, ids } from './cluster.js';
 import { YEAR_MS, state, errorOf } from './time-setup.js';
-
-async function restartAll(cluster: TestCluster<typeof state>, pauseMs = 0): Promise<void> {
-  for (const id of cluster.ids) await cluster.crash(id);
-  await cluster.advance(pauseMs);
-  for (const id of cluster.ids) await cluster.restart(id);
-}
+import { restartAll } from './time-setup.js';
 
 describe.each([YEAR_MS, -YEAR_MS])('a clock that is off by %i ms does not move context.time', (ms) => {
   it.each(budget([3], [1, 3]))('for one command, among %i members', async (members) => {
@@ -16,14 +11,6 @@ describe.each([YEAR_MS, -YEAR_MS])('a clock that is off by %i ms does not move c
     await cluster.state.hold(60_000);
     for (const id of cluster.ids) cluster.setClockOffset(id, ms);
     expect([await errorOf(cluster), await cluster.state.isHeld()]).toEqual([0, true]);
-  });
-
-  it.each(ids)('on %s from its start, after all were down for a day', async (id) => {
-    await using cluster = await openTestCluster(state);
-    await cluster.state.time();
-    cluster.setClockOffset(id, ms);
-    await restartAll(cluster, 86_400_000);
-    expect(await errorOf(cluster)).toBe(0);
   });
 });
 
@@ -67,26 +54,3 @@ describe.each((['updates', 'calls'] as const).slice(0, budget(1, 2)))(
     });
   },
 );
-
-it('an entry expires that was set while all clocks were a year ahead', async () => {
-  await using cluster = await openTestCluster(state);
-  for (const id of ids) cluster.setClockOffset(id, YEAR_MS);
-  await cluster.advance(15_000);
-  await cluster.state.hold(60_000);
-  for (const id of ids) cluster.setClockOffset(id, 0);
-  await restartAll(cluster);
-  await cluster.advance(61_000);
-  expect(await cluster.state.isHeld()).toBe(false);
-});
-
-it.each(ids)('a log of calls does not follow the clock of %s alone after a restart', async (id) => {
-  await using cluster = await openTestCluster(state, {
-    replicate: 'calls',
-    electionTimeoutMs: 300,
-    heartbeatIntervalMs: 100,
-  });
-  await cluster.state.time();
-  cluster.setClockOffset(id, YEAR_MS);
-  await restartAll(cluster);
-  expect(await errorOf(cluster)).toBe(0);
-});

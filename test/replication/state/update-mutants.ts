@@ -3,11 +3,11 @@ import type { Mutant } from '../../mutants.js';
 const updates = 'test/replication/state/updates.system.test.ts';
 const simulation = 'test/replication/state/simulation.test.ts';
 const changeover = 'test/replication/state/changeover.system.test.ts';
-const versions = 'test/replication/state/versions.test.ts';
-const agenda = 'test/replication/state/agenda.test.ts';
-const time = 'test/replication/state/time.test.ts';
-const watch = 'test/replication/state/watch.test.ts';
-const tuples = 'test/replication/state/tuples.test.ts';
+const versions = 'test/replication/state/versions.';
+const agenda = 'test/replication/state/agenda.';
+const time = 'test/replication/state/time.';
+const watch = 'test/replication/state/watch.';
+const tuples = 'test/replication/state/tuples.system.test.ts';
 
 /** Bugs in logs of updates, and in what stands on them: versions, times and watches. */
 export const updateMutants: readonly Mutant[] = [
@@ -370,7 +370,7 @@ export const updateMutants: readonly Mutant[] = [
   },
   {
     name: 'ignores the probes of forwarded watches',
-    suite: 'test/replication/state/watch-rounds.test.ts',
+    suite: 'test/replication/state/watch-rounds.system.test.ts',
     file: 'replication/state/watches/forwarder.ts',
     find: 'this.#rounds.next(this.#probed);',
     replace: '',

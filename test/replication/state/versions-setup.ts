@@ -1,7 +1,57 @@
-import { counter, defineState, map } from '../../../src/entries/state.js';
+import {
+  counter,
+  defineState,
+  expiresAt,
+  map,
+  orderedMap,
+  type AnyState,
+  type VersionOptions,
+} from '../../../src/entries/state.js';
+import type { TestCluster } from '../../../src/entries/state/testing.js';
+import { ids } from './cluster.js';
 
 export const first = defineState(
   { seats: map<string, string>(), migrations: counter() },
   { book: ({ seats }, seat: string, user: string, ttlMs?: number) => seats.set(seat, user, { ttlMs }) },
   { ownerOf: ({ seats }, seat: string) => seats.get(seat), migrations: ({ migrations }) => migrations.value },
 );
+
+export const collections = { seats: orderedMap<string, { user: string }>(), migrations: counter() };
+
+export const migrations: VersionOptions<typeof collections> = {
+  migrate(state, _, collection) {
+    const old = collection('seats', map<string, string>());
+    for (const [seat, user] of old) {
+      state.seats.set(seat, { user }, { expiresAt: expiresAt(old, seat) });
+      old.delete(seat);
+    }
+    state.migrations.add();
+  },
+  revert({ seats }, _, collection) {
+    for (const [seat, { user }] of seats) {
+      collection('seats', map<string, string>()).set(seat, user);
+      seats.delete(seat);
+    }
+  },
+};
+
+export const secondWith = (options: VersionOptions<typeof collections>) =>
+  defineState(
+    collections,
+    { book: ({ seats }, seat: string, user: string) => seats.set(seat, { user }) },
+    { ownerOf: ({ seats }, seat: string) => seats.get(seat)?.user, migrations: ({ migrations }) => migrations.value },
+    { version: 2, ...options },
+  );
+
+export const second = secondWith(migrations);
+
+export type Cluster = TestCluster<typeof first>;
+
+export async function deploy(cluster: Cluster, id: string, definition: AnyState): Promise<void> {
+  await cluster.crash(id);
+  await cluster.restart(id, definition);
+  await cluster.advance(1000);
+}
+
+export const dataVersions = (cluster: Cluster) =>
+  ids.map((id) => cluster.member(id).replica.status().state.dataVersion).join();

@@ -1,10 +1,76 @@
-import { expect, it, vi } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import type { RaftNode } from '../../../src/entries/raft.js';
 import { defineState, schedule, type AnyState } from '../../../src/entries/state.js';
 import { openTestCluster } from '../../../src/entries/state/testing.js';
 import { seedsFor } from '../../budget.js';
 import { ids, StateCluster } from './cluster.js';
-import { first } from './versions-setup.js';
+import { dataVersions, deploy, first, second, type Cluster } from './versions-setup.js';
+
+describe('a leader whose program has another version than the data', () => {
+  const timed = defineState(first.collections, first.commands, first.queries, { version: 2 });
+
+  async function ledByNewer() {
+    const cluster = await StateCluster.start(first);
+    await cluster.settled(cluster.client(first).state.book('1A', 'ann', 20_000));
+    await cluster.crash('a');
+    const leader = await cluster.open('a', timed);
+    await cluster.settled(leader.ready());
+    if (cluster.leader !== leader) await cluster.settled(cluster.leader!.node.transferLeadership('a'));
+    await cluster.clock.run(1000);
+    return { cluster, leader };
+  }
+
+  it('has another member let entries expire', async () => {
+    const { cluster, leader } = await ledByNewer();
+    await cluster.clock.run(20_000);
+    expect([cluster.replicas.get('b')!.local.ownerOf('1A'), cluster.leader]).toEqual([undefined, leader]);
+  });
+
+  it.each(['b', 'c'])('goes on when %s fails', async (id) => {
+    const { cluster, leader } = await ledByNewer();
+    await cluster.crash(id);
+    await cluster.settled(leader.state.book('1B', 'bob'));
+    expect(await cluster.settled(leader.state.ownerOf('1B'))).toBe('bob');
+  });
+
+  it('refuses local queries, which would misread the data', async () => {
+    const { leader } = await ledByNewer();
+    expect(() => leader.local.ownerOf('1A')).toThrow(expect.objectContaining({ code: 'version-differs' }));
+  });
+});
+
+describe('revert', () => {
+  it.each([[[ids]], [[['a'], ['b'], ['c']]]])(
+    'does not run when an old image on all members is replaced: %j',
+    async (steps) => {
+      await using cluster = await openTestCluster(second, { onError() {} });
+      await cluster.state.book('1A', 'ann');
+      for (const [at, some] of [ids, ...steps].entries()) {
+        for (const id of some) await cluster.crash(id);
+        await Promise.allSettled(some.map((id) => cluster.restart<AnyState>(id, at === 0 ? first : second)));
+        await cluster.advance(3000);
+      }
+      expect([await cluster.state.migrations(), await cluster.state.ownerOf('1A')]).toEqual([0, 'ann']);
+    },
+  );
+
+  it('waits for an old member that is down, and is logged once', async () => {
+    const log = vi.fn();
+    await using cluster = (await openTestCluster<AnyState>(second, { log })) as Cluster;
+    await cluster.state.book('1A', 'ann');
+    await deploy(cluster, 'a', first);
+    await cluster.crash('a');
+    await deploy(cluster, 'b', first).catch(() => {});
+    await cluster.advance(3000);
+    expect(cluster.member('c').replica.status().state.dataVersion).toBe(2);
+    await cluster.restart('a', first);
+    await cluster.advance(3000);
+    expect(dataVersions(cluster)).toBe('1,1,1');
+    expect(log.mock.calls.filter(([, event]) => event === 'the state was reverted')).toMatchObject([
+      ['info', expect.anything(), { from: 2, to: 1 }],
+    ]);
+  });
+});
 
 it.each(seedsFor(1, 10))(
   'a release goes through while a scheduled command is due all the time (seed %i)',

@@ -1,65 +1,21 @@
 import { describe, expect, it, vi } from 'vitest';
-import {
-  counter,
-  defineState,
-  expiresAt,
-  map,
-  orderedMap,
-  type AnyState,
-  type VersionOptions,
-} from '../../../src/entries/state.js';
-import { openTestCluster, openTestState, type TestCluster } from '../../../src/entries/state/testing.js';
+import { defineState, type AnyState, type VersionOptions } from '../../../src/entries/state.js';
+import { openTestCluster, openTestState } from '../../../src/entries/state/testing.js';
 import { Outbox } from '../../../src/replication/state/updates/outbox.js';
 import { Versions } from '../../../src/replication/state/versions.js';
 import { budget, seedsFor } from '../../budget.js';
 import { ids, logs, StateCluster } from './cluster.js';
 import { first } from './versions-setup.js';
+import { collections, dataVersions, deploy, migrations, second, secondWith, type Cluster } from './versions-setup.js';
 
 const { send } = Outbox.prototype;
 
-const collections = { seats: orderedMap<string, { user: string }>(), migrations: counter() };
-const migrations: VersionOptions<typeof collections> = {
-  migrate(state, _, collection) {
-    const old = collection('seats', map<string, string>());
-    for (const [seat, user] of old) {
-      state.seats.set(seat, { user }, { expiresAt: expiresAt(old, seat) });
-      old.delete(seat);
-    }
-    state.migrations.add();
-  },
-  revert({ seats }, _, collection) {
-    for (const [seat, { user }] of seats) {
-      collection('seats', map<string, string>()).set(seat, user);
-      seats.delete(seat);
-    }
-  },
-};
-
-const secondWith = (options: VersionOptions<typeof collections>) =>
-  defineState(
-    collections,
-    { book: ({ seats }, seat: string, user: string) => seats.set(seat, { user }) },
-    { ownerOf: ({ seats }, seat: string) => seats.get(seat)?.user, migrations: ({ migrations }) => migrations.value },
-    { version: 2, ...options },
-  );
-const second = secondWith(migrations);
 const broken = secondWith({
   migrate(...given) {
     migrations.migrate!(...given);
     throw new Error(`a slip:${'\u{1f600}'.repeat(300)}`); // it is cut within a character
   },
 });
-
-type Cluster = TestCluster<typeof first>;
-
-async function deploy(cluster: Cluster, id: string, definition: AnyState): Promise<void> {
-  await cluster.crash(id);
-  await cluster.restart(id, definition);
-  await cluster.advance(1000);
-}
-
-const dataVersions = (cluster: Cluster) =>
-  ids.map((id) => cluster.member(id).replica.status().state.dataVersion).join();
 
 /** Each member and a client book a seat and read it. */
 async function expectService(cluster: Cluster): Promise<void> {
@@ -94,39 +50,6 @@ describe.each(Object.entries(logs).slice(0, budget(1, 3)))('a release with a new
       expect([await cluster.state.migrations(), onError.mock.calls]).toEqual([1, []]);
     },
   );
-});
-
-describe('a leader whose program has another version than the data', () => {
-  const timed = defineState(first.collections, first.commands, first.queries, { version: 2 });
-
-  async function ledByNewer() {
-    const cluster = await StateCluster.start(first);
-    await cluster.settled(cluster.client(first).state.book('1A', 'ann', 20_000));
-    await cluster.crash('a');
-    const leader = await cluster.open('a', timed);
-    await cluster.settled(leader.ready());
-    if (cluster.leader !== leader) await cluster.settled(cluster.leader!.node.transferLeadership('a'));
-    await cluster.clock.run(1000);
-    return { cluster, leader };
-  }
-
-  it('has another member let entries expire', async () => {
-    const { cluster, leader } = await ledByNewer();
-    await cluster.clock.run(20_000);
-    expect([cluster.replicas.get('b')!.local.ownerOf('1A'), cluster.leader]).toEqual([undefined, leader]);
-  });
-
-  it.each(['b', 'c'])('goes on when %s fails', async (id) => {
-    const { cluster, leader } = await ledByNewer();
-    await cluster.crash(id);
-    await cluster.settled(leader.state.book('1B', 'bob'));
-    expect(await cluster.settled(leader.state.ownerOf('1B'))).toBe('bob');
-  });
-
-  it('refuses local queries, which would misread the data', async () => {
-    const { leader } = await ledByNewer();
-    expect(() => leader.local.ownerOf('1A')).toThrow(expect.objectContaining({ code: 'version-differs' }));
-  });
 });
 
 it('queries do not meet a revert that is not committed', async () => {
@@ -296,39 +219,6 @@ describe('a member of version 1 beside one that can revert the data from version
   ])('%s', (_, failure, outvoted, migrating, isStuck) => {
     const versions = versionsWith(failure, outvoted);
     expect([versions.migrating, versions.isStuck]).toEqual([migrating, isStuck]);
-  });
-});
-
-describe('revert', () => {
-  it.each([[[ids]], [[['a'], ['b'], ['c']]]])(
-    'does not run when an old image on all members is replaced: %j',
-    async (steps) => {
-      await using cluster = await openTestCluster(second, { onError() {} });
-      await cluster.state.book('1A', 'ann');
-      for (const [at, some] of [ids, ...steps].entries()) {
-        for (const id of some) await cluster.crash(id);
-        await Promise.allSettled(some.map((id) => cluster.restart<AnyState>(id, at === 0 ? first : second)));
-        await cluster.advance(3000);
-      }
-      expect([await cluster.state.migrations(), await cluster.state.ownerOf('1A')]).toEqual([0, 'ann']);
-    },
-  );
-
-  it('waits for an old member that is down, and is logged once', async () => {
-    const log = vi.fn();
-    await using cluster = (await openTestCluster<AnyState>(second, { log })) as Cluster;
-    await cluster.state.book('1A', 'ann');
-    await deploy(cluster, 'a', first);
-    await cluster.crash('a');
-    await deploy(cluster, 'b', first).catch(() => {});
-    await cluster.advance(3000);
-    expect(cluster.member('c').replica.status().state.dataVersion).toBe(2);
-    await cluster.restart('a', first);
-    await cluster.advance(3000);
-    expect(dataVersions(cluster)).toBe('1,1,1');
-    expect(log.mock.calls.filter(([, event]) => event === 'the state was reverted')).toMatchObject([
-      ['info', expect.anything(), { from: 2, to: 1 }],
-    ]);
   });
 });
 

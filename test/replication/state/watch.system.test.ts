@@ -1,7 +1,88 @@
 import { describe, expect, it, vi } from 'vitest';
+import { defineState } from '../../../src/entries/state.js';
 import { openTestCluster, openTestState } from '../../../src/entries/state/testing.js';
-import { ids } from './cluster.js';
-import { ran, state, follow } from './watch-setup.js';
+import { intercept } from '../../io/requests/intercept.js';
+import { ids, StateCluster } from './cluster.js';
+import { collections, follow, ran, state } from './watch-setup.js';
+
+describe('the watch of a client goes on with another member', () => {
+  it.each(ids)('when %s crashes', async (id) => {
+    await using cluster = await openTestCluster(state);
+    const seen = await follow(cluster, cluster.client().watch('sum'));
+    await cluster.crash(id);
+    await cluster.state.add().then(() => cluster.advance(5000));
+    expect(seen).toEqual([0, 1]);
+  });
+
+  it('when its member is cut off from the others', async () => {
+    await using cluster = await openTestCluster(state);
+    const seen = await follow(cluster, cluster.client().watch('sum'));
+    cluster.partition(['a'], ['b', 'c']);
+    await cluster
+      .member('b')
+      .state.add()
+      .then(() => cluster.advance(6000));
+    expect(seen).toEqual([0, 1]);
+  });
+
+  it('when its member falls silent, and no connection closes', async () => {
+    const cluster = await StateCluster.start(state);
+    const watch = cluster.client(state).watch('sum');
+    await cluster.settled(watch.next());
+    const next = vi.fn();
+    void watch.next().then(next);
+    await cluster.clock.run(100);
+    intercept(cluster.replicas.get('a')!.transport, 'raft/calls', () => null);
+    await cluster.settled(
+      cluster.replicas
+        .get('b')!
+        .state.add()
+        .catch(() => {}),
+    );
+    await cluster.clock.run(4000);
+    expect(next).toHaveBeenCalledWith({ done: false, value: 1 });
+  });
+
+  it('after all were down for long, which is reported', async () => {
+    const onError = vi.fn();
+    await using cluster = await openTestCluster(state, { onError });
+    const seen = await follow(cluster, cluster.watch('sum'));
+    for (const id of ids) await cluster.crash(id);
+    await cluster.advance(40_000);
+    expect(onError).toHaveBeenCalledTimes(1);
+    for (const id of ids) await cluster.restart(id);
+    await cluster.state.add().then(() => cluster.advance(3000));
+    expect(seen).toEqual([0, 1]);
+  });
+
+  it('through a migration, and never reads data of one version by the query of another', async () => {
+    const queries = { sum: ({ sum }: { sum: { value: number } }) => sum.value / 100 };
+    const cents = defineState(collections, { add: ({ sum }) => sum.add(100) }, queries, {
+      version: 2,
+      migrate: ({ sum }) => sum.add(99 * sum.value),
+    });
+    await using cluster = await openTestCluster(state);
+    await cluster.state.add();
+    const seen = await Promise.all([cluster, cluster.member('c')].map(({ watch }) => follow(cluster, watch('sum'))));
+    for (const id of ['a', 'b']) {
+      await cluster.crash(id).then(() => cluster.restart(id, cents));
+      await cluster.advance(3000);
+      await cluster.state.add().then(() => cluster.advance(3000));
+    }
+    expect(seen).toEqual([[1, 2, 3], [1, 2, 3]]); // prettier-ignore
+  });
+
+  it('through restarts that are far apart, and reports no outage', async () => {
+    const onError = vi.fn();
+    await using cluster = await openTestCluster(state, { heartbeatIntervalMs: 400, onError });
+    await follow(cluster, cluster.watch('sum'));
+    for (const id of [...ids, ...ids]) {
+      await cluster.stop(id).then(() => cluster.restart(id));
+      await cluster.advance(15_000);
+    }
+    expect(onError).not.toHaveBeenCalled();
+  });
+});
 
 describe('a query of a watch does not run again', () => {
   it('for writes that do not concern it', async () => {
@@ -17,18 +98,5 @@ describe('a query of a watch does not run again', () => {
       one.advance(10),
     );
     expect(ran).not.toHaveBeenCalled();
-  });
-});
-
-describe('the watch of a client goes on with another member', () => {
-  it('through restarts that are far apart, and reports no outage', async () => {
-    const onError = vi.fn();
-    await using cluster = await openTestCluster(state, { heartbeatIntervalMs: 400, onError });
-    await follow(cluster, cluster.watch('sum'));
-    for (const id of [...ids, ...ids]) {
-      await cluster.stop(id).then(() => cluster.restart(id));
-      await cluster.advance(15_000);
-    }
-    expect(onError).not.toHaveBeenCalled();
   });
 });

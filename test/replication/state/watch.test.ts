@@ -1,9 +1,7 @@
-import { describe, expect, it, vi } from 'vitest';
-import { defineState } from '../../../src/entries/state.js';
+import { describe, expect, it } from 'vitest';
 import { openTestCluster, openTestState } from '../../../src/entries/state/testing.js';
-import { intercept } from '../../io/requests/intercept.js';
 import { ids, StateCluster } from './cluster.js';
-import { ran, collections, state, follow } from './watch-setup.js';
+import { ran, state, follow } from './watch-setup.js';
 import { pauseInBackground } from '../../../src/base/waiting/index.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { READ } from '../../../src/replication/state/watches/protocol.js';
@@ -118,74 +116,6 @@ it('a watch never shows what a leader has run and could not commit', async () =>
   leader.replica.state.add().catch(() => {});
   await cluster.advance(500);
   expect(seen).toEqual([1]);
-});
-
-describe('the watch of a client goes on with another member', () => {
-  it.each(ids)('when %s crashes', async (id) => {
-    await using cluster = await openTestCluster(state);
-    const seen = await follow(cluster, cluster.client().watch('sum'));
-    await cluster.crash(id);
-    await cluster.state.add().then(() => cluster.advance(5000));
-    expect(seen).toEqual([0, 1]);
-  });
-
-  it('when its member is cut off from the others', async () => {
-    await using cluster = await openTestCluster(state);
-    const seen = await follow(cluster, cluster.client().watch('sum'));
-    cluster.partition(['a'], ['b', 'c']);
-    await cluster
-      .member('b')
-      .state.add()
-      .then(() => cluster.advance(6000));
-    expect(seen).toEqual([0, 1]);
-  });
-
-  it('when its member falls silent, and no connection closes', async () => {
-    const cluster = await StateCluster.start(state);
-    const watch = cluster.client(state).watch('sum');
-    await cluster.settled(watch.next());
-    const next = vi.fn();
-    void watch.next().then(next);
-    await cluster.clock.run(100);
-    intercept(cluster.replicas.get('a')!.transport, 'raft/calls', () => null);
-    await cluster.settled(
-      cluster.replicas
-        .get('b')!
-        .state.add()
-        .catch(() => {}),
-    );
-    await cluster.clock.run(4000);
-    expect(next).toHaveBeenCalledWith({ done: false, value: 1 });
-  });
-
-  it('after all were down for long, which is reported', async () => {
-    const onError = vi.fn();
-    await using cluster = await openTestCluster(state, { onError });
-    const seen = await follow(cluster, cluster.watch('sum'));
-    for (const id of ids) await cluster.crash(id);
-    await cluster.advance(40_000);
-    expect(onError).toHaveBeenCalledTimes(1);
-    for (const id of ids) await cluster.restart(id);
-    await cluster.state.add().then(() => cluster.advance(3000));
-    expect(seen).toEqual([0, 1]);
-  });
-
-  it('through a migration, and never reads data of one version by the query of another', async () => {
-    const queries = { sum: ({ sum }: { sum: { value: number } }) => sum.value / 100 };
-    const cents = defineState(collections, { add: ({ sum }) => sum.add(100) }, queries, {
-      version: 2,
-      migrate: ({ sum }) => sum.add(99 * sum.value),
-    });
-    await using cluster = await openTestCluster(state);
-    await cluster.state.add();
-    const seen = await Promise.all([cluster, cluster.member('c')].map(({ watch }) => follow(cluster, watch('sum'))));
-    for (const id of ['a', 'b']) {
-      await cluster.crash(id).then(() => cluster.restart(id, cents));
-      await cluster.advance(3000);
-      await cluster.state.add().then(() => cluster.advance(3000));
-    }
-    expect(seen).toEqual([[1, 2, 3], [1, 2, 3]]); // prettier-ignore
-  });
 });
 
 describe('a watch ends', () => {

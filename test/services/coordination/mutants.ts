@@ -5,7 +5,7 @@ const handOver = 'test/services/coordination/recipes/hand-over.test.ts';
 const fence = 'test/services/coordination/recipes/fence.test.ts';
 const leases = 'test/services/coordination/embedded/leases.system.test.ts';
 const history = 'test/services/coordination/embedded/history.test.ts';
-const reports = 'test/services/coordination/reports.test.ts';
+const reports = 'test/services/coordination/reports.system.test.ts';
 const lostAnswers = 'test/services/coordination/recipes/lost-answers.test.ts';
 
 /** Bugs by which a lock has two owners or none, or a resource lets the wrong one in. Most were found in other libraries. */
@@ -188,7 +188,7 @@ export const coordinationMutants: readonly Mutant[] = [
   },
   {
     name: 'answers watches on a member that is cut off',
-    suite: 'test/services/coordination/embedded/watches.test.ts',
+    suite: 'test/services/coordination/embedded/watches.system.test.ts',
     file: 'services/coordination/embedded/service.ts',
     find: 'if (leader !== id) throw new NotLeaderError(leader);',
     replace: '',
@@ -314,7 +314,7 @@ export const coordinationMutants: readonly Mutant[] = [
   },
   {
     name: 'the end of a watch makes another one with a prefix of the same length deaf',
-    suite: 'test/services/coordination/embedded/watches.test.ts',
+    suite: 'test/services/coordination/embedded/watches.system.test.ts',
     file: 'services/coordination/embedded/range-index.ts',
     find: 'if (left === 0) this.#lengths',
     replace: 'if (left <= 1) this.#lengths',

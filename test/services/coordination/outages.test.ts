@@ -1,8 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { Mutex, Registry, Semaphore } from '../../../src/entries/coordination.js';
+import { Mutex, Semaphore } from '../../../src/entries/coordination.js';
 import { QuorateError } from '../../../src/entries/core.js';
 import { readAnswer } from '../../../src/services/coordination/etcd/answers.js';
-import { StoreCluster } from './embedded/store-cluster.js';
 import { Owners } from './owners.js';
 import { short, type Wait, waits } from './outages-fixtures.js';
 
@@ -64,13 +63,6 @@ describe('a wait that begins while the store is away', () => {
     const waiting = new Mutex(store, 'a').lock({ timeoutMs: 3000 }).catch((error: unknown) => error);
     expect(await owners.settled(waiting)).not.toHaveProperty('cause');
   });
-
-  it('fails when an embedded store has never answered: its address may be wrong', async () => {
-    const cluster = await StoreCluster.start();
-    const { id, store } = cluster.client();
-    cluster.cut(id);
-    await expect(cluster.settled(new Mutex(store, 'a').lock())).rejects.toThrow('openSession had no answer');
-  });
 });
 
 describe('a try', () => {
@@ -98,27 +90,5 @@ describe('a full etcd', () => {
 
   it('is named at once when it refuses a session', async () => {
     await expect(new Mutex(new Owners().open({ openSession: full }), 'a').lock()).rejects.toThrow('etcd is full');
-  });
-});
-
-describe('what is given back while the store is away', () => {
-  it('waits no longer than the session of a lock lives', async () => {
-    const cluster = await StoreCluster.start();
-    const { id, store } = cluster.client();
-    const grant = await cluster.settled(new Mutex(store, 'a', short).lock());
-    cluster.cut(id);
-    const { validUntil } = grant;
-    await cluster.settled(grant.release());
-    expect(cluster.clock.now()).toBeLessThanOrEqual(validUntil + 10);
-  });
-
-  it('waits no longer than the session of a registration lives, and takes to end', async () => {
-    const cluster = await StoreCluster.start();
-    const { id, store } = cluster.client();
-    const registration = await cluster.settled(new Registry(store, short).register('a', { address: '10.0.0.1:80' }));
-    cluster.cut(id);
-    const began = cluster.clock.now();
-    await cluster.settled(registration.deregister());
-    expect(cluster.clock.now() - began).toBeLessThanOrEqual(short.ttlMs + 5000);
   });
 });

@@ -57,7 +57,7 @@ export const jobsMutants: readonly Mutant[] = [
   },
   {
     name: 'a stuck handler loses its key',
-    suite: 'test/house/handlers.test.ts',
+    suite: 'test/house/handlers.system.test.ts',
     file: 'services/jobs/worker.ts',
     find: 'key !== null ? Infinity',
     replace: 'key !== null ? 0',

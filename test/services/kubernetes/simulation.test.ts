@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { budget, FIRST_SEED } from '../../budget.js';
 import { Simulation } from './simulation-fixtures.js';
 
-const SEEDS = Number(process.env['SEEDS'] ?? budget(2, 100));
+const SEEDS = Number(process.env['SEEDS'] ?? budget(1, 100));
 
 it(
   'never has two holders, gives growing tokens, and has a holder after the faults',

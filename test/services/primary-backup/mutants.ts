@@ -181,7 +181,7 @@ export const primaryBackupMutants: readonly Mutant[] = [
     ],
     ['rules', 'stays a candidate in an epoch that is over', "? role !== 'candidate' :", '? false :'],
   ]),
-  ...foundBy('old-data', [
+  ...foundBy('old-data.system', [
     ['promotion', 'leads without an entry that another member has committed', 'reported !== undefined &&', 'false &&'],
     ['record', 'overlooks an older record of the same epoch', '(one.changes ?? 0) < (other.changes ?? 0)', 'false'],
   ]),
@@ -237,7 +237,7 @@ export const primaryBackupMutants: readonly Mutant[] = [
     ],
     ['promotion', 'waits for ever for a backup that has more', ' && !state.hasDeferred', ''],
   ]),
-  ...foundBy('clone', [
+  ...foundBy('clone.system', [
     ['clone-check', 'a clone takes over while the original restarts', 'this.refusal !== null', 'false'],
     ['clone-check', 'members that moved take each other for the original', 'isMarked(before) ?', 'false ?'],
   ]),

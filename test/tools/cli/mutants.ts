@@ -3,14 +3,14 @@ import type { Mutant } from '../../mutants.js';
 export const cliMutants: readonly Mutant[] = [
   {
     name: 'jobs check passes with a problem',
-    suite: 'test/tools/jobs-on-call.test.ts',
+    suite: 'test/tools/jobs-on-call.system.test.ts',
     file: 'tools/cli/jobs/run.ts',
     find: 'problems.length > 0 ? 1 : 0',
     replace: 'problems.length > 1 ? 1 : 0',
   },
   {
     name: 'jobs clear deletes waiting jobs whatever the state',
-    suite: 'test/tools/jobs-on-call.test.ts',
+    suite: 'test/tools/jobs-on-call.system.test.ts',
     file: 'tools/cli/jobs/run.ts',
     find: 'queue.clear(action.state)',
     replace: 'queue.clear()',
@@ -52,7 +52,7 @@ export const cliMutants: readonly Mutant[] = [
   },
   {
     name: 'a member starts on the directory of another part',
-    suite: 'test/house/own-data.test.ts',
+    suite: 'test/house/own-data.system.test.ts',
     file: 'replication/state/node/own-directory.ts',
     find: 'label.part === own.part',
     replace: 'true',

@@ -4,7 +4,7 @@ import type { Mutant } from '../../mutants.js';
 export const supervisorMutants: readonly Mutant[] = [
   {
     name: 'unpacks an archive with a wrong digest',
-    suite: 'test/tools/supervisor/downloads.test.ts',
+    suite: 'test/tools/supervisor/downloads.system.test.ts',
     file: 'tools/supervisor/agent/archive.ts',
     find: 'found !== sha256',
     replace: 'false',
@@ -200,21 +200,21 @@ export const supervisorMutants: readonly Mutant[] = [
   },
   {
     name: 'a change of options reaches all programs at once',
-    suite: 'test/tools/supervisor/changes.test.ts',
+    suite: 'test/tools/supervisor/changes.',
     file: 'tools/supervisor/rollout/changes.ts',
     find: '(!isReady && !isAway && cannotWait !== true)',
     replace: 'true',
   },
   {
     name: 'a host that has not yet followed a change counts as ready with it',
-    suite: 'test/tools/supervisor/changes.test.ts',
+    suite: 'test/tools/supervisor/changes.',
     file: 'tools/supervisor/fleet/view.ts',
     find: ' && !isBehind',
     replace: '',
   },
   {
     name: 'the way back leads to options that only the canary has tried',
-    suite: 'test/tools/supervisor/changes.test.ts',
+    suite: 'test/tools/supervisor/changes.',
     file: 'tools/supervisor/rollout/changes.ts',
     find: 'isReady && changeOf(record, name) === rollout.to',
     replace: 'isReady',

@@ -81,11 +81,3 @@ it.each<[string, (clock: VirtualClock) => unknown]>([
   expect(clock.now()).toBe(0);
   await running;
 });
-
-it('run goes on beside a loop that polls the time', async () => {
-  const clock = new VirtualClock();
-  for (const ms of [1, 2, 3]) clock.after(ms, () => {});
-  void clock.run(10);
-  for (let turn = 0; turn < 300_000 && clock.now() < 10; turn++) await Promise.resolve();
-  expect(clock.now()).toBe(10);
-});

@@ -67,7 +67,7 @@ export function latencySuite(name: string, make: Make, learn: Learn): void {
     it('takes of two the one with the lower cost, by plain numbers, whatever happens', () => {
       fc.assert(
         fc.property(events, fc.nat(), (list, seed) => compare(make, learn, list, seed)),
-        { numRuns: budget(150, 500) },
+        { numRuns: budget(50, 500) },
       );
     });
 

@@ -47,14 +47,14 @@ export const balancerMutants: readonly Mutant[] = [
   },
   {
     name: 'of equal deadlines the newest comes first, so that equal weights are 1122 and not 1212',
-    suite: 'test/traffic/balancer/earliest-deadline-first.test.ts',
+    suite: 'test/traffic/balancer/earliest-deadline-first.',
     file: 'traffic/balancer/earliest-deadline-first.ts',
     find: '|| this.#turns[b]! - this.#turns[a]!',
     replace: '|| this.#turns[a]! - this.#turns[b]!',
   },
   {
     name: 'deadlines are never set back, and lose their last digits',
-    suite: 'test/traffic/balancer/earliest-deadline-first.test.ts',
+    suite: 'test/traffic/balancer/earliest-deadline-first.',
     file: 'traffic/balancer/earliest-deadline-first.ts',
     find: 'const HORIZON = 65_536;',
     replace: 'const HORIZON = 2 ** 60;',
@@ -89,7 +89,7 @@ export const balancerMutants: readonly Mutant[] = [
   },
   {
     name: 'a node whose weight is raised waits as long as it would have before',
-    suite: 'test/traffic/balancer/earliest-deadline-first.test.ts',
+    suite: 'test/traffic/balancer/earliest-deadline-first.',
     file: 'traffic/balancer/earliest-deadline-first.ts',
     find: 'step === old[place] ? deadline :',
     replace: 'step > 0 ? deadline :',

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from 'quorate/core';
 import { PowerOfTwoChoices, type Balancer, type Lease } from 'quorate/balancer';
+import { budget } from '../../budget.js';
 import { balancerSuite } from './balancer-suite.js';
 import { heavierOfTwo, noise } from './two-choices.js';
 
@@ -136,7 +137,7 @@ describe('PowerOfTwoChoices', () => {
     expect(Array.from({ length: 10 }, () => balancer.pick().node)).toContain('a');
   });
 
-  it.each([1, 2, 3])(
+  it.each(budget([1], [1, 2, 3]))(
     'seed %d: with as many requests as nodes the fullest has 4 at most, and more by one draw',
     (seed) => {
       const names = Array.from({ length: 10_000 }, (_, i) => `${i}`);

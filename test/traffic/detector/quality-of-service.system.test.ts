@@ -1,11 +1,39 @@
+import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../src/entries/core.js';
 import { exponentialDelay, qualityOfNfdS } from '../../../src/entries/detector.js';
 import { budget } from '../../budget.js';
-import { midpointSum, smooth, u, uniform } from './naive-quality.js';
+import { exponential, exponentialIntegral, midpointSum, smooth, u, uniform } from './naive-quality.js';
 import { agrees, relative } from './quality-of-service-fixtures.js';
 
 describe('qualityOfNfdS', () => {
+  it('is what the closed form says for exponential delays of any kind', () => {
+    const arbitrary = fc.record({
+      intervalMs: fc.double({ min: 1, max: 5000, noNaN: true }),
+      intervals: fc.double({ min: 0, max: 12, noNaN: true }),
+      loss: fc.oneof(fc.constant(0), fc.double({ min: 1e-4, max: 0.99, noNaN: true })),
+      scale: fc.double({ min: -5, max: 1, noNaN: true }),
+    });
+    const property = fc.property(arbitrary, ({ intervalMs, intervals, loss, scale }) => {
+      const meanMs = intervalMs * 10 ** scale;
+      const any = { intervalMs, shiftMs: intervals * intervalMs, loss, delay: exponential(meanMs) };
+      fc.pre(u(0, any) > 1e-200);
+      agrees(any, exponentialIntegral(any, meanMs), 1e-9);
+    });
+    fc.assert(property, { numRuns: budget(12, 500) });
+  });
+
+  it('costs what heartbeats may still come, not what were ever sent', () => {
+    const asked = [1000, 1_000_000].map((shiftMs) => {
+      let count = 0;
+      const exceeds = (ms: number): number => (count++, Math.exp(-ms / 20));
+      const found = qualityOfNfdS({ intervalMs: 1, shiftMs, loss: 0.5, delay: { exceeds } });
+      expect(found.mistakeDurationMs).toBeCloseTo(1.43971607629, 9);
+      return count;
+    });
+    expect(asked[1]! / asked[0]!).toBeLessThan(1.1);
+  });
+
   it('is what a fine sum says for other delays', () => {
     const logLogistic = smooth((ms) => (ms <= 0 ? 1 : 1 / (1 + (ms / 30) ** 3)));
     const late = smooth((ms) => 1 / (1 + Math.exp((ms - 437) / 0.05)));

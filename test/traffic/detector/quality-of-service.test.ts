@@ -11,7 +11,6 @@ import {
   qZero,
   steppedIntegral,
   theorem5,
-  u,
   uniform,
   type Setting,
 } from './naive-quality.js';
@@ -47,22 +46,6 @@ describe('qualityOfNfdS', () => {
 
   it.each(table)('is what the closed form says at %d s', (detection) => {
     agrees(setting(detection), exponentialIntegral(setting(detection), 20), 1e-10);
-  });
-
-  it('is what the closed form says for exponential delays of any kind', () => {
-    const arbitrary = fc.record({
-      intervalMs: fc.double({ min: 1, max: 5000, noNaN: true }),
-      intervals: fc.double({ min: 0, max: 12, noNaN: true }),
-      loss: fc.oneof(fc.constant(0), fc.double({ min: 1e-4, max: 0.99, noNaN: true })),
-      scale: fc.double({ min: -5, max: 1, noNaN: true }),
-    });
-    const property = fc.property(arbitrary, ({ intervalMs, intervals, loss, scale }) => {
-      const meanMs = intervalMs * 10 ** scale;
-      const any = { intervalMs, shiftMs: intervals * intervalMs, loss, delay: exponential(meanMs) };
-      fc.pre(u(0, any) > 1e-200);
-      agrees(any, exponentialIntegral(any, meanMs), 1e-9);
-    });
-    fc.assert(property, { numRuns: budget(12, 500) });
   });
 
   it('is exact where delays have steps, also at freshness points', () => {
@@ -152,17 +135,6 @@ describe('qualityOfNfdS', () => {
     const same = qualityOfNfdS({ ...any, shiftMs: 20_250 }); // loss to the power of 22 is still a number
     expect(same.mistakeRecurrenceMs).toBeLessThan(Infinity);
     expect(relative(found.mistakeDurationMs, same.mistakeDurationMs)).toBeLessThan(1e-9);
-  });
-
-  it('costs what heartbeats may still come, not what were ever sent', () => {
-    const asked = [1000, 1_000_000].map((shiftMs) => {
-      let count = 0;
-      const exceeds = (ms: number): number => (count++, Math.exp(-ms / 20));
-      const found = qualityOfNfdS({ intervalMs: 1, shiftMs, loss: 0.5, delay: { exceeds } });
-      expect(found.mistakeDurationMs).toBeCloseTo(1.43971607629, 9);
-      return count;
-    });
-    expect(asked[1]! / asked[0]!).toBeLessThan(1.1);
   });
 
   it('refuses what makes no sense', () => {

@@ -1,8 +1,12 @@
 import { once } from 'node:events';
 import { Readable } from 'node:stream';
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import { expect, it } from 'vitest';
+import { deferred } from '../../../src/base/waiting/index.js';
 import { fetchListener } from '../../../src/entries/http/node.js';
 import { MAX_DRAINED_BYTES } from '../../../src/traffic/http/node/upload.js';
+import { serve } from './fetch-listener-fixtures.js';
 import { send, serveListener } from './serve-listener.js';
 
 const piece = `10000\r\n${'a'.repeat(0x10000)}\r\n`;
@@ -30,4 +34,15 @@ it.each([
   expect(String(await once(client, 'data'))).toMatch(/^HTTP\/1.1 404/);
   await closed;
   expect(bytesRead()).toBeLessThan(MAX_DRAINED_BYTES + (1 << 20));
+});
+
+it('aborts the signal of a request that the handler no longer holds', async () => {
+  const began = deferred<AbortSignal>();
+  const url = await serve(({ signal }) => (began.resolve(signal), new Response(new ReadableStream())));
+  const response = await fetch(url);
+  setFlagsFromString('--expose-gc');
+  (runInNewContext('gc') as () => void)();
+  const aborted = once(await began.promise, 'abort');
+  await response.body!.cancel();
+  await aborted;
 });

@@ -3,8 +3,6 @@ import type { IncomingMessage } from 'node:http';
 import { connect, createServer as createHttp2Server } from 'node:http2';
 import { createServer as createSecureServer, get } from 'node:https';
 import { text } from 'node:stream/consumers';
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
 import { gzipSync } from 'node:zlib';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { deferred } from '../../../src/base/waiting/index.js';
@@ -12,9 +10,7 @@ import { fetchListener, type FetchHandler } from '../../../src/entries/http/node
 import { Upload } from '../../../src/traffic/http/node/upload.js';
 import { Authority } from '../../io/transport/certificates.js';
 import { answerTo, listen, send, serveListener } from './serve-listener.js';
-
-const serve = (handler: FetchHandler, onError = (_: unknown): void => {}): Promise<string> =>
-  serveListener(fetchListener(handler, { onError }));
+import { serve } from './fetch-listener-fixtures.js';
 
 const echoUrl: FetchHandler = ({ url }) => new Response(url);
 
@@ -88,17 +84,6 @@ it('breaks the connection when a body fails, so that the client does not take a 
   const response = await fetch(url);
   body.error(new Error('the disk failed'));
   await expect(response.text()).rejects.toThrow();
-});
-
-it('aborts the signal of a request that the handler no longer holds', async () => {
-  const began = deferred<AbortSignal>();
-  const url = await serve(({ signal }) => (began.resolve(signal), new Response(new ReadableStream())));
-  const response = await fetch(url);
-  setFlagsFromString('--expose-gc');
-  (runInNewContext('gc') as () => void)();
-  const aborted = once(await began.promise, 'abort');
-  await response.body!.cancel();
-  await aborted;
 });
 
 it('does not abort the signal of a request that was answered', async () => {

@@ -390,7 +390,7 @@ export const resilienceMutants: readonly Mutant[] = [
   },
   {
     name: 'a sweep removes the counts of busy keys',
-    suite: 'test/traffic/resilience/fleet/sqlite.test.ts',
+    suite: 'test/traffic/resilience/fleet/sqlite.system.test.ts',
     file: 'traffic/resilience/fleet/sql-store.ts',
     find: ' AND full_at <= (SELECT ${NOW[dialect]})',
     replace: '',

@@ -53,7 +53,7 @@ const bugs: Readonly<Record<string, readonly (readonly [string, string, string, 
   'protobuf/service': [
     ['a name of two services gives no warning', 'protobuf/codec.ts', 'services.length > 1', 'false'],
   ],
-  repeating: [
+  'repeating.system': [
     [
       'a call that is not idempotent is hedged',
       'attempts.ts',

@@ -6,22 +6,6 @@ import { catchWarnings } from '../../../warnings.js';
 import { Scene } from './seeds-setup.js';
 
 describe('a member whose seed is gone', () => {
-  it.each([
-    ['seed', 500],
-    ['another', 500],
-    ['seed', 600_000],
-  ])('is alone, and finds %s there within 3 s when it starts %d ms later', async (name, downMs) => {
-    const scene = new Scene();
-    const seed = scene.startSeed();
-    const web = await scene.startWeb();
-    await scene.settled(seed.membership.leave());
-    await seed.crash();
-    await scene.clock.run(downMs);
-    scene.startSeed(name);
-    await scene.clock.run(3000);
-    expect(web.member(name)?.state).toBe('alive');
-  });
-
   it('stays out of the group when it has left, though the seed comes back', async () => {
     const scene = new Scene();
     const seed = scene.startSeed();

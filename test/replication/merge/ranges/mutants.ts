@@ -4,14 +4,14 @@ import type { Mutant } from '../../../mutants.js';
 export const rangesMutants: readonly Mutant[] = [
   {
     name: 'hashes of a version leave out its key',
-    suite: 'test/replication/merge/ranges/compare.test.ts',
+    suite: 'test/replication/merge/ranges/compare.system.test.ts',
     file: 'replication/merge/ranges/range-set.ts',
     find: 'high: hashKey32(version, hashKey32(key, 1)), low: hashKey32(version, hashKey32(key, 2))',
     replace: 'high: hashKey32(version, 1), low: hashKey32(version, 2)',
   },
   {
     name: 'hashes are of keys only, so that nothing is repaired',
-    suite: 'test/replication/merge/ranges/compare.test.ts',
+    suite: 'test/replication/merge/ranges/compare.system.test.ts',
     file: 'replication/merge/ranges/range-set.ts',
     find: 'high: hashKey32(version, hashKey32(key, 1)), low: hashKey32(version, hashKey32(key, 2))',
     replace: 'high: hashKey32(key, 1), low: hashKey32(key, 2)',
@@ -25,21 +25,21 @@ export const rangesMutants: readonly Mutant[] = [
   },
   {
     name: 'a comparison forgets the ranges that did not fit into a message',
-    suite: 'test/replication/merge/ranges/compare.test.ts',
+    suite: 'test/replication/merge/ranges/compare.system.test.ts',
     file: 'replication/merge/ranges/compare.ts',
     find: 'if (end !== null) this.#writer.close(this.#set.sum(end, null));',
     replace: '',
   },
   {
     name: 'a side does not say what it lacks of a list',
-    suite: 'test/replication/merge/ranges/compare.test.ts',
+    suite: 'test/replication/merge/ranges/compare.system.test.ts',
     file: 'replication/merge/ranges/compare.ts',
     find: 'return this.#settle(to, end, Array.from(theirs.values()));',
     replace: 'return this.#settle(to, end, []);',
   },
   {
     name: 'a comparison never ends',
-    suite: 'test/replication/merge/ranges/compare.test.ts',
+    suite: 'test/replication/merge/ranges/compare.system.test.ts',
     file: 'replication/merge/ranges/compare.ts',
     find: 'reader.round < MAX_ROUNDS ? reply : null',
     replace: 'reply',

@@ -1,8 +1,28 @@
 import { describe, expect, it } from 'vitest';
+import type { NodeId, Transport } from '../../../../src/entries/core.js';
+import { openRequests } from '../../../../src/entries/host.js';
+import { choose, flexible } from '../../../../src/entries/quorum.js';
+import { snapshotHeader } from '../../../../src/replication/paxos/multi-paxos/record-codec.js';
 import { line, many, write } from '../../log/log-cluster.js';
 import { startCluster } from './node-setup.js';
 
+const member = (id: string, address: string | null = null) => ({ id, address });
+const members = (...ids: string[]) => ids.map((id) => member(id));
+/** A node that is to join: a blank journal, and nobody whom it knows. */
+const JOINING = { members: {} };
+
 describe('a node of Multi-Paxos', () => {
+  it('refuses a change of members for which there would be no quorums', async () => {
+    const quorums = (voters: readonly NodeId[]) => {
+      if (voters.length < 3) throw new Error('three at least');
+      return flexible({ phase2: choose(2, ...voters) });
+    };
+    const cluster = await startCluster({ quorums });
+    const { node } = await cluster.leader();
+    const change = node.changeMembers({ type: 'remove', member: 'a' });
+    expect(await cluster.failure(change)).toMatchObject({ code: 'invalid-change', outcome: 'failed' });
+  });
+
   it('whose disk is slower than those of the others has little waiting there, and all in the end', async () => {
     const cluster = await startCluster({ maxOpenBytes: 20_000, maxAcceptBytes: 5000 });
     const leader = await cluster.leader();
@@ -30,6 +50,116 @@ describe('a node of Multi-Paxos', () => {
 });
 
 describe('a snapshot', () => {
+  it('is taken when it is time, and the journal drops the votes before it', async () => {
+    const cluster = await startCluster({ snapshotEveryEntries: 10, trailingEntries: 2 });
+    const leader = await cluster.leader();
+    await write(cluster, leader, ...many(25));
+    await cluster.run(50);
+    for (const id of ['a', 'b', 'c']) {
+      expect(cluster.get(id).node.status().snapshotIndex).toBeGreaterThanOrEqual(20);
+      expect(cluster.store(id).records.filter(({ index }) => index > 0).length).toBeLessThan(10);
+    }
+  });
+
+  it('leaves no more bytes of commands behind it than are applied between two, however few these are', async () => {
+    const cluster = await startCluster({ snapshotEveryBytes: 1000 });
+    const leader = await cluster.leader();
+    for (const text of many(50)) await write(cluster, leader, text.padEnd(100));
+    const { snapshotIndex, lastIndex } = leader.node.status();
+    expect(lastIndex - snapshotIndex).toBeLessThan(10);
+    const kept = cluster.store(leader.id).records.filter(({ index }) => index > 0).length - (lastIndex - snapshotIndex);
+    expect(kept).toBeGreaterThan(5);
+    expect(kept).toBeLessThan(12);
+    await cluster.stop(leader.id);
+    const again = await cluster.start(leader.id);
+    await cluster.until('it has all', () => again.notebook.lines.length === 50);
+  });
+
+  it('that fails is told, and the node goes on and takes the next when it is time', async () => {
+    const cluster = await startCluster({ snapshotEveryEntries: 10 });
+    const leader = await cluster.leader();
+    const heard: unknown[] = [];
+    leader.node.on('snapshotFailed', (error) => heard.push(error));
+    const broken = new Error('no more paper');
+    const good = leader.notebook.snapshot.bind(leader.notebook);
+    leader.notebook.snapshot = () => {
+      throw broken;
+    };
+    await write(cluster, leader, ...many(15));
+    expect(heard).toEqual([broken]);
+    expect(leader.node.status()).toMatchObject({ failed: null, snapshotFailure: { error: broken } });
+    leader.notebook.snapshot = good;
+    await write(cluster, leader, ...many(10));
+    expect(leader.node.status().snapshotIndex).toBeGreaterThan(0);
+    expect(leader.node.status().snapshotFailure).toBeNull();
+  });
+
+  it('is what a member gets that was away for longer than the log is kept', async () => {
+    const cluster = await startCluster({ snapshotEveryEntries: 10, trailingEntries: 0 });
+    const leader = await cluster.leader();
+    const away = cluster.others(leader.id)[0]!;
+    await cluster.stop(away);
+    await cluster.run(100);
+    await write(cluster, leader, ...many(40));
+    const back = await cluster.start(away);
+    await cluster.until('it has all', () => back.notebook.lines.length === 40);
+    expect(back.notebook.restored).toBeGreaterThan(0);
+    await write(cluster, leader, 'after');
+    await cluster.run(20);
+    expect(back.notebook.lines).toEqual([...many(40), 'after']);
+  });
+
+  it('takes no promise with it that a member gives while it gets the snapshot of another', async () => {
+    const cluster = await startCluster();
+    const { id: first } = await cluster.leader();
+    const [own, second] = cluster.others(first) as [NodeId, NodeId];
+    const { node, notebook } = cluster.get(own);
+    const transports = [first, second].map(async (id) => {
+      await cluster.stop(id);
+      return cluster.network.transport(id);
+    });
+    const [leader, candidate] = (await Promise.all(transports)) as [Transport, Transport];
+    const index = node.status().lastIndex + 10;
+    const membership = { voters: members('a', 'b', 'c'), learners: [] };
+    const header = snapshotHeader.encode({ index, firstIndex: index + 1, voteCount: 0, membership });
+    const data = Uint8Array.of(...header, ...line('["one"]'));
+    let send = (): void => {};
+    const sent = new Promise<void>((resolve) => (send = resolve));
+    const handler = () => sent.then(() => ({ sequence: 1, offset: 0, size: data.length, data }));
+    const requests = openRequests(leader.channel('multi-paxos/checkpoints'), { clock: cluster.timers, handler });
+    const ballot = { round: 50, proposer: first };
+    leader.channel('multi-paxos').send(own, { type: 'accept', ballot, entries: [], chosenIndex: 0, round: 1 });
+    leader.channel('multi-paxos').send(own, { type: 'truncated', ballot, snapshotIndex: index });
+    await cluster.run(150); // it misses the leader
+    const higher = { round: 90, proposer: second };
+    candidate.channel('multi-paxos').send(own, { type: 'prepare', ballot: higher, from: index + 1 });
+    await cluster.run(5);
+    send();
+    await cluster.until('the snapshot', () => notebook.restored > 0);
+    await requests.close();
+    await cluster.stop(own);
+    const again = await cluster.start(own);
+    const answers: unknown[] = [];
+    leader.channel('multi-paxos').listen({ message: (_, message) => answers.push(message) });
+    leader.channel('multi-paxos').send(own, { type: 'accept', ballot, entries: [], chosenIndex: 0, round: 2 });
+    await cluster.run(5);
+    expect(again.notebook.lines).toEqual(['one']);
+    expect(answers).toContainEqual(expect.objectContaining({ type: 'refused', ballot, promised: higher }));
+  });
+
+  it('is where a member begins that starts again', async () => {
+    const cluster = await startCluster();
+    const leader = await cluster.leader();
+    await write(cluster, leader, ...many(5));
+    expect(await cluster.settled(leader.node.snapshot())).toBe(leader.node.status().appliedIndex);
+    await write(cluster, leader, 'after');
+    await cluster.stop(leader.id);
+    const again = await cluster.start(leader.id);
+    expect(again.notebook.restored).toBe(1);
+    expect(again.notebook.batches).toEqual([['after']]);
+    await cluster.until('it has all', () => again.notebook.lines.length === 6);
+  });
+
   it('arrives though the log goes on growing faster than a snapshot travels', async () => {
     const cluster = await startCluster({ snapshotEveryEntries: 10 });
     const leader = await cluster.leader();
@@ -42,5 +172,90 @@ describe('a snapshot', () => {
     for (let count = 0; count < 50 && !hasCaughtUp(); count++) await write(cluster, leader, ...many(10));
     expect(notebook.restored).toBe(1);
     expect(hasCaughtUp()).toBe(true);
+  });
+});
+
+describe('a change of members', () => {
+  it('makes a blank node a voter that has the whole log', async () => {
+    const cluster = await startCluster();
+    const leader = await cluster.leader();
+    await write(cluster, leader, ...many(20));
+    const joining = await cluster.start('d', JOINING);
+    await cluster.settled(leader.node.changeMembers({ type: 'add', member: member('d'), as: 'voter' }));
+    expect(leader.node.status()).toMatchObject({ members: ['a', 'b', 'c', 'd'], learners: [], changing: false });
+    await cluster.run(20);
+    expect(joining.notebook.lines).toEqual(many(20));
+  });
+
+  it('shows in the status where each member is reached, those included that do not vote', async () => {
+    const cluster = await startCluster({ members: { a: 'host:1', b: 'host:2', c: null } });
+    const leader = await cluster.leader();
+    expect(leader.node.status().addresses).toEqual({ a: 'host:1', b: 'host:2', c: null });
+    await cluster.settled(leader.node.changeMembers({ type: 'add', member: member('d', 'host:4'), as: 'learner' }));
+    await cluster.run(20);
+    const addresses = { a: 'host:1', b: 'host:2', c: null, d: 'host:4' };
+    for (const { node } of cluster.running.values()) expect(node.status().addresses).toEqual(addresses);
+  });
+
+  it('replaces all members by others, whose clients miss nothing', async () => {
+    const cluster = await startCluster();
+    const leader = await cluster.leader();
+    await write(cluster, leader, 'before');
+    for (const id of ['d', 'e', 'f']) await cluster.start(id, JOINING);
+    const change = { type: 'set', voters: members('d', 'e', 'f'), learners: [] } as const;
+    await cluster.settled(leader.node.changeMembers(change));
+    for (const id of ['a', 'b', 'c']) await cluster.stop(id);
+    const next = await cluster.leader();
+    expect(['d', 'e', 'f']).toContain(next.id);
+    await write(cluster, next, 'after');
+    await cluster.run(20);
+    for (const { notebook } of cluster.running.values()) expect(notebook.lines).toEqual(['before', 'after']);
+  });
+
+  it('holds proposals up, and loses none', async () => {
+    const cluster = await startCluster();
+    const leader = await cluster.leader();
+    const change = leader.node.changeMembers({ type: 'remove', member: cluster.others(leader.id)[0]! });
+    const proposals = Promise.all(
+      many(50).map(async (text, i) => {
+        await new Promise<void>((resolve) => void cluster.clock.after(i, resolve));
+        return leader.node.propose(line(text));
+      }),
+    );
+    await cluster.settled(Promise.all([change, proposals]));
+    expect(leader.notebook.lines).toHaveLength(50);
+  });
+
+  it('is refused while another one waits, which its signal ends', async () => {
+    const cluster = await startCluster();
+    const { node } = await cluster.leader();
+    const change = { type: 'add', member: member('d'), as: 'voter' } as const; // which is not there
+    const patience = new AbortController();
+    const waiting = node.changeMembers(change, { signal: patience.signal });
+    await cluster.run(100);
+    expect(await cluster.failure(node.changeMembers(change))).toMatchObject({ code: 'change-in-progress' });
+    patience.abort(new Error('enough'));
+    expect(await cluster.failure(waiting)).toEqual(new Error('enough'));
+    await cluster.run(20);
+    await cluster.settled(node.changeMembers({ type: 'remove', member: 'd' }));
+  });
+
+  it('that would leave nobody is refused', async () => {
+    const cluster = await startCluster();
+    const { node } = await cluster.leader();
+    const nobody = { type: 'set', voters: [], learners: members('a') } as const;
+    expect(await cluster.failure(node.changeMembers(nobody))).toMatchObject({ code: 'invalid-change' });
+  });
+
+  it('with which there would be too many, before and after together, is refused, and holds nothing up', async () => {
+    const cluster = await startCluster();
+    const leader = await cluster.leader();
+    const forty = (letter: string) => members(...Array.from({ length: 40 }, (_, i) => `${letter}${i}`));
+    const to = (learners: ReturnType<typeof forty>) => {
+      return leader.node.changeMembers({ type: 'set', voters: members('a', 'b', 'c'), learners });
+    };
+    await cluster.settled(to(forty('x')));
+    expect(await cluster.failure(to(forty('y')))).toMatchObject({ code: 'invalid-change' });
+    await write(cluster, leader, 'after');
   });
 });

@@ -290,7 +290,7 @@ export const registerMutants: readonly Mutant[] = [
   },
   {
     name: 'registers: a checkpoint forgets what was promised for those that are not there',
-    suite: suite('journal'),
+    suite: suite('journal.system'),
     file: file('state'),
     find: "  if (state.floor !== null) yield { type: 'fence', ballot: state.floor };\n",
     replace: '',
@@ -304,14 +304,14 @@ export const registerMutants: readonly Mutant[] = [
   },
   {
     name: 'registers: a checkpoint forgets which ballots may have been used',
-    suite: suite('journal'),
+    suite: suite('journal.system'),
     file: file('state'),
     find: "  if (state.reserved !== null) yield { type: 'reserved', ballot: state.reserved };\n",
     replace: '',
   },
   {
     name: 'registers: a restart with an old record forgets what is newer',
-    suite: suite('journal'),
+    suite: suite('journal.system'),
     file: file('state'),
     find: 'if (register === undefined || compareBallots(register.accepted, accepted) !== 0) return;\n  delete',
     replace: 'if (register === undefined) return;\n  delete',

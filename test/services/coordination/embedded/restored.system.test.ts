@@ -1,7 +1,78 @@
 import { describe, expect, it, vi } from 'vitest';
-import { IdBlocks, type CoordinationStore } from '../../../../src/entries/coordination.js';
-import { StoreCluster } from './store-cluster.js';
-import { backedUp, restoreCases } from './restored-fixtures.js';
+import { Fence, IdBlocks, Mutex, type CoordinationStore } from '../../../../src/entries/coordination.js';
+import { ids, StoreCluster } from './store-cluster.js';
+
+/** One of each kind of number that must grow. */
+async function numbersOf(store: CoordinationStore, fence: Fence): Promise<readonly number[]> {
+  const token = await new Mutex(store, 'report').run((grant) => (fence.check(grant), grant.token));
+  const blocks = [new IdBlocks(store, 'early'), new IdBlocks(store, 'late'), new IdBlocks(store, 'small', { size: 3 })];
+  const taken = await Promise.all(blocks.map((one) => one.take()));
+  return [token, await store.put('key', ''), ...taken.map(({ first }) => first)].map(Number);
+}
+
+async function backedUp(hasSnapshot = false) {
+  const cluster = await StoreCluster.start();
+  const { store } = cluster.client();
+  await cluster.settled(new IdBlocks(store, 'early').take());
+  if (hasSnapshot) await cluster.settled(cluster.members.get(cluster.leader!)!.node.snapshot());
+  const revision = await cluster.settled(store.put('kept', 'yes'));
+  return { cluster, store, revision, backup: await cluster.backUp(cluster.leader!) };
+}
+
+function restoreCases(hasSnapshot: boolean): void {
+  it('gives higher tokens, revisions and ids than any cluster before it', async () => {
+    const { cluster, store, backup } = await backedUp(hasSnapshot);
+    const fence = new Fence();
+    let last: readonly number[] = [];
+    const expectGrowth = async (client: CoordinationStore): Promise<void> => {
+      for (let round = 0; round < 3; round++) {
+        const numbers = await cluster.settled(numbersOf(client, fence));
+        expect(numbers.filter((number, at) => !Number.isSafeInteger(number) || number <= (last[at] ?? 0))).toEqual([]);
+        last = numbers;
+      }
+      await cluster.settled(client.close());
+    };
+    await expectGrowth(store);
+    // The same backup twice, one of the restored cluster, and the first one again.
+    for (const isFirst of [true, true, false, true]) {
+      await cluster.restore(isFirst ? backup : await cluster.backUp(cluster.leader!));
+      await expectGrowth(cluster.client().store);
+    }
+  });
+
+  it('has the keys with their revisions on all members, also after restarts', async () => {
+    const { cluster, revision, backup } = await backedUp(hasSnapshot);
+    await cluster.restore(backup);
+    const { store } = cluster.client();
+    const next = await cluster.settled(store.put('new', ''));
+    for (const id of ids) await cluster.restart(id);
+    expect((await cluster.settled(store.get('kept')))?.revision).toBe(revision);
+    await cluster.until(() => [...cluster.members.values()].every((one) => one.contents().revision === Number(next)));
+    for (const id of ids) expect(await cluster.settled(cluster.keysOf(id))).toEqual(['ids/early', 'kept', 'new']);
+  });
+}
+
+describe('a store that is restored from a backup with a snapshot', () => restoreCases(true));
+
+it('a watch that has seen lost changes lists again, however much the new cluster has written', async () => {
+  const { cluster, store, backup } = await backedUp();
+  const events = store.watch('w/')[Symbol.asyncIterator]();
+  await cluster.settled(events.next());
+  await cluster.settled(store.put('w/lost', ''));
+  await cluster.settled(events.next());
+  await cluster.restore(backup);
+  const other = cluster.client().store;
+  for (const key of ['w/1', 'w/2']) await cluster.settled(other.put(key, ''));
+  const { value } = await cluster.settled(events.next());
+  expect(value).toMatchObject({ type: 'resync', entries: [{ key: 'w/1' }, { key: 'w/2' }] });
+});
+
+it('ids of a store that was never restored count from the first, without gaps', async () => {
+  const { cluster, store } = await backedUp();
+  await cluster.settled(store.put('ids/earlybird', '7'));
+  expect(await cluster.settled(new IdBlocks(store, 'early').take())).toEqual({ first: 1001, last: 2000 });
+  expect(await cluster.settled(new IdBlocks(store, 'earl').take())).toEqual({ first: 1, last: 1000 });
+});
 
 describe('a store that is restored from a backup without a snapshot', () => restoreCases(false));
 

@@ -1,7 +1,16 @@
 import { expect, it } from 'vitest';
-import { type CoordinationStore } from '../../../../src/entries/coordination.js';
+import { Mutex, type CoordinationStore } from '../../../../src/entries/coordination.js';
 import { listAt, transact } from '../../../../src/entries/coordination/embedded.js';
-import { unanswered } from './unanswered-fixtures.js';
+import { StoreCluster } from './store-cluster.js';
+
+/** What a call says that no member answers. */
+async function unanswered(call: (store: CoordinationStore) => Promise<unknown>): Promise<unknown> {
+  const cluster = await StoreCluster.start();
+  const { id, store } = cluster.client();
+  await cluster.settled(store.put('k', ''));
+  cluster.cut(id);
+  return cluster.settled(call(store).catch((error: unknown) => error));
+}
 
 const calls: Readonly<Record<string, (store: CoordinationStore) => Promise<unknown>>> = {
   openSession: (store) => store.openSession(),
@@ -19,4 +28,23 @@ it.each(Object.keys(calls))('%s without an answer goes by its own name', async (
   const error = await unanswered(calls[name]!);
   expect(error).toMatchObject({ code: 'timeout' });
   expect(String(error)).toMatch(new RegExp(`: ${name} had no answer within 30000 ms\\. `));
+});
+
+it('a write that may have happened says what to do', async () => {
+  const cluster = await StoreCluster.start();
+  const leader = cluster.leader!;
+  cluster.cut(leader);
+  const error = await cluster.settled(
+    cluster.members
+      .get(leader)!
+      .put('k', 'v')
+      .catch((reason: unknown) => reason),
+  );
+  expect(error).toMatchObject({ outcome: 'unknown', message: expect.stringContaining('read before you write again') });
+});
+
+it('a lock without an answer says which one it is, and is not taken', async () => {
+  const error = await unanswered((store) => new Mutex(store, 'nightly').tryLock());
+  expect(error).toMatchObject({ code: 'timeout', outcome: 'failed' });
+  expect(String(error)).toMatch(/the lock locks\/nightly\/ .* openSession had no answer within/);
 });

@@ -1,10 +1,55 @@
 import { describe, expect, it } from 'vitest';
 import { storeStatus } from '../../../../src/entries/coordination/embedded.js';
 import { isTemporary } from '../../../../src/entries/core.js';
+import { accessOf } from '../../../../src/services/coordination/embedded/access.js';
 import { Follower } from '../../../../src/tools/testing/conformance/store-bench.js';
-import { StoreCluster } from './store-cluster.js';
+import { ids, StoreCluster } from './store-cluster.js';
 
 describe('a watch on an embedded store', () => {
+  it('tells only what is new, though the member that answers has yet to apply what the watch has seen', async () => {
+    const cluster = await StoreCluster.start();
+    const leader = cluster.members.get(cluster.leader!)!;
+    const behind = ids.find((id) => id !== cluster.leader)!;
+    cluster.cut(behind);
+    await cluster.settled(leader.put('a', 'seen'));
+    const after = Number(await cluster.settled(leader.put('b', 'seen')));
+    const answer = accessOf(cluster.members.get(behind)!).watch({ from: '', after });
+    cluster.cut(behind, false);
+    await cluster.clock.run(2000);
+    await cluster.settled(leader.put('c', 'new'));
+    expect((await cluster.settled(answer)).changes!.map(([key]) => key)).toEqual(['c']);
+  });
+
+  it('lists again when the store has lost its data', async () => {
+    const cluster = await StoreCluster.start();
+    const { store } = cluster.client();
+    const follower = new Follower(store.watch(''));
+    for (const key of ['a', 'b', 'c']) await cluster.settled(store.put(key, 'old'));
+    await cluster.until(() => follower.state.size === 3);
+    await cluster.replace();
+    await cluster.settled(cluster.members.get('a')!.put('d', 'new'));
+    await cluster.until(() => follower.state.has('d'));
+    expect([...follower.state]).toEqual([['d', 'new']]);
+  });
+
+  it('is refused by a member that does not lead, and may be cut off', async () => {
+    const cluster = await StoreCluster.start();
+    const { id, store } = cluster.client();
+    const follower = ids.find((member) => member !== cluster.leader)!;
+    for (const other of ids) if (other !== follower) cluster.network.disconnect(id, other);
+    const codes = new Set<unknown>();
+    for (let attempt = 0; attempt < ids.length; attempt++) {
+      const answer = accessOf(store).watch({ from: '', after: 1000 });
+      codes.add(
+        await cluster.settled(answer).then(
+          () => 'answered',
+          ({ code }) => code as unknown,
+        ),
+      );
+    }
+    expect([...codes]).toEqual(['unreachable']); // it says who leads, and that one cannot be reached
+  });
+
   it('goes on within a second of the end of an outage, however long that was', async () => {
     const cluster = await StoreCluster.start();
     const { id, store } = cluster.client();
@@ -19,6 +64,19 @@ describe('a watch on an embedded store', () => {
     await cluster.until(() => follower.state.has('l'));
     expect(cluster.clock.now() - backAt).toBeLessThanOrEqual(1010);
   });
+});
+
+it('a watch still hears of its keys after another one, whose prefix is as long, was answered', async () => {
+  const cluster = await StoreCluster.start();
+  const leader = cluster.members.get(cluster.leader!)!;
+  const after = Number(await cluster.settled(leader.put('other', '')));
+  const answers = [
+    { from: 'a', to: 'b' },
+    { from: 'b', to: 'c' },
+  ].map((range) => accessOf(leader).watch({ ...range, after }));
+  for (const key of ['a', 'b']) await cluster.settled(leader.put(key, ''));
+  const told = await cluster.settled(Promise.all(answers));
+  expect(told.map(({ changes }) => changes!.map(([key]) => key))).toEqual([['a'], ['b']]);
 });
 
 it('the status of a store comes from its leader, and is given up without one', async () => {

@@ -100,3 +100,13 @@ export async function scene(where: 'leader' | 'follower' | 'client' = 'leader') 
   }
   return { cluster, leader, follower, store, feed, calls, put, together, open };
 }
+
+export const ALL = { range: { from: '' } };
+
+export const putOf = (key: string, value = ''): Operation => ({
+  type: 'put',
+  key,
+  value,
+  lease: '',
+  withPrevious: false,
+});

@@ -1,5 +1,166 @@
-import { describe, expect, it } from 'vitest';
-import { create, LARGE, revisionsIn, scene, shown, type Heard } from './watch-stream-fixtures.js';
+import { describe, expect, it, vi } from 'vitest';
+import { seededRandom } from '../../../../src/entries/core.js';
+import { NOTICE_MS } from '../../../../src/services/coordination/etcd-gateway/watch-stream.js';
+import { seedsFor } from '../../../budget.js';
+import { ALL, create, LARGE, putOf, revisionsIn, scene, shown, type Heard } from './watch-stream-fixtures.js';
+
+describe('progress', () => {
+  it('is answered after the events of a watch that begins in the past', async () => {
+    const { put, open } = await scene();
+    await put('a', LARGE, LARGE, LARGE, LARGE);
+    await put('b', '');
+    const client = open();
+    await client.send(create('a', { start: 1 }), 'progress');
+    expect(await client.lines()).toEqual(['0 created @6', '0 a2 a3 a4 @4', '0 a5 @6', '-1 @6']);
+  });
+
+  it('covers the writes that were acknowledged before the request, on a member that lags', async () => {
+    const { put, open, cluster, follower } = await scene('follower');
+    const client = open();
+    await client.send(create('a'));
+    cluster.cut(follower);
+    await put('b', '');
+    await client.send('progress');
+    expect(await client.lines()).toEqual(['0 created @1']);
+    cluster.cut(follower, false);
+    await cluster.clock.run(3000);
+    expect(await client.lines()).toEqual(['-1 @2']);
+  });
+
+  it('waits for the start of a watch, which a client would otherwise resume too early', async () => {
+    const { put, open } = await scene();
+    const client = open();
+    await client.send(create('a', { start: 3 }), 'progress');
+    expect(await client.lines()).toEqual(['0 created @1']);
+    await put('b', '');
+    expect(await client.lines()).toEqual(['-1 @2']);
+  });
+
+  it('waits on each stream until the feed has reached the store', async () => {
+    const { put, open, feed } = await scene();
+    const clients = [open(), open(), open()];
+    for (const client of clients) await client.send(create('a'));
+    vi.spyOn(feed, 'head').mockResolvedValue({ revision: 2 } as never);
+    for (const client of clients) {
+      await client.send('progress');
+      expect(await client.lines()).toEqual(['0 created @1']);
+    }
+    await put('b', '');
+    for (const client of clients) expect(await client.lines()).toEqual(['-1 @2']);
+  });
+
+  it('is noted for quiet watches that ask for it', async () => {
+    const { put, open, cluster } = await scene();
+    const client = open();
+    await client.send(create('a', { notesProgress: true }), create('b', { notesProgress: true }), create('c'));
+    await put('b', '');
+    await client.read();
+    await cluster.clock.run(NOTICE_MS);
+    expect(await client.lines()).toEqual(['0 @2']);
+  });
+
+  it('is not noted for a watch that waits for its turn at the history', async () => {
+    const { together, open, cluster } = await scene();
+    await together(['a', 'b', 'c', 'd'].map((key) => putOf(key, LARGE)));
+    const client = open();
+    await client.send(create('', { ...ALL, start: 1 }), create('a', { start: 1, notesProgress: true }));
+    await client.read(1);
+    await cluster.clock.run(NOTICE_MS);
+    expect(await client.lines()).toEqual(['1 created @2', '0 a2 b2 c2 d2 @2', '1 a2 @2']);
+  });
+});
+
+describe('large answers', () => {
+  const five = ['a', 'b', 'c', 'd', 'e'].map((key) => putOf(key, LARGE));
+
+  it('keep a revision whole', async () => {
+    const { open, together } = await scene();
+    const client = open();
+    await client.send(create('', ALL));
+    await together(five);
+    expect((await client.lines()).slice(1)).toEqual(['0 a2 b2 c2 d2 e2 @2']);
+  });
+
+  it('come in fragments for a watch that takes them', async () => {
+    const { open, together } = await scene();
+    const client = open();
+    await client.send(create('', { ...ALL, takesFragments: true }));
+    await together(five);
+    expect((await client.lines()).slice(1)).toEqual(['0 a2 b2 c2 ... @2', '0 d2 e2 @2']);
+  });
+
+  it('keep no copy of their events while they wait for a reader', async () => {
+    const { open, together } = await scene();
+    const client = open();
+    await client.send(create('', ALL));
+    await together(five);
+    const [, answer] = await client.read();
+    expect(answer!.events).toHaveLength(5);
+    expect(answer!.events).not.toBe(answer!.events);
+  });
+
+  it.each([
+    ['as they happen', 0],
+    ['from the history', 1],
+  ])('go to one stream in each turn of the event loop, %s', async (_, start) => {
+    const { open, together, feed } = await scene();
+    const turns: (() => void)[] = [];
+    const now = feed.clock.now();
+    const clients = [open(), open(), open()];
+    Object.assign(feed, { clock: { now: () => now, soon: (callback: () => void) => void turns.push(callback) } });
+    if (start > 0) await together(five);
+    for (const client of clients) await client.send(create('', { ...ALL, start }));
+    if (start === 0) await together(five);
+    const counts: number[] = [];
+    do {
+      for (const turn of turns.splice(0)) turn();
+      const answers: Heard[] = [];
+      for (const client of clients) answers.push(...(await client.read()));
+      counts.push(revisionsIn(answers).length);
+    } while (turns.length > 0);
+    expect(counts.filter((count) => count > 0)).toEqual([5, 5, 5]);
+  });
+});
+
+describe('watches under random writes, reads, requests for progress and cuts', () => {
+  it.each(seedsFor(1, 10))('miss nothing, with seed %i', async (seed) => {
+    const { put, open, cluster, follower } = await scene('follower');
+    const [client, random] = [open(), seededRandom(seed)];
+    const pick = <Value>(values: readonly Value[]): Value => values[Math.floor(random() * values.length)]!;
+    const [keyAt, watches, answers] = [['', ''], [] as { key: string; start: number }[], [] as Heard[]];
+    const write = (key: string) => (keyAt.push(key), put(key, pick(['', '', LARGE])));
+    const watch = (key: string) => {
+      watches.push({ key, start: 1 + Math.floor(random() * keyAt.length) });
+      return client.send(create(key, { start: watches.at(-1)!.start }));
+    };
+    const steps: (() => Promise<unknown>)[] = [
+      () => write('a'),
+      () => write('a'),
+      () => write('b'),
+      () => watch(pick(['a', 'b'])),
+      () => client.send('progress'),
+      async () => answers.push(...(await client.read(pick([1, 3])))),
+      async () => cluster.cut(follower, random() < 0.3),
+    ];
+    for (let left = 60; left > 0; left--) await pick(steps)();
+    cluster.cut(follower, false);
+    await client.send('progress');
+    await cluster.clock.run(3000);
+    answers.push(...(await client.read()));
+
+    const got: number[][] = [];
+    for (const answer of answers) {
+      if (answer.created === true) got.push([]);
+      else if (answer.watch_id !== -1) got[Number(answer.watch_id)]!.push(...revisionsIn([answer]));
+      else {
+        const due = ({ key, start }: (typeof watches)[number]) =>
+          [...keyAt.keys()].filter((at) => keyAt[at] === key && at >= start && at <= answer.header.revision);
+        expect(got).toEqual(watches.slice(0, got.length).map(due));
+      }
+    }
+    expect([got.length, shown(answers.at(-1)!)]).toEqual([watches.length, `-1 @${keyAt.length - 1}`]);
+  });
+});
 
 describe('a slow reader', () => {
   const eight = Array.from({ length: 8 }, () => LARGE);

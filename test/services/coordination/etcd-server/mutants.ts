@@ -1,6 +1,6 @@
 import type { Mutant } from '../../../mutants.js';
 
-const watches = 'test/services/coordination/etcd-gateway/watch-stream.test.ts';
+const watches = 'test/services/coordination/etcd-gateway/watch-stream.';
 const streams = 'test/services/coordination/etcd-server/streams.test.ts';
 const server = 'test/services/coordination/etcd-server/server.test.ts';
 

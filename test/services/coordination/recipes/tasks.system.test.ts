@@ -4,6 +4,27 @@ import { seededRandom } from '../../../../src/entries/core.js';
 import { Owners } from '../owners.js';
 import { checkDyingWorkers, forever, open, work } from './tasks-fixtures.js';
 
+describe('tasks on a store with trouble', () => {
+  it('are all done though workers die, and leave nothing, with guards', () => checkDyingWorkers(true));
+
+  it('are all done though workers die, and leave nothing, without guards', () => checkDyingWorkers(false));
+
+  it('are begun in their order and without long pauses, though a request of each batch is lost', async () => {
+    const owners = new Owners();
+    const good = owners.open();
+    const ids = Array.from({ length: 100 }, (_, id) => id);
+    for (const id of ids) await open(good).add(`${id}`, id);
+    let reads = 0;
+    const store = owners.open({
+      get: (key) => (++reads % 10 === 0 ? Promise.reject(unavailableError('memory', 'it was lost')) : good.get(key)),
+    });
+    const begun: unknown[] = [];
+    work(store, ({ input }) => (begun.push(input), forever()), { concurrency: 200 });
+    await owners.run(500);
+    expect(begun).toEqual(ids);
+  });
+});
+
 describe('a task whose worker is lost', () => {
   it('is given up when it ends each worker that runs it, and others are done', async () => {
     const owners = new Owners();
@@ -29,25 +50,6 @@ describe('a task whose worker is lost', () => {
     }
     const found = await Promise.all(['a', 'b', 'c', 'bad'].map((id) => tasks.get(id)));
     expect([found.map((task) => task?.state), deaths]).toEqual([['done', 'done', 'done', 'failed'], 5]);
-  });
-});
-
-describe('tasks on a store with trouble', () => {
-  it('are all done though workers die, and leave nothing, without guards', () => checkDyingWorkers(false));
-
-  it('are begun in their order and without long pauses, though a request of each batch is lost', async () => {
-    const owners = new Owners();
-    const good = owners.open();
-    const ids = Array.from({ length: 100 }, (_, id) => id);
-    for (const id of ids) await open(good).add(`${id}`, id);
-    let reads = 0;
-    const store = owners.open({
-      get: (key) => (++reads % 10 === 0 ? Promise.reject(unavailableError('memory', 'it was lost')) : good.get(key)),
-    });
-    const begun: unknown[] = [];
-    work(store, ({ input }) => (begun.push(input), forever()), { concurrency: 200 });
-    await owners.run(500);
-    expect(begun).toEqual(ids);
   });
 });
 

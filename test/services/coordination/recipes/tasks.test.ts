@@ -4,7 +4,7 @@ import { Fence, type Fenced, type Task } from '../../../../src/entries/coordinat
 import { reasonOf, seededRandom } from '../../../../src/entries/core.js';
 import { wrongWall, YEAR_MS } from '../../../wrong-wall.js';
 import { Owners } from '../owners.js';
-import { checkDyingWorkers, forever, open, work } from './tasks-fixtures.js';
+import { forever, open, work } from './tasks-fixtures.js';
 
 describe('tasks', () => {
   it('are run, and have a result', async () => {
@@ -383,8 +383,6 @@ describe('a task with parts', () => {
 });
 
 describe('tasks on a store with trouble', () => {
-  it('are all done though workers die, and leave nothing, with guards', () => checkDyingWorkers(true));
-
   it('are done though there are things in the queue that are not tasks', async () => {
     const owners = new Owners();
     const store = owners.open();

@@ -1,16 +1,13 @@
-import { expect, it, vi } from 'vitest';
-import { pause } from '../../../../src/base/waiting/index.js';
+import { expect, it } from 'vitest';
 import { QuorateError } from '../../../../src/entries/core.js';
-import { Jobs } from '../../../../src/entries/jobs.js';
 import { openJobsClient, openJobsReplica } from '../../../../src/entries/jobs/embedded.js';
 import { openReplica } from '../../../../src/entries/state.js';
-import { openTestCluster, openTestState } from '../../../../src/entries/state/testing.js';
+import { openTestState } from '../../../../src/entries/state/testing.js';
 import { MemoryJournal } from '../../../../src/entries/storage/memory.js';
 import { VirtualClock } from '../../../../src/entries/testing.js';
 import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
 import { EmbeddedEngine } from '../../../../src/services/jobs/embedded/engine.js';
 import { jobsState } from '../../../../src/services/jobs/embedded/state.js';
-import { budget, seedsFor } from '../../../budget.js';
 import { drive } from '../drive.js';
 import { claimOf, newJob, newJobs } from './drafts.js';
 
@@ -108,40 +105,3 @@ it('keeps the jobs whose leases ended in an outage for their workers, for 2.5 s'
   expect(late.jobs).toMatchObject([{ id: 'j1', wasLost: true }]);
   for (const jobs of [client, ...all]) await drive(clock, jobs.close(), 100);
 });
-
-it.each(seedsFor(1, 10))(
-  'loses no job and keeps each key in order through crashes and partitions: seed %d',
-  async (seed) => {
-    await using cluster = await openTestCluster(jobsState(), { seed, snapshotEveryEntries: 40, onError() {} });
-    const { clock } = cluster;
-    const open = (random: number) =>
-      new Jobs(new EmbeddedEngine(cluster.client(), clock), {
-        clock,
-        random: () => random,
-        timeoutMs: Infinity,
-        onError() {},
-      });
-    const all = [open(0.25), open(0.5)];
-    const queues = all.map((jobs) => jobs.queue<number, number>('q', { maxAttempts: 1000 }));
-    const starts: number[][] = [[], [], []];
-    const numbers = Array.from({ length: budget(15, 45) }, (_, n) => n);
-    for (const queue of queues) {
-      const handler = ({ input }: { input: number }) => (
-        starts[input % 3]!.push(input),
-        pause(clock, 700).then(() => input)
-      );
-      queue.work(handler, { concurrency: 2, ttlMs: 2000 });
-    }
-    const workload = async () => {
-      for (const n of numbers) await queues[0]!.add(n, { id: `j${n}`, key: `k${n % 3}` });
-      return Promise.all(numbers.map((n) => queues[1]!.result(`j${n}`, { timeoutMs: 3_600_000 })));
-    };
-    const onFault = vi.fn();
-    expect(await cluster.withFaults(() => cluster.run(workload), { onFault })).toEqual(numbers);
-    expect(onFault.mock.calls.length).toBeGreaterThan(2);
-    for (const ofKey of starts) expect(ofKey).toEqual([...ofKey].sort((a, b) => a - b));
-    for (const id of cluster.ids)
-      expect(cluster.member(id).local.counts('q')).toMatchObject({ done: numbers.length, running: 0 });
-    await cluster.run(Promise.all(all.map((jobs) => jobs.close())));
-  },
-);

@@ -2,7 +2,7 @@ import type { Mutant } from '../../../mutants.js';
 
 const conformance = 'test/services/jobs/embedded/conformance.test.ts';
 const state = 'test/services/jobs/embedded/state.test.ts';
-const cluster = 'test/services/jobs/embedded/cluster.test.ts';
+const cluster = 'test/services/jobs/embedded/cluster.';
 
 /** Bugs by which the embedded engine runs a job out of turn, takes a former worker's word, or fills its memory. */
 export const embeddedJobsMutants: readonly Mutant[] = [

@@ -2,7 +2,7 @@ import type { Mutant } from '../../../mutants.js';
 
 const inQueue = 'test/services/jobs/schedules/in-queue.test.ts';
 const inStore = 'test/services/jobs/schedules/in-store.test.ts';
-const workers = 'test/services/jobs/schedules/dispatcher.test.ts';
+const workers = 'test/services/jobs/schedules/dispatcher.system.test.ts';
 const timing = 'test/services/jobs/schedules/timing.test.ts';
 
 const bug = (name: string, suite: string, file: string, find: string, replace: string): Mutant => ({

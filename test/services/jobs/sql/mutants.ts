@@ -1,6 +1,6 @@
 import type { Mutant } from '../../../mutants.js';
 
-const suite = 'test/services/jobs/sql/sqlite.test.ts';
+const suite = 'test/services/jobs/sql/sqlite.system.test.ts';
 const folder = 'services/jobs/sql';
 
 /** Bugs of queues in tables. */

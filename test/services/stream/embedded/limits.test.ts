@@ -2,10 +2,9 @@ import { expect, it } from 'vitest';
 import { KNOWN_MS } from '../../../../src/services/stream/engine.js';
 import { encodeRecords } from '../../../../src/services/stream/embedded/frames.js';
 import { parseRequest } from '../../../../src/services/stream/embedded/protocol.js';
-import { Keys, KNOWN_IDS, KnownIds, type Digest } from '../../../../src/services/stream/embedded/tables.js';
+import { Keys, KnownIds } from '../../../../src/services/stream/embedded/tables.js';
 import { append, definition, record, World } from './world.js';
-
-const digest = (n: number): Digest => [Math.imul(n, 0x9e37_79b1) >>> 0, n, 0];
+import { digest } from './limits-fixtures.js';
 
 it('knows an id for two minutes', () => {
   const known = new KnownIds();
@@ -40,14 +39,6 @@ it('keeps positions beyond 4 GiB, and saves keys as they were at that moment', (
     erasedAt: 0,
   });
   expect([saved.get([1, 2, 4]).version, saved.get([1, 4, 3]).version]).toEqual([0, 0]);
-});
-
-it('knows an id until so many others have come, and not much longer', () => {
-  const known = new KnownIds();
-  const most = 1.25 * KNOWN_IDS;
-  for (let n = 0; n <= most; n++) known.add(digest(n), 0, 0);
-  expect(known.versionOf(digest(most - KNOWN_IDS))).toBe(0);
-  expect(known.versionOf(digest(most - KNOWN_IDS - 1))).toBeUndefined();
 });
 
 it('refuses a new key beyond maxKeys, also after a restart, until a stream is deleted', async () => {

@@ -123,14 +123,14 @@ export const heartbeatMutants: readonly Mutant[] = [
   },
   {
     name: 'any number is believed',
-    suite: 'test/traffic/detector/heartbeats/hostile.test.ts',
+    suite: 'test/traffic/detector/heartbeats/hostile.system.test.ts',
     file: 'traffic/detector/heartbeats/peer.ts',
     find: "- now <= STRAY_MS) return 'next';",
     replace: "- now <= Infinity) return 'next';",
   },
   {
     name: 'a number that was believed by mistake blocks all that follow',
-    suite: 'test/traffic/detector/heartbeats/hostile.test.ts',
+    suite: 'test/traffic/detector/heartbeats/hostile.system.test.ts',
     file: 'traffic/detector/heartbeats/peer.ts',
     find: "(last - sequence) * intervalMs <= STRAY_MS ? 'stale'",
     replace: "last >= sequence ? 'stale'",
@@ -165,7 +165,7 @@ export const heartbeatMutants: readonly Mutant[] = [
   },
   {
     name: 'the limit on the length of metadata is not kept',
-    suite: 'test/traffic/detector/heartbeats/hostile.test.ts',
+    suite: 'test/traffic/detector/heartbeats/hostile.system.test.ts',
     file: 'traffic/detector/heartbeats/messages.ts',
     find: 'return characters <= MAX_METADATA_CHARACTERS;',
     replace: 'return characters >= 0;',

@@ -106,7 +106,7 @@ describe('a journal that a later version wrote is refused, and no file changes',
 describe('a version that knows a newer format', () => {
   const later: Mutant = {
     name: 'a later version of the file journal',
-    suite: 'test/io/storage/file-journal-formats.test.ts',
+    suite: 'test/io/storage/file-journal-formats.system.test.ts',
     file: 'io/storage/file/format.ts',
     find: 'NEWEST_FORMAT = 1',
     replace: 'NEWEST_FORMAT = 2',

@@ -1,0 +1,3 @@
+import { messagePackCodec } from '../../../src/entries/codec.js';
+
+export const codec = messagePackCodec();
