@@ -1,6 +1,7 @@
 import type { Clock } from '../../base/core/clock.js';
 import { ClosedError, InvalidOptionError, isQuorateError, TimeoutError } from '../../base/core/errors.js';
 import { checkBoolean, checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { checkHandler } from '../../base/core/returned.js';
 import type { ReportOptions } from '../../base/core/report.js';
 import { systemLabel } from '../../base/core/system.js';
 import { checkSignal, Feed, pauseInBackground, retryForever, whileHeld, withLimit } from '../../base/waiting/index.js';
@@ -120,7 +121,7 @@ export async function joinShards(store: CoordinationStore, options: ShardsOption
     waitsUntil: clock.now() + checkNumber('joinDelayMs', options.joinDelayMs ?? 0, { min: 0, integer: false }),
     view: new ShardView(name),
     count: checkNumber('count', options.count, { min: 1, max: MAX_SHARDS }),
-    run: checkFunction('run', run),
+    run: checkHandler('run', run),
     drainMs: checkNumber('drainMs', drainMs, { min: 0, max: Infinity, integer: false }),
     report: reporterOf(store, options, `the shards ${name} have a problem`),
   };

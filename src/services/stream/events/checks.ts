@@ -1,10 +1,37 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
+import { warnOnce } from '../../../base/core/report.js';
+import { checkSync, isGenerator } from '../../../base/core/returned.js';
 import { JSON_FORMAT } from '../record.js';
 import type { Stream, StreamParts } from '../stream.js';
+import { toStateText } from './state-text.js';
+
+const SHARED_STATE =
+  'the results of initial share an object that was changed, so keys get the state of other keys; return structuredClone(state)';
+
+/** Wraps `initial` to warn if its results share objects that get changed: a result that nobody gets then changes too. */
+export function checkedInitial<State>(initial: () => State): () => State {
+  const make = (): State => checkSync('initial', initial());
+  let spare: { readonly state: State; readonly text: string | undefined } | undefined;
+  return () => {
+    const state = spare === undefined ? make() : spare.state;
+    const text = textOf(state);
+    spare ??= { state, text };
+    if (text !== spare.text) warnOnce(SHARED_STATE, 'invalid-option', () => SHARED_STATE);
+    return make();
+  };
+}
+
+function textOf(state: unknown): string | undefined {
+  try {
+    return toStateText(state);
+  } catch {
+    return undefined; // the snapshots report such a state
+  }
+}
 
 /** Checks what `evolve` returned. A `switch` without a case for an event returns `undefined`. @throws InvalidOptionError */
 export function checkEvolved<State>(state: State): State {
-  if (state !== undefined && !(state instanceof Promise)) return state;
+  if (state !== undefined && !(state instanceof Promise) && !isGenerator(state)) return state;
   if (state instanceof Promise) state.catch(() => null); // the caller gets the error below
   throw new InvalidOptionError('the result of evolve', state, 'the next state (not a promise) for every type of event');
 }

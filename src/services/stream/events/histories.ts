@@ -9,7 +9,7 @@ import type { Log } from '../log.js';
 import { toPosition, type Position } from '../position.js';
 import { readKey } from '../read.js';
 import type { StreamRecord } from '../record.js';
-import { checkEvolved } from './checks.js';
+import { checkedInitial, checkEvolved } from './checks.js';
 import type { History, Snapshot, Snapshots } from './snapshots.js';
 
 /** The header that has the id of the command which caused an event. */
@@ -47,7 +47,7 @@ export class Histories<State, Event> {
     this.#schema = schema;
     this.#snapshots = snapshots;
     this.#rules = {
-      initial: checkFunction('initial', rules.initial, 'a function that makes the first state'),
+      initial: checkedInitial(checkFunction('initial', rules.initial, 'a function that makes the first state')),
       evolve: checkFunction('evolve', rules.evolve),
     };
   }

@@ -1,5 +1,6 @@
 import { ClosedError } from '../../../base/core/errors.js';
 import { checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { checkSync } from '../../../base/core/returned.js';
 import { onErrorIn, reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
 import type { StandardSchema } from '../../../base/core/standard-schema.js';
 import { checkSignal, deferred, unlessAborted, withAnySignal } from '../../../base/waiting/index.js';
@@ -86,7 +87,7 @@ export class MemoryProjection<State> implements AsyncDisposable {
     this.#schema = parts.schema;
     this.#evolve = options.evolve;
     this.#offsets = new Map(start);
-    this.#state = options.initial();
+    this.#state = checkSync('initial', options.initial());
     const disown = log.link.own(this);
     this.#following = this.#follow(report).finally(disown);
   }

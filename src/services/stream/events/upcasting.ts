@@ -1,5 +1,6 @@
 import { describeValue, QuorateError } from '../../../base/core/errors.js';
 import { checkFunction, checkList, checkRecord } from '../../../base/core/options.js';
+import { isGenerator } from '../../../base/core/returned.js';
 import { checkSchema, type SchemaResult, type StandardSchema } from '../../../base/core/standard-schema.js';
 
 /** An event that {@link upcasting} can read. */
@@ -60,7 +61,13 @@ function upcast<Event extends VersionedEvent>(event: Event, from: number, steps:
   for (let version = from; version <= steps.length; version++) {
     const next = steps[version - 1]!(event);
     if (next instanceof Promise) next.catch(() => null); // the caller gets the error below
-    if (typeof next !== 'object' || next === null || next instanceof Promise) {
+    if (
+      typeof next !== 'object' ||
+      next === null ||
+      next instanceof Promise ||
+      Array.isArray(next) ||
+      isGenerator(next)
+    ) {
       const what = `the upcaster of ${type} from version ${version} returned ${describeValue(next)}`;
       throw new QuorateError('invalid-input', `${what}; it must return the event, and not be async`);
     }

@@ -1,0 +1,49 @@
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { forgetWarnings } from '../../../../src/base/core/report.js';
+import { openShards } from '../../../../src/entries/shards.js';
+import { Aggregate, openMemoryProjection, upcasting } from '../../../../src/entries/stream.js';
+import { World } from '../world.js';
+
+const open = () => new World().open().stream('s', { versioned: true });
+const REFUSED = { code: 'invalid-option' };
+
+function* generator() {
+  yield {};
+}
+
+it.each<[string, object]>([
+  ['an async initial', { initial: async () => 0 }],
+  ['a generator as evolve', { evolve: generator }],
+])('aggregates and projections refuse %s', async (_, changes) => {
+  const rules = { initial: () => 0, evolve: () => 1, ...changes };
+  const stream = open();
+  await stream.append({ key: 'k', data: 1 });
+  await expect(new Aggregate(stream, { ...rules, decide: () => 1 }).load('k')).rejects.toMatchObject(REFUSED);
+  await expect(openMemoryProjection(stream, rules)).rejects.toMatchObject(REFUSED);
+});
+
+it('shards refuse a generator as run', async () => {
+  const options = { name: 'r', count: 1, run: generator as never };
+  await expect(openShards(new World().store, options)).rejects.toMatchObject(REFUSED);
+});
+
+it.each([generator, () => [{}, {}]])('an upcaster cannot return several events: %#', (step) => {
+  const { validate } = upcasting({ placed: [step] } as never)['~standard'];
+  expect(() => validate({ type: 'placed' })).toThrow('must return the event');
+});
+
+const EMPTY = { items: [] as unknown[] };
+
+it.each([
+  ['a first state that keys share', () => ({ ...EMPTY }), [{}], 1],
+  ['false among its events', () => ({ items: [] }), [{}, false], 1],
+  ['nothing else', () => ({ items: [] }), [{}, 0], 0],
+])('an aggregate warns of %s', async (_, initial: () => typeof EMPTY, events, count) => {
+  forgetWarnings();
+  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  onTestFinished(() => warn.mockRestore());
+  const evolve = (state: typeof EMPTY, event: unknown) => (state.items.push(event), state);
+  const carts = new Aggregate(open(), { initial, evolve, decide: () => events });
+  for (const key of ['a', 'b', 'c']) await carts.execute(key, null);
+  expect(warn).toHaveBeenCalledTimes(count);
+});
