@@ -15,7 +15,7 @@ import {
   type NewRecord,
   type StreamInfo,
 } from './engine.js';
-import { requireVersioned, type Log, type Opened, type StreamLink } from './log.js';
+import { notVersioned, requireVersioned, type Log, type Opened, type StreamLink } from './log.js';
 import { toPosition, type Position } from './position.js';
 
 /** What `append` resolves with. */
@@ -147,8 +147,18 @@ export class Appender {
     const start = link.clock.now();
     // The time limit counts from the newest call, so that those behind an outage do not wait for it in turn.
     const leftMs = Math.max(1, link.timeoutMs - (start - Math.max(...calls.map(({ since }) => since))));
-    const attempt = (signal: AbortSignal): Promise<void> =>
-      this.log.use(signal, (opened) => this.#attempt(opened, unanswered, link.clock.now() - start >= SLOW_MS, signal));
+    const attempt = async (signal: AbortSignal): Promise<void> => {
+      // A refused call must not create the stream without versions.
+      if (
+        this.#info === undefined &&
+        calls.every(({ expected }) => expected !== null) &&
+        (await this.log.isMissing(signal))
+      )
+        throw notVersioned(this.log.name, 'expected');
+      await this.log.use(signal, (opened) =>
+        this.#attempt(opened, unanswered, link.clock.now() - start >= SLOW_MS, signal),
+      );
+    };
     const request = (left?: AbortSignal): Promise<void> => link.call(left, attempt, leftMs);
     try {
       if (calls.some(({ signal }) => signal === undefined)) await request();

@@ -218,9 +218,10 @@ export class Log {
       const wanted = this.#wanted[option];
       if (wanted === undefined || wanted === info[option]) continue;
       const what = `the stream ${name} was created with ${option}: ${info[option]}, not ${wanted}`;
+      const ifEmpty = `if it is still empty, call streams.stream('${name}').delete(), and give all processes the same options`;
       throw new QuorateError(
         'layout-differs',
-        `${what}; that cannot change, so keep the old value, or copy the records to a new stream`,
+        `${what}; that cannot change, so keep the old value, or copy the records to a new stream; ${ifEmpty}`,
       );
     }
     if (info.hash === HASH || link.engine.partitionOf !== undefined) return info;

@@ -13,6 +13,7 @@ describe('a stream that does not exist', () => {
     ['read from a time', (stream) => collect(stream.read({ from: new Date(0) })), []],
     ['read from a position', (stream) => collect(stream.read({ from: 'old:0.3' })), 'foreign-position'],
     ['readKey', (stream) => collect(stream.readKey('k')), 'not-supported'],
+    ['a refused append', (stream) => stream.append({ key: 'k', data: 1 }, { expected: 0 }), 'not-supported'],
     ['erase', (stream) => stream.erase('k'), 'not-supported'],
     ['trim', (stream) => stream.trim('end'), undefined],
     ['delete', (stream) => stream.delete(), undefined],
