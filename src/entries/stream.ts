@@ -25,6 +25,7 @@ export type {
   Delivery,
   DeliveryIn,
   FailedRecord,
+  GroupOptions,
 } from '../services/stream/groups/rules.js';
 export { FinalError } from '../base/waiting/verdict.js';
 

@@ -12,7 +12,8 @@ import { eachOf } from './each-of.js';
 import type { Bounds, StreamInfo } from './engine.js';
 import { Consumer } from './groups/consumer.js';
 import { checkGroupName, Group } from './groups/group.js';
-import type { ConsumeInOptions, ConsumeOptions, Delivery, DeliveryIn } from './groups/rules.js';
+import { tableOf } from './groups/rules.js';
+import type { ConsumeInOptions, ConsumeOptions, Delivery, DeliveryIn, GroupOptions } from './groups/rules.js';
 import { checkFrom, notVersioned, requireVersioned, type From, type Log } from './log.js';
 import { toPosition, type Position } from './position.js';
 import { checkReadOptions, queryOf, readBatches, readKey, type ReadOptions } from './read.js';
@@ -191,8 +192,9 @@ export class Stream<Input = unknown, Data = Input> {
    *
    * @throws InvalidOptionError
    */
-  group(name: string): Group<Input> {
-    return new Group(this.#parts, checkGroupName(name));
+  group(name: string, options: GroupOptions = {}): Group<Input> {
+    const table = tableOf(checkOptionKeys('group', Object(options) as GroupOptions, 'database table'));
+    return new Group(this.#parts, checkGroupName(name), table);
   }
 
   /** Lists the names of the stream's consumer groups, up to 1,000. */

@@ -19,6 +19,8 @@ const bug = (name: string, suite: string, file: string, find: string, replace: s
 
 /** Bugs of logs and consumer groups, above any engine. */
 export const streamMutants: readonly Mutant[] = [
+  bug('a status believes the copy', recovery, 'groups/group', 'dead, ...applied }', 'dead, ...stored }'),
+  bug('a lost replay is silent', recovery, 'groups/consumer', 'this.#warnOfRestore(lostReplay(stream, group));', ''),
   bug(
     'a trimmed record of the very time is not missed',
     'test/services/stream/missing.test.ts',

@@ -89,6 +89,64 @@ describe('a database that goes back', () => {
     expect(await world.end(reader.untilReady(2).then(rows))).toEqual(range(3));
   });
 
+  it('is seen by a process without a consumer that is given the database', async () => {
+    const { world, stream, add, options, append, backUp, restore } = await ledger();
+    const given = { database: options.database };
+    const elsewhere = world.open().stream('s');
+    const group = elsewhere.group('p-v1', given);
+    const reader = new Projection(elsewhere, 'p', given);
+    const projector = await world.end(new Projection(stream, 'p').run(1, add, options));
+    await expect(reader.run(2, () => {})).rejects.toMatchObject({ option: 'database' });
+    await world.end(reader.untilReady(1));
+    backUp();
+    await append(3, 5);
+    const { end } = await world.end(stream.status());
+    expect(await world.end(reader.waitFor(end))).toBe(1);
+    await world.end(projector.close());
+    restore();
+    expect(await world.end(reader.status())).toMatchObject({ current: null, versions: [{ lag: 2, isReady: false }] });
+    const brief = { timeoutMs: 50 };
+    const waits = [group.untilCaughtUp(brief), reader.waitFor(end, brief), reader.untilReady(1, brief)];
+    expect(await world.end(Promise.allSettled(waits))).toMatchObject(
+      waits.map(() => ({ reason: { code: 'timeout' } })),
+    );
+    await append(5, 6);
+    await world.end(group.seek('end'));
+    expect((await world.end(group.status())).lag).toBe(0);
+  });
+
+  it('shows in the status beside a consumer, which gives the copy while the database is silent', async () => {
+    const { world, start, caughtUp, wipe, options, stream } = await ledger();
+    const { group } = start();
+    await caughtUp();
+    await world.end(group.pause());
+    wipe();
+    expect((await world.end(group.status())).lag).toBe(3);
+    vi.spyOn(options.database, 'connection').mockImplementation(never);
+    expect((await world.end(group.status())).lag).toBe(0);
+    const asked = stream.group('g', { database: options.database }).status();
+    await expect(world.end(asked, 1000)).rejects.toMatchObject({ code: 'timeout' });
+  });
+
+  it('warns of a lost replay once', async () => {
+    const { world, stream, start, caughtUp, options, backUp, restore } = await ledger();
+    const broken = stream.consume('g', () => Promise.reject(new Error('bug')), {
+      database: options.database,
+      maxAttempts: 1,
+    });
+    await caughtUp();
+    await world.end(broken.close());
+    backUp();
+    await world.end(start().replayDead());
+    await world.run(16_000);
+    expect(options.log).not.toHaveBeenCalled();
+    restore();
+    await world.run(31_000);
+    start();
+    await world.run(100);
+    expect(options.log.mock.calls).toEqual([['warn', expect.stringContaining('replayDead'), expect.anything()]]);
+  });
+
   it.each<[number, Note, number, number[][]]>([
     [9, { at: 8 }, 3, [[8, 9]]],
     [8, { at: 8 }, 8, [[3, 8]]],

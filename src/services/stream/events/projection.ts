@@ -9,9 +9,10 @@ import { signalOf } from '../../coordination/waits.js';
 import { BACK_OFF } from '../../engine-client/link.js';
 import type { StreamInfo } from '../engine.js';
 import { Consumer } from '../groups/consumer.js';
-import { untilFound, withinWait, type GroupStatus, type GroupWaitOptions } from '../groups/group.js';
-import { hasGoneBack, isAt, isRunning } from '../groups/progress.js';
-import type { ConsumeOptions, Delivery, DeliveryIn } from '../groups/rules.js';
+import { Group, untilFound, withinWait, type GroupStatus, type GroupWaitOptions } from '../groups/group.js';
+import type { PositionTable } from '../groups/position-table.js';
+import { hasGoneBack, isAt, isRunning, type Watched } from '../groups/progress.js';
+import { tableOf, type ConsumeOptions, type Delivery, type DeliveryIn, type GroupOptions } from '../groups/rules.js';
 import type { Log } from '../log.js';
 import { checkPosition, type Position } from '../position.js';
 import type { StreamRecord } from '../record.js';
@@ -72,6 +73,7 @@ export class Projection<Written = unknown, Event = Written> {
   readonly #stream: Stream<Written, Event>;
   readonly #log: Log;
   readonly #versions: Versions;
+  readonly #table: PositionTable | undefined;
   /** The highest version that this object has run. */
   #highestRun: number | undefined;
 
@@ -79,15 +81,17 @@ export class Projection<Written = unknown, Event = Written> {
    * Creates the object without sending a request.
    *
    * @param name - up to 40 letters, digits and `_-`
+   * @param options - for a process that only reads. `run` takes its own `database`
    * @throws InvalidOptionError
    */
-  constructor(stream: Stream<Written, Event>, name: string) {
+  constructor(stream: Stream<Written, Event>, name: string, options: GroupOptions = {}) {
     this.#log = partsOf(stream).appender.log;
     if (typeof name !== 'string' || !/^[\w-]{1,40}$/.test(name))
       throw new InvalidOptionError('name', name, '1 to 40 letters, digits, _ and -');
     this.name = name;
     this.#stream = stream;
     this.#versions = new Versions(this.#log.link, name);
+    this.#table = tableOf(checkOptionKeys('Projection', checkOptions('options', options), 'database table'));
   }
 
   /**
@@ -123,6 +127,8 @@ export class Projection<Written = unknown, Event = Written> {
     const { maxLagMs = 5000, signal, ...rest } = checkOptionKeys('run', checkOptions('options', options), keys);
     checkNumber('maxLagMs', maxLagMs, { min: 500, max: Infinity, integer: false });
     checkHandler('handler', handler);
+    if (this.#table !== undefined && options.database === undefined)
+      throw new InvalidOptionError('database', undefined, 'given to run too, since the projection has one');
     const { link } = this.#log;
     const { clock, random } = link;
     const reporting = { clock, ...((onErrorIn(options) ?? options.log) === undefined ? link.reporting : options) };
@@ -156,7 +162,7 @@ export class Projection<Written = unknown, Event = Written> {
     };
     const disown = link.own({ close });
     const check = async (signal: AbortSignal): Promise<void> =>
-      onClaim(await hasGoneBack(this.#log, group, signal), signal);
+      onClaim(await hasGoneBack({ log: this.#log, group }, signal), signal);
     // A dead process may keep the partitions for a while. If the database does not answer now, each claim checks again.
     if (ready.has(version))
       await withAnySignal([signal, closing.signal], (either) => link.attempt(either, check, CHECK_MS)).catch(
@@ -172,7 +178,7 @@ export class Projection<Written = unknown, Event = Written> {
    */
   async current(options?: CallOptions): Promise<number | null> {
     const signal = signalOf('current', options);
-    return this.#currentOf(await this.#marks(signal), signal);
+    return this.#currentOf(await this.#verifiedMarks(signal), signal);
   }
 
   /**
@@ -186,7 +192,7 @@ export class Projection<Written = unknown, Event = Written> {
     await withinWait(this.#log, { call: 'untilReady', options, usualMs: Infinity, whom }, (given) =>
       untilFound(this.#log, given, async (signal) => {
         // In this order, since a claim withdraws the version before it corrects the engine's positions.
-        if (await hasGoneBack(this.#log, this.#groupOf(version), signal)) return undefined;
+        if (await hasGoneBack(this.#watched(version), signal)) return undefined;
         const { ready } = this.#requireUsable(await this.#marks(signal), version);
         return ready.has(version) ? true : undefined;
       }),
@@ -208,7 +214,7 @@ export class Projection<Written = unknown, Event = Written> {
       const offsets = await log.call(given, (info, signal) => log.offsetsOf(info, position, signal));
       return untilFound(log, given, async (signal) => {
         const version = await this.current({ signal });
-        return version !== null && (await isAt(log, this.#groupOf(version), offsets, signal)) ? version : undefined;
+        return version !== null && (await isAt(this.#watched(version), offsets, signal)) ? version : undefined;
       });
     });
   }
@@ -217,10 +223,10 @@ export class Projection<Written = unknown, Event = Written> {
   async status(options?: CallOptions): Promise<ProjectionStatus> {
     const signal = signalOf('status', options);
     const form = new RegExp(`^${this.name}-v([1-9]\\d{0,5})$`);
-    const [groups, marks] = await Promise.all([this.#stream.groups({ signal }), this.#marks(signal)]);
+    const [groups, marks] = await Promise.all([this.#stream.groups({ signal }), this.#verifiedMarks(signal)]);
     const numbers = groups.flatMap((group) => form.exec(group)?.[1] ?? []).map(Number);
     const statusOf = async (version: number): Promise<ProjectionStatus['versions'][number]> => ({
-      ...(await this.#stream.group(this.#groupOf(version)).status({ signal })),
+      ...(await new Group(this.#stream.parts, this.#groupOf(version), this.#table).status({ signal })),
       ...{ version, isReady: marks.ready.has(version) },
     });
     const versions = numbers.filter((version) => !marks.dropped.has(version)).sort((a, b) => a - b);
@@ -279,6 +285,21 @@ export class Projection<Written = unknown, Event = Written> {
 
   async #marks(signal: AbortSignal | undefined): Promise<Marks> {
     return this.#versions.marksOf(await this.#info(signal), signal);
+  }
+
+  /** The marks, in which no version is ready whose records the given database lacks. */
+  async #verifiedMarks(signal = this.#log.link.closed): Promise<Marks> {
+    const before = await this.#marks(signal);
+    if (this.#table === undefined) return before;
+    const intact: number[] = [];
+    for (const version of usableOf(before))
+      if (!(await hasGoneBack(this.#watched(version), signal, this.#log.link.timeoutMs))) intact.push(version);
+    const marks = await this.#marks(signal); // a claim may have withdrawn a version and corrected its copy meanwhile
+    return { ...marks, ready: new Set(intact.filter((version) => marks.ready.has(version))) };
+  }
+
+  #watched(version: number): Watched {
+    return { log: this.#log, group: this.#groupOf(version), table: this.#table };
   }
 
   #requireUsable(marks: Marks, version: number): Marks {

@@ -15,12 +15,12 @@ import { Trail } from '../trail.js';
 import { Batching } from './batching.js';
 import { handleByKey } from './by-key.js';
 import { openLetter } from './dead-letters.js';
-import { deadLogOf, Group, untilAt } from './group.js';
+import { deadLogOf, deadRange, Group, untilAt } from './group.js';
 import { Handling } from './handling.js';
 import { handleInTransactions } from './in-transactions.js';
 import { PartitionRun, type Source } from './partition-run.js';
-import type { PositionTable } from './position-table.js';
-import { addLocal } from './progress.js';
+import { rowName, type PositionTable } from './position-table.js';
+import { addLocal, hasGoneBack } from './progress.js';
 import { rulesOf, type ConsumeOptions, type FailedRecord } from './rules.js';
 
 /** A consumer's current activity, and its counters since it started. */
@@ -55,6 +55,7 @@ export class Consumer implements AsyncDisposable {
   readonly #parts: StreamParts;
   readonly #handling: Handling;
   readonly #report: Report;
+  readonly #warnOfRestore: (message: string) => void;
   readonly #runs = new Set<PartitionRun>();
   /** By partition; -1 for the group. */
   readonly #problems = new Map<number, string>();
@@ -77,6 +78,8 @@ export class Consumer implements AsyncDisposable {
     const rules = { ...rulesOf(options, link.newId()), mayGiveUp };
     const reporting = { clock, ...((onErrorIn(options) ?? options.log) === undefined ? link.reporting : options) };
     const report = reporter<[FailedRecord]>(reporting, 'a record failed', (record) => ({ ...record }));
+    const warnOfRestore = (message: string): void => warn(reporting, 'foreign-position', message);
+    this.#warnOfRestore = warnOfRestore;
     this.group = new Group(parts, group);
     this.#parts = parts;
     this.#report = reporter(reporting, `a consumer of the stream ${stream} in the group ${group} has trouble`);
@@ -97,9 +100,9 @@ export class Consumer implements AsyncDisposable {
       report,
       runner,
       batching: new Batching(clock, this.#report),
-      async onClaim(hasGoneBack, signal) {
-        if (hasGoneBack) warn(reporting, 'foreign-position', wentBack(stream, group));
-        await onClaim?.(hasGoneBack, signal);
+      async onClaim(isBehind, signal) {
+        if (isBehind) warnOfRestore(wentBack(stream, group));
+        await onClaim?.(isBehind, signal);
       },
     });
     const { table } = rules;
@@ -185,10 +188,23 @@ export class Consumer implements AsyncDisposable {
     const { link, rules } = this.#handling.parts;
     const { table } = rules;
     for (;;) {
+      if (table !== undefined)
+        await link.attempt(signal, (signal) => this.#checkReplays(table, signal)).catch(() => null); // the next round tries again
       await pauseInBackground(link.clock, table === undefined ? Infinity : rules.ttlMs, signal);
       signal.throwIfAborted();
       await link.attempt(signal, () => this.#applied(table!, info)).catch(() => null); // the next write reports an outage
     }
+  }
+
+  /** Warns if the database has lost a replay. Its letters are gone, so the position moves past them. */
+  async #checkReplays(table: PositionTable, signal: AbortSignal): Promise<void> {
+    const { link, stream, group, dead } = this.#handling.parts;
+    const info = await dead.log.stored(signal);
+    if (info === undefined || !(await hasGoneBack({ log: dead.log, group, table }, signal))) return;
+    this.#warnOfRestore(lostReplay(stream, group));
+    const { from } = await deadRange(link.engine, info, group, signal);
+    const told = { offset: from, isCopy: false, seek: null, requireValid: () => signal.throwIfAborted() };
+    await table.claim({ name: rowName(info, group, 0), owner: link.newId() }, told, async () => from);
   }
 
   /** Reads the positions in the database, and restarts the partitions whose positions have gone back. */
@@ -211,7 +227,7 @@ export class Consumer implements AsyncDisposable {
     );
     const source = { ...sourceOf(dead.log, opened, 'start'), origin: origin.info, originalOf: openLetter };
     await this.#serve({ ...source, skipsTrimmed: true, until }, signal, (signal) =>
-      untilAt(dead.log, group, new Map([[0, until]]), signal),
+      untilAt({ log: dead.log, group }, new Map([[0, until]]), signal),
     );
     if (link.engine.caps.administers)
       await dead.log.call(signal, (info, signal) => link.engine.trim(info, 0, until, { signal }));
@@ -260,7 +276,13 @@ export class Consumer implements AsyncDisposable {
 
 function wentBack(stream: string, group: string): string {
   const found = `the database lacks records that the group ${group} of the stream ${stream} has handled`;
-  return `${found}, so they are handled again; unless it is new or restored, check that all consumers use the same database`;
+  return `${found}, so they are handled again, also those among its dead letters; unless it is new or restored, check that all consumers use the same database`;
+}
+
+function lostReplay(stream: string, group: string): string {
+  const found = `the database lacks what replayDead has applied in the group ${group} of the stream ${stream}`;
+  const remedy = 'if it was restored, append again the records that were dead letters at its backup, or rebuild it';
+  return `${found}; ${remedy}`;
 }
 
 /** `from: 'end'` holds only for a new group. In any other, a partition without a position was added later, and is read whole. */

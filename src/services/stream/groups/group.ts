@@ -12,7 +12,8 @@ import { checkPosition, type Offsets, type Position } from '../position.js';
 import type { Format } from '../record.js';
 import type { StreamParts } from '../stream.js';
 import { toDeadLetter, type DeadLetter } from './dead-letters.js';
-import { isAt } from './progress.js';
+import type { PositionTable } from './position-table.js';
+import { correctedStatus, isAt, type Watched } from './progress.js';
 
 /** The progress of a consumer group. */
 export interface GroupStatus {
@@ -74,14 +75,16 @@ export class Group<Data = unknown> {
   readonly #dead: Log;
   readonly #format: Format;
   readonly #groups: GroupEngine;
+  readonly #watched: Watched;
 
   /** @internal */
-  constructor(parts: StreamParts, name: string) {
+  constructor(parts: StreamParts, name: string, table?: PositionTable) {
     this.name = name;
     this.#log = parts.appender.log;
     this.#format = parts.format;
     this.#dead = parts.deadOf(name).log;
     this.#groups = this.#log.link.engine.groups;
+    this.#watched = { log: this.#log, group: name, table };
   }
 
   /** Returns the group's members, its lag and its number of dead letters. */
@@ -94,7 +97,8 @@ export class Group<Data = unknown> {
       await this.#log.link.engine.bounds(info, { signal }),
     ]);
     const dead = (await deadLogOf(this.#dead, this.name, given))?.count ?? 0;
-    return groupStatus(this.#log.link.engine, info, { group: this.name, dead, ...stored }, bounds);
+    const applied = await correctedStatus(this.#watched, stored, given);
+    return groupStatus(this.#log.link.engine, info, { group: this.name, dead, ...applied }, bounds);
   }
 
   /**
@@ -214,7 +218,7 @@ export class Group<Data = unknown> {
       if (place === 'end')
         await untilFound(log, given, async (signal) => ((await log.isMissing(signal)) ? undefined : true));
       const offsets = await log.call(given, (info, signal) => log.offsetsOf(info, place, signal));
-      await untilAt(log, this.name, offsets, given);
+      await untilAt(this.#watched, offsets, given);
     });
   }
 }
@@ -278,8 +282,8 @@ export function untilFound<Found>(
 }
 
 /** Waits until a group has committed some offsets. */
-export async function untilAt(log: Log, group: string, offsets: Offsets, given: AbortSignal): Promise<void> {
-  await untilFound(log, given, async (signal) => ((await isAt(log, group, offsets, signal)) ? true : undefined));
+export async function untilAt(watched: Watched, offsets: Offsets, given: AbortSignal): Promise<void> {
+  await untilFound(watched.log, given, async (signal) => ((await isAt(watched, offsets, signal)) ? true : undefined));
 }
 
 /** The stream with the dead letters of a group. Groups have no dot in their names. */

@@ -10,6 +10,7 @@ import { checkDatabase, checkTable, columnTypes } from '../../../io/sql/table.js
 import { textOf, textOrNull } from '../../../io/sql/template.js';
 import type { Assignment, StreamInfo } from '../engine.js';
 import type { Offsets } from '../position.js';
+import { SharedRequests } from '../shared-requests.js';
 import type { Note } from './handover.js';
 import { newSeekOf, resume, type Resumption, type Told } from './resume.js';
 
@@ -44,6 +45,8 @@ export function positionSchemaOf(dialect: SqlDialect, table: string): readonly s
 /** The positions of groups in the database that their handlers write to. */
 export class PositionTable {
   readonly database: Database;
+  /** Merges the reads of those who wait. */
+  readonly shared = new SharedRequests();
   /** With its schema, once that is found. */
   #table: string;
   #isThere = false;

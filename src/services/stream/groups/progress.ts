@@ -2,6 +2,10 @@ import type { Cancel } from '../../../base/core/clock.js';
 import type { StoredGroup, StreamInfo } from '../engine.js';
 import type { Log, StreamLink } from '../log.js';
 import type { Offsets } from '../position.js';
+import type { PositionTable } from './position-table.js';
+
+/** How long a status waits for the database of a consumer in this process, in milliseconds. */
+const STATUS_MS = 250;
 
 /** A consumer of this process, as the waits for its group see it. */
 interface Local {
@@ -35,39 +39,63 @@ export async function isRunning(log: Log, group: string, signal: AbortSignal): P
   return localOf(log, group) !== undefined || (await storedOf(log, group, signal)).members.length > 0;
 }
 
+/** A group, with the table of its positions if the caller has named one. */
+export interface Watched {
+  readonly log: Log;
+  readonly group: string;
+  readonly table?: PositionTable | undefined;
+}
+
 /** Whether a group has committed some offsets. If this process has the group's database, that must agree. */
-export async function isAt(log: Log, group: string, offsets: Offsets, signal: AbortSignal): Promise<boolean> {
-  const { partitions, copies } = await storedOf(log, group, signal);
-  if ([...offsets].some(([partition, offset]) => (partitions[partition]!.offset ?? -1) < offset)) return false;
-  return isApplied(
-    log,
-    group,
-    [...offsets].filter(([partition]) => copies?.[partition]),
-    signal,
-  );
+export async function isAt(watched: Watched, offsets: Offsets, signal: AbortSignal): Promise<boolean> {
+  const reaches = ({ partitions }: StoredGroup): boolean =>
+    [...offsets].every(([partition, offset]) => (partitions[partition]!.offset ?? -1) >= offset);
+  const stored = await storedOf(watched.log, watched.group, signal);
+  // The wait has its own time limit, and outlasts an outage of the database.
+  return reaches(stored) && reaches(await corrected(watched, stored, signal, Infinity));
 }
 
 /** Whether this process has the group's database, and that lacks records which the group has committed. */
-export async function hasGoneBack(log: Log, group: string, signal: AbortSignal): Promise<boolean> {
-  if (localOf(log, group)?.applied === undefined) return false;
-  const { partitions, copies } = await storedOf(log, group, signal);
-  const offsets = partitions.flatMap(({ offset }, partition) =>
-    copies?.[partition] ? [[partition, offset!] as const] : [],
-  );
-  return !(await isApplied(log, group, offsets, signal));
+export async function hasGoneBack(watched: Watched, signal: AbortSignal, limitMs = Infinity): Promise<boolean> {
+  if (readerOf(watched) === undefined) return false;
+  const stored = await storedOf(watched.log, watched.group, signal);
+  const { partitions } = await corrected(watched, stored, signal, limitMs);
+  return partitions.some(({ offset }, partition) => offset !== stored.partitions[partition]!.offset);
 }
 
-async function isApplied(
-  log: Log,
-  group: string,
-  offsets: readonly (readonly [number, number])[],
-  given: AbortSignal,
-): Promise<boolean> {
-  const read = localOf(log, group)?.applied;
-  if (read === undefined || offsets.length === 0) return true;
-  const applied = await log.shared.ask(`applied ${group}`, given, (signal) =>
-    // The wait has its own time limit, and outlasts an outage of the database.
-    log.link.call(signal, (signal) => log.use(signal, ({ info }) => read(info)), Infinity),
-  );
-  return offsets.every(([partition, offset]) => (applied.get(partition) ?? 0) >= offset);
+/** Corrects a status by the database. Unless the caller has named that, a status must answer without it too. */
+export async function correctedStatus(
+  watched: Watched,
+  stored: StoredGroup,
+  signal: AbortSignal | undefined,
+): Promise<StoredGroup> {
+  if (watched.table !== undefined) return corrected(watched, stored, signal, watched.log.link.timeoutMs);
+  const result = await corrected(watched, stored, signal, STATUS_MS).catch(() => stored);
+  signal?.throwIfAborted();
+  return result;
+}
+
+/** Lowers the engine's copies of positions to those in the database, if this process has it. */
+async function corrected(
+  watched: Watched,
+  stored: StoredGroup,
+  given: AbortSignal | undefined,
+  limitMs: number,
+): Promise<StoredGroup> {
+  const { log, group, table } = watched;
+  const { copies = [] } = stored;
+  const read = readerOf(watched);
+  if (read === undefined || !copies.includes(true)) return stored;
+  const ask = (signal: AbortSignal): Promise<Offsets> =>
+    (table ?? log).shared.ask(`applied ${group}`, signal, (signal) => log.use(signal, ({ info }) => read(info)));
+  const applied = await log.link.call(given, ask, limitMs);
+  const partitions = stored.partitions.map(({ offset, owner }, partition) => ({
+    offset: copies[partition] ? Math.min(offset!, applied.get(partition) ?? 0) : offset,
+    owner,
+  }));
+  return { ...stored, partitions };
+}
+
+function readerOf({ log, group, table }: Watched): Local['applied'] {
+  return table === undefined ? localOf(log, group)?.applied : (info) => table.read(info, group);
 }

@@ -106,6 +106,25 @@ export interface ConsumeInOptions extends ConsumeOptions {
   readonly table?: string;
 }
 
+/** Where an exactly-once group or projection has its positions, for a process that only watches it. */
+export interface GroupOptions {
+  /**
+   * The `database` of the consumers. Statuses and waits then ask it, and so notice a restore at once.
+   *
+   * @defaultValue that of a consumer in this process; without one, the engine's copy of the positions is used
+   */
+  readonly database?: Database;
+  /** The `table` of the consumers. @defaultValue `'quorate_stream_positions'` */
+  readonly table?: string;
+}
+
+/** @throws InvalidOptionError */
+export function tableOf(options: GroupOptions): PositionTable | undefined {
+  const { table = 'quorate_stream_positions' } = options;
+  const hasDatabase = 'database' in options || 'table' in options; // an undefined one must not lose exactly once
+  return hasDatabase ? new PositionTable(options.database!, table) : undefined;
+}
+
 /** The options of a consumer, checked. */
 export interface ConsumerRules extends BackOff, Required<Omit<ConsumeOptions, 'onError' | 'log'>> {
   /** `undefined` without `database`. */
@@ -125,9 +144,9 @@ export function rulesOf(options: Partial<ConsumeInOptions>, newId: string): Cons
     drainMs = 8000,
     id = newId,
   } = options;
-  const { whenTrimmed = 'stop', table = 'quorate_stream_positions' } = options;
-  const hasDatabase = 'database' in options || 'table' in options; // an undefined one must not lose exactly once
-  const { concurrency = hasDatabase ? 4 : 16, maxBackoffMs = Math.max(60_000, backoffMs) } = options;
+  const { whenTrimmed = 'stop' } = options;
+  const table = tableOf(options);
+  const { concurrency = table === undefined ? 16 : 4, maxBackoffMs = Math.max(60_000, backoffMs) } = options;
   if (!['stop', 'skip'].includes(whenTrimmed))
     throw new InvalidOptionError('whenTrimmed', whenTrimmed, "'stop' or 'skip'");
   return {
@@ -141,6 +160,6 @@ export function rulesOf(options: Partial<ConsumeInOptions>, newId: string): Cons
     ttlMs: checkTtl(options),
     drainMs: checkNumber('drainMs', drainMs, { min: 0, max: Infinity, integer: false }),
     id: checkLabel('id', id),
-    table: hasDatabase ? new PositionTable(options.database!, table) : undefined,
+    table,
   };
 }
