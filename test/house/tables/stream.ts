@@ -22,7 +22,7 @@ const engineOf = ({ clock }: Scene): StreamEngine => new MemoryStreamEngine(cloc
 function unanswered(call: (stream: Stream, options: Options, streams: Streams) => Promise<unknown>): Wait {
   return {
     prepare(scene) {
-      const engine = overlay(engineOf(scene), { open: never, list: never });
+      const engine = overlay(engineOf(scene), { open: never, list: never, find: never });
       const streams = scene.keep(new Streams(engine, { clock: scene.clock, onError: () => {} }));
       return { call: (options) => call(streams.stream('s'), options, streams) };
     },
@@ -43,7 +43,7 @@ const waits: Record<string, Wait> = {
   'consumer.replayDead': {
     prepare(scene) {
       const streams = scene.keep(
-        new Streams(overlay(engineOf(scene), { open: never, list: never }), { clock: scene.clock }),
+        new Streams(overlay(engineOf(scene), { open: never, list: never, find: never }), { clock: scene.clock }),
       );
       const consumer = streams.stream('s').consume('g', () => {});
       return { call: (options) => consumer.replayDead(options) };
