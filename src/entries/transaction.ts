@@ -15,10 +15,12 @@ export type { CoordinatorOptions } from '../services/transaction/coordinator/opt
 export { saga } from '../services/transaction/coordinator/saga.js';
 export type {
   AnySaga,
+  EventOptions,
   FunctionStepOptions,
   Saga,
   SagaErrorOptions,
   SagaOptions,
+  SagaStep,
   Step,
   StepContext,
   StepOptions,

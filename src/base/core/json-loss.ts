@@ -19,3 +19,42 @@ function hasCollection(value: unknown): boolean {
   });
   return isFound;
 }
+
+/** What JSON makes of objects, by their tags. */
+const CHANGES: Readonly<Partial<Record<string, string>>> = {
+  '[object Date]': 'a Date, which comes back as a string',
+  '[object URL]': 'a URL, which comes back as a string',
+  '[object Error]': 'an Error, which loses its class and message',
+  '[object RegExp]': 'a RegExp, which comes back as {}',
+  '[object Promise]': 'a Promise, which comes back as {}',
+  '[object ArrayBuffer]': 'an ArrayBuffer, which comes back as {}',
+};
+
+const MAX_WARNINGS = 100;
+const warned = /* @__PURE__ */ new WeakMap<LogOptions, Set<string>>();
+
+/**
+ * Warns if a part of a value comes back from JSON as another type. Gives each warning once for the same `options`.
+ *
+ * @param what - names the value, the same text each time
+ */
+export function warnOfJsonChange(what: string, value: unknown, options: LogOptions): void {
+  let change: string | undefined;
+  JSON.stringify(value, function (this: Record<string, unknown>, key, part: unknown) {
+    change ??= changeOf(this[key]); // `part` has been through `toJSON`
+    return change === undefined ? part : undefined;
+  });
+  if (change === undefined) return;
+  const message = `${what} has ${change}; convert it to plain data`;
+  const given = warned.get(options) ?? new Set();
+  if (given.has(message) || given.size === MAX_WARNINGS) return;
+  warned.set(options, given.add(message));
+  warn(options, 'not-encodable', message);
+}
+
+function changeOf(part: unknown): string | undefined {
+  if (typeof part === 'number' && !Number.isFinite(part)) return `${part}, which comes back as null`;
+  if (typeof part !== 'object') return undefined;
+  if (ArrayBuffer.isView(part)) return 'bytes, which come back as a plain object';
+  return CHANGES[Object.prototype.toString.call(part)];
+}

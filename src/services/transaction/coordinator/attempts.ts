@@ -10,7 +10,15 @@ import { ClaimLost, NotCommitted, type Ledger } from './ledger.js';
 import type { CoordinatorSettings } from './options.js';
 import { encodeResult } from './results.js';
 import type { AnySaga, StepContext } from './saga.js';
-import { contextOf, greaterEffect, isPivot, pauseMsAfter, type ExecutedStep } from './step.js';
+import {
+  askedMsOf,
+  contextOf,
+  greaterEffect,
+  HELD_PAUSE_MS,
+  isPivot,
+  pauseMsAfter,
+  type ExecutedStep,
+} from './step.js';
 
 /** What the attempts of steps need of the execution of their function. */
 export interface AttemptsHost {
@@ -26,9 +34,6 @@ export interface AttemptsHost {
   done(step: ExecutedStep, value: string): void;
   failed(step: ExecutedStep, error: unknown): void;
 }
-
-/** Pauses up to this length are waited for in memory; for longer ones the transaction gives its place to others. */
-const HELD_PAUSE_MS = 1000;
 
 /** Does steps, and repeats them. */
 export class Attempts {
@@ -61,6 +66,7 @@ export class Attempts {
     if (!host.mayAttempt()) return;
     const work = isPivot(step) ? null : ledger.jointWorkOf(step.branch);
     if (work === null || ledger.isResumed) this.#begin(step, begun);
+    else if (step.cause !== undefined) ledger.requireState();
     await ledger.flush();
     while (host.mayAttempt()) {
       const before = step.effect;
@@ -79,21 +85,25 @@ export class Attempts {
         step.problem = `${step.label} fails: ${fullReasonOf(error)}`;
         if (++step.attempts >= maxAttempts || isRefusal) return host.failed(step, error);
         await ledger.begin(); // it is to go on after a crash
-        await this.#backOff(step.attempts, step.problem);
+        step.askedMs = askedMsOf(error);
+        await this.#backOff(step.attempts, step.problem, step.askedMs);
       }
     }
   }
 
   #begin(step: ExecutedStep, begun: Begun): void {
     if (this.#ledger.history.begunOf(step.label) === undefined) this.#ledger.add(BEGIN + step.label, begun);
-    if (isPivot(step)) this.#ledger.requireState();
+    this.#ledger.requireState();
   }
 
-  async #backOff(attempts: number, problem: string): Promise<void> {
-    const pauseMs = this.#pauseMs(attempts);
+  async #backOff(attempts: number, problem: string, askedMs: number): Promise<void> {
+    const pauseMs = Math.max(this.#pauseMs(attempts), askedMs);
     const needsAttention = attempts >= this.#definition.options.attentionAfter;
-    if (needsAttention || pauseMs > HELD_PAUSE_MS) this.#host.pause(attempts, problem);
-    else await pauseInBackground(this.#settings.clock, pauseMs, this.#host.signal);
+    if (needsAttention || pauseMs > HELD_PAUSE_MS) return this.#host.pause(attempts, problem);
+    await pauseInBackground(this.#settings.clock, pauseMs, this.#host.signal);
+    if (!this.#host.mayAttempt()) return;
+    this.#ledger.requireState(); // it may have been aborted during the pause
+    await this.#ledger.flush();
   }
 
   async #attempt(step: ExecutedStep, begun: Begun, work: JointWork | null, context: StepContext): Promise<void> {
@@ -155,7 +165,8 @@ export class Attempts {
         return;
       } catch (error) {
         const problem = `could not find out whether ${step.label} was done: ${fullReasonOf(error)}`;
-        if (attempt === 3 || isFinal(error))
+        step.askedMs = askedMsOf(error);
+        if (attempt === 3 || step.askedMs > 0 || isFinal(error))
           return this.#host.pause(this.#ledger.attempts + 1, problem, isFinal(error));
         await pauseInBackground(this.#settings.clock, this.#pauseMs(attempt));
       }
@@ -163,7 +174,7 @@ export class Attempts {
   }
 
   #encode({ name }: ExecutedStep, result: unknown): string {
-    checkResponse(result);
+    checkResponse(result, this.#settings.clock);
     return encodeResult(name, result, this.#settings);
   }
 

@@ -10,11 +10,13 @@ import {
   type TransactionRecord,
 } from '../store/store.js';
 import { Beginning } from './beginning.js';
-import { TransactionOperator, unknownTransaction } from './operator.js';
+import { TransactionOperator } from './operator.js';
 import { checkCoordinatorOptions, type CoordinatorOptions, type CoordinatorSettings } from './options.js';
-import { encodeResult } from './results.js';
+import { sendEvent, unknownTransaction } from './requests.js';
+import { encodeEvent, encodeResult } from './results.js';
 import { Run, type RunEnd } from './run.js';
 import type { AnySaga, Saga } from './saga.js';
+import { checkStepName } from './step.js';
 import { Waiters } from './waiters.js';
 
 /** The current status of a {@link Coordinator}. */
@@ -85,7 +87,7 @@ export class Coordinator implements AsyncDisposable {
   constructor(options: CoordinatorOptions) {
     this.#options = checkCoordinatorOptions(options);
     const { store, transactions, maxWaiting, clock, random } = this.#options;
-    this.operator = new TransactionOperator(store);
+    this.operator = new TransactionOperator(store, (id) => this.#runs.get(id)?.run.untilWritten());
     this.#definitions = new Map(transactions.map((definition) => [definition.name, definition]));
     this.#owner = Array.from({ length: 4 }, () => Math.floor(random() * 2 ** 32).toString(36)).join('-');
     this.#waiters = new Waiters(maxWaiting);
@@ -222,6 +224,30 @@ export class Coordinator implements AsyncDisposable {
     return { clock: this.#options.clock, isClosed: this.#isClosing };
   }
 
+  /**
+   * Sends an event to a transaction that any process runs. The transaction gets it from `step.event`, now or when it gets
+   * there. The first event of each name counts, so a call is safe to repeat.
+   *
+   * @param value - plain data, of at most a million bytes of JSON
+   * @returns `true` if the event is stored with this value. `false` if it came too late: after the time limit of its
+   * wait, after an event of this name with another value, or after the transaction was aborted or had ended.
+   * @throws QuorateError with code `unknown-transaction`, `too-large` or `not-encodable`
+   * @throws ClosedError; InvalidOptionError; what the store throws
+   */
+  async send(id: string, name: string, value?: unknown): Promise<boolean> {
+    this.#requireOpen();
+    checkStepName(name, 'an event');
+    const { store, clock } = this.#options;
+    const result = encodeEvent(name, value, this.#options);
+    await this.#beginnings.get(id);
+    const isStored = await sendEvent(store, id, name, result);
+    const running = this.#runs.get(id);
+    running?.run.notify();
+    // A run may be giving the transaction back just now.
+    void Promise.resolve(running?.ended).then(() => this.#lookAt(clock.now()));
+    return isStored;
+  }
+
   /** Returns the coordinator's current status. */
   status(): CoordinatorStatus {
     const [running, waiting] = [this.#runs.size, this.#waiters.size];
@@ -310,9 +336,10 @@ export class Coordinator implements AsyncDisposable {
       this.#tidiedAt = -Infinity; // there are more: the next look goes on
       return;
     }
-    const isMissing = ({ name, overdueMs }: { readonly name: string; readonly overdueMs: number }): boolean =>
-      overdueMs > leaseMs && !this.#definitions.has(name);
-    const missing = (await store.count()).filter(isMissing).map(({ name }) => name);
+    const overdue =
+      (await store.overdueNames?.(leaseMs)) ??
+      (await store.count()).filter(({ overdueMs }) => overdueMs > leaseMs).map(({ name }) => name);
+    const missing = overdue.filter((name) => !this.#definitions.has(name));
     const added = missing.filter((name) => !this.#missing.includes(name));
     this.#missing = missing;
     for (const name of added) {

@@ -1,6 +1,8 @@
+import type { Clock } from '../../../base/core/clock.js';
 import { meaningOf } from '../../../base/core/error-meaning.js';
 import { isQuorateError, QuorateError, type Outcome } from '../../../base/core/errors.js';
 import { causesOf, reasonOf } from '../../../base/core/reason.js';
+import { parseRetryAfter } from '../../../base/core/system.js';
 import { FinalError } from '../../../base/waiting/verdict.js';
 import { fullReasonOf, isPermanent } from '../../../io/sql/errors.js';
 import type { Effect } from './step.js';
@@ -22,6 +24,14 @@ export class TransactionAbortedError extends QuorateError {
   }
 }
 
+/** Refusals that pass when a rolling release has reached all members. */
+const DURING_RELEASE: readonly string[] = [
+  'unknown-function',
+  'unknown-command',
+  'command-unavailable',
+  'version-differs',
+];
+
 /**
  * Returns whether an error of a step is final, so that the step is not retried. Final errors are: codes that the table
  * of errors marks as final, statements that a database would refuse again (such as for a CHECK), and refusals by a
@@ -32,6 +42,8 @@ export function isFinal(error: unknown): boolean {
   const own = causesOf(error).find((cause) => isQuorateError(cause));
   if (own === undefined) return false;
   if (own.code === 'database-unavailable') return isPermanent(own.cause);
+  const refusal = own.code === 'not-supported' && isQuorateError(own.cause) ? own.cause : own;
+  if (DURING_RELEASE.includes(refusal.code)) return false;
   const { kind, duration, outcome } = meaningOf(own);
   if (duration !== 'unsure') return duration === 'final';
   return own.name === 'RequestError' && outcome === 'failed' && (kind === 'other' || kind === 'outdated');
@@ -62,7 +74,7 @@ const TEMPORARY_STATUSES: readonly number[] = [401, 408, 425, 429];
  * @throws FinalError for a refusal
  * @throws QuorateError with code `not-received` for a status after which the request is repeated
  */
-export function checkResponse(result: unknown): void {
+export function checkResponse(result: unknown, clock: Clock): void {
   const { ok, status = 0, headers } = Object(result) as Partial<Response>;
   if (ok !== false || typeof headers?.get !== 'function') return; // plain data may have such names too
   const message = `the service answered with status ${status}`;
@@ -72,7 +84,8 @@ export function checkResponse(result: unknown): void {
       ? new FinalError(message, { outcome: 'unknown' })
       : new QuorateError('not-received', message, { outcome: 'unknown' });
   if (isRefusal) refusals.add(error);
-  throw error;
+  const retryAfterMs = parseRetryAfter(headers.get('retry-after') ?? '', clock);
+  throw retryAfterMs === undefined ? error : Object.assign(error, { retryAfterMs });
 }
 
 /** The steps that errors came from. */

@@ -1,6 +1,6 @@
 import type { Cancel } from '../../../base/core/clock.js';
-import { QuorateError } from '../../../base/core/errors.js';
-import { checkOptionKeys } from '../../../base/core/options.js';
+import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
+import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { deferred, pauseInBackground, waitAtMost } from '../../../base/waiting/index.js';
 import { fullReasonOf } from '../../../io/sql/errors.js';
 import { kindOf } from '../branch.js';
@@ -11,11 +11,12 @@ import type { Begun, Outcome, Trace } from './history.js';
 import { ClaimLost, NotCommitted, type Ledger } from './ledger.js';
 import type { CoordinatorSettings } from './options.js';
 import { encodeResult, type StoredResult } from './results.js';
-import type { AnySaga, FunctionStepOptions, Step } from './saga.js';
+import type { AnySaga, EventOptions, FunctionStepOptions, SagaStep } from './saga.js';
 import {
   branchOf,
   checkStepName,
   dutiesOf,
+  HELD_PAUSE_MS,
   isPivot,
   mayHaveHappened,
   type ExecutedStep,
@@ -23,6 +24,7 @@ import {
 } from './step.js';
 import { ErrorClasses } from './thrown.js';
 import { Turns } from './turns.js';
+import { checkWait, Waits, type Wait } from './waits.js';
 
 /** Why the function does not go on. */
 export type Interruption =
@@ -35,6 +37,8 @@ export type Interruption =
       readonly isFinal?: boolean;
     }
   | { readonly type: 'threw'; readonly error: unknown }
+  /** Only sleeps and events are left. */
+  | { readonly type: 'wait' }
   | { readonly type: 'overdue' | 'lost' | 'stop' };
 
 /** How the function ended, with the result as it is stored, or why it did not. */
@@ -53,8 +57,10 @@ const ignore = (): void => {};
  * those of the steps that are done now. A step that must not go on never settles, as if the process had ended.
  */
 export class Execution {
-  /** In the order in which they were called. */
+  /** In the order in which they were called. Without waits, which have no effect. */
   readonly steps: ExecutedStep[] = [];
+  readonly waits: Waits;
+  readonly #waitSteps = new Map<ExecutedStep, Wait>();
   readonly #definition: AnySaga;
   readonly #ledger: Ledger;
   readonly #settings: CoordinatorSettings;
@@ -89,13 +95,14 @@ export class Execution {
     this.#settings = settings;
     this.#order = ledger.history.lastOrder;
     this.#turns = new Turns(settings.clock, () => this.#isParallel, this.#check);
+    const outcomes = { done: this.#done.bind(this), failed: this.#failed.bind(this) };
+    this.waits = new Waits(ledger, settings, { ...outcomes, wake: this.#check });
     this.#attempts = new Attempts(definition, ledger, settings, {
       signal: this.#controller.signal,
       mayAttempt: () => this.#mayAttempt(),
       hasOneStep: () => this.#awaited.size === 1,
       pause: (attempts, problem, isFinal = false) => this.interrupt({ type: 'pause', attempts, problem, isFinal }),
-      done: (step, value) => this.#done(step, value),
-      failed: (step, error) => this.#failed(step, error),
+      ...outcomes,
     });
   }
 
@@ -123,7 +130,7 @@ export class Execution {
       const isComplete = this.#isAtRest && this.unseen.length === 0;
       if (isComplete || this.#interruption !== null || clock.now() >= deadline) break;
     }
-    const hasReturned = this.#output !== null && this.#awaited.size === 0;
+    const hasReturned = this.#output !== null && !this.#awaitsStep;
     return this.#interruption ?? (hasReturned ? { type: 'returned', output: this.#output! } : null);
   }
 
@@ -140,7 +147,7 @@ export class Execution {
     this.#isOverdue = true;
     const mayBeLast = ({ branch, effect }: ExecutedStep): boolean =>
       branch.cancel === undefined && (effect === 'unanswered' || effect === 'done');
-    const hasJustGiven = this.#awaited.size === 0 && !this.#turns.isIdle;
+    const hasJustGiven = !this.#awaitsStep && !this.#turns.isIdle;
     if (!hasJustGiven && ![...this.#awaited.keys()].some(mayBeLast)) this.#mayAttempt();
   }
 
@@ -165,8 +172,20 @@ export class Execution {
   /** Steps that have a record, and that the function has not called. */
   get unseen(): readonly string[] {
     const { labels } = this.#ledger.history;
-    const seen = new Set(labels.length === 0 ? [] : this.steps.map(({ label }) => label));
+    const seen = new Set(
+      labels.length === 0 ? [] : [...this.steps, ...this.#waitSteps.keys()].map(({ label }) => label),
+    );
     return labels.filter((label) => !seen.has(label));
+  }
+
+  /** Whether a wait has ended during a pause, so that the function has not got its outcome. */
+  get hasUnusedWait(): boolean {
+    return [...this.#waitSteps.keys()].some((step) => step.hasOutcome && this.#awaited.has(step));
+  }
+
+  /** Waits do not count: the loser of a race may never end. */
+  get #awaitsStep(): boolean {
+    return [...this.#awaited.keys()].some((step) => !this.#waitSteps.has(step));
   }
 
   get #isAtRest(): boolean {
@@ -177,6 +196,7 @@ export class Execution {
   readonly #check = (): void => {
     if (this.#isAtRest) for (const resolve of this.#resting.splice(0)) resolve();
     if (this.#hasEnded || this.#isRewinding) return;
+    if (!this.waits.isEmpty && this.#output === null) this.#checkWaits();
     if (this.#isAtRest && this.#output !== null) this.#requireSameWay();
     const end =
       this.#interruption ?? (this.#output === null ? null : ({ type: 'returned', output: this.#output } as const));
@@ -184,13 +204,23 @@ export class Execution {
       return;
     this.#hasEnded = true;
     this.#cancelStoring();
-    if (end.type === 'returned' || !(this.#ledger.state === 'committing' || this.isAtPivot)) this.#storeFailure();
+    this.waits.close();
+    const hasGoneOn = end.type === 'returned' || end.type === 'wait';
+    if (hasGoneOn || !(this.#ledger.state === 'committing' || this.isAtPivot)) this.#storeFailure();
     this.#ended.resolve(end);
   };
 
+  /** Ends a wait that is over. Gives the transaction back if nothing else is left, and no wait ends soon. */
+  #checkWaits(): void {
+    const { waits } = this;
+    if (!this.#turns.isIdle || (this.#interruption !== null && this.#interruption.type !== 'pause')) return;
+    if (waits.mayHaveEnded) void this.#work(() => waits.endFirst());
+    else if (this.#isAtRest && waits.dueInMs > HELD_PAUSE_MS) this.#interruption ??= { type: 'wait' };
+  }
+
   #returned(value: unknown): void {
     this.#output = encodeResult('the transaction', value, this.#settings);
-    if (this.#awaited.size === 0) this.#cancelStoring();
+    if (!this.#awaitsStep) this.#cancelStoring();
     this.#check();
   }
 
@@ -208,10 +238,28 @@ export class Execution {
     return this.#interruption === null && !this.#hasEnded;
   }
 
-  readonly #step: Step = <Result>(name: string, action: unknown, options: FunctionStepOptions<Result> = {}) => {
+  readonly #step = Object.assign(
+    (name: string, action: unknown, options: FunctionStepOptions<unknown> = {}) =>
+      this.#call(() => {
+        checkStepName(name);
+        const step = this.#stepOf(name, action, options);
+        this.steps.push(step);
+        return step;
+      }),
+    {
+      sleep: (name: string, ms: number) => this.#call(() => this.#waitOf(checkWait('sleep', name, ms))),
+      event: (name: string, options: EventOptions = {}) =>
+        this.#call(() => {
+          const { timeoutMs = Infinity } = checkOptionKeys('event', checkOptions('options', options), 'timeoutMs');
+          return this.#waitOf(checkWait('event', name, timeoutMs));
+        }),
+    },
+  ) as SagaStep;
+
+  /** @param make - if it throws, the call rejects */
+  #call(make: () => ExecutedStep): Promise<unknown> {
     const result = new Promise((resolve, reject) => {
-      const step = this.#stepOf(name, action, options as FunctionStepOptions<unknown>);
-      this.steps.push(step);
+      const step = make();
       this.#awaited.set(step, { resolve, reject });
       this.#isParallel ||= this.#awaited.size > 1;
       this.#requireSamePlace(step);
@@ -220,11 +268,20 @@ export class Execution {
       else this.#replay(step, outcome);
     });
     result.catch(ignore); // the function may wait for it later; until then Node.js would end the process
-    return result as Promise<Result>;
-  };
+    return result;
+  }
+
+  #waitOf(wait: Wait): ExecutedStep {
+    const step = this.#stepOf(`${wait.name} (${wait.type})`, ignore, {});
+    if (wait.type === 'event' && step.label !== step.name) {
+      const allowed = 'used once in a transaction; await the first promise again, or choose another name';
+      throw new InvalidOptionError('the name of an event', wait.name, allowed);
+    }
+    this.#waitSteps.set(step, wait);
+    return step;
+  }
 
   #stepOf(name: string, action: unknown, options: FunctionStepOptions<unknown>): ExecutedStep {
-    checkStepName(name);
     checkOptionKeys('step', options, 'pivot maxAttempts isFinal undo');
     const count = (this.#counts.get(name) ?? 0) + 1;
     this.#counts.set(name, count);
@@ -291,14 +348,24 @@ export class Execution {
     const { cause, label } = step;
     const isRacing = cause !== undefined && this.#awaited.keys().next().value!.cause !== cause;
     const begun: Begun = { ...this.#traceOf(step), ...(isRacing && { after: cause.label }) };
-    this.#running++;
-    try {
+    const wait = this.#waitSteps.get(step);
+    await this.#work(async () => {
       const { lastOrder } = this.#ledger.history;
-      if (this.#ledger.isResumed) await new Promise<void>((resolve) => this.#turns.add(lastOrder + 0.5, resolve));
+      if (this.#ledger.isResumed || wait !== undefined)
+        await new Promise<void>((resolve) => this.#turns.add(lastOrder + 0.5, resolve));
       if (this.#isRewinding) await this.#attempts.recall(step);
       else if (step.hasOtherKind)
         this.#needsAttention(`${label} began as another kind of step; run it with the earlier function`);
-      else if (this.#requireSameWay()) await this.#attempts.run(step, begun);
+      else if (this.#requireSameWay())
+        await (wait === undefined ? this.#attempts.run(step, begun) : this.waits.begin(step, wait, begun));
+    });
+  }
+
+  /** The execution is not at rest until this work has ended. Never rejects. */
+  async #work(work: () => Promise<void>): Promise<void> {
+    this.#running++;
+    try {
+      await work();
     } catch (error) {
       this.#stopFor(error);
     } finally {
@@ -365,7 +432,7 @@ export class Execution {
     };
     this.#turns.add(order, () => {
       if (this.#giveNew(step, { thrown: cause })) this.#storeFailure = store;
-      else if (ledger.state !== 'committing' && !this.isAtPivot) store();
+      else if (this.#waitSteps.has(step) || (ledger.state !== 'committing' && !this.isAtPivot)) store();
     });
   }
 

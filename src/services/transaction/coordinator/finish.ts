@@ -8,7 +8,7 @@ import { checkResponse, isFinal } from './errors.js';
 import type { Ledger } from './ledger.js';
 import type { CoordinatorSettings } from './options.js';
 import type { SagaOptions } from './saga.js';
-import { contextOf, pauseMsAfter, type ExecutedStep } from './step.js';
+import { askedMsOf, contextOf, pauseMsAfter, type ExecutedStep } from './step.js';
 
 /** What came of confirming or undoing steps. */
 export interface Finished {
@@ -18,6 +18,8 @@ export interface Finished {
   readonly problems: string[];
   /** Whether one of them will fail again, as far as is known. */
   readonly isFinal: boolean;
+  /** The longest pause that their errors ask for. */
+  readonly askedMs: number;
 }
 
 /** How often each is tried before the others have their turn. */
@@ -44,6 +46,7 @@ export async function finishSteps(
   const done: StepRecord[] = [];
   const problems: string[] = [];
   let hasFinal = false;
+  let askedMs = 0;
   const finish = async (operation: 'confirm' | 'cancel', step: ExecutedStep): Promise<void> => {
     const { label, branch } = step;
     if (ledger.history.isFinished(operation, label)) return;
@@ -52,15 +55,16 @@ export async function finishSteps(
     for (let attempt = 1; !signal.aborted; attempt++) {
       try {
         if (branch[operation] === undefined) await requireNoEffect(step, context);
-        else checkResponse(await branch[operation](context));
+        else checkResponse(await branch[operation](context), clock);
         done.push({ name: finishedMark(operation, label), value: '' });
         break;
       } catch (error) {
-        const isLast = isFinal(error) || ledger.attempts > 0 || attempt === FIRST_ATTEMPTS;
+        const isLast = isFinal(error) || askedMsOf(error) > 0 || ledger.attempts > 0 || attempt === FIRST_ATTEMPTS;
         if (!isLast) {
           await pauseInBackground(clock, pauseMsAfter(attempt, options, random), signal);
           continue;
         }
+        askedMs = Math.max(askedMs, askedMsOf(error));
         hasFinal ||= isFinal(error);
         problems.push(`${operation === 'cancel' ? 'undoing' : 'confirming'} ${label} fails: ${fullReasonOf(error)}`);
         break;
@@ -69,7 +73,7 @@ export async function finishSteps(
   };
   for (const step of [...work.cancel, ...work.stranded]) await finish('cancel', step);
   for (const turn of turnsOf(work.confirm)) await Promise.all(turn.map((step) => finish('confirm', step)));
-  return { done, problems, isFinal: hasFinal };
+  return { done, problems, isFinal: hasFinal, askedMs };
 }
 
 /** @throws FinalError unless the branch of a step without an undo finds no trace of it */

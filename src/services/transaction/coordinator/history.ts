@@ -1,6 +1,6 @@
 import type { BranchKind } from '../branch.js';
-import { BEGIN, finishedMark, MARK, PAUSE } from '../records.js';
-import type { TransactionHistory } from '../store/store.js';
+import { BEGIN, EVENT, finishedMark, MARK, PAUSE } from '../records.js';
+import type { StepRecord, TransactionHistory } from '../store/store.js';
 import type { StoredResult } from './results.js';
 import type { Duty, Effect, Progress } from './step.js';
 
@@ -27,6 +27,19 @@ export interface StoredWait {
   readonly untilAgeMs: number | null;
 }
 
+/** An event that was sent, or the time limit that came before it. */
+export interface StoredEvent {
+  /** The age of the transaction at that moment. */
+  readonly ageMs: number;
+  /** The JSON of a {@link StoredResult}; absent if the time limit came first. */
+  readonly result?: string;
+}
+
+export function eventIn(records: readonly StepRecord[], name: string): StoredEvent | undefined {
+  const found = records.find((record) => record.name === EVENT + name);
+  return found && (JSON.parse(found.value) as StoredEvent);
+}
+
 /** How a step ended. Older coordinators store only `value`, or `error` and `hadEffect`. */
 export interface Outcome extends StoredResult, Trace {
   /** The place of this outcome in the order in which the saga function received outcomes. */
@@ -43,8 +56,8 @@ export interface Pause {
   readonly steps: readonly (readonly [label: string, progress: Progress])[];
 }
 
-/** Later claims store no {@link Pause}. Each then counts as one attempt without an answer. */
-export const MAX_PAUSES = 100;
+/** Bounds the records of a transaction that is retried for ever. */
+const MAX_PAUSES = 100;
 
 /** The records that earlier claims stored for a transaction, and the facts derived from them. */
 export class History {
@@ -57,6 +70,11 @@ export class History {
   readonly hasGaps: boolean;
   /** How many claims in a row ended without progress and without a pause, for example because of a crash. */
   readonly lostClaims: number;
+  /**
+   * Whether so many claims in a row made no progress that further ones store no {@link Pause}. Each of those counts as one
+   * attempt without an answer.
+   */
+  readonly isStalled: boolean;
   readonly #token: number;
   readonly #attempts: number;
   readonly #outcomes = new Map<string, Outcome>();
@@ -79,7 +97,8 @@ export class History {
     const lastPause = Math.max(0, ...this.#pauses.keys());
     const olderPauses = Math.max(attempts - (this.#pauses.get(lastPause)?.attempts ?? 0), 0);
     const lost = token - Math.max(lastPause + 1, ...claims) - olderPauses;
-    this.lostClaims = token > MAX_PAUSES || claims.size + lastPause === 0 ? 0 : Math.max(lost, 0);
+    this.isStalled = token - Math.max(1, ...claims) >= MAX_PAUSES;
+    this.lostClaims = this.isStalled || claims.size + lastPause === 0 ? 0 : Math.max(lost, 0);
   }
 
   outcomeOf(label: string): Outcome | undefined {

@@ -2,6 +2,7 @@ import { retryTemporary } from '../../../base/waiting/index.js';
 import { fullReasonOf } from '../../../io/sql/errors.js';
 import type { Query } from '../../../io/sql/query.js';
 import { jointWorks, type JointWork } from '../branch.js';
+import { BEGIN, RETRY } from '../records.js';
 import {
   hasEnded,
   isLocal,
@@ -12,7 +13,7 @@ import {
 } from '../store/store.js';
 import type { Beginning } from './beginning.js';
 import { isFinal } from './errors.js';
-import { History, type Begun, type Outcome, type Pause } from './history.js';
+import { History, type Begun, type Outcome, type StoredEvent } from './history.js';
 import type { CoordinatorSettings } from './options.js';
 
 /** Another process has claimed the transaction, or may have by now. What this one still does must not go on. */
@@ -31,6 +32,18 @@ interface OpenStep {
 /** The pauses before the store is asked again. */
 const BACK_OFF = { backoffMs: 50, maxBackoffMs: 1000 };
 
+/** The longest pause, a hundred years: stores need a finite time. */
+const MAX_DUE_MS = 3_153_600_000_000;
+
+/** The longest wait for an event in a store without `suspend`, where a crash can lose the wake-up. */
+const RECHECK_MS = 3_600_000;
+
+/** A change that ends the claim. */
+export type Release = TransactionChange & { readonly dueInMs: number };
+
+/** Sends a change by an optional method of the store. Returns `undefined` if `update` is to be used. */
+type Send = (change: TransactionChange) => Promise<boolean> | undefined;
+
 /**
  * Writes to a transaction for as long as this process has claimed it. Records wait for the next write, and writes go one
  * after the other: so the store never has a record without those that were added before it.
@@ -43,11 +56,17 @@ export class Ledger {
   attempts: number;
   /** Why a write was given up, if one was. */
   unstored: { readonly error: unknown } | null = null;
+  /** Whether this claim has added a record. */
+  hasProgress = false;
+  /** When the transaction was created, by the clock of this process. */
+  readonly #createdAt: number;
+  /** The records of a write that the store refused, perhaps because of an abort. */
+  #refused: readonly StepRecord[] | null = null;
   readonly #settings: CoordinatorSettings;
   readonly #beginning: Beginning | null;
   #records: StepRecord[] = [];
   #state: TransactionState;
-  /** Whether the next write names the state, and so fails if an operator has decided otherwise. */
+  /** Whether the state must be written even without records. That fails if an operator has decided otherwise. */
   #namesState = false;
   #lastWrite: Promise<unknown> = Promise.resolve();
   #writes = 0;
@@ -63,6 +82,11 @@ export class Ledger {
     this.attempts = history.attempts;
     this.#settings = settings;
     this.#state = history.state;
+    this.#createdAt = settings.clock.now() - history.ageMs;
+  }
+
+  get ageMs(): number {
+    return this.#settings.clock.now() - this.#createdAt;
   }
 
   /** The state after the next write. */
@@ -78,8 +102,14 @@ export class Ledger {
     return this.#writes > 0;
   }
 
+  /** Resolves when the writes under way have ended. Never rejects. */
+  get written(): Promise<unknown> {
+    return this.#lastWrite;
+  }
+
   /** Adds a record to the next write. */
-  add(name: string, value: Begun | Outcome | Pause): void {
+  add(name: string, value: Begun | Outcome | StoredEvent): void {
+    this.hasProgress = true;
     this.#records.push({ name, value: JSON.stringify(value) });
   }
 
@@ -99,7 +129,7 @@ export class Ledger {
   flush(): Promise<void> {
     return this.#inTurn(async () => {
       if (this.#failure !== null) throw this.#failure;
-      if (this.#records.length > 0 || this.#namesState) await this.#write({}, true);
+      if (this.#records.length > 0 || this.#namesState) await this.#write({});
     });
   }
 
@@ -107,15 +137,60 @@ export class Ledger {
    * Changes the transaction in the store, and asks again for as long as the claim holds when there is no answer.
    *
    * @param isForced - `false` if it does no harm that a crash of the store takes the change back
-   * @throws ClaimLost; NotCommitted, unless the change gives the transaction back
+   * @throws ClaimLost; NotCommitted
    */
   write(change: TransactionChange, isForced = true): Promise<void> {
+    const { store } = this.#settings;
+    if (isForced || !isLocal(store)) return this.#enqueue(change);
+    return this.#enqueue(change, (whole) => store.updateUnforced?.(this.id, this.token, whole));
+  }
+
+  /**
+   * Ends the claim. The transaction is due at once if one of these events is stored, or an operator has asked for a retry.
+   *
+   * @param events - names of records
+   * @returns the time until it is due, as far as is known
+   * @throws ClaimLost
+   */
+  async giveBack(change: Release, events: readonly string[]): Promise<number> {
+    const { store } = this.#settings;
+    const { id, token } = this;
+    const wakeOn = [...events, `${RETRY}${token}`];
+    const isAtomic = events.length > 0 && store.suspend !== undefined;
+    const dueInMs = Math.min(change.dueInMs, events.length > 0 && !isAtomic ? RECHECK_MS : MAX_DUE_MS);
+    const suspend: Send = (whole) => store.suspend?.(id, token, whole, wakeOn);
+    await this.#enqueue({ ...change, dueInMs }, isAtomic ? suspend : undefined);
+    if (isAtomic) return dueInMs;
+    const found = await this.#ask(() => store.get(id));
+    if (found?.steps.some(({ name }) => wakeOn.includes(name)) !== true) return dueInMs;
+    await this.#ask(() => store.update(id, token, { dueInMs: 0 }));
+    return 0;
+  }
+
+  /** Stores all records, and reads them back with those of other processes. @throws ClaimLost; NotCommitted */
+  async read(): Promise<readonly StepRecord[]> {
+    await this.flush();
+    return (await this.#ask(() => this.#settings.store.get(this.id)))?.steps ?? [];
+  }
+
+  /**
+   * After an abort by an operator, stores what the undos need to know: the results of the last steps, and how far the
+   * others came. The store refuses this if the transaction has been claimed again. Never rejects.
+   */
+  async handOver(pause: readonly StepRecord[]): Promise<void> {
+    if (this.#refused === null) return;
+    const records = [...this.#refused, ...this.#records, ...pause].filter(({ name }) => !name.startsWith(BEGIN));
+    const steps = [...new Map(records.map((record) => [record.name, record])).values()];
+    await this.#settings.store.update(this.id, this.token, { steps }).catch(() => {}); // then it is undone as after a crash
+  }
+
+  #enqueue(change: TransactionChange, send?: Send): Promise<void> {
     this.#state = change.state ?? this.#state;
     this.attempts = change.attempts ?? this.attempts;
     return this.#inTurn(async () => {
       const mayFollow = this.#failure instanceof NotCommitted && change.dueInMs !== undefined;
       if (this.#failure !== null && !mayFollow) throw this.#failure;
-      await this.#write(change, isForced);
+      await this.#write(change, send);
     });
   }
 
@@ -126,38 +201,43 @@ export class Ledger {
     return write;
   }
 
-  async #write(given: TransactionChange, isForced: boolean): Promise<void> {
+  async #write(given: TransactionChange, send?: Send): Promise<void> {
     const steps = [...this.#records.splice(0), ...(given.steps ?? [])];
-    const state = this.#namesState && !hasEnded(this.#state) ? { state: this.#state } : {};
+    // Neither a step nor a pause may follow an abort, so each write to an open transaction names its state.
+    const namesState = this.#state === 'open' || (this.#namesState && !hasEnded(this.#state));
+    const state = namesState ? { state: this.#state } : {};
     const change = { ...state, ...given, ...(steps.length > 0 && { steps }) };
     this.#namesState = false;
     try {
       if (this.#openStep !== null) return await this.#closeStep(this.#openStep, change);
       await this.begin();
-      await this.#update(change, isForced);
+      await this.#update(change, send);
     } catch (error) {
       if (error instanceof ClaimLost || error instanceof NotCommitted) this.#failure = error;
       throw error;
     }
   }
 
-  async #update(change: TransactionChange, isForced: boolean): Promise<void> {
-    const { store, clock, random, leaseMs } = this.#settings;
+  async #update(change: TransactionChange, send?: Send): Promise<void> {
+    if (await this.#ask(() => send?.(change) ?? this.#settings.store.update(this.id, this.token, change))) return;
+    if (change.state === 'open') this.#refused = change.steps ?? [];
+    throw new ClaimLost('another process has claimed the transaction, or has decided it differently');
+  }
+
+  /** Repeats a call to the store for as long as the claim holds. @throws ClaimLost */
+  #ask<Result>(call: () => Promise<Result>): Promise<Result> {
+    const { clock, random, leaseMs } = this.#settings;
     const deadline = clock.now() + leaseMs;
-    const update = (): Promise<boolean> =>
-      (!isForced && isLocal(store) ? store.updateUnforced?.(this.id, this.token, change) : undefined) ??
-      store.update(this.id, this.token, change);
     const mayRetry = (error: unknown): boolean => !isFinal(error) && clock.now() < deadline;
-    const isDone = await retryTemporary({ ...BACK_OFF, clock, random }, update, mayRetry).catch((error: unknown) => {
+    return retryTemporary({ ...BACK_OFF, clock, random }, call, mayRetry).catch((error: unknown) => {
       this.unstored = { error };
-      throw new ClaimLost('the store did not accept the change', { cause: error });
+      throw new ClaimLost('a call to the store failed', { cause: error });
     });
-    if (!isDone) throw new ClaimLost('another process has claimed the transaction, or has decided it differently');
   }
 
   /** Writes a change alone, without the records that the store has refused. @throws ClaimLost */
   writeWithoutResults(change: TransactionChange): Promise<void> {
-    return this.#update(change, true);
+    return this.#update(change);
   }
 
   /**

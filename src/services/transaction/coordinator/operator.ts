@@ -3,7 +3,6 @@ import { BEGIN, PAUSE, RETRY } from '../records.js';
 import {
   checkStore,
   type ListOptions,
-  type TransactionChange,
   type TransactionCount,
   type TransactionHistory,
   type TransactionRecord,
@@ -11,6 +10,7 @@ import {
 } from '../store/store.js';
 import { storedError } from './errors.js';
 import { History } from './history.js';
+import { changeTransaction, requestRetry } from './requests.js';
 import type { StoredResult } from './results.js';
 
 function waitsOf(history: TransactionHistory): Pick<TransactionRecord, 'waits'> {
@@ -38,9 +38,14 @@ export async function listStuckFirst(operator: TransactionOperator, limit: numbe
  */
 export class TransactionOperator {
   readonly #store: TransactionStore;
+  readonly #afterAbort: ((id: string) => unknown) | undefined;
 
   /** @throws InvalidOptionError */
-  constructor(store: TransactionStore) {
+  constructor(store: TransactionStore);
+  /** @param afterAbort - awaited before `abort` resolves @internal */
+  constructor(store: TransactionStore, afterAbort: (id: string) => unknown);
+  constructor(store: TransactionStore, afterAbort?: (id: string) => unknown) {
+    this.#afterAbort = afterAbort;
     this.#store = checkStore(store);
   }
 
@@ -75,17 +80,18 @@ export class TransactionOperator {
   }
 
   /**
-   * Starts the next attempt of a waiting transaction at once.
+   * Starts the next attempt of a waiting transaction at once. If an attempt is under way and fails, the next one follows
+   * within a second. Does not end a sleep or the wait for an event.
    *
    * @throws QuorateError with code `unknown-transaction` if no transaction has this id, as {@link abort} does
    */
   async retry(id: string): Promise<void> {
-    const isWaiting = ({ owner, dueInMs }: TransactionRecord): boolean => owner === null && dueInMs !== null;
-    await this.#change(id, (record) => (isWaiting(record) ? { dueInMs: 0, attempts: 0 } : null));
+    await requestRetry(this.#store, id);
   }
 
   /**
-   * Aborts a transaction: its steps are undone.
+   * Aborts a transaction: no further step begins, and its steps are undone. A step counts as begun once the store has
+   * recorded that, so a coordinator in another process may still be about to call it.
    *
    * @param reason - reported to callers that wait for the transaction
    * @throws QuorateError with code `unknown-transaction` if no transaction has this id, or `decided` if the decision to
@@ -94,7 +100,7 @@ export class TransactionOperator {
   async abort(id: string, reason = 'an operator aborted it'): Promise<void> {
     const error = storedError(new QuorateError('aborted-by-operator', reason));
     const output = JSON.stringify({ error } satisfies StoredResult);
-    await this.#change(id, ({ state }) => {
+    await changeTransaction(this.#store, id, ({ state }) => {
       if (state === 'committing' || state === 'committed')
         throw new QuorateError(
           'decided',
@@ -102,6 +108,7 @@ export class TransactionOperator {
         );
       return state === 'open' ? { state: 'aborting', output, attempts: 0, problem: null, dueInMs: 0 } : null;
     });
+    await this.#afterAbort?.(id);
   }
 
   /**
@@ -112,7 +119,7 @@ export class TransactionOperator {
    * transaction is still open
    */
   async settle(id: string): Promise<void> {
-    await this.#change(id, ({ state }) => {
+    await changeTransaction(this.#store, id, ({ state }) => {
       if (state === 'open')
         throw new QuorateError(
           'undecided',
@@ -122,20 +129,4 @@ export class TransactionOperator {
       return { state: state === 'committing' ? 'committed' : 'aborted', problem: null };
     });
   }
-
-  /** Makes a change that depends on the transaction, again when it has changed meanwhile. */
-  async #change(id: string, changeOf: (record: TransactionRecord) => TransactionChange | null): Promise<void> {
-    for (let attempt = 0; attempt < 10; attempt++) {
-      const record = await this.#store.get(id);
-      if (record === null) throw unknownTransaction(id);
-      const change = changeOf(record);
-      if (change === null || (await this.#store.update(record.id, record.token, change))) return;
-    }
-    throw new QuorateError('conflict', `transaction ${id} keeps changing; try again`);
-  }
-}
-
-export function unknownTransaction(id: string): QuorateError {
-  const message = `there is no transaction ${id}; it may have been deleted after its end`;
-  return new QuorateError('unknown-transaction', message);
 }

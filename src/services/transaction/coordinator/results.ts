@@ -1,7 +1,8 @@
 import type { Outcome } from '../../../base/core/errors.js';
-import { warnOfJsonLoss } from '../../../base/core/json-loss.js';
+import { warnOfJsonChange, warnOfJsonLoss } from '../../../base/core/json-loss.js';
 import type { LogOptions } from '../../../base/core/report.js';
 import { FinalError } from '../../../base/waiting/verdict.js';
+import { encode } from '../../engine-client/texts.js';
 import type { StoredError } from './errors.js';
 
 /** How a step or a transaction ended, as it is stored: JSON has no `undefined`. */
@@ -16,12 +17,20 @@ const MAX_RESULT_LENGTH = 1_000_000;
 /**
  * A result as it is stored.
  *
- * @param options - where to warn of data that JSON drops
+ * @param options - where to warn of data that JSON drops or changes
  * @throws as {@link checkResult}
  */
 export function encodeResult(what: string, value: unknown, options: LogOptions): string {
   const text = checkResult(what, value, 'unknown');
   warnOfJsonLoss(`the result of ${what}`, value, text, options);
+  warnOfJsonChange(`the result of ${what}`, value, options);
+  return text;
+}
+
+/** The value of an event as it is stored. @throws QuorateError with code `not-encodable` or `too-large` */
+export function encodeEvent(name: string, value: unknown, options: LogOptions): string {
+  const text = encode(`the event ${name}`, { value } satisfies StoredResult, MAX_RESULT_LENGTH);
+  warnOfJsonChange(`the event ${name}`, value, options);
   return text;
 }
 

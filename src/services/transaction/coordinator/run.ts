@@ -4,13 +4,13 @@ import { fullReasonOf } from '../../../io/sql/errors.js';
 import { storableReason } from '../../../io/sql/table.js';
 import { preparedBranches } from '../branch.js';
 import { PAUSE } from '../records.js';
-import type { StepRecord, TransactionChange, TransactionHistory } from '../store/store.js';
+import type { StepRecord, TransactionHistory } from '../store/store.js';
 import type { Beginning } from './beginning.js';
 import { isFinal, storedError } from './errors.js';
 import { Execution, type ExecutionEnd } from './execution.js';
 import { finishSteps } from './finish.js';
-import { MAX_PAUSES, type Pause } from './history.js';
-import { ClaimLost, Ledger, NotCommitted } from './ledger.js';
+import type { Pause } from './history.js';
+import { ClaimLost, Ledger, NotCommitted, type Release } from './ledger.js';
 import { isToCancel, keptSteps, lostDuties, lostDuty, strandedSteps, type Ending } from './loose-ends.js';
 import type { CoordinatorSettings } from './options.js';
 import type { StoredResult } from './results.js';
@@ -24,6 +24,9 @@ export type RunEnd =
   | { readonly type: 'waits'; readonly dueInMs: number; readonly problem: string | null }
   | { readonly type: 'left' | 'lost' }
   | { readonly type: 'failed'; readonly error: unknown };
+
+/** How a transaction is given back. */
+type Waiting = Release & { readonly attempts: number; readonly problem: string | null };
 
 /** How long steps may go on when their transaction stops: those that cannot be undone, and those that were told to give up. */
 const GRACE_MS = 5000;
@@ -69,6 +72,16 @@ export class Run {
     void this.#beginning?.show();
   }
 
+  /** An event was stored for this transaction. */
+  notify(): void {
+    this.#execution.waits.notify();
+  }
+
+  /** Resolves when the steps whose beginning is being stored have begun, or were refused. */
+  async untilWritten(): Promise<void> {
+    await this.#ledger.written;
+  }
+
   /** Never rejects. */
   async run(): Promise<RunEnd> {
     const ledger = this.#ledger;
@@ -79,6 +92,7 @@ export class Run {
       if (!(error instanceof ClaimLost)) return { type: 'failed', error };
     }
     await this.#execution.endSteps(GRACE_MS);
+    await ledger.handOver(this.#pause(0));
     return ledger.unstored === null ? { type: 'lost' } : this.#unstored(ledger.unstored.error);
   }
 
@@ -87,7 +101,7 @@ export class Run {
     const failed = { type: 'failed', error } as const;
     if (!isFinal(error)) return failed;
     const problem = `the store refuses to save the transaction: ${fullReasonOf(error)}`;
-    const change = this.#waiting(this.#ledger.attempts + 1, problem);
+    const change = this.#waiting(this.#ledger.attempts + 1, storableReason(problem));
     const waits = { type: 'waits', dueInMs: change.dueInMs, problem } as const;
     return this.#ledger.writeWithoutResults(change).then(
       () => waits,
@@ -135,8 +149,7 @@ export class Run {
 
   async #forward(): Promise<RunEnd> {
     const [execution, { clock }] = [this.#execution, this.#settings];
-    const isLimited = this.#ledger.state === 'open' && this.#remainingMs > 0;
-    let cancel = onDeadline(clock, isLimited ? this.#remainingMs : Infinity, () => {
+    let cancel = onDeadline(clock, this.#isLimited ? this.#remainingMs : Infinity, () => {
       cancel = onDeadline(clock, GRACE_MS, () => execution.isAtPivot || execution.interrupt({ type: 'overdue' }));
       execution.expire();
     });
@@ -164,13 +177,16 @@ export class Run {
         );
       case 'pause': {
         await execution.rest();
-        const attempts = Math.max(end.attempts, this.#mostAttempts);
+        const attempts = Math.max(end.attempts, this.#most('attempts'));
         const needsAttention = end.isFinal === true || attempts >= this.#definition.options.attentionAfter;
-        return this.#wait(attempts, needsAttention ? end.problem : null);
+        const change = this.#waiting(attempts, needsAttention ? end.problem : null, this.#most('askedMs'));
+        return end.isFinal === true ? this.#giveBack(change) : this.#suspend(change);
       }
+      case 'wait':
+        return this.#suspend({ attempts: 0, problem: null, dueInMs: this.#withinLimit(Infinity) });
       case 'stop':
         await execution.endSteps(GRACE_MS);
-        return this.#leave(Math.max(ledger.attempts, this.#mostAttempts));
+        return this.#leave(Math.max(ledger.attempts, this.#most('attempts')));
       case 'lost':
         throw new ClaimLost('a write failed');
     }
@@ -239,7 +255,8 @@ export class Run {
     }
     const attempts = ledger.attempts + 1;
     const needsAttention = finished.isFinal || lost.length > 0 || attempts >= options.attentionAfter;
-    return this.#wait(attempts, needsAttention ? problems.join('. ') : null, finished.done);
+    const change = this.#waiting(attempts, needsAttention ? problems.join('. ') : null, finished.askedMs);
+    return this.#giveBack({ ...change, steps: finished.done });
   }
 
   /** @param problems - gets the reason if a fence does not answer */
@@ -259,18 +276,43 @@ export class Run {
   }
 
   /** Gives the transaction back until its next attempt. */
-  async #wait(attempts: number, problem: string | null, done: readonly StepRecord[] = []): Promise<RunEnd> {
-    const change = this.#waiting(attempts, problem);
-    await this.#ledger.write({ ...change, steps: [...this.#pause(attempts), ...done] });
-    return { type: 'waits', dueInMs: change.dueInMs, problem };
+  #wait(attempts: number, problem: string | null): Promise<RunEnd> {
+    return this.#giveBack(this.#waiting(attempts, problem));
+  }
+
+  /** Gives the transaction back, at most until one of its waits ends. */
+  #suspend(change: Waiting): Promise<RunEnd> {
+    const { waits, hasUnusedWait } = this.#execution;
+    const dueInMs = hasUnusedWait ? 0 : Math.min(change.dueInMs, waits.dueInMs);
+    return this.#giveBack({ ...change, dueInMs }, waits.wakeOn);
+  }
+
+  async #giveBack(change: Waiting, events: readonly string[] = []): Promise<RunEnd> {
+    const { attempts, problem, steps = [] } = change;
+    const stored = {
+      ...change,
+      problem: problem && storableReason(problem),
+      steps: [...this.#pause(attempts), ...steps],
+    };
+    return { type: 'waits', dueInMs: await this.#ledger.giveBack(stored, events), problem };
+  }
+
+  /** Ends a pause at the time limit. A claim that began after the limit could not abort, and keeps its pause. */
+  #withinLimit(pauseMs: number): number {
+    if (!this.#isLimited) return pauseMs;
+    return Math.min(pauseMs, Math.max(this.#definition.options.timeoutMs - this.#ledger.ageMs, 0));
+  }
+
+  get #isLimited(): boolean {
+    return this.#ledger.state === 'open' && this.#remainingMs > 0;
   }
 
   /** What people must look at waits for them, as after many attempts. */
-  #waiting(attempts: number, problem: string | null): TransactionChange & { readonly dueInMs: number } {
+  #waiting(attempts: number, problem: string | null, askedMs = 0): Waiting {
     const { options } = this.#definition;
     const pauses = problem === null ? Math.max(attempts, 1) : Math.max(attempts, options.attentionAfter);
-    const dueInMs = pauseMsAfter(pauses, options, this.#settings.random);
-    return { attempts, problem: problem === null ? null : storableReason(problem), dueInMs };
+    const dueInMs = this.#withinLimit(Math.max(pauseMsAfter(pauses, options, this.#settings.random), askedMs));
+    return { attempts, problem, dueInMs };
   }
 
   async #leave(attempts: number, done: readonly StepRecord[] = []): Promise<RunEnd> {
@@ -280,15 +322,16 @@ export class Run {
 
   /** Tells the next claim how far the steps without an outcome have come. */
   #pause(attempts: number): StepRecord[] {
-    const { token } = this.#ledger;
-    if (token > MAX_PAUSES) return [];
+    const { token, history, hasProgress } = this.#ledger;
+    if (history.isStalled && !hasProgress) return [];
     const open = this.#execution.steps.filter(({ hasOutcome }) => !hasOutcome);
     const pause: Pause = { attempts, steps: open.map(({ label, attempts, effect }) => [label, { attempts, effect }]) };
     return [{ name: `${PAUSE}${token}`, value: JSON.stringify(pause) }];
   }
 
-  get #mostAttempts(): number {
-    return this.#execution.steps.reduce((most, step) => Math.max(most, step.hasOutcome ? 0 : step.attempts), 0);
+  /** The greatest value among the steps without an outcome. */
+  #most(field: 'attempts' | 'askedMs'): number {
+    return this.#execution.steps.reduce((most, step) => Math.max(most, step.hasOutcome ? 0 : (step[field] ?? 0)), 0);
   }
 
   #timeout(): QuorateError {

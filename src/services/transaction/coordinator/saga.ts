@@ -59,6 +59,28 @@ export interface Step {
   <Result>(name: string, branch: Branch<Result>, options?: StepOptions): Promise<Result>;
 }
 
+/** Options of {@link SagaStep.event}. */
+export interface EventOptions {
+  /** How long to wait, in milliseconds from the first time that the transaction gets here. @defaultValue no limit */
+  readonly timeoutMs?: number;
+}
+
+/**
+ * What the function of a saga gets: a {@link Step} that can also wait. A transaction that only waits, for more than a
+ * second, is kept in the store alone. Its deadlines stay the same across restarts.
+ */
+export interface SagaStep extends Step {
+  /** Waits for `ms` milliseconds. */
+  readonly sleep: (name: string, ms: number) => Promise<void>;
+  /**
+   * Waits for the event that `coordinator.send` sends under this name, and resolves with its value. The event may have
+   * been sent earlier. A transaction can use each name once.
+   *
+   * @throws TimeoutError if the time limit comes first. Unless you catch it, the transaction aborts.
+   */
+  readonly event: <Value = unknown>(name: string, options?: EventOptions) => Promise<Value>;
+}
+
 /** Options of {@link saga}. */
 export interface SagaOptions {
   /**
@@ -117,7 +139,7 @@ export type AnySaga = Saga<any, any>;
  */
 export function saga<Input, Result>(
   name: string,
-  run: (step: Step, input: Input) => Result | Promise<Result>,
+  run: (step: SagaStep, input: Input) => Result | Promise<Result>,
   options: SagaOptions & SagaErrorOptions = {},
 ): Saga<Input, Result> {
   const given = checkOptions('options', options);
@@ -125,7 +147,7 @@ export function saga<Input, Result>(
   const { timeoutMs = Infinity, firstPauseMs = 100, maxPauseMs = 60_000, attentionAfter = 10 } = given;
   return Object.freeze({
     name: checkName('name', name),
-    run: checkFunction('run', run),
+    run: checkFunction('run', run) as Saga<Input, Result>['run'], // tests of users may call it with a plain Step
     options: {
       timeoutMs: timeoutMs === Infinity ? Infinity : checkNumber('timeoutMs', timeoutMs, { min: 1 }),
       firstPauseMs: checkNumber('firstPauseMs', firstPauseMs, { min: 1 }),

@@ -1,5 +1,6 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { backOffMs } from '../../../base/waiting/index.js';
+import { verdictOf } from '../../../base/waiting/verdict.js';
 import type { Branch, RecallingBranch } from '../branch.js';
 import type { FunctionStepOptions, SagaOptions, StepContext } from './saga.js';
 
@@ -46,6 +47,8 @@ export interface ExecutedStep extends Progress {
   result?: unknown;
   /** The reason for the last failed attempt. */
   problem?: string;
+  /** The pause that the error of that attempt asked for. */
+  askedMs?: number;
 }
 
 export function isPivot({ duties }: ExecutedStep): boolean {
@@ -58,10 +61,10 @@ export function dutiesOf(branch: Branch<unknown>, { pivot }: FunctionStepOptions
 }
 
 /** @throws InvalidOptionError */
-export function checkStepName(name: string): void {
+export function checkStepName(name: string, what = 'a step'): void {
   if (typeof name === 'string' && /^[^~\s](.*\S)?$/s.test(name) && name.length <= 100) return;
   const allowed = 'a string of 1 to 100 characters, without ~ and without a space at either end';
-  throw new InvalidOptionError('the name of a step', name, allowed);
+  throw new InvalidOptionError(`the name of ${what}`, name, allowed);
 }
 
 /** A step that is a function, or a branch as it is. @throws InvalidOptionError */
@@ -81,6 +84,14 @@ export function branchOf(
 /** @param operation - `''` for the work of the step itself */
 export function contextOf(transaction: string, label: string, operation: string, signal: AbortSignal): StepContext {
   return { transaction, branch: label, key: `${transaction}/${label}${operation && `/${operation}`}`, signal };
+}
+
+/** Pauses up to this length are waited for in memory; for longer ones the transaction gives its place to others. */
+export const HELD_PAUSE_MS = 1000;
+
+/** The pause that an error asks for with `retryAfterMs`, or 0. */
+export function askedMsOf(error: unknown): number {
+  return verdictOf(error, 1, { backoffMs: 0, maxBackoffMs: 0, pausesMs: [0] }).pauseMs;
 }
 
 /** The pause after so many failed attempts. */

@@ -154,7 +154,7 @@ export function sagaCases(here: DatabasesHere): void {
     };
     const [from, to] = [await open(), await open()];
     await withCoordinator((coordinator) => coordinator.run(transfer, `pay ${from}`, [from, to, false]), counting);
-    expect(writes).toEqual(['create', 'other', 'other', 'committed']);
+    expect(writes).toEqual(['create', 'open', 'open', 'committed']);
   });
 
   it('shows what needs attention also when its error quotes bytes that databases refuse', async () => {

@@ -63,13 +63,19 @@ function confirmations(): number[] {
 
 it('stores the result of a prepared branch before the next step, and that of the last one with the decision', async () => {
   await run(inTurn([prepared(), prepared()]), slowStore());
-  expect(scene.log.slice(0, 5)).toEqual(['store ~begin 0', 'run 0', 'store 0 ~begin 1', 'run 1', 'store committing 1']);
+  expect(scene.log.slice(0, 5)).toEqual([
+    'store open ~begin 0',
+    'run 0',
+    'store open 0 ~begin 1',
+    'run 1',
+    'store committing 1',
+  ]);
 });
 
 it('stores the result of a prepared branch at once while another step is under way', async () => {
   const slow = () => pauseInBackground(scene.clock, 1000).then(scene.note('slow ends'));
   await run((step) => Promise.all([step('fast', prepared()), step('slow', slow)]), slowStore());
-  expect(scene.log.slice(1, 4)).toEqual(['run fast', 'store fast', 'slow ends']);
+  expect(scene.log.slice(1, 4)).toEqual(['run fast', 'store open fast', 'slow ends']);
 });
 
 it('stores the result of a prepared branch after the pivot before it is confirmed', async () => {
@@ -88,7 +94,7 @@ it.each([
     await step('first', first()).catch(() => {});
     await Promise.all([step('a', scene.note('a')), step('b', scene.note('b'))]);
   }, slowStore());
-  const lines = ['store first ~begin a ~begin b', 'a', 'b'];
+  const lines = ['store open first ~begin a ~begin b', 'a', 'b'];
   expect(scene.log.filter((line) => lines.includes(line))).toEqual(lines);
 });
 

@@ -1,6 +1,6 @@
 import { pauseInBackground } from '../../../../src/base/waiting/index.js';
 import { TimeoutError, type Clock } from '../../../../src/entries/core.js';
-import { FinalError, saga, type BranchContext, type Saga, type Step } from '../../../../src/entries/transaction.js';
+import { FinalError, saga, type BranchContext, type Saga, type SagaStep } from '../../../../src/entries/transaction.js';
 import { preparedBranches } from '../../../../src/services/transaction/branch.js';
 
 /** One call of `step`. Its `id` says which work it stands for; many share a `name`. */
@@ -13,15 +13,23 @@ export interface Call {
   readonly fault: 'none' | 'once' | 'refused' | 'mute';
 }
 
+/** A sleep, an event that is sent, one that races with its time limit, or one that never comes and has no limit. */
+interface Wait {
+  readonly type: 'sleep' | 'sent' | 'late' | 'never';
+  readonly name: string;
+  readonly ms: number;
+}
+
 export type Program =
   | Call
+  | { readonly race: readonly Wait[] }
   | { readonly sequence: readonly Program[] }
   | { readonly parallel: readonly Program[] }
   | { readonly attempt: Call; readonly otherwise: Program };
 
 class SoldOut extends FinalError {}
 
-/** Makes a program of parallel chains, loops and fallbacks, perhaps with a pivot. */
+/** Makes a program of parallel chains, loops, fallbacks and races of waits, perhaps with a pivot. */
 export function generate(random: () => number): Program {
   const pick = <Item>(...items: Item[]): Item => items[Math.floor(random() * items.length)]!;
   let id = 0;
@@ -37,14 +45,34 @@ export function generate(random: () => number): Program {
       () => ({ sequence: [usual('loop'), usual('loop')] }),
       () => (depth > 0 ? { parallel: [chain(depth - 1), chain(depth - 1)] } : usual()),
     )();
-  const chain = (depth: number): Program => ({ sequence: [usual(), part(depth)] });
+  const wait = (...types: Wait['type'][]): Wait => ({
+    type: pick(...types),
+    name: `w${++id}`,
+    ms: pick(0, 30, 1500, 3000),
+  });
+  const race = (): Program => ({
+    race: [wait('sleep', 'sent', 'late'), ...pick([], [wait('sleep', 'sent', 'late', 'never')])],
+  });
+  const chain = (depth: number): Program => ({ sequence: [usual(), ...pick([], [race()]), part(depth)] });
   const pivot = (): Call => ({ ...call(pick('none', 'refused', 'once'), 'pay'), kind: 'pivot' });
-  return { sequence: [{ parallel: [chain(1), chain(0)] }, ...(random() < 0.4 ? [pivot(), usual()] : [])] };
+  return {
+    sequence: [
+      { parallel: [chain(1), chain(0)] },
+      ...(random() < 0.4 ? [pivot(), ...pick([], [race()]), usual()] : []),
+    ],
+  };
+}
+
+export function waitsOf(program: Program): readonly Wait[] {
+  if ('race' in program) return program.race;
+  if ('sequence' in program) return program.sequence.flatMap(waitsOf);
+  return 'parallel' in program ? program.parallel.flatMap(waitsOf) : [];
 }
 
 /** The model: the work that a program commits, or `null` if it aborts. */
 export function expectedWork(program: Program): number[] | null {
   if ('id' in program) return program.fault === 'refused' || program.fault === 'mute' ? null : [program.id];
+  if ('race' in program) return [];
   if ('attempt' in program) return expectedWork(program.attempt) ?? expectedWork(program.otherwise);
   const parts = ('sequence' in program ? program.sequence : program.parallel).map(expectedWork);
   return parts.includes(null) ? null : (parts as number[][]).flat();
@@ -68,6 +96,8 @@ export class Services {
   readonly wrongs: string[] = [];
   /** For each run of the function, the outcomes that it got. */
   readonly runs: string[][] = [];
+  /** For each event, whether it came in time: what `send` said, and what each run of the function got. */
+  readonly #arrivals = new Map<string, boolean>();
   readonly #failed = new Set<number>();
   readonly #clock: Clock;
 
@@ -81,8 +111,9 @@ export class Services {
 
   /** @param isAlive - whether the process that runs it has not crashed */
   sagaOf(program: Program, timeoutMs: number, isAlive: () => boolean): Saga<undefined, void> {
-    const walk = async (step: Step, part: Program, seen: string[]): Promise<unknown> => {
+    const walk = async (step: SagaStep, part: Program, seen: string[]): Promise<unknown> => {
       if ('parallel' in part) return Promise.all(part.parallel.map((one) => walk(step, one, seen)));
+      if ('race' in part) return seen.push(await Promise.race(part.race.map((one) => this.#wait(step, one))));
       if ('attempt' in part) {
         return walk(step, part.attempt, seen).catch((error: unknown) => {
           if (!(error instanceof SoldOut || error instanceof TimeoutError)) this.wrongs.push(String(error));
@@ -93,11 +124,26 @@ export class Services {
       for (const one of part.sequence) await walk(step, one, seen);
       return null;
     };
-    const run = async (step: Step) => void (await walk(step, program, this.runs[this.runs.push([]) - 1]!));
+    const run = async (step: SagaStep) => void (await walk(step, program, this.runs[this.runs.push([]) - 1]!));
     return saga('test', run, { timeoutMs, firstPauseMs: 2100, maxPauseMs: 2100, errors: [SoldOut] });
   }
 
-  async #call(step: Step, call: Call, isAlive: () => boolean): Promise<void> {
+  noteArrival(name: string, isInTime: boolean): void {
+    if (this.#arrivals.get(name) === !isInTime) this.wrongs.push(`${name} has both arrived and timed out`);
+    this.#arrivals.set(name, isInTime);
+  }
+
+  async #wait(step: SagaStep, { type, name, ms }: Wait): Promise<string> {
+    if (type === 'sleep') await step.sleep(name, ms);
+    else
+      this.noteArrival(
+        name,
+        (await step.event(name, type === 'late' ? { timeoutMs: ms } : {}).catch(() => null)) === name,
+      );
+    return name;
+  }
+
+  async #call(step: SagaStep, call: Call, isAlive: () => boolean): Promise<void> {
     const { id, name, kind, ms, fault } = call;
     const isHeld = kind === 'reserve' || kind === 'prepare';
     const live =

@@ -344,7 +344,7 @@ describe('the writes of a run', () => {
     const ledger = new Ledger(NEW, settings, null);
     await ledger.write({ attempts: 1 });
     await ledger.write({ attempts: 2 }, false);
-    expect(store.updateUnforced.mock.calls).toEqual([['t', 1, { attempts: 2 }]]);
+    expect(store.updateUnforced.mock.calls).toEqual([['t', 1, { state: 'open', attempts: 2 }]]);
   });
 
   it('keep an abort when a pivot succeeds late', () => {

@@ -1,0 +1,74 @@
+/*
+ * Changes to a transaction by a process that has not claimed it.
+ *
+ * A request that wakes a transaction first stores a record, and then looks whether the transaction was given back. Its
+ * owner does the same in the opposite order (`Ledger.giveBack`), so at least one of the two sees the other.
+ */
+import { QuorateError } from '../../../base/core/errors.js';
+import { EVENT, RETRY } from '../records.js';
+import { hasEnded, type TransactionChange, type TransactionHistory, type TransactionStore } from '../store/store.js';
+import { eventIn, History, type StoredEvent } from './history.js';
+
+/**
+ * Makes a change that depends on the transaction, again when it has changed meanwhile.
+ *
+ * @returns the transaction before the change
+ */
+export async function changeTransaction(
+  store: TransactionStore,
+  id: string,
+  changeOf: (found: TransactionHistory) => TransactionChange | null,
+): Promise<TransactionHistory> {
+  for (let attempt = 0; attempt < 10; attempt++) {
+    const found = await store.get(id);
+    if (found === null) throw unknownTransaction(id);
+    const change = changeOf(found);
+    if (change === null || (await store.update(found.id, found.token, change))) return found;
+  }
+  throw new QuorateError('conflict', `transaction ${id} keeps changing; try again`);
+}
+
+/** Ends the pause of a transaction, or the pause that follows its current claim. */
+export async function requestRetry(store: TransactionStore, id: string): Promise<void> {
+  const atOnce = { dueInMs: 0, attempts: 0 };
+  const before = await changeTransaction(store, id, ({ state, owner, token }) => {
+    if (hasEnded(state)) return null;
+    return owner === null ? atOnce : { steps: [{ name: `${RETRY}${token}`, value: '' }] };
+  });
+  if (before.owner !== null) await changeTransaction(store, id, (found) => (isPaused(found) ? atOnce : null));
+}
+
+/**
+ * Stores an event, and makes the transaction due if it waits for that event.
+ *
+ * @param result - the value, as it is stored
+ * @returns whether the stored event has this value
+ */
+export async function sendEvent(store: TransactionStore, id: string, name: string, result: string): Promise<boolean> {
+  const waitIn = (found: TransactionHistory) =>
+    new History(found).waits.find((wait) => wait.type === 'event' && wait.name === name);
+  const waking = (found: TransactionHistory): TransactionChange | null =>
+    takesEvents(found) && isPaused(found) && waitIn(found) !== undefined ? { dueInMs: 0 } : null;
+  await changeTransaction(store, id, (found) => {
+    const { state, steps, ageMs } = found;
+    if (!takesEvents(found) || eventIn(steps, name) !== undefined) return null;
+    const untilAgeMs = waitIn(found)?.untilAgeMs ?? Infinity;
+    const event: StoredEvent = ageMs < untilAgeMs ? { ageMs, result } : { ageMs: untilAgeMs };
+    return { state, steps: [{ name: EVENT + name, value: JSON.stringify(event) }], ...waking(found) };
+  });
+  const { steps } = await changeTransaction(store, id, waking);
+  return eventIn(steps, name)?.result === result;
+}
+
+function takesEvents({ state }: TransactionHistory): boolean {
+  return state === 'open' || state === 'committing';
+}
+
+function isPaused({ owner, dueInMs }: TransactionHistory): boolean {
+  return owner === null && dueInMs !== null && dueInMs > 0;
+}
+
+export function unknownTransaction(id: string): QuorateError {
+  const message = `there is no transaction ${id}; it may have been deleted after its end`;
+  return new QuorateError('unknown-transaction', message);
+}

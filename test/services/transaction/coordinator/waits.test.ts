@@ -1,0 +1,291 @@
+import { beforeEach, describe, expect, it, vi } from 'vitest';
+import { pauseInBackground } from '../../../../src/base/waiting/index.js';
+import { QuorateError, TimeoutError } from '../../../../src/entries/core.js';
+import {
+  FinalError,
+  saga,
+  type CoordinatorOptions,
+  type SagaOptions,
+  type SagaStep,
+  type TransactionChange,
+  type TransactionStore,
+} from '../../../../src/entries/transaction.js';
+import { dyingStore, Scene } from './scene.js';
+
+const HOUR = 3_600_000;
+const DAY = 24 * HOUR;
+/** Few polls, so that days pass quickly. */
+const SLOW = { pollMs: HOUR, leaseMs: 4 * HOUR };
+const LONG_PAUSES = { firstPauseMs: 10 * DAY, maxPauseMs: 10 * DAY };
+
+let scene: Scene;
+beforeEach(() => void (scene = new Scene()));
+
+async function start(
+  run: (step: SagaStep) => unknown,
+  options: SagaOptions = {},
+  more: Partial<CoordinatorOptions> = {},
+) {
+  const kind = saga('test', run, options);
+  const coordinator = scene.open([kind], { ...SLOW, ...more });
+  await coordinator.start(kind, 't');
+  await scene.clock.run(10);
+  return coordinator;
+}
+
+async function after(ms: number) {
+  await scene.clock.run(ms);
+  return (await scene.store.get('t'))!;
+}
+
+/** A store without the optional methods, in which something happens just before the first write that matches. */
+function storeWith(matches: (change: TransactionChange) => boolean, happen: () => Promise<unknown>): TransactionStore {
+  let happened: Promise<unknown> | undefined;
+  return {
+    ...dyingStore(scene.store, Infinity),
+    async update(id, token, change) {
+      if (matches(change)) await (happened ??= happen());
+      return scene.store.update(id, token, change);
+    },
+  };
+}
+
+const givesBack = ({ dueInMs }: TransactionChange) => dueInMs !== undefined;
+const elsewhere = () => scene.open([], SLOW);
+const takes = (ms: number) => () => pauseInBackground(scene.clock, ms);
+const failsWith = (error: Error) => () => {
+  scene.log.push('attempt');
+  throw error;
+};
+
+async function order(step: SagaStep) {
+  await step('reserve', scene.note('reserve'), { undo: scene.note('release') });
+  const payment = await step.event('paid', { timeoutMs: 3 * DAY });
+  await step('ship', scene.note(`ship ${String(payment)}`), { pivot: true });
+}
+
+describe('an event', () => {
+  it('is awaited without a place or a report, and leads to the next step at once', async () => {
+    const coordinator = await start(order);
+    expect(await after(2 * DAY)).toMatchObject({ owner: null, attempts: 0, problem: null });
+    expect(coordinator.status().running).toBe(0);
+    expect(await coordinator.send('t', 'paid', 5)).toBe(true);
+    expect((await after(1)).state).toBe('committed');
+    expect([scene.log, scene.problems]).toEqual([['reserve', 'ship 5'], []]);
+  });
+
+  it('undoes the order after three days, with a deploy on each of them', async () => {
+    for (let day = 0; day < 3; day++) {
+      const coordinator = await start(order);
+      expect((await after(DAY - HOUR)).state).toBe('open');
+      await coordinator.close();
+    }
+    const coordinator = await start(order);
+    await after(4 * HOUR);
+    await expect(coordinator.result('t')).rejects.toMatchObject({ step: 'paid (event)', cause: { code: 'timeout' } });
+    expect([scene.log, await coordinator.send('t', 'paid')]).toEqual([['reserve', 'release'], false]);
+  });
+
+  it('is kept until its wait, with its first value', async () => {
+    const coordinator = await start((step) => step.sleep('first', DAY).then(() => order(step)));
+    for (const value of [1, 2, 1]) expect(await coordinator.send('t', 'paid', value)).toBe(value === 1);
+    expect((await after(HOUR)).token).toBe(1);
+    await after(DAY);
+    expect([scene.log, await coordinator.send('t', 'paid', 1)]).toEqual([['reserve', 'ship 1'], true]);
+  });
+
+  it.each([2, 4])('sent on day %i is judged by that day, though no coordinator runs', async (day) => {
+    await (await start(order)).close();
+    await after(day * DAY);
+    expect(await elsewhere().send('t', 'paid', 5)).toBe(day < 3);
+    await after(2 * DAY);
+    await start(order);
+    expect(scene.log).toEqual(['reserve', day < 3 ? 'ship 5' : 'release']);
+  });
+
+  it('wins if it is stored just before its time limit is', async () => {
+    const steps = [{ name: '~event paid', value: JSON.stringify({ ageMs: DAY, result: '{"value":5}' }) }];
+    const send = async () => scene.store.update('t', (await scene.store.get('t'))!.token, { steps });
+    await start(order, {}, { store: storeWith((change) => change.steps?.[0]?.name === '~event paid', send) });
+    await after(4 * DAY);
+    expect(scene.log).toEqual(['reserve', 'ship 5']);
+  });
+
+  it('wakes a transaction that is being given back', async () => {
+    await start(order, {}, { store: storeWith(givesBack, () => elsewhere().send('t', 'paid', 5)) });
+    expect(scene.log).toEqual(['reserve', 'ship 5']);
+  });
+
+  it('wakes a transaction that was given back after the sender read it', async () => {
+    await start((step) => step('slow', takes(100)).then(() => order(step)));
+    await scene.settle(scene.open([], { store: storeWith(() => true, takes(200)) }).send('t', 'paid', 5));
+    expect((await after(0)).dueInMs).toBeLessThanOrEqual(0);
+  });
+
+  it('is looked for each hour in a store without suspend', async () => {
+    await start(order, {}, { store: dyingStore(scene.store, Infinity) });
+    expect((await after(0)).dueInMs).toBe(HOUR - 10);
+  });
+
+  it('is left to suspend in a store that has it', async () => {
+    const store = dyingStore(scene.store, Infinity);
+    const suspend = vi.fn(store.update.bind(store));
+    await start(order, {}, { store: { ...store, suspend } });
+    expect(suspend.mock.calls).toMatchObject([['t', 1, { dueInMs: 3 * DAY }, ['~event paid', '~retry 1']]]);
+  });
+
+  it.each([true, false])('arrives while a parallel step runs (same process: %s)', async (isSame) => {
+    const coordinator = await start((step) => Promise.all([step('slow', takes(DAY)), order(step)]));
+    await (isSame ? coordinator : elsewhere()).send('t', 'paid', 5);
+    await after(isSame ? 1 : HOUR);
+    expect(scene.log).toEqual(['reserve', 'ship 5']);
+  });
+
+  it('can time out or arrive after a pivot', async () => {
+    const coordinator = await start(async (step) => {
+      await step('pay', () => {}, { pivot: true });
+      const later = step.event('later');
+      return [
+        await step.event('soon', { timeoutMs: HOUR }).catch((error) => error instanceof TimeoutError),
+        await later,
+      ];
+    });
+    await after(DAY);
+    await coordinator.send('t', 'later', 5);
+    expect(await scene.settle(coordinator.result('t'))).toEqual([true, 5]);
+  });
+
+  it.each([
+    ['unknown-transaction', 'other', 'paid', 1],
+    ['invalid-option', 't', '', 1],
+    ['too-large', 't', 'paid', 'x'.repeat(1_000_000)],
+    ['not-encodable', 't', 'paid', new Set([1])],
+  ])('is refused with %s', async (code, id, name, value) => {
+    await expect((await start(order)).send(id, name, value)).rejects.toMatchObject({ code });
+  });
+});
+
+describe('a wait', () => {
+  it.each([1, 3])('wins a race by its time, however late the transaction resumes (event on day %i)', async (day) => {
+    const race = (step: SagaStep) =>
+      Promise.race([step.sleep('long', 4 * DAY), step.event('paid'), step.sleep('short', 2 * DAY).then(() => 'short')]);
+    await (await start(race)).close();
+    await after(day * DAY);
+    await elsewhere().send('t', 'paid', 'paid');
+    await after(4 * DAY);
+    expect(await (await start(race)).result('t')).toBe(day < 2 ? 'paid' : 'short');
+  });
+
+  it('keeps its claim for a second, and does not hold up the end if it loses', async () => {
+    await start((step) => Promise.race([step.event('never'), step.sleep('short', 1000)]));
+    expect((await after(989)).state).toBe('open');
+    expect(await after(2)).toMatchObject({ state: 'committed', token: 1 });
+  });
+
+  it('ends during the pause of a parallel step', async () => {
+    await start((step) => Promise.all([step('away', failsWith(new Error('away'))), order(step)]), LONG_PAUSES);
+    expect((await after(3 * DAY + 2 * HOUR)).state).toBe('aborted');
+  });
+
+  it('counts as no attempt in a long loop', async () => {
+    const attempt = vi
+      .fn()
+      .mockRejectedValueOnce(new QuorateError('overloaded', 'busy'))
+      .mockRejectedValue(new FinalError('no'));
+    const loop = async (step: SagaStep) => {
+      for (let round = 0; round < 102; round++) await step.sleep('round', 1001);
+      await step('pay', attempt, { pivot: true });
+    };
+    await start(loop, { firstPauseMs: 4000 });
+    expect(await after(HOUR)).toMatchObject({ state: 'aborted', token: 104 });
+  });
+
+  it.each<[string, (step: SagaStep) => unknown]>([
+    ['ms must be', (step) => step.sleep('a', -1)],
+    ['ms must be', (step) => step.sleep('a', Infinity)],
+    ['Unix time', (step) => step.event('a', { timeoutMs: 1e12 })],
+    ['name of a step', (step) => step.event('~a')],
+    ['used once', (step) => Promise.all([step.event('a'), step.event('a')])],
+  ])('is refused: %s', async (message, run) => {
+    await expect((await start(run)).result('t')).rejects.toThrow(message);
+  });
+});
+
+describe('an abort', () => {
+  it('lets no further step begin, and gives the last result to its undo', async () => {
+    const undo = vi.fn();
+    await start(async (step) => {
+      await step('pay', () => takes(100)().then(() => 5), { undo });
+      await step('ship', scene.note('ship'));
+    });
+    await elsewhere().operator.abort('t');
+    expect((await after(HOUR)).state).toBe('aborted');
+    expect([scene.log, scene.problems, undo.mock.calls[0]![0]]).toEqual([[], [], 5]);
+  });
+
+  it('lets no further attempt begin', async () => {
+    await start((step) => step('away', failsWith(new Error('away'))));
+    await elsewhere().operator.abort('t');
+    expect([(await after(HOUR)).state, scene.log]).toEqual(['aborted', ['attempt']]);
+  });
+
+  it('resolves after the call of a step whose beginning is stored already', async () => {
+    const update: TransactionStore['update'] = (id, token, change) =>
+      scene.store.update(id, token, change).finally(takes(change.state === 'open' ? 100 : 0));
+    const { operator } = await start(order, {}, { store: { ...dyingStore(scene.store, Infinity), update } });
+    await scene.settle(operator.abort('t').then(scene.note('aborted')));
+    expect(scene.log).toEqual(['reserve', 'aborted']);
+  });
+
+  it('is not put off by a wait that begins at the same time', async () => {
+    const store = storeWith(givesBack, () => elsewhere().operator.abort('t'));
+    await start((step) => step.sleep('long', DAY), {}, { store });
+    expect(await elsewhere().send('t', 'paid')).toBe(false);
+    expect([(await after(HOUR)).state, scene.problems]).toEqual(['aborted', []]);
+  });
+});
+
+describe('a pause', () => {
+  const away = (step: SagaStep) => step('away', failsWith(new Error('away')));
+  const limited = failsWith(Object.assign(new Error('slow down'), { retryAfterMs: 60_000 }));
+  const busy = () => new Response(scene.note('attempt')(), { status: 429, headers: { 'retry-after': '60' } });
+
+  it.each([away, order])('ends at the time limit of the saga (%#)', async (run) => {
+    await start(run, { ...LONG_PAUSES, timeoutMs: 5000 });
+    expect((await after(4900)).state).toBe('open');
+    expect([(await after(200)).state, scene.problems]).toEqual(['aborted', []]);
+  });
+
+  it.each<[string, (step: SagaStep) => unknown]>([
+    ['a step', (step) => step('a', limited)],
+    ['a response', (step) => step('a', busy)],
+    ['a confirmation', (step) => step('a', { run() {}, confirm: limited })],
+  ])('lasts as long as %s asks', async (_, run) => {
+    await start(run);
+    await after(59_900);
+    expect(scene.log).toHaveLength(1);
+    await after(200);
+    expect(scene.log).toHaveLength(2);
+  });
+
+  it('is skipped once after a retry during the attempt', async () => {
+    await start(away, LONG_PAUSES, { store: storeWith(givesBack, () => elsewhere().operator.retry('t')) });
+    expect(scene.log).toHaveLength(2);
+  });
+
+  it.each([
+    ...['unknown-function', 'unknown-command', 'command-unavailable', 'version-differs'].map(
+      (code) => new QuorateError(code, 'old'),
+    ),
+    new QuorateError('not-supported', 'old', { cause: new QuorateError('unknown-function', 'old') }),
+  ])('follows $code, which a rolling release causes', async (error) => {
+    await start((step) => step('new', vi.fn().mockRejectedValueOnce(error)));
+    expect((await after(200)).state).toBe('committed');
+  });
+});
+
+it.each([new Date(0), NaN, new Uint8Array(1)])('warns once of a result that JSON changes: %s', async (part) => {
+  const log = vi.fn();
+  await start((step) => Promise.all([1, 2, 3].map(() => step('read', () => ({ part })))), {}, { log });
+  expect(log.mock.calls).toEqual([['warn', expect.stringContaining('the result of read'), { code: 'not-encodable' }]]);
+});
