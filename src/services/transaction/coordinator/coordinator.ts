@@ -2,6 +2,7 @@ import { ClosedError, InvalidOptionError, QuorateError } from '../../../base/cor
 import { checkOptionKeys } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { backOffMs, checkSignal, holdProcess, waitAtMost, WakeablePause } from '../../../base/waiting/index.js';
+import { overdueNamesByCount } from '../store/fallbacks.js';
 import {
   isLocal,
   type LocalStore,
@@ -76,6 +77,8 @@ export class Coordinator implements AsyncDisposable {
   readonly #pause: WakeablePause;
   /** When the store is asked again: a transaction that waits for its next attempt may be due before the next poll. */
   #nextLookAt = 0;
+  /** The earliest time at which a transaction that was given back here is due. Later ones are found by polls. */
+  #firstDueAt = Infinity;
   #renewedAt = 0;
   #tidiedAt = -Infinity;
   /** Whether more transactions may be due than there was room for. */
@@ -277,7 +280,8 @@ export class Coordinator implements AsyncDisposable {
     const { clock, random, pollMs, report } = this.#options;
     const releaseProcess = holdProcess(clock);
     while (!this.#isClosing || this.#runs.size > 0) {
-      this.#nextLookAt = clock.now() + pollMs;
+      if (this.#firstDueAt <= clock.now()) this.#firstDueAt = Infinity;
+      this.#nextLookAt = Math.min(clock.now() + pollMs, this.#firstDueAt);
       try {
         await this.#look();
         this.#storeProblem = null;
@@ -336,9 +340,7 @@ export class Coordinator implements AsyncDisposable {
       this.#tidiedAt = -Infinity; // there are more: the next look goes on
       return;
     }
-    const overdue =
-      (await store.overdueNames?.(leaseMs)) ??
-      (await store.count()).filter(({ overdueMs }) => overdueMs > leaseMs).map(({ name }) => name);
+    const overdue = await (store.overdueNames?.(leaseMs) ?? overdueNamesByCount(store, leaseMs));
     const missing = overdue.filter((name) => !this.#definitions.has(name));
     const added = missing.filter((name) => !this.#missing.includes(name));
     this.#missing = missing;
@@ -393,7 +395,8 @@ export class Coordinator implements AsyncDisposable {
     const { clock, report } = this.#options;
     if (end.type === 'ended') this.#waiters.settle({ id, ...end });
     if (end.type === 'waits') {
-      this.#lookAt(clock.now() + end.dueInMs + 1);
+      this.#firstDueAt = Math.min(this.#firstDueAt, clock.now() + end.dueInMs + 1);
+      this.#lookAt(this.#firstDueAt);
       const { problem } = end;
       if (problem !== null) {
         const message = `transaction ${id} needs attention: ${problem}. Retries continue`;

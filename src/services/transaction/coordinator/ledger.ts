@@ -3,6 +3,7 @@ import { fullReasonOf } from '../../../io/sql/errors.js';
 import type { Query } from '../../../io/sql/query.js';
 import { jointWorks, type JointWork } from '../branch.js';
 import { BEGIN, RETRY } from '../records.js';
+import { suspendByUpdates } from '../store/fallbacks.js';
 import {
   hasEnded,
   isLocal,
@@ -34,9 +35,6 @@ const BACK_OFF = { backoffMs: 50, maxBackoffMs: 1000 };
 
 /** The longest pause, a hundred years: stores need a finite time. */
 const MAX_DUE_MS = 3_153_600_000_000;
-
-/** The longest wait for an event in a store without `suspend`, where a crash can lose the wake-up. */
-const RECHECK_MS = 3_600_000;
 
 /** A change that ends the claim. */
 export type Release = TransactionChange & { readonly dueInMs: number };
@@ -156,11 +154,15 @@ export class Ledger {
     const { store } = this.#settings;
     const { id, token } = this;
     const wakeOn = [...events, `${RETRY}${token}`];
-    const isAtomic = events.length > 0 && store.suspend !== undefined;
-    const dueInMs = Math.min(change.dueInMs, events.length > 0 && !isAtomic ? RECHECK_MS : MAX_DUE_MS);
-    const suspend: Send = (whole) => store.suspend?.(id, token, whole, wakeOn);
-    await this.#enqueue({ ...change, dueInMs }, isAtomic ? suspend : undefined);
-    if (isAtomic) return dueInMs;
+    const dueInMs = Math.min(change.dueInMs, MAX_DUE_MS);
+    if (events.length > 0) {
+      const suspend: Send = (whole) =>
+        store.suspend?.(id, token, whole, wakeOn) ?? suspendByUpdates(store, id, token, whole, wakeOn);
+      await this.#enqueue({ ...change, dueInMs }, suspend);
+      return dueInMs;
+    }
+    // Members of 0.2.0 cannot apply `suspend`, and a retry that a crash loses only comes later.
+    await this.#enqueue({ ...change, dueInMs });
     const found = await this.#ask(() => store.get(id));
     if (found?.steps.some(({ name }) => wakeOn.includes(name)) !== true) return dueInMs;
     await this.#ask(() => store.update(id, token, { dueInMs: 0 }));

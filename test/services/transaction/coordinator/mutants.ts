@@ -4,10 +4,32 @@ const [saga, coordinator, crashes] = ['saga', 'coordinator', 'crashes.system'].m
   (name) => `test/services/transaction/coordinator/${name}.test.ts`,
 ) as [string, string, string];
 
+const waits = 'test/services/transaction/coordinator/waits.test.ts';
 const sharedWrites = 'test/services/transaction/store/on-sqlite.test.ts';
 
 /** Bugs that coordinators of sagas and TCC have had. */
 export const coordinatorMutants: readonly Mutant[] = [
+  {
+    name: 'a sleep puts off an abort',
+    suite: waits,
+    file: 'services/transaction/coordinator/ledger.ts',
+    find: "namesState = this.#state === 'open' ||",
+    replace: 'namesState =',
+  },
+  {
+    name: 'an event does not wake a transaction that was given back meanwhile',
+    suite: waits,
+    file: 'services/transaction/coordinator/requests.ts',
+    find: '(store, id, waking)',
+    replace: '(store, id, () => null)',
+  },
+  {
+    name: 'an event after its time limit counts',
+    suite: waits,
+    file: 'services/transaction/coordinator/requests.ts',
+    find: 'ageMs < untilAgeMs ?',
+    replace: 'true ?',
+  },
   {
     name: 'a step without an answer is not undone',
     suite: saga,
@@ -228,9 +250,9 @@ export const coordinatorMutants: readonly Mutant[] = [
   {
     name: 'an operator retries a transaction that is running',
     suite: 'test/services/transaction/coordinator/execution.test.ts',
-    file: 'services/transaction/coordinator/operator.ts',
-    find: 'owner === null && dueInMs !== null',
-    replace: 'dueInMs !== null',
+    file: 'services/transaction/coordinator/requests.ts',
+    find: 'owner === null ? atOnce',
+    replace: 'true ? atOnce',
   },
   {
     name: 'the status 425 aborts a transaction',

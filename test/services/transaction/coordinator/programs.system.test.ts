@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { seededRandom } from '../../../../src/entries/core.js';
 import { TransactionOperator, type TransactionStore } from '../../../../src/entries/transaction.js';
 import { budget, seedsFor } from '../../../budget.js';
-import { change, expectedWork, generate, Services, type Program } from './programs.js';
+import { change, expectedWork, generate, Services, waitsOf, type Program } from './programs.js';
 import { dyingStore, Scene } from './scene.js';
 
 interface Trial {
@@ -22,18 +22,36 @@ async function run({ program, writes, stop, timeoutMs = Infinity, later = progra
   const scene = new Scene();
   const services = new Services(scene.clock);
   let made = 0;
-  const inner = stop === 'close' ? scene.store : dyingStore(scene.store, writes, stop !== 'crash');
+  // `suspend` takes the way of `update`, so that it counts as a write at which the process can stop.
+  const suspensions = new Map<object, readonly string[]>();
+  const store: TransactionStore = {
+    ...dyingStore(scene.store, Infinity),
+    update(id, token, change) {
+      const wakeOn = suspensions.get(change);
+      return wakeOn ? scene.store.suspend!(id, token, change, wakeOn) : scene.store.update(id, token, change);
+    },
+  };
+  const inner = stop === 'close' ? store : dyingStore(store, writes, stop !== 'crash');
   const update: TransactionStore['update'] = (...given) => {
     if (++made === writes && stop === 'close') void first.close();
     return inner.update(...given);
+  };
+  const suspend: TransactionStore['suspend'] = (id, token, change, wakeOn) => {
+    suspensions.set(change, wakeOn);
+    return update(id, token, change);
   };
   const before = services.sagaOf(
     program,
     timeoutMs,
     () => stop === 'close' || made + Number(stop === 'crash') < writes,
   );
-  const first = scene.open([before], { ...timing, store: { ...dyingStore(inner, Infinity), update } });
+  const first = scene.open([before], { ...timing, store: { ...dyingStore(inner, Infinity), update, suspend } });
   void first.start(before, 't');
+  const sender = scene.open([], { leaseMs: 400_000, pollMs: 100_000 });
+  for (const { name, ms } of waitsOf(program).filter(({ type }) => type === 'sent' || type === 'late')) {
+    const send = async () => services.noteArrival(name, await sender.send('t', name, name));
+    scene.clock.after(ms + 10, () => void send());
+  }
   const isOver = async (): Promise<boolean> => {
     const found = await scene.store.get('t');
     return found !== null && (found.dueInMs === null || found.problem !== null);

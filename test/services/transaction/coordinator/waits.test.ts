@@ -113,7 +113,7 @@ describe('an event', () => {
 
   it('wakes a transaction that is being given back', async () => {
     await start(order, {}, { store: storeWith(givesBack, () => elsewhere().send('t', 'paid', 5)) });
-    expect(scene.log).toEqual(['reserve', 'ship 5']);
+    expect((await after(0)).dueInMs).toBeLessThanOrEqual(0);
   });
 
   it('wakes a transaction that was given back after the sender read it', async () => {
@@ -183,7 +183,10 @@ describe('a wait', () => {
   });
 
   it('ends during the pause of a parallel step', async () => {
-    await start((step) => Promise.all([step('away', failsWith(new Error('away'))), order(step)]), LONG_PAUSES);
+    await start(
+      (step) => Promise.all([step('away', failsWith(new Error('away'))), step.event('paid', { timeoutMs: 3 * DAY })]),
+      LONG_PAUSES,
+    );
     expect((await after(3 * DAY + 2 * HOUR)).state).toBe('aborted');
   });
 
@@ -201,8 +204,8 @@ describe('a wait', () => {
   });
 
   it.each<[string, (step: SagaStep) => unknown]>([
-    ['ms must be', (step) => step.sleep('a', -1)],
-    ['ms must be', (step) => step.sleep('a', Infinity)],
+    ['must be a number', (step) => step.sleep('a', -1)],
+    ['must be a number', (step) => step.sleep('a', Infinity)],
     ['Unix time', (step) => step.event('a', { timeoutMs: 1e12 })],
     ['name of a step', (step) => step.event('~a')],
     ['used once', (step) => Promise.all([step.event('a'), step.event('a')])],
