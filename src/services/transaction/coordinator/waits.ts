@@ -69,7 +69,7 @@ export class Waits {
   /** The time until the first deadline; `Infinity` if there is none. */
   get dueInMs(): number {
     const first = this.#open.reduce((least, { untilAgeMs }) => Math.min(least, untilAgeMs), Infinity);
-    return Math.max(first - this.#ledger.ageMs, 0);
+    return Math.max(Math.ceil(first - this.#ledger.ageMs), 0);
   }
 
   /** The names of the records that would end a wait. */
