@@ -54,7 +54,7 @@ export function jointCases(here: DatabasesHere): void {
     const isAtRest = new Promise<void>((resolve) => (rest = resolve));
     const database = intercept(here.database, async (text, run) => {
       const result = await interceptor(text, run);
-      if (text.includes('GROUP BY name')) rest(); // the last thing that it looks for when it is opened
+      if (text.includes('DISTINCT name')) rest(); // the last thing that it looks for when it is opened
       return result;
     });
     const [store, kind] = [new TransactionTable(database), makeSaga(database)];

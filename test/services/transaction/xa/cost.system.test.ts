@@ -17,8 +17,8 @@ onEachServer('two branches by XA', (here) => {
       statements.push(text);
       const result = await run();
       // The last thing that a coordinator looks for when it is opened. In MariaDB a COMMIT ends each read.
-      const hasCounted = statements.some((sent) => sent.includes('GROUP BY name'));
-      if (hasCounted && text.includes(here.dialect === 'postgres' ? 'GROUP BY name' : 'COMMIT')) isAtRest.come();
+      const hasCounted = statements.some((sent) => sent.includes('DISTINCT name'));
+      if (hasCounted && text.includes(here.dialect === 'postgres' ? 'DISTINCT name' : 'COMMIT')) isAtRest.come();
       return result;
     };
     const database = intercept(here.database, note, new VirtualClock());
