@@ -1,6 +1,7 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { connectRedis } from '../../../../src/entries/coordination/redis.js';
 import type { Clock } from '../../../../src/entries/core.js';
+import { isThorough } from '../../../budget.js';
 import { isInstalled } from '../../../engines/installed.js';
 import { startRedis, startRedisCluster, startSentinels, untilCopied } from '../../../engines/redis.js';
 import type { RedisServer } from '../../../engines/redis.js';
@@ -81,7 +82,7 @@ describe.runIf(isInstalled('redis'))(
     });
     runCases(cases, it.concurrent);
 
-    it('leaves a primary that the sentinels have replaced while it still takes writes', async () => {
+    it.runIf(isThorough)('leaves a primary that the sentinels have replaced while it still takes writes', async () => {
       const { primary, replica, sentinels, hosts, stop } = await startSentinels();
       onTestFinished(stop);
       sentinels[0]!.process.kill('SIGSTOP');

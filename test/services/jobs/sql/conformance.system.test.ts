@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, it } from 'vitest';
 import { connectPostgresJobs, sqlJobs } from '../../../../src/entries/jobs/sql.js';
 import { jobEngineCases } from '../../../../src/entries/testing.js';
-import { budget } from '../../../budget.js';
+import { budget, isThorough } from '../../../budget.js';
 import { isInstalled } from '../../../engines/installed.js';
 import { postgresUrl, startPgbouncer, startPostgres, type PostgresServer } from '../../../engines/postgres.js';
 import { runCases, sampleOf } from '../../../tools/testing/conformance/run-cases.js';
@@ -16,7 +16,9 @@ onSqlite('the engine of jobs', (here) => {
 
 onEachServer('the engine of jobs', (here) => {
   const open = () => sqlJobs({ database: here.database }).engine;
-  runCases(jobEngineCases({ place: () => ({ open }) }));
+  const cases = jobEngineCases({ place: () => ({ open }) });
+  // The comparison below makes random calls too.
+  runCases(cases.filter(({ name }) => isThorough || here.name === 'postgres' || !name.includes('random calls')));
 
   it('answers random calls as the model does', async () => {
     await using jobs = sqlJobs({ database: here.database });
