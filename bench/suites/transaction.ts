@@ -15,7 +15,9 @@ import { dialectsHere, startDatabase, type DatabaseHost } from '../../test/servi
 import type { MeasuredCase, Suite } from '../harness.js';
 import { liveMemory } from '../memory.js';
 import { ByHand } from '../transaction/by-hand.js';
+import { threeStepCases } from '../transaction/three-steps.js';
 import { takeTurns, withFloor, type Ratios, type Work } from '../transaction/turns.js';
+import { waitingCases } from '../transaction/waiting.js';
 
 /*
  * What a transfer of two steps costs, beside the same two statements in one local transaction, and beside the protocol written by hand: as a saga,
@@ -179,6 +181,13 @@ class Bank {
     return took;
   }
 
+  /** The cases that need the server, but no accounts. */
+  async storeCases(): Promise<MeasuredCase[]> {
+    const host = this.#host;
+    const compared = host.dialect === 'postgres' ? await threeStepCases(host) : [];
+    return [...compared, ...(await waitingCases(host, 0)), ...(await waitingCases(host, 100_000))];
+  }
+
   close(): Promise<void> {
     return this.#host.stop();
   }
@@ -208,8 +217,10 @@ function transferCases(dialect: SqlDialect, bank: Bank): MeasuredCase[] {
 
 const suite: Suite = async () => {
   const banks = await Promise.all(dialectsHere.map(async (dialect) => ({ dialect, bank: await Bank.open(dialect) })));
-  return banks.flatMap(({ dialect, bank }): MeasuredCase[] => [
+  const storeCases = await Promise.all(banks.map(({ bank }) => bank.storeCases()));
+  return banks.flatMap(({ dialect, bank }, at): MeasuredCase[] => [
     ...transferCases(dialect, bank),
+    ...storeCases[at]!,
     {
       name: `${dialect}: memory of each saga that waits, of ${OPEN}`,
       unit: 'bytes',

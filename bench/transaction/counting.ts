@@ -1,0 +1,17 @@
+import type { Database } from 'quorate/transaction';
+import type { DatabaseHost } from '../../test/services/transaction/databases.js';
+import { intercept } from '../../test/services/transaction/intercept.js';
+
+/** Opens a database that counts the statements of a store, and its commits, including those of single writes. */
+export function counting(host: DatabaseHost): { database: Database; counts: Record<'statements' | 'commits', number> } {
+  const counts = { statements: 0, commits: 0 };
+  let open = 0;
+  const database = intercept(host.open(), (text, run) => {
+    counts.statements++;
+    if (/^(BEGIN|START)/.test(text)) open++;
+    if (/^(COMMIT|ROLLBACK)/.test(text)) open--;
+    if (open === 0 ? !text.startsWith('SELECT') : text === 'COMMIT') counts.commits++;
+    return run();
+  });
+  return { database, counts };
+}

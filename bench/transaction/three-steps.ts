@@ -1,0 +1,75 @@
+import { DBOS } from '@dbos-inc/dbos-sdk';
+import { openCoordinator, saga, TransactionTable } from 'quorate/transaction';
+import type { DatabaseHost } from '../../test/services/transaction/databases.js';
+import type { MeasuredCase } from '../harness.js';
+import { peer } from '../peers.js';
+import { counting } from './counting.js';
+
+const STEPS = ['reserve', 'charge', 'ship'];
+const AT_ONCE = 64;
+
+const work = (): Promise<number> => Promise.resolve(1);
+
+export const threeSteps = saga('three steps', async (step) => {
+  for (const name of STEPS) await step(name, work, { undo: work });
+});
+
+let runs = 0;
+
+/** Runs a second, of callers who each begin the next run when theirs has ended. */
+export async function rateOf(run: (id: string) => Promise<unknown>, seconds: number): Promise<number> {
+  const before = runs;
+  const began = performance.now();
+  const call = async (): Promise<void> => {
+    while (performance.now() < began + seconds * 1000) await run(`run-${++runs}`);
+  };
+  await Promise.all(Array.from({ length: AT_ONCE }, call));
+  return ((runs - before) * 1000) / (performance.now() - began);
+}
+
+/** Sagas of three empty steps, beside workflows of DBOS on the same PostgreSQL. Each has a pool of 8 connections. */
+export async function threeStepCases(host: DatabaseHost): Promise<MeasuredCase[]> {
+  const { database, counts } = counting(host);
+  const store = new TransactionTable(database, { table: 'three_steps' });
+  await store.createTables();
+  const ours = async (seconds: number): Promise<number> => {
+    await using coordinator = openCoordinator({ store, transactions: [threeSteps] });
+    return await rateOf((id) => coordinator.run(threeSteps, id), seconds);
+  };
+  const name = `postgres: three steps, ${AT_ONCE} at a time`;
+  const forEachSaga = (what: keyof typeof counts): MeasuredCase => ({
+    name: `${name}, ${what} for each saga`,
+    unit: 'ratio',
+    async measure(seconds) {
+      const before = runs;
+      counts[what] = 0;
+      await ours(seconds);
+      return counts[what] / (runs - before);
+    },
+  });
+  return [
+    { name, unit: 'ops/s', measure: ours },
+    { name, peer: peer('@dbos-inc/dbos-sdk'), unit: 'ops/s', measure: (seconds) => rateOfDbos(host.address, seconds) },
+    forEachSaga('statements'),
+    forEachSaga('commits'),
+  ];
+}
+
+const workflow = DBOS.registerWorkflow(
+  async () => {
+    for (const name of STEPS) await DBOS.runStep(work, { name });
+  },
+  { name: 'threeSteps' },
+);
+
+async function rateOfDbos(systemDatabaseUrl: string, seconds: number): Promise<number> {
+  DBOS.setConfig({ name: 'bench', systemDatabaseUrl, systemDatabasePoolSize: 8, logLevel: 'error' });
+  await DBOS.launch();
+  try {
+    const run = (id: string): Promise<void> => DBOS.withNextWorkflowID(id, workflow);
+    await rateOf(run, 0.1); // opens its connections
+    return await rateOf(run, seconds);
+  } finally {
+    await DBOS.shutdown();
+  }
+}
