@@ -80,15 +80,18 @@ const COUNTING = { initial: () => 0, evolve: (count: number) => count + 1 };
 const counter = (stream: Stream, more = {}) => new Aggregate(stream, { ...COUNTING, decide: () => 1, ...more });
 
 /** A wait of a projection whose engine has stopped answering. */
-function stalled(call: (projection: MemoryProjection<number>, options: Options) => Promise<unknown>): Wait {
+function stalled(
+  call: (projection: MemoryProjection<number>, options: Options, end: string) => Promise<unknown>,
+): Wait {
   return {
     timesOut: 'timeout',
     async prepare(scene) {
       const changes: Partial<StreamEngine> = {};
       const streams = scene.keep(new Streams(overlay(engineOf(scene), changes), { clock: scene.clock }));
       const projection = await openMemoryProjection(streams.stream('s'), COUNTING);
+      const { end } = await streams.stream('s').status();
       changes.bounds = never;
-      return { call: (options) => call(projection, options) };
+      return { call: (options) => call(projection, options, end) };
     },
   };
 }
@@ -123,7 +126,7 @@ export default {
         make: (more, { keep }) => openMemoryProjection(keep(memoryStreams()).stream('s'), { ...COUNTING, ...more }),
         waits: {
           call: unanswered((stream, options) => openMemoryProjection(stream, { ...COUNTING, ...options })),
-          waitFor: stalled((projection, options) => projection.waitFor('a:0.1', options)),
+          waitFor: stalled((projection, options, end) => projection.waitFor(end, options)),
           untilCaughtUp: stalled((projection, options) => projection.untilCaughtUp(options)),
         },
         async fails(options, { keep }) {
