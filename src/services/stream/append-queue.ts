@@ -7,7 +7,7 @@ export interface Queued {
   readonly records: readonly NewRecord[];
   /** How much of a request it takes, of `MAX_RECORDS`. */
   readonly weight: number;
-  /** It is `held` while it waits for a transaction that has one of its keys. Only the queue changes the state. */
+  /** It is `held` while it waits for a transaction that has its key. Only the queue changes the state. */
   state: 'ready' | 'sent' | 'held' | 'done';
 }
 
@@ -15,8 +15,8 @@ export interface Queued {
 export const SLOW_MS = 1000;
 
 /**
- * Joins calls into requests, and sends one request after another. A call that is stuck steps aside with the later calls
- * that must stay behind it: those for its keys if it is held, and those for its partitions if its request is slow.
+ * Joins calls into requests, and sends one request after another. A held call steps aside alone. The calls of a slow
+ * request step aside with all later calls for their partitions.
  */
 export class AppendQueue<Call extends Queued> {
   readonly #clock: Clock;
@@ -24,8 +24,8 @@ export class AppendQueue<Call extends Queued> {
   readonly #partitionOf: (record: NewRecord) => number;
   #waiting: Call[] = [];
   readonly #aside = new Set<Call>();
-  /** The keys and partitions that the calls aside block. */
-  readonly #blocked = new Set<string | number | null>();
+  /** The partitions that the calls aside block. */
+  readonly #blocked = new Set<number>();
   #isRunning = false;
 
   /** @param send - moves each call on from `sent`, and never rejects */
@@ -92,11 +92,9 @@ export class AppendQueue<Call extends Queued> {
     const { state, records } = call;
     const blocked = this.#blocked;
     if (state === 'ready' && blocked.size === 0) return false;
-    const keys = records.map(({ key }) => key);
-    const partitions = records.map(this.#partitionOf);
-    const blocksPartitions = state === 'sent' || partitions.some((partition) => blocked.has(partition));
-    if (state === 'ready' && !blocksPartitions && !keys.some((key) => blocked.has(key))) return false;
-    for (const name of blocksPartitions ? partitions : keys) blocked.add(name);
+    const partitions = state === 'held' ? [] : records.map(this.#partitionOf);
+    if (state === 'ready' && !partitions.some((partition) => blocked.has(partition))) return false;
+    for (const partition of partitions) blocked.add(partition);
     this.#aside.add(call);
     return true;
   }

@@ -35,6 +35,8 @@ export interface AppendResult<Known = Position> {
 export interface Request {
   readonly records: readonly NewRecord[];
   readonly expected: number | null;
+  /** As in {@link Append}. */
+  readonly mayBePassed?: boolean | undefined;
   /** Rejects if they must not be appended. Until then they keep their place in the order. */
   readonly checked?: Promise<unknown> | undefined;
   readonly signal?: AbortSignal | undefined;
@@ -48,8 +50,6 @@ interface Waiting extends Request, Queued {
   readonly awaited: Promise<AppendResult>;
   /** Whether it was sent before, so that a part of it may be written. */
   wasSent: boolean;
-  /** How many of its records were written while others were held. */
-  added: number;
   heldSince: number | undefined;
 }
 
@@ -108,6 +108,7 @@ export class Appender {
     this.#queue.add({
       records,
       expected,
+      mayBePassed: request.mayBePassed,
       checked,
       signal,
       bytes,
@@ -117,7 +118,6 @@ export class Appender {
       weight: Math.max(records.length, (bytes * MAX_RECORDS) / this.#requestBytes),
       state: 'ready',
       wasSent: false,
-      added: 0,
       heldSince: undefined,
     });
     return awaited;
@@ -220,30 +220,29 @@ export class Appender {
 
   #answer(info: StreamInfo, { call, appends, isRepeat }: Divided, answers: readonly Appended[]): void {
     try {
-      call.result.resolve(resultOf(info, appends, answers, call.added));
+      call.result.resolve(resultOf(info, appends, answers));
       this.#finish(call);
     } catch (error) {
-      void this.#afterRefusal(call, answers, isRepeat && appends.length > 1 ? withUnknownOutcome(error) : error);
+      void this.#afterRefusal(call, answers[0]!, isRepeat && appends.length > 1 ? withUnknownOutcome(error) : error);
     }
   }
 
-  /** Sends a call again if only transactions held its keys, and they end in time. Otherwise the call fails. */
-  async #afterRefusal(call: Waiting, answers: readonly Appended[], refusal: unknown): Promise<void> {
+  /** Sends a call again if a transaction held its key, and ends in time. Otherwise the call fails. */
+  async #afterRefusal(call: Waiting, answer: Appended, refusal: unknown): Promise<void> {
     const { clock } = this.log.link;
-    const waits = answers.flatMap((answer) => ('refused' in answer ? [answer.untilFree] : []));
+    const untilFree = 'refused' in answer ? answer.untilFree : undefined;
     const timeoutMs = (call.heldSince ??= clock.now()) + HELD_MS - clock.now();
-    if (timeoutMs <= 0 || !waits.every((wait) => wait !== undefined)) return this.#fail(call, refusal);
-    for (const answer of answers) if ('added' in answer) call.added += answer.added;
+    if (timeoutMs <= 0 || untilFree === undefined) return this.#fail(call, refusal);
     this.#queue.move(call, 'held');
     const limit = { clock, timeoutMs, signal: call.signal, what: 'a held key' };
-    await withLimit(limit, (signal) => Promise.all(waits.map((untilFree) => untilFree(signal)))).then(
+    await withLimit(limit, untilFree).then(
       () => this.#queue.move(call, 'ready'),
       () => this.#fail(call, refusal),
     );
   }
 
   #fail(call: Waiting, error: unknown): void {
-    call.result.reject(call.added > 0 ? withUnknownOutcome(error) : error);
+    call.result.reject(error);
     this.#finish(call);
   }
 
@@ -258,12 +257,12 @@ export class Appender {
   }
 
   /** One append for each partition, or more where one would be too large. That of the last record comes last. */
-  #divide(info: StreamInfo, { records, expected }: Request): Append[] {
+  #divide(info: StreamInfo, { records, expected, mayBePassed }: Request): Append[] {
     if (expected !== null) requireVersioned(info, 'expected');
     if (info.versioned && records.some(({ key }) => key === null))
       throw new InvalidOptionError('key', undefined, `given, since the stream ${info.name} is versioned`);
     if (records.length === 1 || expected !== null)
-      return [{ partition: this.#partitionOf(info, records[0]!), records, expected }];
+      return [{ partition: this.#partitionOf(info, records[0]!), records, expected, mayBePassed }];
     const appends = new Set<Append & { readonly records: NewRecord[]; bytes: number }>();
     const open = new Map<number, Append & { readonly records: NewRecord[]; bytes: number }>();
     for (const record of records) {
@@ -301,8 +300,9 @@ function checkSize({ records, expected }: Request): number {
 }
 
 /** @throws what refused a part of it */
-function resultOf(info: StreamInfo, appends: readonly Append[], answers: readonly Appended[], added = 0): AppendResult {
+function resultOf(info: StreamInfo, appends: readonly Append[], answers: readonly Appended[]): AppendResult {
   const offsets = new Map<number, number>();
+  let added = 0;
   let version: number | null = null;
   for (const [at, answer] of answers.entries()) {
     if ('refused' in answer)

@@ -77,6 +77,8 @@ export interface Append {
    * have the same key, and are written atomically.
    */
   readonly expected: number | null;
+  /** Whether later appends may pass it while a transaction holds its key, as for the command of an aggregate. */
+  readonly mayBePassed?: boolean | undefined;
 }
 
 /** The result of an {@link Append}. */
@@ -93,9 +95,9 @@ export type Appended =
   | {
       readonly refused: QuorateError;
       /**
-       * Present if the append may succeed later: an open transaction holds one of its keys or ids, or it shares one
-       * with an earlier such append of the call. `refused` has the code `conflict` then. The function resolves when
-       * no transaction holds them, and delays no other append. It rejects when the signal aborts or the engine fails.
+       * Only for an append that `mayBePassed` and waits for an open transaction. `refused` has the code `conflict` then.
+       * The function resolves when no transaction holds its key and ids, and delays no other append. It rejects when
+       * the signal aborts or the engine fails.
        */
       readonly untilFree?: (signal: AbortSignal) => Promise<void>;
     };

@@ -94,17 +94,25 @@ export class Stream<Input = unknown, Data = Input> {
   ): Promise<AppendResult<null>>;
   /**
    * Appends one record, or 1 to 1,000 records of up to 4 MiB in all. Calls from one process are applied in order, and
-   * may be sent together in one request. A call that is stuck holds up only its keys or partitions.
+   * may be sent together in one request. After a second without an answer, calls for other partitions go ahead.
    *
-   * After an error with the outcome `unknown` some records may be stored: append
-   * them again with the same ids.
+   * After an error with the outcome `unknown` some records may be stored: append them again with the same ids.
    *
    * @throws QuorateError with code `too-large`, `invalid-input`, `layout-differs`, `conflict`, `erased` or `stream-full`
    */
   append(records: RecordDraft<Input> | readonly RecordDraft<Input>[], options?: AppendOptions): Promise<AppendResult>;
-  async append(
+  append(
+    records: RecordDraft<Input> | readonly RecordDraft<Input>[],
+    options?: AppendOptions,
+  ): Promise<AppendResult<Position | null>> {
+    return this.write(records, options, false);
+  }
+
+  /** As `append`. `mayBePassed` is as in `Append`, and needs `expected`. @internal */
+  async write(
     given: RecordDraft<Input> | readonly RecordDraft<Input>[],
-    options?: AppendOptions & { readonly query?: DriverQuery },
+    options: (AppendOptions & { readonly query?: DriverQuery }) | undefined,
+    mayBePassed: boolean,
   ): Promise<AppendResult<Position | null>> {
     const { appender, schema, format } = this.#parts;
     if (options !== undefined) checkOptionKeys('append', checkOptions('options', options), 'expected query signal');
@@ -120,7 +128,7 @@ export class Stream<Input = unknown, Data = Input> {
     const checked = schema && Promise.all(records.map((one) => parseData(schema, format.decode(one).data, 'a record')));
     checked?.catch(() => null); // the append rejects with it, unless it fails earlier
     return traceAppend<AppendResult<Position | null>>(this.name, records, (records) => {
-      const request = { records, expected, checked, signal };
+      const request = { records, expected, mayBePassed, checked, signal };
       return query === undefined ? appender.append(request) : appender.appendIn(query, request);
     });
   }

@@ -33,6 +33,16 @@ async function ledger() {
   };
 }
 
+it.each([
+  ['transaction', 500],
+  ['connection', 1500],
+] as const)('ends a wait inside the only %s of the database', async (hold, timeoutMs) => {
+  const { world, group, options, start, caughtUp } = await ledger();
+  start();
+  await caughtUp();
+  await expect(world.end(options.database[hold](() => group.untilCaughtUp({ timeoutMs })))).resolves.toBeUndefined();
+});
+
 describe('a database that goes back', () => {
   it.each(['restore', 'wipe'] as const)('leaves out only what seeks have skipped, after a %s', async (loss) => {
     const books = await ledger();

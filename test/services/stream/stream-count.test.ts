@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { memoryStreams } from '../../../src/entries/stream.js';
+import { RECLAIM_MS } from '../../../src/services/stream/embedded/service.js';
 import { hasRoomFor } from '../../../src/services/stream/stream-count.js';
 import { bareMember, LAYOUT } from './embedded/bare-member.js';
 
@@ -21,7 +22,7 @@ it('has room for dead letters in a full memory engine', async () => {
 });
 
 it('has room for dead letters on full members, once all of them read format 2', async () => {
-  const { engine, info, machine, outdated, node } = await bareMember();
+  const { clock, engine, info, machine, outdated, node } = await bareMember();
   for (const name of names(999)) machine.state.streams.set(name, machine.state.find(info));
   await expect(engine.open({ ...LAYOUT, name: 'more' })).rejects.toThrow('there may be 1000 streams;');
   outdated.mockReturnValue(['b']);
@@ -29,4 +30,8 @@ it('has room for dead letters on full members, once all of them read format 2', 
   outdated.mockReturnValue([]);
   await engine.open({ ...LAYOUT, name: 's.g.dead' });
   expect(node.propose.mock.calls.map(([command]) => command[1])).toEqual([1, 1, 1, 1, 2]);
+  await clock.run(RECLAIM_MS);
+  await engine.open({ ...LAYOUT, maxBytes: 1e6 });
+  await clock.run(RECLAIM_MS);
+  expect(node.snapshot).toHaveBeenCalledOnce(); // from which 0.2.0 can start
 });

@@ -147,6 +147,7 @@ export class StreamsMachine<Answer> implements StateMachine<Answer> {
 
   snapshot(): AsyncIterable<Uint8Array> {
     this.#unneeded = this.state.dropped.length;
+    this.state.needsSnapshot = false;
     return this.#chunks(this.state.save(), this.state.segments().values(), this.#store.snapshot());
   }
 

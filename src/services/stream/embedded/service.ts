@@ -268,7 +268,7 @@ export class StreamsService {
 
   #reclaimSoon(): void {
     const { node, machine, clock, report } = this.#parts;
-    if (machine.state.dropped.length === 0) return;
+    if (machine.state.dropped.length === 0 && !machine.state.needsSnapshot) return;
     this.#cancelReclaim ??= clock.after(RECLAIM_MS, () => {
       this.#cancelReclaim = undefined;
       node.snapshot().catch((error: unknown) => isQuorateError(error, 'closed') || report(error));

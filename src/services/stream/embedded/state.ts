@@ -64,6 +64,8 @@ export class StreamsState {
   readonly dropped: string[] = [];
   readonly erasures: Erasure[] = [];
   readonly dataKeys: DataKeys;
+  /** Whether an `openMore` came after the last snapshot. Release 0.2.0 cannot replay it, but reads its snapshot. */
+  needsSnapshot = false;
   readonly #disk: Disk;
   readonly #known: KnownIds;
   #keys = 0;
@@ -173,6 +175,7 @@ export class StreamsState {
 
   #open(definition: Command & { $stream: 'open' | 'openMore' }): Seam.StreamInfo {
     const { name, id, partitions, hash, versioned } = definition;
+    this.needsSnapshot ||= definition.$stream === 'openMore';
     if (!this.streams.has(name)) {
       const hasRoom =
         definition.$stream === 'open' ? this.streams.size < Seam.MAX_STREAMS : hasRoomFor(name, this.streams);

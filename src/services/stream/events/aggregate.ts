@@ -293,7 +293,7 @@ export class Aggregate<State, Command, Written, Event = Written> {
     const drafts = records.map(({ id, data }) => ({ id, key, headers, data: JSON.parse(data) as Written }));
     const since = clock.now();
     try {
-      return await this.#stream.append(drafts, { expected, signal, ...(query && { query }) });
+      return await this.#stream.write(drafts, { expected, signal, ...(query && { query }) }, true);
     } catch (error) {
       if (!isQuorateError(error, 'conflict') || error.outcome === 'unknown') throw error;
       // An engine that has forgotten the ids takes the repeat of an append for that of another writer.

@@ -6,6 +6,8 @@ import type { Verdict } from './handling.js';
 import { lengthOf } from './intake.js';
 import type { PartitionRun } from './partition-run.js';
 
+const RETRIES_IN_ORDER = 3;
+
 /** A partition reads on while no more than this is unfinished. So other keys pass one that fails, by this much. */
 const [WINDOW_RECORDS, WINDOW_LENGTH] = [10 * MAX_RECORDS, 2 * MAX_PAGE_BYTES];
 /** The next owner is told of so many unfinished records. It repeats all that came after them. */
@@ -89,17 +91,20 @@ class Lanes {
     this.#window.records++;
     this.#window.length += lengthOf(record);
     if (isDone) return;
-    const key = this.#keyOf(record);
+    const { key } = record;
     const before = this.#lastOfKey.get(key);
     this.#lastOfKey.set(key, open);
     if (before !== undefined) return void (before.nextOfKey = open);
     void this.#offer(open);
   }
 
-  /** A projection with one place must give the same result in each rebuild, so no key passes a record that is retried. */
-  #keyOf({ key }: StoredRecord): string | null {
+  /**
+   * A projection with one place should give the same result in each rebuild, so no key passes the first retries of a
+   * record. After those it gives way, since it may be waiting for a later record.
+   */
+  #keepsPlace({ attempts }: Open): boolean {
     const { concurrency, mayGiveUp } = this.#run.handling.parts.rules;
-    return concurrency === 1 && !mayGiveUp ? null : key;
+    return concurrency === 1 && !mayGiveUp && attempts <= RETRIES_IN_ORDER;
   }
 
   /** Asks for one more place. Each place goes to the lowest offset that is ready by then. */
@@ -120,7 +125,7 @@ class Lanes {
     if (--this.#offers === 0) this.#room.wake();
   }
 
-  /** One attempt, and what follows from it. A record that has failed holds no place. */
+  /** One attempt, and what follows from it. */
   async #handle(open: Open, leave: () => void): Promise<void> {
     const run = this.#run;
     const { record } = open;
@@ -132,7 +137,7 @@ class Lanes {
         : run.handling.judge(run.originalOf(record), open.attempts, crash.error);
     if (result === false) return;
     if (result === true) return this.#finish(open);
-    leave();
+    if (!this.#keepsPlace(open)) leave();
     if ('death' in result) return run.bury(record, result.death).then(() => this.#finish(open));
     await pauseInBackground(run.source.log.link.clock, result.pauseMs, run.releasing);
     if (!run.releasing.aborted) void this.#offer(open);
@@ -141,7 +146,7 @@ class Lanes {
   #finish(open: Open): void {
     open.isDone = true;
     this.#advance();
-    if (open.nextOfKey === undefined) this.#lastOfKey.delete(this.#keyOf(open.record));
+    if (open.nextOfKey === undefined) this.#lastOfKey.delete(open.record.key);
     else void this.#offer(open.nextOfKey);
   }
 

@@ -1,7 +1,14 @@
 import { ClosedError, isQuorateError, QuorateError, TimeoutError } from '../../../base/core/errors.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { onErrorIn, reporter, warn, type Report } from '../../../base/core/report.js';
-import { holdProcess, linkAbort, pauseInBackground, retryForever, withAnySignal } from '../../../base/waiting/index.js';
+import {
+  holdProcess,
+  linkAbort,
+  pauseInBackground,
+  retryForever,
+  waitAtMost,
+  withAnySignal,
+} from '../../../base/waiting/index.js';
 import { GRACE_MS, Runner } from '../../../base/waiting/runner.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { signalOf } from '../../coordination/waits.js';
@@ -22,6 +29,9 @@ import { PartitionRun, type Source } from './partition-run.js';
 import { rowName, type PositionTable } from './position-table.js';
 import { addLocal, hasGoneBack } from './progress.js';
 import { rulesOf, type ConsumeOptions, type FailedRecord } from './rules.js';
+
+/** How long a wait gives the database to confirm positions, in milliseconds. */
+const CONFIRM_MS = 1000;
 
 /** A consumer's current activity, and its counters since it started. */
 export interface ConsumerStatus {
@@ -106,7 +116,7 @@ export class Consumer implements AsyncDisposable {
       },
     });
     const { table } = rules;
-    const applied = table && ((info: StreamInfo): Promise<Offsets> => this.#applied(table, info));
+    const applied = table && ((info: StreamInfo): Promise<Offsets> => this.#appliedOrKnown(table, info));
     this.#release = [link.own(this), holdProcess(clock), addLocal(link, { stream, group, applied })];
     this.#serving.add(this.#consume());
   }
@@ -205,6 +215,18 @@ export class Consumer implements AsyncDisposable {
     const { from } = await deadRange(link.engine, info, group, signal);
     const told = { offset: from, isCopy: false, seek: null, requireValid: () => signal.throwIfAborted() };
     await table.claim({ name: rowName(info, group, 0), owner: link.newId() }, told, async () => from);
+  }
+
+  /** The caller of a wait may hold the pool's last connection. So without an answer, what the runs have committed counts. */
+  async #appliedOrKnown(table: PositionTable, info: StreamInfo): Promise<Offsets> {
+    const reading = this.#applied(table, info);
+    const applied = await waitAtMost({ clock: this.#handling.parts.link.clock, timeoutMs: CONFIRM_MS }, reading);
+    const runs = [...this.#runs];
+    if (applied !== undefined || runs.length === 0 || runs.some(({ offset }) => offset === null)) return reading;
+    // For the partitions of other processes, the engine's copy decides.
+    const known = new Map(Array.from({ length: info.partitions }, (_, partition) => [partition, Infinity]));
+    for (const { assignment, offset } of runs) known.set(assignment.partition, offset!);
+    return known;
   }
 
   /** Reads the positions in the database, and restarts the partitions whose positions have gone back. */

@@ -114,7 +114,11 @@ export class PositionTable {
     const marks = names.map((_, at) => `$${at + 1}`).join(', ');
     const select = statement(database.dialect, `SELECT name, place FROM ${this.#table} WHERE name IN (${marks})`);
     try {
-      const rows = await database.retryConflicts(() => database.connection((query) => select(query, ...names)));
+      // The open transaction of SQLite may be waiting for this read. If it ends first, a connection serves.
+      const open = this.#isThere ? database.openTransaction : undefined;
+      const rows =
+        (open && (await select(open, ...names).catch(() => undefined))) ??
+        (await database.retryConflicts(() => database.connection((query) => select(query, ...names))));
       return new Map(rows.map((row) => [names.indexOf(textOf(row['name'])), Number(row['place'])]));
     } catch (error) {
       if (isQuorateError(error, 'missing-table')) return new Map();

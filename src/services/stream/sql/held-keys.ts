@@ -8,6 +8,9 @@ import { lockVersions, unlessHeld } from './versions.js';
 /** The pause before each check of a held key. */
 const CHECK_MS = 20;
 
+/** How long an append that must keep its place holds up its request. */
+const IN_PLACE_MS = 800;
+
 /** Finds and awaits the keys and ids that open transactions hold, without the lock of a partition. */
 export class HeldKeys {
   readonly #access: Access<Session>;
@@ -18,19 +21,22 @@ export class HeldKeys {
     this.#access = access;
   }
 
-  /** The appends that must wait: those with a held key or id, and later ones that must not overtake them. */
+  /** The appends to refuse. It first waits a moment for those that must not be passed. */
   async among(stream: StreamInfo, appends: readonly Append[], signal?: AbortSignal): Promise<Set<Append>> {
+    const { clock } = this.#access.database;
+    const ordered = appends.filter(({ mayBePassed }) => mayBePassed !== true).flatMap((one) => pathsOf(stream, one));
+    const until = clock.now() + IN_PLACE_MS;
+    while (ordered.length > 0 && clock.now() < until && !(await this.#areFree(ordered, signal)))
+      await pause(clock, CHECK_MS, signal);
     const held = new Set<Append>();
-    const blocked = new Set<string>();
     const search = async (some: readonly Append[]): Promise<void> => {
       const paths = some.flatMap((append) => pathsOf(stream, append));
-      if (!paths.some((path) => blocked.has(path)) && (await this.#areFree(paths, signal))) return;
+      if (await this.#areFree(paths, signal)) return;
       if (some.length > 1) {
         await search(some.slice(0, some.length >> 1));
         return search(some.slice(some.length >> 1));
       }
       held.add(some[0]!);
-      for (const path of paths) blocked.add(path);
     };
     await search(appends);
     return held;

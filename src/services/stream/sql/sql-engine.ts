@@ -139,7 +139,7 @@ export class SqlStreamEngine implements Seam.StreamEngine {
     if (answers !== undefined) return answers;
     const held = await this.#heldKeys.among(stream, appends, signal);
     return (await attempt(held)).map((answer, at) =>
-      'refused' in answer && held.has(appends[at]!)
+      'refused' in answer && held.has(appends[at]!) && appends[at]!.mayBePassed === true
         ? { ...answer, untilFree: (until) => this.#heldKeys.untilFree(stream, appends[at]!, until) }
         : answer,
     );

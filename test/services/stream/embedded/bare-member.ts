@@ -30,6 +30,7 @@ export async function bareMember(definition: Partial<StreamDefinition> = {}) {
   const node = {
     status: () => ({ id: 'a', leader: 'a' }),
     read: async () => {},
+    snapshot: vi.fn(async () => void machine.snapshot()),
     propose: vi.fn(async (command: Uint8Array) => (await apply(command))[0]),
   };
   const stamp = { time: 0, maxKeys: 3, segmentBytes: 2 ** 24 };

@@ -160,20 +160,20 @@ describe('a durable projection', () => {
     }
   });
 
-  it('lets no key pass a record that is retried, with one place', async () => {
+  it('lets no key pass the first three retries of a record, with one place', async () => {
     const world = new World();
     const stream = world.open().stream('s');
     const seen: number[] = [];
     await world.end(stream.append(ones(3)));
     const totals = new Projection(stream, 'totals');
     await world.end(
-      totals.run(1, ({ offset }) => seen.push(offset) === 1 && Promise.reject(away()), {
+      totals.run(1, ({ offset }) => seen.push(offset) <= 4 && Promise.reject(away()), {
         concurrency: 1,
         backoffMs: 10,
       }),
     );
     await world.end(totals.untilReady(1));
-    expect(seen).toEqual([0, 0, 1, 2]);
+    expect(seen).toEqual([0, 0, 0, 0, 1, 2, 0]);
   });
 
   it('becomes ready after an outage', async () => {

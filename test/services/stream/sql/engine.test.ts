@@ -2,6 +2,7 @@ import Sqlite from 'libsql';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { memoryStore } from '../../../../src/entries/coordination.js';
 import { sqliteDatabase, type Database } from '../../../../src/entries/sql.js';
+import { Aggregate, Streams } from '../../../../src/entries/stream.js';
 import { borrowed } from '../../../../src/io/sql/access.js';
 import { SqlSession } from '../../../../src/io/sql/session.js';
 import type { Append, StreamInfo } from '../../../../src/services/stream/engine.js';
@@ -96,13 +97,27 @@ describe('in SQLite', () => {
     return failures;
   }
 
-  it('an append can wait for its held key, and is not overtaken on its other keys', async () => {
+  it.each([
+    ['append', 'held,k'],
+    ['execute', 'k,held'],
+  ])('with a key that is held for a moment, %s writes %s', async (call, order) => {
+    const { engine, stream: info } = await open({ versioned: true, hash: 'murmur3', partitions: 1 });
+    const stream = new Streams(engine).stream(info.name);
+    const aggregate = new Aggregate(stream, { initial: () => 0, decide: () => 1, evolve: () => 1 });
+    hold('held').left = 4;
+    await Promise.all(
+      ['held', 'k'].map((key) => (call === 'append' ? stream.append({ key, data: 1 }) : aggregate.execute(key, 1))),
+    );
+    expect((await engine.read(info, 0, 0)).records.map(({ key }) => key).join()).toBe(order);
+  });
+
+  it('an append that may be passed can wait for its held key', async () => {
     const { append, ids } = await open({ versioned: true });
     const failures = hold('held');
-    const both = { ...appendOf(''), records: [...appendOf('b', 'held').records, ...appendOf('c', 'k').records] };
-    const answers = await append(appendOf('a', 'k'), both, appendOf('d', 'k'), { ...appendOf('e', 'n'), expected: 1 });
+    const all = [appendOf('a', 'k'), appendOf('b', 'held'), { ...appendOf('e', 'n'), expected: 1 }];
+    const answers = await append(...all.map((one) => ({ ...one, mayBePassed: true })));
     const waits = answers.map((answer) => ('refused' in answer ? answer.untilFree : undefined));
-    expect([await ids(), waits.map(Boolean)]).toEqual(['a', [false, true, true, false]]);
+    expect([await ids(), waits.map(Boolean)]).toEqual(['a', [false, true, false]]);
     failures.left = 2;
     await waits[1]!(new AbortController().signal);
     expect(failures.left).toBe(-1);

@@ -9,8 +9,8 @@ export const sqlStreamMutants: readonly Mutant[] = [
     name: 'an append overtakes one that waits for a held key',
     suite: 'test/services/stream/sql/engine.test.ts',
     file: `${folder}/held-keys.ts`,
-    find: 'for (const path of paths) blocked.add(path);',
-    replace: '',
+    find: 'mayBePassed !== true',
+    replace: 'false',
   },
   {
     name: 'an append passes records that were committed before it',
