@@ -16,6 +16,9 @@ import { applyWrites, NothingWritten, type Write, type Written } from './writes.
 /** How many reads share a statement. */
 const MAX_READS = 32;
 
+/** How many sessions are opened or ended in one transaction. */
+const MAX_SESSIONS = 32;
+
 /** How many writes share a transaction, and the size of their values. */
 const MAX_WRITES = 200;
 const MAX_WRITE_BYTES = 2 * 1024 ** 2;
@@ -32,11 +35,15 @@ interface Settings {
   readonly aroundCreation?: (create: () => Promise<void>) => Promise<void>;
 }
 
-type Work<Result> = (tables: StoreTables) => Promise<Result>;
+/** Opens or ends a session, under the lock of the writers and with a revision of its own. */
+interface SessionChange {
+  readonly apply: (tables: StoreTables, revision: string) => Promise<unknown>;
+}
 
 /**
  * A store in three tables of any `Database`. Writers take turns, so a process has one transaction of writes under way,
- * and those that come meanwhile share the next. The first call that meets an expired session ends it.
+ * and those that come meanwhile share the next. The same holds for opening and ending sessions.
+ * The first call that meets an expired session ends it.
  */
 export class SqlStoreEngine implements StoreEngine {
   readonly name: string;
@@ -47,6 +54,7 @@ export class SqlStoreEngine implements StoreEngine {
   readonly #lookout: Lookout;
   readonly #reads: Batch<Search & Call<Listing>>;
   readonly #writes: Batch<Write & Call<Written>>;
+  readonly #sessionChanges: Batch<SessionChange & Call<string>>;
 
   constructor(
     connections: Connections,
@@ -67,6 +75,9 @@ export class SqlStoreEngine implements StoreEngine {
     this.#lookout = new Lookout({ clock, pollMs, look: async () => (await this.#list(['', ''], 0)).revision });
     // Reads do not wait for earlier ones.
     this.#reads = new Batch(MAX_READS, async (calls) => void sendTogether(calls, this.#listAll.bind(this)), { clock });
+    this.#sessionChanges = new Batch(MAX_SESSIONS, (calls) => sendTogether(calls, this.#changeAll.bind(this)), {
+      clock,
+    });
     this.#writes = new Batch(MAX_WRITES, (calls) => sendTogether(calls, this.#writeAll.bind(this)), {
       clock,
       weightOf: ({ base64 }) => Math.max(1, ((base64?.length ?? 0) * MAX_WRITES) / MAX_WRITE_BYTES),
@@ -75,17 +86,38 @@ export class SqlStoreEngine implements StoreEngine {
 
   async openSession(ttlMs: number, signal?: AbortSignal): Promise<EngineSession> {
     const lifeMs = Math.ceil(ttlMs) + 1; // the clock of the database is rounded down
-    const id = await this.#transaction(signal, async (tables) => {
-      const id = String(await tables.begin());
-      await tables.insert('sessions', [{ id, ends_at: sql`${tables.now} + ${lifeMs}` }]);
-      return id;
-    });
+    const id = await this.#changeSession(signal, (tables, id) =>
+      tables.insert('sessions', [{ id, ends_at: sql`${tables.now} + ${lifeMs}` }]),
+    );
     return {
       id,
       ttlMs,
-      renew: (until) => this.#transaction(until, (tables) => tables.renew(id, lifeMs)),
-      end: () => this.#transaction(undefined, (tables) => tables.begin().then(() => tables.end(id))),
+      renew: (until) => this.#calls.run(until, (either) => this.#renew(id, lifeMs, either)),
+      end: async () => void (await this.#changeSession(undefined, (tables) => tables.end(id))),
     };
+  }
+
+  #renew(id: string, lifeMs: number, signal: AbortSignal): Promise<boolean> {
+    const renew = (tables: StoreTables): Promise<boolean> => tables.renew(id, lifeMs);
+    return this.name === 'postgres' ? this.access.alone(signal, renew) : this.access.transaction(signal, renew);
+  }
+
+  /** Resolves with the revision of the change. */
+  #changeSession(given: AbortSignal | undefined, apply: SessionChange['apply']): Promise<string> {
+    return this.#calls.run(given, (signal) => {
+      const result = deferred<string>();
+      void this.#sessionChanges.add({ apply, signal, result });
+      return result.promise;
+    });
+  }
+
+  #changeAll(changes: readonly SessionChange[], signal: AbortSignal): Promise<readonly string[]> {
+    return this.access.transaction(signal, async (tables) => {
+      const first = await tables.begin(changes.length);
+      const revisions = changes.map((_, at) => String(first + BigInt(at)));
+      for (const [at, { apply }] of changes.entries()) await apply(tables, revisions[at]!);
+      return revisions;
+    });
   }
 
   async get(key: string, signal?: AbortSignal): Promise<Entry | null> {
@@ -152,9 +184,5 @@ export class SqlStoreEngine implements StoreEngine {
   async close(): Promise<void> {
     this.#calls.close();
     this.access.close();
-  }
-
-  #transaction<Result>(given: AbortSignal | undefined, work: Work<Result>): Promise<Result> {
-    return this.#calls.run(given, (signal) => this.access.transaction(signal, work));
   }
 }

@@ -89,7 +89,9 @@ export class StoreTables extends SqlSession<'head' | 'sessions' | 'entries'> {
   /** It does not wait for the writers, so that load cannot starve it. */
   async renew(id: string, ttlMs: number): Promise<boolean> {
     const isAlive = sql`AND ends_at > ${this.now}`;
-    await this.run`UPDATE ${this.table('sessions')} SET ends_at = ${this.now} + ${ttlMs} WHERE id = ${id} ${isAlive}`;
+    const update = sql`UPDATE ${this.table('sessions')} SET ends_at = ${this.now} + ${ttlMs} WHERE id = ${id} ${isAlive}`;
+    if (this.dialect === 'postgres') return (await this.run`${update} RETURNING id`).length > 0;
+    await this.run`${update}`;
     return (await this.sessionsAmong([id], isAlive)).has(id);
   }
 

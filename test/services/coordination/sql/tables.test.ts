@@ -1,5 +1,14 @@
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { StoreTables } from '../../../../src/services/coordination/sql/tables.js';
+
+it.each([true, false])(
+  'one statement of PostgreSQL renews a session, and says whether it is alive: %s',
+  async (isAlive) => {
+    const query = vi.fn(async () => (isAlive ? [{ id: 'a' }] : []));
+    expect(await new StoreTables('postgres', 't', query).renew('a', 1000)).toBe(isAlive);
+    expect(query).toHaveBeenCalledOnce();
+  },
+);
 
 it.each(['postgres', 'mysql'] as const)('a write in %s ends no session whose renewal is under way', async (dialect) => {
   const deleted: unknown[] = [];

@@ -40,6 +40,18 @@ it('writes that share a transaction see each other, fail alone, and have their o
   expect(await engine.put('c', '', {})).toBe(last + 10n);
 });
 
+it('sessions that open or end together share a transaction, and have their own ids', async () => {
+  const { handle, engine, contents, transactions } = open();
+  await engine.put('a', '', {});
+  handle.exec('UPDATE shop_head SET revision = 9000000000000000');
+  const sessions = await Promise.all([1, 2, 3].map(() => engine.openSession(3_600_000)));
+  const revisions = await Promise.all(sessions.map(({ id }) => engine.put(id.slice(-1), '', { session: id })));
+  await Promise.all(sessions.slice(1).map((session) => session.end()));
+  expect(revisions[0]).toBe(9_000_000_000_000_004n);
+  expect(await contents()).toEqual(['1', 'a']);
+  expect(transactions).toHaveBeenCalledTimes(4);
+});
+
 it('refused writes leave the revision as it is', async () => {
   const { engine } = open();
   const revision = await engine.put('a', '', {});
