@@ -233,7 +233,7 @@ export interface StreamEngine {
    */
   bounds(stream: StreamInfo, options?: CallOptions): Promise<readonly (Bounds & { readonly bytes: number | null })[]>;
   /**
-   * Returns the offsets of one partition. Implement it if `bounds` fails while another partition is unavailable.
+   * Returns the offsets of one partition. Implement it if `bounds` is costly, or fails while another is unavailable.
    *
    * @defaultValue none: `bounds` is used
    */
@@ -390,8 +390,12 @@ export interface GroupEngine {
   }>;
   /** The names of the first 1,000 groups of a stream, sorted. */
   list(stream: StreamInfo, options?: CallOptions): Promise<readonly string[]>;
-  /** Returns the members and offsets of a group. A group that was never used has no members and no offsets. */
-  get(stream: StreamInfo, group: string, options?: CallOptions): Promise<StoredGroup>;
+  /** Returns a group's members and offsets: none if it was never used. With `only`, those partitions' offsets suffice. */
+  get(
+    stream: StreamInfo,
+    group: string,
+    options?: CallOptions & { readonly only?: readonly number[] },
+  ): Promise<StoredGroup>;
   /** Pauses or resumes a group. Members of a paused group work on no partitions. */
   setPaused(stream: StreamInfo, group: string, isPaused: boolean, options?: CallOptions): Promise<void>;
   /**

@@ -131,9 +131,12 @@ export class Log {
    */
   bounds(info: StreamInfo, given: AbortSignal, needed?: readonly number[]): Promise<Readonly<Record<number, Bounds>>> {
     const { engine } = this.link;
-    if (needed?.length === 1 && engine.boundsOf !== undefined)
-      return engine.boundsOf(info, needed[0]!, { signal: given }).then((bounds) => ({ [needed[0]!]: bounds }));
-    return this.shared.ask(`bounds ${info.id}`, given, (signal) => engine.bounds(info, { signal }));
+    if (needed?.length !== 1 || engine.boundsOf === undefined)
+      return this.shared.ask(`bounds ${info.id}`, given, (signal) => engine.bounds(info, { signal }));
+    const partition = needed[0]!;
+    return this.shared.ask(`bounds ${info.id} ${partition}`, given, async (signal) => ({
+      [partition]: await engine.boundsOf!(info, partition, { signal }),
+    }));
   }
 
   /** Reads a page in one attempt, shared with other callers. */

@@ -1,9 +1,13 @@
 import { unlessAborted } from '../../base/waiting/index.js';
 
+/** Its signal aborts when all callers have left. It gets the partitions that they have named. */
+type Request<Answer> = (signal: AbortSignal, partitions: readonly number[]) => Promise<Answer>;
+
 /** One request, and those who wait for it. */
 interface Flight {
   readonly answer: Promise<unknown>;
   readonly left: AbortController;
+  readonly partitions: Set<number>;
   callers: number;
   isSent: boolean;
 }
@@ -16,17 +20,19 @@ export class SharedRequests {
   /** The newest for each question. */
   readonly #flights = new Map<string, Flight>();
 
-  /** @param request - its signal aborts when all callers have left @throws what it throws; the reason of the signal */
+  /** @throws what the request throws; the reason of the signal */
   async ask<Answer>(
     question: string,
     signal: AbortSignal,
-    request: (signal: AbortSignal) => Promise<Answer>,
+    request: Request<Answer>,
+    partitions: Iterable<number> = [],
   ): Promise<Answer> {
     signal.throwIfAborted();
     const newest = this.#flights.get(question);
     const flight = newest?.isSent === false ? newest : flightAfter(newest, request);
     this.#flights.set(question, flight);
     flight.callers++;
+    for (const partition of partitions) flight.partitions.add(partition);
     try {
       return (await unlessAborted(flight.answer, signal)) as Answer;
     } finally {
@@ -38,13 +44,14 @@ export class SharedRequests {
   }
 }
 
-function flightAfter(before: Flight | undefined, request: (signal: AbortSignal) => Promise<unknown>): Flight {
+function flightAfter(before: Flight | undefined, request: Request<unknown>): Flight {
   const left = new AbortController();
   const send = (): Promise<unknown> => {
     flight.isSent = true;
     left.signal.throwIfAborted();
-    return unlessAborted(request(left.signal), left.signal);
+    return unlessAborted(request(left.signal, [...flight.partitions]), left.signal);
   };
-  const flight: Flight = { answer: Promise.resolve(before?.answer).then(send, send), left, callers: 0, isSent: false };
+  const answer = Promise.resolve(before?.answer).then(send, send);
+  const flight: Flight = { answer, left, partitions: new Set(), callers: 0, isSent: false };
   return flight;
 }

@@ -3,6 +3,7 @@ import { pause } from '../../../src/base/waiting/index.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { SharedRequests } from '../../../src/services/stream/shared-requests.js';
 import { away, range } from '../jobs/world.js';
+import { World } from './world.js';
 
 function open() {
   const clock = new VirtualClock();
@@ -36,6 +37,29 @@ it('a request is aborted only when its last caller has left', async () => {
     aborted.push(request.mock.lastCall![0].aborted);
   }
   expect(aborted).toEqual([false, false, true]);
+});
+
+it('a request gets the partitions of all its callers, and of no earlier ones', async () => {
+  const shared = new SharedRequests();
+  const ask = (...partitions: number[]) =>
+    shared.ask('q', new AbortController().signal, async (_, all) => all, partitions);
+  expect((await Promise.all([ask(1), ask(5, 1), ask(3)]))[0]).toEqual([1, 5, 3]);
+  expect(await ask(2)).toEqual([2]);
+});
+
+it('waits for one append share their requests, and ask only about its partition', async () => {
+  const world = new World();
+  const boundsOf = vi.fn(async () => ({ start: 0, end: 1 }));
+  const stream = world.open({ boundsOf }).stream('s', { partitions: 8 });
+  const { position } = await world.end(stream.append({ key: 'k', data: 1 }));
+  const group = stream.group('g');
+  await world.end(group.seek('end'));
+  const list = vi.spyOn(world.store, 'list');
+  const get = vi.spyOn(world.store, 'get');
+  await world.end(Promise.all(range(3).map(() => group.waitFor(position))));
+  expect([boundsOf, get, list].map(({ mock }) => mock.calls.length)).toEqual([1, 2, 0]);
+  await world.end(group.untilCaughtUp());
+  expect(list).toHaveBeenCalledOnce();
 });
 
 it('a failure does not reach the callers of the next request', async () => {

@@ -155,7 +155,7 @@ export class PartitionRun {
   async goBack(): Promise<void> {
     const { log, opened, trail } = this.source;
     const [{ link }, { info }, { partition }] = [log, opened, this.assignment];
-    const { start } = (await link.call(this.signal, (signal) => log.bounds(info, signal)))[partition]!;
+    const { start } = (await link.call(this.signal, (signal) => log.bounds(info, signal, [partition])))[partition]!;
     const intact = await trail.intactUntil(partition, start, (from) =>
       link.call(this.signal, (signal) => log.read(info, partition, from, signal)),
     );

@@ -50,7 +50,13 @@ export interface Watched {
 export async function isAt(watched: Watched, offsets: Offsets, signal: AbortSignal): Promise<boolean> {
   const reaches = ({ partitions }: StoredGroup): boolean =>
     [...offsets].every(([partition, offset]) => (partitions[partition]!.offset ?? -1) >= offset);
-  const stored = await storedOf(watched.log, watched.group, signal);
+  const { log, group } = watched;
+  const stored = await log.shared.ask(
+    `offsets ${group}`,
+    signal,
+    (given, only) => log.call(given, (info, signal) => log.link.engine.groups.get(info, group, { signal, only })),
+    offsets.keys(),
+  );
   // The wait has its own time limit, and outlasts an outage of the database.
   return reaches(stored) && reaches(await corrected(watched, stored, signal, Infinity));
 }

@@ -58,6 +58,21 @@ function parse<Value>(entry: Entry | null | undefined): Value | undefined {
   }
 }
 
+/** Up to this many positions are read one by one. On NATS a listing costs a request for each partition. */
+const FEW_POSITIONS = 4;
+
+/** The stored positions of a group: at least those of the partitions in `only`, or all. */
+async function positionsOf(
+  store: CoordinationStore,
+  prefix: string,
+  only: readonly number[] | undefined,
+  options: CallOptions,
+): Promise<readonly Entry[]> {
+  if (only === undefined || only.length > FEW_POSITIONS) return (await store.list(prefix, options)).entries;
+  const found = await Promise.all(only.map((partition) => store.get(prefix + partition, options)));
+  return found.filter((entry) => entry !== null);
+}
+
 /** A seek holds until an owner has seen it, so that a commit which was under way cannot undo it. */
 function offsetOf(progress: Progress | undefined, seek: Assignment['seek'] = null): number | null {
   return seek !== null && seek.id !== progress?.seek ? seek.offset : (progress?.offset ?? null);
@@ -93,12 +108,12 @@ export function storeGroups(store: CoordinationStore): GroupEngine {
       const { entries } = await store.list(prefix, { ...options, limit: MAX_STREAMS });
       return entries.map(({ key }) => key.slice(prefix.length));
     },
-    async get(stream, group, options = {}) {
+    async get(stream, group, { only, ...options } = {}) {
       const keys = keysOf(stream, group);
-      const [{ entries }, entry, view] = await Promise.all([
-        store.list(keys.positions, options),
+      const [entries, entry, view] = await Promise.all([
+        positionsOf(store, keys.positions, only, options),
         store.get(keys.control, options),
-        ShardView.read(store, keys.shards, options),
+        only === undefined ? ShardView.read(store, keys.shards, options) : new ShardView(keys.shards),
       ]);
       const byKey = new Map(entries.map((position) => [position.key, position]));
       const stored = Array.from({ length: stream.partitions }, (_, at) =>

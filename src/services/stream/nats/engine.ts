@@ -8,6 +8,7 @@ import {
   streamFull,
   type Append,
   type Appended,
+  type Bounds,
   type GroupEngine,
   type StreamDefinition,
   type StreamEngine,
@@ -107,6 +108,10 @@ export class NatsStreamEngine implements StreamEngine {
   async bounds(stream: StreamInfo, options?: CallOptions): Answer<'bounds'> {
     const states = await Promise.all(this.#all(stream).map((partition) => partition.state(options?.signal)));
     return states.map((state) => ({ ...boundsOf(stream, state), bytes: state.bytes }));
+  }
+
+  async boundsOf(stream: StreamInfo, partition: number, options?: CallOptions): Promise<Bounds> {
+    return boundsOf(stream, await this.#all(stream)[partition]!.state(options?.signal));
   }
 
   async offsetAt(stream: StreamInfo, number: number, since: number, { signal }: CallOptions = {}): Promise<number> {

@@ -125,6 +125,11 @@ export class RedisStreamEngine implements Seam.StreamEngine {
     return rows.map(([start, end, bytes]) => ({ start, end, bytes }));
   }
 
+  async boundsOf(stream: Seam.StreamInfo, partition: number, options?: CallOptions): Promise<Seam.Bounds> {
+    const [[start, end]] = await this.#run<[[number, number]]>(stream, [partition], ['bounds', stream.id], options);
+    return { start, end };
+  }
+
   offsetAt(stream: Seam.StreamInfo, partition: number, time: number, options?: CallOptions): Promise<number> {
     return this.#run(stream, [partition], ['offset_at', stream.id, time], options);
   }

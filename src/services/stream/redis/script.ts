@@ -200,7 +200,7 @@ local function show(entry)
   page[#page + 1], page_bytes = entry, page_bytes + entry[2][4]
 end
 
--- One text costs both sides less than its parts.
+-- One text costs both sides less than its parts. A plain XRANGE is slower, since the client then parses each field.
 local function shown() return #page > 0 and cjson.encode(page) or '[]' end
 
 local function refuse_trimmed(partition, from)

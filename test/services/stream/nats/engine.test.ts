@@ -14,6 +14,7 @@ import {
 import { runCases } from '../../../tools/testing/conformance/run-cases.js';
 import { drive } from '../../jobs/drive.js';
 import { away } from '../../jobs/world.js';
+import { infoOf, recordOf } from '../samples.js';
 import { FakeJetStream } from './fake-jetstream.js';
 import { answer, beforeNext, opened } from './fixtures.js';
 
@@ -31,6 +32,16 @@ function place(replicas: number) {
 describe('streams on a fake of JetStream', () => {
   const cases = streamEngineCases({ place: () => place(1), clock });
   runCases(cases.map(({ name, run }) => ({ name, run: () => drive(clock, run(), 20) })));
+});
+
+it('reads the bounds of one partition without asking the others', async () => {
+  const { fake, open } = place(1);
+  const engine = open();
+  onTestFinished(() => engine.close());
+  const info = await engine.open(infoOf());
+  await engine.append(info, [{ partition: 2, expected: null, records: ['a', 'b', 'c'].map((id) => recordOf(id)) }]);
+  fake.streams.delete([...fake.streams.keys()].find((name) => name.endsWith('~0'))!);
+  expect(await engine.boundsOf(info, 2)).toEqual({ start: 0, end: 3 });
 });
 
 describe.each([1, 3])('with %i replicas', (replicas) => {

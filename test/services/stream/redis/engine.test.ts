@@ -86,6 +86,13 @@ it('collects the bounds of more partitions than one script takes', async () => {
   expect(await engine.bounds(infoOf(67))).toEqual(range(67).map((start) => ({ start, end: 99, bytes: 5 })));
 });
 
+it('reads the bounds of one partition alone', async () => {
+  const { run, engine } = open();
+  run.mockResolvedValue([[4, 9, 70]]);
+  expect(await engine.boundsOf(infoOf(67), 2)).toEqual({ start: 4, end: 9 });
+  expect(run.mock.lastCall![2]?.slice(3)).toEqual(['p:stream:orders:2']);
+});
+
 it('sweeps all partitions, and has more to do if any has', async () => {
   const { run, engine } = open();
   run.mockResolvedValue(0).mockResolvedValueOnce(1);
