@@ -164,13 +164,7 @@ function leaderOf(all: readonly LogStatus[]): NodeId | null {
 const ofAll: readonly string[] = ['no-majority', 'no-leader'];
 
 /** A member with these problems takes part all the same. */
-const differences: readonly string[] = [
-  'clock-differs',
-  'state-differs',
-  'version-differs',
-  'journal-reverted',
-  'journal-corrupt',
-];
+const differences: readonly string[] = ['clock-differs', 'state-differs', 'version-differs', 'journal-reverted'];
 
 /** Whether a problem keeps its member from taking part. */
 export function stopsMember({ reason, isRunning }: MemberProblem): boolean {
@@ -188,12 +182,13 @@ function memberOf(id: NodeId, leader: NodeId | null, seen: LogStatus, all: reado
     stopping === undefined ? Infinity : Math.min(...all.map(({ awaySince }) => awaySince.get(id) ?? Infinity));
   const problem = stopping ?? its[0] ?? null;
   const isOutOfSync = seen.voters.includes(id) && seen.inSync?.members.includes(id) === false;
+  const isStuck = its.some(({ reason }) => reason === 'not-answering');
+  const isBehind = peer?.getsSnapshot === true || isOutOfSync || isStuck;
   return {
     id,
     address: seen.addresses[id] ?? null,
     role: id === leader ? 'leader' : seen.learners.includes(id) ? 'learner' : 'follower',
-    state:
-      stopping !== undefined || isUnknown ? 'away' : peer?.getsSnapshot === true || isOutOfSync ? 'behind' : 'well',
+    state: stopping !== undefined || isUnknown ? 'away' : isBehind ? 'behind' : 'well',
     ...(since < Infinity && { awaySince: new Date(since).toISOString() }),
     ...(isUnknown && { isUnknown }),
     ...(typeof own?.version === 'string' && { version: own.version }),

@@ -51,10 +51,18 @@ function readStore(contents: unknown): LogStatus['store'] {
 }
 
 function readProblem(value: unknown): LogStatus['problems'] {
-  const { member, reason, message, remedy } = fieldsOf(value);
+  const { member, reason, message, remedy, isRunning } = fieldsOf(value);
   if (!isNodeId(member)) return [];
   const known = textOr(reason, 'failed') as LogStatus['problems'][number]['reason'];
-  return [{ member, reason: known, message: textOr(message, ''), remedy: textOr(remedy, '') }];
+  return [
+    {
+      member,
+      reason: known,
+      message: textOr(message, ''),
+      remedy: textOr(remedy, ''),
+      ...(isRunning === true && { isRunning }),
+    },
+  ];
 }
 
 function readPeer(value: unknown): [NodeId, { readonly lag: number; readonly getsSnapshot: boolean }][] {

@@ -45,6 +45,18 @@ it('warns of damaged records on a follower, and counts it as well', () => {
   expect(view).toMatchObject({ verdict: 'The cluster works, but some records are damaged.', mayFail: 1 });
 });
 
+it('counts a member as well that runs in spite of its problem', () => {
+  const problems = [{ member: 'c', reason: 'other-cluster', message: 'it drops packets', remedy: '', isRunning: true }];
+  const view = viewOf('log', says('a', 'a'), [says('b', 'a'), says('c', 'a', { problems })]);
+  expect(view).toMatchObject({ level: 'warning', mayFail: 1 });
+});
+
+it('shows a member that does not advance as behind, and does not count on it', () => {
+  const problems = [{ member: 'c', reason: 'not-answering', message: 'it is stuck', remedy: '', isRunning: true }];
+  const view = viewOf('log', says('a', 'a', { problems }), [says('b', 'a'), says('c', 'a')]);
+  expect(view).toMatchObject({ mayFail: 0, members: [{}, {}, { state: 'behind' }] });
+});
+
 it('says of two members that both are needed', () => {
   const two = { members: ['a', 'b'], addresses: { a: 'a:1', b: 'b:1' } };
   const view = viewOf('log', says('a', 'a', two), [says('b', 'a', two)]);

@@ -11,7 +11,11 @@ import type { StreamsState } from './state.js';
 /** Small enough not to delay heartbeats. */
 const PIECE_BYTES = 256 * 1024;
 
-/** Asks a member that has applied `index` for a piece of a file. The answer is `null` if a later command has dropped the file. */
+/**
+ * Asks a member that has applied `index` for a piece of a file. The answer is `null` if a later command
+ * has dropped the file.
+ * The length 0 says that the sender got no intact copy, so the receiver verifies its own.
+ */
 export interface PieceRequest {
   readonly index: number;
   readonly name: string;
@@ -110,6 +114,13 @@ export class Round {
       if (this.#dropped.has(name)) return [];
     }
     return left;
+  }
+
+  /** Has those that answered verify their copies of a file, so that the leader's status shows the damage. */
+  announceDamage(name: string, index: number): void {
+    const request = { index, name, position: 0, length: 0, relay: 0 };
+    for (const member of this.#members)
+      if (!this.#failed.has(member)) this.#sources.ask(member, request).catch(() => null); // each round repeats it
   }
 
   async #read(member: NodeId, wanted: Omit<PieceRequest, 'relay'>): Promise<Uint8Array> {

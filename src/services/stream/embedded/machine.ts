@@ -219,6 +219,7 @@ export class StreamsMachine<Answer> implements StateMachine<Answer> {
     const others = relay > 0 ? this.#sources.others() : [];
     if (others.length > 0) return this.#sources.ask(others[relay % others.length]!, { ...request, relay: 0 });
     if (index > this.#offered) throw new QuorateError('unavailable', `this member has not reached index ${index} yet`);
+    if (length === 0) this.repairs.verify(name);
     const piece = await this.#disk.read(name, position, length);
     return piece.length < length && index < this.state.index && !this.state.segments().has(name) ? null : piece;
   }

@@ -29,6 +29,7 @@ export const REMEDY =
 interface Damage {
   ranges: readonly Range[];
   rounds: number;
+  isReported: boolean;
   /** A member that has applied this index has the ranges. */
   readonly index: number;
   /** The erasures after this index are repeated after a repair. */
@@ -73,6 +74,12 @@ export class Repairs {
     if (!this.has(error)) this.add([{ name, from: start, to }]);
   }
 
+  /** Has the next round verify a file, unless it is known to be damaged. */
+  verify(name: string): void {
+    const file = this.#damage.has(name) ? undefined : this.#state().segments().get(name);
+    if (file !== undefined) this.add([{ name, from: file.start, to: file.to }]);
+  }
+
   /** Has the next round verify and repair these ranges. */
   add(gaps: readonly Gap[], erasedUpTo = 0): void {
     for (const gap of gaps) {
@@ -82,6 +89,7 @@ export class Repairs {
       this.#damage.set(gap.name, {
         ranges: [{ from, to }],
         rounds: known?.rounds ?? 0,
+        isReported: known?.isReported ?? false,
         index: this.#state().index,
         erasedUpTo: Math.min(erasedUpTo, known?.erasedUpTo ?? Infinity),
       });
@@ -154,12 +162,17 @@ export class Repairs {
       if (bytesIn(damage.ranges) < before) changed.set(name, damage);
       if (this.#damage.get(name) !== damage) continue; // more was added meanwhile
       if (damage.ranges.length === 0) this.#damage.delete(name);
-      else if (damage.rounds++ === QUIET_ROUNDS)
-        this.#sources.report(
-          new QuorateError('journal-missing-file', `${this.#describe(name, damage.ranges)}; ${REMEDY}`),
-        );
+      else if (damage.rounds++ >= QUIET_ROUNDS) this.#tellOf(name, damage, round);
     }
     await this.#removeAgain(changed);
+  }
+
+  /** Lasting damage is a loss only if all members have answered: one that is away or starts may have a copy. */
+  #tellOf(name: string, damage: Damage, round: Round): void {
+    round.announceDamage(name, damage.index);
+    if (damage.isReported || !round.allAnswered) return;
+    damage.isReported = true;
+    this.#sources.report(new QuorateError('journal-missing-file', `${this.#describe(name, damage.ranges)}; ${REMEDY}`));
   }
 
   /** Returns what stays damaged. Only verified frames are written, so copies with different damage make a whole one. */

@@ -61,9 +61,11 @@ export class Histories<State, Event> {
       const continued = await this.#replay(key, base, options);
       const read = continued ?? (await this.#replay(key, undefined, options))!;
       const position = read.version === 0 ? await this.#startOf(key, options) : read.position;
-      // A transaction may not see the newest events, and a deleted stream has lost them by an order.
-      const isLost = continued === undefined && query === undefined && base!.isTentative !== true;
-      if (isLost && base!.last.startsWith(markOf(position!, { id: '' }))) snapshots.reportLoss(key, base!);
+      // A transaction may not see the newest events.
+      if (continued === undefined && query === undefined && base!.isTentative !== true) {
+        if (base!.last.startsWith(markOf(position!, { id: '' }))) snapshots.reportLoss(key, base!);
+        else snapshots.warnOfNewStream();
+      }
       const taken = read.version === base?.version && continued !== undefined ? base : snapshots.take(read, read.state);
       return { ...read, position, snapshot: taken && read.version > 0 ? this.#keep(key, taken, query) : taken };
     } catch (error) {

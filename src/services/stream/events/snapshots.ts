@@ -1,7 +1,7 @@
 import { crc32 } from '../../../base/core/crc32.js';
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { reporter, type Report } from '../../../base/core/report.js';
+import { reporter, warn, type Report } from '../../../base/core/report.js';
 import { encoder } from '../../../base/core/utf8.js';
 import { withAnySignal, withLimit } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
@@ -86,6 +86,7 @@ export class Snapshots {
   readonly #kept = new Map<string, { readonly snapshot: Snapshot; readonly bytes: number }>();
   #bytes = 0;
   #hasComplained = false;
+  #hasWarned = false;
 
   /** @throws InvalidOptionError */
   constructor(log: Log, options: SnapshotOptions | undefined, maxBytes: number) {
@@ -155,6 +156,14 @@ export class Snapshots {
     const what = `the key ${JSON.stringify(key)} of the stream ${this.#log.name} had version ${version}, but that event is gone`;
     this.#evict(key);
     this.#report(new QuorateError('state-damaged', `${what}; unless you restored a backup, find out what removed it`));
+  }
+
+  /** A snapshot is of an earlier stream with this name. That may have been deleted on purpose, so this only warns. */
+  warnOfNewStream(): void {
+    if (this.#hasWarned) return;
+    this.#hasWarned = true;
+    const what = `the stream ${this.#log.name} was created again, so keys that had events look new`;
+    warn(this.#log.link.reporting, 'stream-deleted', `${what}; unless you deleted it, restore the server's data`);
   }
 
   /** Removes the snapshots of a key. @throws what the store throws */

@@ -6,6 +6,7 @@ import { isAnswer } from '../../coordination/nats/errors.js';
 import type { CoordinationStore } from '../../coordination/store.js';
 import { KNOWN_MS, streamFull, type StreamDefinition, type StreamInfo } from '../engine.js';
 import { MAX_LISTED } from '../stream-count.js';
+import { findDeleted } from './keys.js';
 import { describeLimits, hasLimits, type Partition } from './partition.js';
 import { damaged, NANOS_PER_MS, type Server, type Signal } from './server.js';
 
@@ -14,8 +15,8 @@ export interface CatalogOptions {
   readonly server: Server;
   readonly store: CoordinationStore;
   readonly replicas: number;
-  /** Gets settings that put records at risk. */
-  readonly warn: (message: string) => void;
+  /** Gets settings that put records at risk and, with a code, signs of lost records. */
+  readonly warn: (message: string, code?: string) => void;
   readonly partitionsOf: (stream: StreamInfo) => readonly Partition[];
 }
 
@@ -112,16 +113,27 @@ export class Catalog {
       requireSafe(partition, found.config);
       for (const risk of risksOf(found.config, this.#options.replicas)) this.#options.warn(risk);
       if (info.versioned && !found.config.deny_purge) await this.#denyPurge(partition, signal);
+      if (info.versioned && found.state.messages < found.state.last_seq) await this.#warnOfDeleted(partition, signal);
       if (found.config.description === describeLimits(info)) return;
       await partition.run(signal, 'failed', ({ manager }) => manager.streams.update(partition.name, settingsOf(info)));
       isChanged = true;
     });
     if (missing.length === 0) return !isChanged;
     // Made again under the old id, it would give old offsets to new records.
-    if (missing.length === info.partitions) await this.#unlist(listed, signal);
-    else if ((await this.#get(info.name, signal))?.revision === listed.revision)
+    if (missing.length === info.partitions) {
+      const lost = `all partitions of the stream ${info.name} are gone from NATS, so it begins again without records`;
+      if (await this.#unlist(listed, signal))
+        this.#options.warn(`${lost}; find out what removed them`, 'stream-deleted');
+    } else if ((await this.#get(info.name, signal))?.revision === listed.revision)
       throw damaged(`${missing[0]} is missing; restore it, or delete the other partitions of ${info.name} too`);
     return false;
+  }
+
+  async #warnOfDeleted(partition: Partition, signal: Signal): Promise<void> {
+    const sequence = await findDeleted(partition, signal).catch(() => undefined); // the stream is usable without this check
+    if (sequence === undefined) return;
+    const what = `message ${sequence} of ${partition.name} was deleted, so its key may have gone back to an earlier version`;
+    this.#options.warn(`${what}; restore the stream, and remove records only with erase`, 'state-damaged');
   }
 
   /** For a partition that 0.2.0 has created. A user without the right to update it can still use it. */

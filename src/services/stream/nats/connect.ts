@@ -54,8 +54,8 @@ export async function connectNatsStreams(options: NatsStreamsOptions): Promise<S
   try {
     const use = { purpose: 'streams', hints: `${prefix}.stream.appended`, onReconnect: () => engine?.wakeAll() };
     const server = new Server(await openLink(access, settings, use), settings);
-    const unsafe = (message: string): void => warn(options, 'unsafe-setting', message);
-    engine = new NatsStreamEngine({ server, store, prefix, replicas, warn: unsafe });
+    const tell = (message: string, code = 'unsafe-setting'): void => warn(options, code, message);
+    engine = new NatsStreamEngine({ server, store, prefix, replicas, warn: tell });
     return new Streams(engine, pickOptions(options, LINK_KEYS));
   } catch (error) {
     await (engine ?? store).close();

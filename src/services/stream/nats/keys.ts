@@ -1,4 +1,4 @@
-import { keyErased, KNOWN_MS, MAX_RECORDS, type StoredRecord } from '../engine.js';
+import { keyErased, KNOWN_MS, MAX_PAGE_BYTES, MAX_RECORDS, type StoredRecord } from '../engine.js';
 import { erasedDraft, isErased, previousOf, versionedRecords, versionOf, type Head, type Message } from './format.js';
 import { firstPage } from './pages.js';
 import { outOfDate, type Partition } from './partition.js';
@@ -107,6 +107,24 @@ export async function eraseKey(partition: Partition, key: string, signal: Signal
       });
     from = sequence + 1;
   }
+}
+
+/** Finds a message in the last page of a partition that was deleted from outside: no mark of an erasure follows it. */
+export async function findDeleted(partition: Partition, signal: Signal): Promise<number | undefined> {
+  const { last, messages, bytes } = await partition.state(signal);
+  const count = Math.min(last, MAX_RECORDS, Math.ceil((MAX_PAGE_BYTES * (messages + 1)) / bytes));
+  let deleted: number | undefined;
+  for (let from = last + 1 - count; from <= last;) {
+    const page = await partition.scan(signal, { from, count: last + 1 - from });
+    if (page.length === 0) return from;
+    for (const message of page) {
+      if (message.sequence > from) deleted = from;
+      if (isErased(message)) deleted = undefined;
+      from = message.sequence + 1;
+    }
+  }
+  const now = await partition.state(signal);
+  return now.last - now.messages === last - messages ? deleted : undefined; // else an erasure ran meanwhile
 }
 
 /** Reads the state of keys. JetStream knows one id for each message, so the others are found in the history of their key. */

@@ -118,10 +118,19 @@ export async function readKey(
   if (head === undefined) throw Seam.streamDeleted(stream);
   const version = Number(head['version'] ?? 0);
   if (version === ERASED) throw Seam.keyErased(stream, key);
-  if (version <= afterVersion) return { records: [], version };
   const records = recordsAmong(rows).sort((a, b) => a.version! - b.version!);
+  const named = (): string => `the key ${JSON.stringify(key)} of the stream ${stream.name}`;
+  const damaged = (what: string): QuorateError =>
+    new QuorateError(
+      'state-damaged',
+      `${named()} has version ${version}, but ${what}; restore the rows that were deleted, or erase the key`,
+    );
+  if (records.some((one) => one.offset >= 0 && one.version! > version)) throw damaged('later records exist');
+  if (version <= afterVersion) return { records: [], version };
   if (!isForeign && records.some(({ offset }) => offset < 0)) throw new Backlog([part]);
   if (records.at(-1)?.version === afterVersion + records.length) return { records, version };
-  const what = `your transaction does not see all records of the key ${JSON.stringify(key)} of the stream ${stream.name}`;
+  // Only MySQL lets a transaction write on top of rows that it cannot read.
+  if (!isForeign || session.dialect !== 'mysql') throw damaged('some of its records are missing');
+  const what = `your transaction does not see all records of ${named()}`;
   throw new QuorateError('conflict', `${what}, since another writer appended after it began; restart the transaction`);
 }

@@ -89,6 +89,17 @@ it.each(['changed', 'of another offset', 'of another partition', 'plain'] as con
   },
 );
 
+it.each([5, 70, 100])('repairs damage at byte %d from the encrypted copy of another member', async (at) => {
+  const { append, rekey, file, files, machine, sources, data } = await open();
+  for (const n of '123') await rekey(`a ${n}`).then(() => append(0, 'k', n));
+  const good = await file();
+  machine.start();
+  sources.ask.mockImplementation(async (_, { position, length }) => good.subarray(position, position + length));
+  await files.write('1-0-0.records', at, Uint8Array.of(good[at]! ^ 1));
+  expect(await data()).toEqual([...'123']);
+  expect(await file()).toEqual(good);
+});
+
 it('has a leader with a new journal key add one data key before its appends, in format 2', async () => {
   const { append, keyWanted, node, machine, data } = await open();
   const snapshotFormat = async () => (await collect(machine.snapshot()))[2]![1];

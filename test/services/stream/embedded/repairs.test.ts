@@ -87,6 +87,32 @@ describe('damage of which no member has a copy', () => {
     });
   });
 
+  it('is not reported as lost while a member that may have a copy is away', async () => {
+    const { damage, sources, clock, report, offer } = await filled();
+    await damage(0, BODY);
+    sources.ask.mockRejectedValue(away());
+    await clock.run(4 * REST_MS);
+    expect(report.mock.calls).toMatchObject([[{ code: 'journal-corrupt' }]]);
+    offer(new Uint8Array(0));
+    await clock.run(2 * REST_MS);
+    expect(report.mock.lastCall).toMatchObject([{ code: 'journal-missing-file' }]);
+  });
+
+  it('shows in the status of the cluster when only a follower has met it', async () => {
+    await using scene = await opened(['a', 'b', 'c']);
+    const { world, add } = scene;
+    await world.lead('a');
+    await add(0, 20);
+    await world.clock.run(500);
+    for (const id of world.ids) await world.snapshot(id);
+    await world.crash('c');
+    const [name] = await world.volume('a').segments();
+    for (const id of world.ids) await world.volume(id).files.remove(name!);
+    const { member } = await world.start('c');
+    await world.clock.run(REST_MS / 2);
+    expect((await world.run(member.clusterStatus())).problems).toMatchObject([{ reason: 'journal-corrupt' }]);
+  });
+
   it.each([[['a']], [['a', 'b', 'c']]])('lets the members %j start, append and take a new member', async (members) => {
     await using scene = await opened(members);
     const { world, engine, stream, add, read } = scene;

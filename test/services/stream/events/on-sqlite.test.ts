@@ -49,3 +49,18 @@ it('warns when a call waits for a long transaction of SQLite', async () => {
   await Promise.all([hold(3100), hold(0)]);
   expect(warning.mock.calls.join()).toContain('pass its query');
 });
+
+it.each(['records', 'records WHERE version = 2', 'records WHERE version = 3', 'versions'])(
+  'refuses a key after DELETE FROM %s',
+  async (rows) => {
+    const handle = new Sqlite(':memory:');
+    const database = sqliteDatabase(handle);
+    await using streams = sqlStreams({ database });
+    await bankOf(streams).execute('a', [1, 2, 3]);
+    handle.exec(`DELETE FROM quorate_stream_${rows}`);
+    const bank = bankOf(streams);
+    const damaged = { code: 'state-damaged' };
+    await expect(bank.execute('a', [1])).rejects.toMatchObject(damaged);
+    await expect(database.transaction((query) => bank.load('a', { query }))).rejects.toMatchObject(damaged);
+  },
+);

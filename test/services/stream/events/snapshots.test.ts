@@ -1,5 +1,6 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { crc32 } from '../../../../src/base/core/crc32.js';
+import { forgetWarnings } from '../../../../src/base/core/report.js';
 import { Aggregate, storeSnapshots, type SnapshotStore } from '../../../../src/entries/stream.js';
 import { StateCopy } from '../../../../src/services/stream/events/state-copy.js';
 import { parseState, toStateText } from '../../../../src/services/stream/events/state-text.js';
@@ -88,18 +89,24 @@ describe('snapshots', () => {
     expect(world.reports).toEqual([]);
   });
 
-  it.each([0, 3, 10, 12])('of a deleted stream are ignored when the new one has %i events', async (count) => {
-    const { world, snapshots, bank } = await prepared();
-    const stream = accountsIn(world.open());
-    const ids = [];
-    for await (const { id } of stream.readKey('a')) ids.push(id);
-    await world.end(stream.delete());
-    for (const at of range(count)) await world.end(stream.append({ key: 'a', id: ids[at], data: { by: 2 } }));
-    await expect(world.end(bank.load('a'))).rejects.toMatchObject({ code: 'stream-deleted' });
-    for (const reader of [bankOf(world.open(), { snapshots }), bank])
-      expect(await world.end(reader.load('a'))).toMatchObject({ state: { balance: 2 * count }, version: count });
-    expect(world.reports).toEqual([]);
-  });
+  it.each([0, 3, 10, 12])(
+    'of a deleted stream are ignored with a warning when the new one has %i events',
+    async (count) => {
+      forgetWarnings();
+      using warning = vi.spyOn(process, 'emitWarning').mockReturnValue();
+      const { world, snapshots, bank } = await prepared();
+      const stream = accountsIn(world.open());
+      const ids = [];
+      for await (const { id } of stream.readKey('a')) ids.push(id);
+      await world.end(stream.delete());
+      for (const at of range(count)) await world.end(stream.append({ key: 'a', id: ids[at], data: { by: 2 } }));
+      await expect(world.end(bank.load('a'))).rejects.toMatchObject({ code: 'stream-deleted' });
+      for (const reader of [bankOf(world.open(), { snapshots }), bank])
+        expect(await world.end(reader.load('a'))).toMatchObject({ state: { balance: 2 * count }, version: count });
+      expect(warning.mock.calls).toMatchObject([[expect.any(String), { code: 'stream-deleted' }]]);
+      expect(world.reports).toEqual([]);
+    },
+  );
 
   it('of events that the server has lost are ignored, and that is reported', async () => {
     const { world, snapshots } = await prepared();

@@ -145,3 +145,27 @@ describe('erasing a key', () => {
     expect(first.messages).toMatchObject([{ seq: 4 }]);
   });
 });
+
+describe('opening a versioned stream', () => {
+  it.each([1, 2, 3])('warns that message %i of 3 was deleted by hand', async (sequence) => {
+    const { engine, stream, admin, first, warn } = await withKey();
+    await admin.deleteMessage(first.config.name, sequence, true);
+    await engine.open(stream);
+    expect(warn.mock.calls).toEqual([[expect.stringContaining(`message ${sequence} of`), 'state-damaged']]);
+  });
+
+  it('does not take an erasure for a loss', async () => {
+    const { engine, bench, stream, erase, warn } = await withKey();
+    await bench.append(stream, [{ id: 'd', key: 'other' }]);
+    await erase();
+    await engine.open(stream);
+    expect(warn).not.toHaveBeenCalled();
+  });
+
+  it('warns that all its partitions are gone', async () => {
+    const { engine, stream, fake, warn } = await withKey();
+    fake.streams.clear();
+    await engine.open(stream);
+    expect(warn.mock.calls).toEqual([[expect.any(String), 'stream-deleted']]);
+  });
+});

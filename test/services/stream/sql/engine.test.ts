@@ -70,7 +70,7 @@ describe('in SQLite', () => {
     await append(appendOf('abc', 'k'));
     sqlite.exec('DELETE FROM p_records WHERE version = 2');
     await expect(engine.readKey(stream, { partition: 0, key: 'k', afterVersion: 0 })).rejects.toMatchObject({
-      code: 'conflict',
+      code: 'state-damaged',
     });
   });
 

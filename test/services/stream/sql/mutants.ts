@@ -6,6 +6,13 @@ const folder = 'services/stream/sql';
 /** Bugs of streams in tables. */
 export const sqlStreamMutants: readonly Mutant[] = [
   {
+    name: 'a key looks new when the row of its version is deleted',
+    suite: 'test/services/stream/events/on-sqlite.test.ts',
+    file: `${folder}/reads.ts`,
+    find: 'one.offset >= 0 && one.version! > version',
+    replace: 'false',
+  },
+  {
     name: 'an append overtakes one that waits for a held key',
     suite: 'test/services/stream/sql/engine.test.ts',
     file: `${folder}/held-keys.ts`,
