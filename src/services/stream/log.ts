@@ -54,13 +54,13 @@ export class Log {
   }
 
   /**
-   * Makes one attempt to open the stream.
+   * Makes one attempt to open the stream, shared with other callers.
    *
    * @throws QuorateError with code `layout-differs` if the stream was created with a different layout
    */
-  async open(signal: AbortSignal): Promise<Opened> {
+  async open(given: AbortSignal): Promise<Opened> {
     if (this.#opened !== undefined) return this.#opened;
-    const info = await this.#define({ signal });
+    const info = await this.shared.ask('open', given, (signal) => this.#define({ signal }));
     return (this.#opened ??= { info, tail: new Tail(this.link, info), sweeper: new Sweeper(this, info) });
   }
 

@@ -25,6 +25,14 @@ describe('a stream that does not exist', () => {
     expect(open).not.toHaveBeenCalled();
   });
 
+  it('is created by one request for calls that come together', async () => {
+    const world = new World();
+    const open = vi.spyOn(world.engine, 'open');
+    const stream = world.open().stream('s', { partitions: 3 });
+    await Promise.all([stream.groups(), stream.groups(), stream.groups()]);
+    expect(open).toHaveBeenCalledOnce();
+  });
+
   it('is created by any call of a handle that defines it', async () => {
     const streams = new World().open();
     await streams.stream('s', { partitions: 3 }).groups();
