@@ -37,7 +37,16 @@ export const systemNow: () => number = () => systemClock.now();
 /** In Node: when all sockets that had something were read. Other platforms have no such moment. */
 function afterSockets(callback: () => void): void {
   const { setImmediate = queueMicrotask } = globalThis as { readonly setImmediate?: (callback: () => void) => unknown };
-  setImmediate(callback);
+  if (isFake(setImmediate)) queueMicrotask(callback);
+  else setImmediate(callback);
+}
+
+/**
+ * Recognises the fake timers of vitest and Jest (by `clock`) and of `node:test` (by the name). They run only when the
+ * test moves the time, so a call that waits for no time would hang.
+ */
+function isFake(timer: { readonly name: string }): boolean {
+  return 'clock' in timer || timer.name.startsWith('bound #');
 }
 
 /** Random numbers of the platform, uniform in [0, 1). Not for secrets. */

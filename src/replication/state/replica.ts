@@ -178,7 +178,17 @@ export interface Replica<
  */
 export async function openReplica<State extends AnyState>(options: ReplicaOptions<State>): Promise<Replica<State>> {
   checkOptionKeys('openReplica', options, `${REPLICA_KEYS} ${STATE_KEYS}`);
-  return openLogReplica(options, (parts) => RaftNode.open({ ...pickOptions(options, NODE_KEYS), ...parts }));
+  return openLogReplica(options, (parts) => RaftNode.open({ ...tuningOf(options), ...parts }));
+}
+
+/**
+ * The options that a replica passes on to its node. The seed follows `random`, so that elections repeat. The incarnation
+ * does not: it must differ after a restart, even with the same `random`.
+ */
+export function tuningOf(options: Omit<ReplicaOptions, 'state'>): Partial<Omit<RaftNodeOptions, keyof NodeParts>> {
+  const { random, seed } = options;
+  const tuning = pickOptions(options, NODE_KEYS);
+  return seed === undefined && random !== undefined ? { ...tuning, seed: Math.floor(random() * 2 ** 32) } : tuning;
 }
 
 /** The options of replicas and members that the store of `quorate/coordination` sets itself. */

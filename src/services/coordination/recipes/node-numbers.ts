@@ -13,7 +13,7 @@ import { retryCall, retryWhenLost, signalOf } from '../waits.js';
 import { leave, LOCK_FAILED, Place, type Grant } from './grant.js';
 import { takePlace, type QueuePlace } from './queue-place.js';
 import type { OwnerOptions } from './queue.js';
-import { sharedSession } from './shared-session.js';
+import { sharedSession, uniqueName } from './shared-session.js';
 
 /** Options of {@link NodeNumbers}. A number is held like a lock. */
 export interface NodeNumbersOptions extends OwnerOptions {
@@ -29,9 +29,6 @@ export interface NodeNumbersOptions extends OwnerOptions {
 export interface NodeNumber extends Grant {
   readonly number: number;
 }
-
-/** Attempts get numbers, so that a process recognises a key that it created when the answer was lost. */
-let attempts = 0;
 
 /** What the names of places in line begin with. They lie beside the numbers, so that one listing shows both. */
 const IN_LINE = 'wait-';
@@ -88,7 +85,7 @@ export class NodeNumbers {
   async #takeWith(session: Session, signal: AbortSignal): Promise<NodeNumber> {
     const [store, prefix] = [this.#store, this.#prefix];
     const owner = { store, session, report: this.#report };
-    const attempt = `${session.id}-${++attempts}`;
+    const attempt = uniqueName(session); // to recognise the key if the answer is lost
     const value = `${this.#owner} ${attempt}`.trimStart();
     const kind = { isShared: true, abortsOnRelease: false, waits: true, line: undefined };
     const inLine = { ...owner, ...kind, prefix, name: `${IN_LINE}${attempt}.`, owner: value };

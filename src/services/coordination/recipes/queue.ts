@@ -11,7 +11,7 @@ import { retryWhenLost } from '../waits.js';
 import { LOCK_FAILED } from './grant.js';
 import { LocalLine } from './local-line.js';
 import { takePlace, type QueuePlace } from './queue-place.js';
-import { awaitSession, sharedSession } from './shared-session.js';
+import { awaitSession, sharedSession, uniqueName } from './shared-session.js';
 
 /**
  * Options of locks, elections and other primitives with a queue of waiters. `onError` or `log` receives the loss of a
@@ -76,9 +76,6 @@ interface JoinOptions extends PlaceKind {
   readonly onKey?: (key: string) => void;
 }
 
-/** Places that are taken here get numbers, so that each has a name of its own. */
-let places = 0;
-
 /** A queue of waiters in a store. Places are ordered by when they were taken, and last as long as their owners live. */
 export class Queue {
   readonly store: CoordinationStore;
@@ -130,7 +127,7 @@ export class Queue {
     const { store, prefix, report } = this;
     signal.throwIfAborted();
     // The end is marked, so that no name begins with another one: who waits for one place hears of that one only.
-    const name = `${group}${session.id}-${++places}.`;
+    const name = `${group}${uniqueName(session)}.`;
     onKey?.(prefix + name);
     const owner = this.#owner;
     const options = { store, report, prefix, name, owner, isShared, abortsOnRelease, session, waits, line };

@@ -17,6 +17,15 @@ interface Holding {
 
 const holdings = new WeakMap<Session, Set<Holding>>();
 
+const namesGiven = new WeakMap<Session, number>();
+
+/** Returns a new name. It counts by session, not by process, so that a simulation repeats within one process. */
+export function uniqueName(session: Session): string {
+  const number = (namesGiven.get(session) ?? 0) + 1;
+  namesGiven.set(session, number);
+  return `${session.id}-${number}`;
+}
+
 /** The failures of a shared session are reported to those who hold something by it; to its store while nobody does. */
 export function holdingsOf(session: Session): Set<Holding> | undefined {
   return holdings.get(session);

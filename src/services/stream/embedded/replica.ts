@@ -8,14 +8,13 @@ import { addProblems } from '../../../replication/log/added-problems.js';
 import { keepInCluster } from '../../../replication/log/cluster-requests.js';
 import { NotLeaderError } from '../../../replication/log/log-errors.js';
 import { onNodeFailure } from '../../../replication/log/node-failure.js';
-import { RAFT_TUNING_KEYS } from '../../../replication/raft/node-options.js';
 import { RaftNode } from '../../../replication/raft/node.js';
 import { CLIENT_KEYS, openClient } from '../../../replication/state/client.js';
 import type { ClientOptions, StateClient, WithNews, WithRoom } from '../../../replication/state/client.js';
 import { clusterCallsOf, type ClusterCalls } from '../../../replication/state/cluster/calls.js';
 import type { CollectionMachine } from '../../../replication/state/machine.js';
 import { membersLacking } from '../../../replication/state/peers.js';
-import { LOG_REPLICA_KEYS, openReplicaOn, REPLICA_KEYS } from '../../../replication/state/replica.js';
+import { LOG_REPLICA_KEYS, openReplicaOn, REPLICA_KEYS, tuningOf } from '../../../replication/state/replica.js';
 import type { NodeParts, Replica, ReplicaOptions } from '../../../replication/state/replica.js';
 import { storeOf } from '../../coordination/embedded/client.js';
 import { openMemberBy, type StoreSettings, type WithoutState } from '../../coordination/embedded/replica.js';
@@ -90,10 +89,9 @@ export async function openStreamsReplica(options: StreamsReplicaOptions): Promis
   const { files } = checkOptionKeys('openStreamsReplica', checkOptions('options', options), keys);
   if (typeof (files as Partial<SegmentFiles> | undefined)?.sync !== 'function')
     throw new InvalidOptionError('files', files, 'SegmentFiles, such as memorySegmentFiles()');
-  const tuning = pickOptions(options, `${RAFT_TUNING_KEYS} incarnation`);
   return openMemberStreams(options, { files }, (settings, openNode) =>
     openReplicaOn({ ...pickOptions(options, LOG_REPLICA_KEYS), ...settings }, (parts) =>
-      openNode({ ...tuning, ...parts }),
+      openNode({ ...tuningOf(options), ...parts }),
     ),
   );
 }
