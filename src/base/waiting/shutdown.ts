@@ -1,3 +1,4 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { constants } from 'node:os';
 import type { Cancel } from '../core/clock.js';
 import { isQuorateError, TimeoutError } from '../core/errors.js';
@@ -5,6 +6,7 @@ import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../co
 import { reporter, warn, type Report, type ReportOptions } from '../core/report.js';
 import { systemClock } from '../core/system.js';
 import { waitAtMost } from './limit.js';
+import { setStopping } from './work.js';
 
 /** Options of {@link stopOnSignals}. */
 export interface StopOnSignalsOptions extends ReportOptions {
@@ -47,6 +49,9 @@ let mayBeRaisedAgain = false;
  * one at a time, in reverse order. Then the process exits, even as PID 1 in a container. A second signal ends it at
  * once.
  *
+ * If `stop` closes a store, a member, jobs, streams or a coordinator while handlers of another part run, all work of the
+ * process drains first.
+ *
  * If the program has its own handler for the signal, that handler runs once and may end the process. If it does so by
  * raising the signal again, as Nest does, the parts finish stopping first. A process that still runs 30 s (`exitAfterMs`)
  * after the parts have stopped is ended.
@@ -79,7 +84,9 @@ function onSignal(signal: NodeJS.Signals): void {
     mayBeRaisedAgain = lasting.length - passiveHandlers() > 1;
     process.on('uncaughtException', ignoreClosed);
     const graceMs = graceOfHandlers();
-    stopped = stopParts();
+    const scope = new AsyncLocalStorage<true>();
+    setStopping(() => scope.getStore() === true);
+    stopped = scope.run(true, stopParts);
     if (!isOurs && graceMs !== Infinity) void stopped.then(() => systemClock.after(graceMs, () => exitLate(signal)));
   } else if (isOurs) {
     if (!mayBeRaisedAgain) exit(signal);

@@ -2,6 +2,7 @@ import { InvalidOptionError, isQuorateError, QuorateError, type QuorateErrorOpti
 import { checkNumber, checkOptions } from '../core/options.js';
 import { causesOf, retryAfterOf } from '../core/reason.js';
 import { backOffMs, type BackOff } from './back-off.js';
+import { isProcessStopping } from './work.js';
 
 /**
  * Throw this from a handler or a step that cannot succeed, so that it is not retried. A job, a record or a RabbitMQ
@@ -24,6 +25,9 @@ const MAX_PAUSE_MS = 3_153_600_000_000;
 
 /** A delay of this length, over 31 years, is most likely a Unix time. */
 export const UNIX_TIME_MS = 1e12;
+
+/** The pause after an attempt that the stop of its process has cut off. */
+const CUT_OFF_PAUSE_MS = 1000;
 
 const LATER = /* @__PURE__ */ Symbol.for('quorate.retry-later');
 
@@ -78,8 +82,9 @@ export interface Verdict {
  */
 export function verdictOf(thrown: unknown, attempt: number, rules: RetryRules, random?: () => number): Verdict {
   const { maxAttempts = Infinity, retriesFinal = false, pausesMs } = rules;
-  const { isFinal, retryAfterMs = 0, laterMs } = wishesOf(thrown);
+  const { isFinal, retryAfterMs = 0, laterMs, isCutOff = false } = wishesOf(thrown);
   const plannedMs = pausesMs?.[Math.min(attempt, pausesMs.length) - 1] ?? backOffMs(rules, attempt, random);
+  if (isCutOff && !isFinal) return { isDead: false, pauseMs: CUT_OFF_PAUSE_MS, putOffMs: CUT_OFF_PAUSE_MS };
   return {
     isDead: (isFinal && !retriesFinal) || attempt >= maxAttempts,
     pauseMs: Math.min(Math.ceil(Math.max(plannedMs, retryAfterMs)), MAX_PAUSE_MS),
@@ -93,6 +98,8 @@ interface Wishes {
   readonly isFinal: boolean;
   readonly retryAfterMs?: number | undefined;
   readonly laterMs?: number | undefined;
+  /** Whether the handler called a part that a signal had closed. That is no fault of its work. */
+  readonly isCutOff?: boolean;
 }
 
 function wishesOf(thrown: unknown): Wishes {
@@ -102,6 +109,7 @@ function wishesOf(thrown: unknown): Wishes {
       isFinal: causes.some((cause) => isQuorateError(cause, 'final')),
       retryAfterMs: retryAfterOf(thrown),
       laterMs: retryAfterOf(causes.find((cause) => LATER in cause)),
+      isCutOff: isProcessStopping() && causes.some((cause) => isQuorateError(cause, 'closed')),
     };
   } catch {
     return { isFinal: false }; // a getter of the error throws

@@ -3,6 +3,7 @@ import { ClosedError, isQuorateError } from '../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import type { Report } from '../../base/core/report.js';
 import { checkSignal, holdProcess, linkAbort, onAbort, withAnySignal } from '../../base/waiting/index.js';
+import { afterOtherWork } from '../../base/waiting/work.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
 import { keepOptions, randomOf, reporterOf, SESSION_FAILED, WATCH_FAILED, type StoreOptions } from './background.js';
 import { checkKey, checkPrefix, checkRevision, checkValue, checkWriteOptions } from './checks.js';
@@ -228,7 +229,7 @@ class EngineStore implements CoordinationStore {
   }
 
   close(): Promise<void> {
-    return (this.#closing ??= this.#close());
+    return (this.#closing ??= afterOtherWork(null, () => this.#close()));
   }
 
   async #close(): Promise<void> {

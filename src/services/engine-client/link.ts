@@ -12,6 +12,7 @@ import {
   withAnySignal,
   withLimit,
 } from '../../base/waiting/index.js';
+import { afterOtherWork } from '../../base/waiting/work.js';
 import { AdaptiveTimeout } from '../../io/client/adaptive-timeout.js';
 import { UnconfirmedError } from '../../io/client/errors.js';
 
@@ -168,11 +169,15 @@ export class Link<Engine extends LinkedEngine> {
 
   /** Closes the parts, waits for `flush`, ends all calls, and closes the engine. */
   close(flush: () => Promise<void>): Promise<void> {
-    return (this.#closing ??= this.#close(flush));
+    return (this.#closing ??= afterOtherWork(this.engine, () => this.#closeParts(flush)));
   }
 
-  async #close(flush: () => Promise<void>): Promise<void> {
+  async #closeParts(flush: () => Promise<void>): Promise<void> {
     await Promise.all(Array.from(this.#parts, (part) => part.close()));
+    await afterOtherWork(this.engine, () => this.#closeEngine(flush)); // the last handlers may have caused more work
+  }
+
+  async #closeEngine(flush: () => Promise<void>): Promise<void> {
     await waitAtMost({ clock: this.clock, timeoutMs: this.timeoutMs }, flush());
     this.#closed.abort(new ClosedError(this.#owner, { outcome: 'unknown' }));
     await this.engine.close();

@@ -5,6 +5,7 @@ import { onErrorIn, reporter, type LogOptions, type Report } from '../../base/co
 import { holdProcess, pauseInBackground, retryForever, soon, WakeablePause } from '../../base/waiting/index.js';
 import { drain, Runner } from '../../base/waiting/runner.js';
 import { verdictOf } from '../../base/waiting/verdict.js';
+import { addWork } from '../../base/waiting/work.js';
 import { CANCELLED_OUTCOME, MAX_BATCH, MAX_TEXT_BYTES, type Claim, type Claimed, type JobLimits } from './engine.js';
 import { Leases } from './leases.js';
 import { BACK_OFF } from '../engine-client/link.js';
@@ -133,7 +134,12 @@ export class Worker implements AsyncDisposable {
       report: reporter(reporting, `a handler of the queue ${queue} is stuck`),
     });
     this.#pause = new WakeablePause(clock);
-    this.#release = [link.own(this), holdProcess(clock), engine.watch(queue, 'ready', () => this.#pause.wake())];
+    this.#release = [
+      link.own(this),
+      holdProcess(clock),
+      engine.watch(queue, 'ready', () => this.#pause.wake()),
+      addWork({ kind: 'handlers', owner: engine, isBusy: () => this.#counts.running > 0, drain: () => this.close() }),
+    ];
     this.#leases = new Leases({ link, queue, ttlMs, report: this.#reportEngine, signal: this.#ended.signal });
     if (engine.watchControl !== undefined)
       this.#release.push(engine.watchControl(queue, 'cancelled', () => this.#leases.check()));

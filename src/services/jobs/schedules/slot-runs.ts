@@ -3,6 +3,7 @@ import { checkNumber, pickOptions } from '../../../base/core/options.js';
 import type { Report } from '../../../base/core/report.js';
 import { retryForever, withAnySignal } from '../../../base/waiting/index.js';
 import { Attempt, drain, Runner } from '../../../base/waiting/runner.js';
+import { addWork } from '../../../base/waiting/work.js';
 import { reporterOf } from '../../coordination/background.js';
 import type { Grant } from '../../coordination/recipes/grant.js';
 import { Mutex } from '../../coordination/recipes/mutex.js';
@@ -91,6 +92,7 @@ export class SlotRuns {
   readonly #draining = new AbortController();
   readonly #stopping = new AbortController();
   readonly #ended = new AbortController();
+  readonly #release: () => void;
   #closing: Promise<void> | undefined;
 
   /** @throws InvalidOptionError; QuorateError with code `no-fencing` */
@@ -108,6 +110,8 @@ export class SlotRuns {
     }));
     this.#runner = new Runner({ clock: store.clock, timeoutMs, report: this.#reportStore });
     this.#lockOf(0); // checks its options now
+    const isBusy = (): boolean => this.#turns.size > 0;
+    this.#release = addWork({ kind: 'handlers', owner: store, isBusy, drain: () => this.close() });
   }
 
   /** Lines up for the slots of a record that may run. */
@@ -129,6 +133,7 @@ export class SlotRuns {
     this.#draining.abort(closed);
     await drain(clock, this.#drainMs, Promise.all(this.#turns.values()), () => this.#stopping.abort(closed));
     this.#ended.abort(closed);
+    this.#release();
   }
 
   #lockOf(slot: number): Mutex {

@@ -10,6 +10,7 @@ import {
   withAnySignal,
 } from '../../../base/waiting/index.js';
 import { GRACE_MS, Runner } from '../../../base/waiting/runner.js';
+import { addWork } from '../../../base/waiting/work.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { signalOf } from '../../coordination/waits.js';
 import { BACK_OFF } from '../../engine-client/link.js';
@@ -117,7 +118,13 @@ export class Consumer implements AsyncDisposable {
     });
     const { table } = rules;
     const applied = table && ((info: StreamInfo): Promise<Offsets> => this.#appliedOrKnown(table, info));
-    this.#release = [link.own(this), holdProcess(clock), addLocal(link, { stream, group, applied })];
+    const isBusy = (): boolean => this.#handling.counts.running > 0;
+    this.#release = [
+      link.own(this),
+      holdProcess(clock),
+      addLocal(link, { stream, group, applied }),
+      addWork({ kind: 'handlers', owner: link.engine, isBusy, drain: () => this.close() }),
+    ];
     this.#serving.add(this.#consume());
   }
 

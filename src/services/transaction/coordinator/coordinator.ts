@@ -2,6 +2,7 @@ import { ClosedError, InvalidOptionError, QuorateError } from '../../../base/cor
 import { checkOptionKeys } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { backOffMs, checkSignal, holdProcess, waitAtMost, WakeablePause } from '../../../base/waiting/index.js';
+import { addWork, afterOtherWork, finishesInTime } from '../../../base/waiting/work.js';
 import { overdueNamesByCount } from '../store/fallbacks.js';
 import {
   isLocal,
@@ -73,6 +74,7 @@ export class Coordinator implements AsyncDisposable {
   #reserved = 0;
   readonly #waiters: Waiters;
   readonly #work: Promise<void>;
+  #isDraining = false;
   #isClosing = false;
   readonly #pause: WakeablePause;
   /** When the store is asked again: a transaction that waits for its next attempt may be due before the next poll. */
@@ -95,7 +97,9 @@ export class Coordinator implements AsyncDisposable {
     this.#owner = Array.from({ length: 4 }, () => Math.floor(random() * 2 ** 32).toString(36)).join('-');
     this.#waiters = new Waiters(maxWaiting);
     this.#pause = new WakeablePause(clock);
-    this.#work = this.#lookForWork();
+    const isBusy = (): boolean => this.#runs.size + this.#beginnings.size > 0;
+    const release = addWork({ kind: 'background', owner: this, isBusy, drain: (ended) => this.#drain(ended) });
+    this.#work = this.#lookForWork().finally(release);
   }
 
   /**
@@ -261,7 +265,21 @@ export class Coordinator implements AsyncDisposable {
    * Aborts the signals of running steps, and leaves all transactions to other coordinators or to the next one in this
    * process. Undoes nothing.
    */
-  async close(): Promise<void> {
+  close(): Promise<void> {
+    return afterOtherWork(this, () => this.#close());
+  }
+
+  /** Lets running transactions end or come to a wait. Closes only if that takes too long. */
+  async #drain(handlersEnded?: Promise<unknown>): Promise<void> {
+    const finish = async (): Promise<void> => {
+      this.#isDraining = true;
+      while (this.#runs.size + this.#beginnings.size > 0)
+        await Promise.all([...this.#beginnings.values(), ...Array.from(this.#runs.values(), ({ ended }) => ended)]);
+    };
+    if (!(await finishesInTime(this.#options.clock, handlersEnded, finish))) await this.#close();
+  }
+
+  async #close(): Promise<void> {
     if (!this.#isClosing) {
       this.#isClosing = true;
       for (const { run } of this.#runs.values()) run.stop();
@@ -316,7 +334,7 @@ export class Coordinator implements AsyncDisposable {
     const { store, clock, leaseMs } = this.#options;
     const now = clock.now();
     await this.#renew();
-    if (this.#isClosing) return;
+    if (this.#isClosing || (this.#isDraining && this.#waiters.size === 0)) return;
     const limit = Math.min(this.#room, BATCH_SIZE);
     const names = [...this.#definitions.keys()];
     const claim = () => store.claim({ owner: this.#owner, names, leaseMs, limit });

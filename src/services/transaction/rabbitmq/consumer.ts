@@ -16,6 +16,7 @@ import { backOffMs, holdProcess, linkAbort, pauseInBackground, withLimit } from 
 import { KeyTurns } from '../../../base/waiting/key-turns.js';
 import { drain, Runner } from '../../../base/waiting/runner.js';
 import { verdictOf } from '../../../base/waiting/verdict.js';
+import { addWork } from '../../../base/waiting/work.js';
 import type { Query } from '../../../io/sql/query.js';
 import { checkName } from '../../../io/sql/table.js';
 import type { Inbox } from '../messages/inbox.js';
@@ -127,7 +128,10 @@ export function consumeRabbitMq<Body = unknown>(
   checkFunction('connect', connect, 'a function that opens a connection, such as () => amqp.connect(url)');
   const rules = rulesOf(options, checkHandler('handler', handler) as RabbitMqHandler);
   const closing = new AbortController();
-  const ended = consume(connect, rules, closing.signal).finally(holdProcess(rules.clock));
+  let current: Subscription | undefined;
+  const ended = consume(connect, rules, closing.signal, (subscription) => (current = subscription))
+    .finally(holdProcess(rules.clock))
+    .finally(addWork({ kind: 'handlers', isBusy: () => current?.isBusy === true, drain: () => close() }));
   const close = (): Promise<void> => {
     closing.abort(new ClosedError('the RabbitMQ consumer'));
     return ended;
@@ -166,11 +170,17 @@ function rulesOf(options: RabbitMqConsumerOptions, handler: RabbitMqHandler): Ru
 }
 
 /** Subscribes, and again after each failure. */
-async function consume(connect: ConnectAmqp, rules: Rules, closing: AbortSignal): Promise<void> {
+async function consume(
+  connect: ConnectAmqp,
+  rules: Rules,
+  closing: AbortSignal,
+  onSubscribed: (subscription: Subscription) => void,
+): Promise<void> {
   for (let failures = 1; !closing.aborted; failures++) {
     let subscription: Subscription | undefined;
     try {
       subscription = new Subscription(await Line.open(connect, rules.clock, CONNECT_MS, closing), rules, closing);
+      onSubscribed(subscription);
       await subscription.begin();
       failures = 1;
       await subscription.untilStopped();
@@ -209,6 +219,10 @@ class Subscription {
       linkAbort(this.#stopping, [closing, line.lost]),
       linkAbort(this.#abandoning, [line.lost, this.#drained.signal]),
     ];
+  }
+
+  get isBusy(): boolean {
+    return this.#unfinished.size > 0;
   }
 
   async begin(): Promise<void> {

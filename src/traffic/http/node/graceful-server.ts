@@ -7,6 +7,7 @@ import { reporter, type Report, type ReportOptions } from '../../../base/core/re
 import { checkClock } from '../../../base/core/system.js';
 import { onDeadline, pause, soon, waitAtMost } from '../../../base/waiting/index.js';
 import { stopOnSignals } from '../../../base/waiting/shutdown.js';
+import { addWork } from '../../../base/waiting/work.js';
 
 /** Options of {@link GracefulServer}. */
 export interface GracefulServerOptions extends ReportOptions {
@@ -74,7 +75,7 @@ export class GracefulServer implements AsyncDisposable {
   readonly #timeoutMs: number;
   readonly #clock: Clock;
   readonly #report: Report;
-  readonly #release: Cancel | undefined;
+  readonly #release: Cancel[] = [];
   readonly #sockets = new Set<Socket>();
   /** Of `node:https`: the same connections, without the bytes of their handshakes. */
   readonly #secureSockets = new Set<Socket>();
@@ -104,10 +105,11 @@ export class GracefulServer implements AsyncDisposable {
     this.#report = reporter(options, 'the HTTP server closed with open requests');
     this.#watch();
     if (options.stopOnSignals === true) {
-      this.#release = stopOnSignals(() => this.close(), {
-        ...pickOptions(options, 'onError log'),
-        timeoutMs: Infinity,
-      });
+      const close = (): Promise<void> => this.close();
+      this.#release = [
+        stopOnSignals(close, { ...pickOptions(options, 'onError log'), timeoutMs: Infinity }),
+        addWork({ kind: 'requests', isBusy: () => this.#responses.length > 0, drain: close }),
+      ];
     }
   }
 
@@ -180,7 +182,7 @@ export class GracefulServer implements AsyncDisposable {
     if (hasClosed === undefined) this.#cut();
     await closed;
     this.#state = 'closed';
-    this.#release?.();
+    for (const release of this.#release) release();
   }
 
   /** Clients have sent their requests on connections that wait to be accepted, and the system would reset these. */

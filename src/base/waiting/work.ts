@@ -1,0 +1,81 @@
+import type { Cancel, Clock } from '../core/clock.js';
+import { waitAtMost } from './limit.js';
+
+/** How long background work gets to finish, in milliseconds. */
+const DRAIN_MS = 8000;
+
+/** A part that runs the user's code. That code may call any engine, so it must end before one closes. */
+export interface Work {
+  /** Requests may wait for handlers, and both may wait for `background` work. */
+  readonly kind: 'requests' | 'handlers' | 'background';
+  /** The engine, store or coordinator that it runs on. */
+  readonly owner?: object;
+  isBusy(): boolean;
+  /** Lets running code finish. Background work must go on until `handlersEnded` resolves. */
+  drain(handlersEnded?: Promise<unknown>): Promise<unknown>;
+}
+
+/** Weak, since a simulated crash closes nothing. */
+const open = /* @__PURE__ */ new Set<WeakRef<Work>>();
+/** Set from the first signal on. */
+let isInStopFunction: (() => boolean) | undefined;
+
+/** Registers work until the returned function is called. The part must keep that function. */
+export function addWork(work: Work): Cancel {
+  const reference = new WeakRef(work);
+  open.add(reference);
+  return Object.assign(() => void open.delete(reference), { work });
+}
+
+function openWork(): Work[] {
+  for (const reference of open) if (reference.deref() === undefined) open.delete(reference);
+  return Array.from(open, (reference) => reference.deref()!);
+}
+
+async function drainTogether(works: readonly Work[]): Promise<void> {
+  const drain = (kind: Work['kind'], handlersEnded?: Promise<unknown>): Promise<unknown> =>
+    Promise.allSettled(works.filter((work) => work.kind === kind).map((work) => work.drain(handlersEnded)));
+  await drain('requests');
+  const handlersEnded = drain('handlers');
+  await Promise.all([handlersEnded, drain('background', handlersEnded)]);
+}
+
+/** For background work: calls `finish` after the handlers, and says whether it ended within 8 s from now. */
+export async function finishesInTime(
+  clock: Clock,
+  handlersEnded: Promise<unknown> | undefined,
+  finish: () => Promise<unknown>,
+): Promise<boolean> {
+  const deadline = clock.now() + DRAIN_MS;
+  await handlersEnded;
+  const finished = finish().then(() => true);
+  return (await waitAtMost({ clock, timeoutMs: Math.max(deadline - clock.now(), 0) }, finished)) ?? false;
+}
+
+/** Drains all work that runs on one of `owners`. */
+export function drainWorkOf(owners: readonly unknown[]): Promise<void> {
+  return drainTogether(openWork().filter(({ owner }) => owner !== undefined && owners.includes(owner)));
+}
+
+/** Notes that a signal stops the process. `isInside` tells whether its caller was called by a stop function. */
+export function setStopping(isInside: (() => boolean) | undefined): void {
+  isInStopFunction = isInside;
+}
+
+/** Whether a signal stops the process. */
+export function isProcessStopping(): boolean {
+  return isInStopFunction !== undefined;
+}
+
+/**
+ * Calls `close`, as a rule at once. But if a stop function calls this while other work is busy, the work of the whole
+ * process drains first. An idle process is left alone, since a later stop function may need its workers.
+ *
+ * @param owner - whose work `close` ends by itself
+ */
+export function afterOtherWork(owner: object | null, close: () => Promise<void>): Promise<void> {
+  if (isInStopFunction?.() !== true) return close();
+  const works = openWork();
+  if (!works.some((work) => work.owner !== owner && work.isBusy())) return close();
+  return drainTogether(works).then(close);
+}

@@ -1,0 +1,21 @@
+import { afterOtherWork, drainWorkOf } from '../../base/waiting/work.js';
+import type { CoordinationStore } from '../coordination/store.js';
+import type { Jobs } from '../jobs/jobs.js';
+import type { Streams } from '../stream/streams.js';
+import type { Coordinator } from '../transaction/coordinator/coordinator.js';
+
+/** The parts of an app on which the user's code runs. */
+interface Working {
+  readonly store: CoordinationStore;
+  readonly jobs: Jobs;
+  readonly streams: Streams;
+  readonly sagas?: Coordinator | undefined;
+}
+
+/** The first phase of closing an app: all its work drains together, and its coordinator closes. Engines stay usable. */
+export function drainApp({ store, jobs, streams, sagas }: Working): Promise<void> {
+  return afterOtherWork(null, async () => {
+    await drainWorkOf([store, jobs.engine, streams.engine, sagas]);
+    await sagas?.close();
+  });
+}
