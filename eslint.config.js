@@ -43,7 +43,7 @@ const packages = {
   'src/services/coordination/zookeeper/*.ts': ['node-zookeeper-client', 'node:.*'],
   'src/services/jobs/schedules/timing.ts': ['croner'],
   'src/services/stream/nats/*.ts': ['@nats-io/[a-z-]+'], // types only
-  'src/tools/cli/transactions/load.ts': ['mysql2/promise', 'pg', 'postgres', 'node:.*'], // types only
+  'src/services/app/node/databases.ts': ['mysql2/promise', 'pg', 'postgres', 'node:.*'], // types only
 };
 
 /** The edges: the only files that name the platform's clock, randomness and network. */

@@ -22,6 +22,7 @@ export const families = {
     ['engine-client'],
     ['transaction', 'shards', 'primary-backup', 'replicas', 'kubernetes'],
     ['jobs', 'stream'],
+    ['app'],
   ],
   tools: [['metrics'], ['inspect'], ['supervisor'], ['cli', 'testing']],
 };

@@ -29,10 +29,13 @@ export function poolOf(database: Database): object {
 
 export const knownPoolOf = (database: Database): KnownPool | undefined => known.get(poolOf(database));
 
+/** How many connections of a pool the engines may hold. */
+export const shareOf = (size: number): number => Math.max(1, Math.floor(size * 0.8));
+
 /** A pool of the application, which keeps a fifth of it. A pool that does not tell its size is unknown. */
 export function sharedPool(size: unknown, connect: Connect, connectExtra?: Connect): KnownPool | undefined {
   if (size === undefined) return undefined;
-  const share = Number(size) > 0 ? Math.max(1, Math.floor(Number(size) * 0.8)) : Infinity; // 0 is no limit in mysql2
+  const share = Number(size) > 0 ? shareOf(Number(size)) : Infinity; // 0 is no limit in mysql2
   return { share, connect, connectExtra };
 }
 

@@ -1,4 +1,5 @@
 import type postgres from 'postgres';
+import { isBytes } from '../../base/core/bytes.js';
 import { isQuorateError } from '../../base/core/errors.js';
 import { notLoaded } from '../../base/core/optional-package.js';
 import { backOffMs, onAbort } from '../../base/waiting/index.js';
@@ -142,8 +143,10 @@ export class PostgresClient {
   }
 }
 
-function typed(sql: postgres.Sql, values: readonly unknown[]): (postgres.Parameter<string> | null)[] {
-  return values.map((value) =>
-    value === null ? null : sql.typed(value as string, typeof value === 'string' ? TEXT : BYTEA),
-  );
+/** The server infers the types of other values, such as numbers. */
+function typed(sql: postgres.Sql, values: readonly unknown[]): never[] {
+  return values.map((value) => {
+    if (typeof value === 'string') return sql.typed(value, TEXT);
+    return isBytes(value) ? sql.typed(value, BYTEA) : value;
+  }) as never[];
 }

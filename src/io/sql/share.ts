@@ -53,6 +53,14 @@ export function forCall(database: Database, signal?: AbortSignal): Database {
   return database.through(() => inPool.lendOr(extra, signal));
 }
 
+/** The database with a separate share of its pool, so that its users and the engines never wait for each other. */
+export function besideEngines(database: Database, share: number): Database {
+  const pool = knownPoolOf(database);
+  if (pool === undefined) return database;
+  const own = new Share(database, { ...pool, share });
+  return database.through(() => own.lend(undefined));
+}
+
 /** Resolves when the statements that were given up so far have left the server. */
 export async function untilEnded(database: Database): Promise<void> {
   const pool = knownPoolOf(database);

@@ -68,6 +68,8 @@ export class Link<Engine extends LinkedEngine> {
   readonly reporting: ReportOptions;
   readonly timeoutMs: number;
   readonly pollMs: number;
+  /** Replaces the default of `maxAttempts` for queues and consumers. @internal */
+  defaultAttempts: number | undefined;
   readonly #owner: string;
   readonly #parts = new Set<Part>();
   readonly #closed = new AbortController();

@@ -44,28 +44,34 @@ export async function onOwnPool<Made extends { createTables(): Promise<void> }>(
     );
     return made;
   } catch (error) {
-    await connections.close!();
+    await connections.close();
     throw error;
   }
 }
 
-function ownConnections(open: (size: number) => PostgresClient, max: number, clock: Clock): Connections {
+/** A pool of `max` connections, of which engines may hold `share`, and one more for each channel that is listened to. */
+export function ownConnections(
+  open: (size: number) => PostgresClient,
+  max: number,
+  clock: Clock,
+  share = max,
+): Connections & { readonly close: () => Promise<void> } {
   const client = open(max);
   const connect: Connect = () => client.reserve();
-  const database = ofPool(client, new Database({ dialect: 'postgres', connect, clock }), { share: max, connect });
-  let listener: PostgresClient | undefined;
+  const database = ofPool(client, new Database({ dialect: 'postgres', connect, clock }), { share, connect });
+  const listeners = new Map<string, PostgresClient>();
   return {
     database,
-    async listen(...given) {
-      void listener?.close(); // its connection may be silent
+    async listen(channel, ...given) {
+      void listeners.get(channel)?.close(); // its connection may be silent
       const own = open(1);
-      listener = own;
-      await own.listen(...given);
+      listeners.set(channel, own);
+      await own.listen(channel, ...given);
       return () => own.close();
     },
     async close() {
       await waitAtMost({ clock, timeoutMs: CLOSE_MS }, untilEnded(database));
-      await Promise.all([client.close(), listener?.close()]);
+      await Promise.all([client, ...listeners.values()].map((each) => each.close()));
     },
   };
 }

@@ -44,9 +44,14 @@ export class Jobs implements AsyncDisposable {
   /** Returns a queue whose inputs are not validated at run time. */
   queue<Input = unknown, Result = unknown>(name: string, options?: QueueOptions): Queue<Input, Result>;
   queue(name: string, options: QueueOptions = {}): Queue {
-    const rules = rulesOf(name, options);
+    const rules = rulesOf(name, options, this.#link.defaultAttempts);
     this.#conflicts.noteQueue(rules, options);
     return new Queue(this.#link, this.#adder, rules, this.#conflicts);
+  }
+
+  /** Sets the default of `maxAttempts`. @internal */
+  setDefaultAttempts(count: number): void {
+    this.#link.defaultAttempts = count;
   }
 
   /** The names of the queues that the engine knows, up to 1,000. */

@@ -21,7 +21,7 @@ export interface QueueOptions<Schema extends StandardSchema = StandardSchema> {
    * @defaultValue none
    */
   readonly input?: Schema;
-  /** How many attempts a job gets before it is dead. An attempt whose worker crashed counts too. @defaultValue 5 */
+  /** How many attempts a job gets before it is dead. An attempt whose worker crashed counts too. @defaultValue 5, or 25 with `openApp` */
   readonly maxAttempts?: number;
   /**
    * The pause before the second attempt, in milliseconds, before jitter. It doubles for each further attempt. The
@@ -66,10 +66,17 @@ export const MAX_MS = 36_500 * DAY_MS;
 export const MAX_COUNT = 2 ** 31 - 1;
 
 /** @throws InvalidOptionError */
-export function rulesOf(name: string, options: QueueOptions): QueueRules {
+export function rulesOf(name: string, options: QueueOptions, defaultAttempts = 5): QueueRules {
   const keys = 'input maxAttempts backoffMs maxBackoffMs timeoutMs limits maxJobs keep';
   checkOptionKeys('queue', checkOptions('options', options), keys);
-  const { input, maxAttempts = 5, backoffMs = 1000, timeoutMs = 3_600_000, maxJobs = 1_000_000, keep = {} } = options;
+  const {
+    input,
+    maxAttempts = defaultAttempts,
+    backoffMs = 1000,
+    timeoutMs = 3_600_000,
+    maxJobs = 1_000_000,
+    keep = {},
+  } = options;
   checkOptionKeys('keep', checkOptions('keep', keep), 'done dead');
   return {
     name: checkName('the name of the queue', name),

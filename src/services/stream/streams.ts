@@ -107,6 +107,11 @@ export class Streams implements AsyncDisposable {
     return new Stream({ appender, schema, format, deadOf: (group) => this.#appenderOf(deadName(name, group), {}) });
   }
 
+  /** Sets the default of `maxAttempts`. @internal */
+  setDefaultAttempts(count: number): void {
+    this.#link.defaultAttempts = count;
+  }
+
   /** Lists the engine's streams, with those of dead letters: up to 11,000, and on Kafka up to 1,000. */
   async streams(options?: CallOptions): Promise<readonly StreamInfo[]> {
     return this.#link.call(signalOf('streams', options), (signal) => this.engine.list({ signal }));

@@ -4,11 +4,11 @@ import type { EngineTlsOptions } from '../../io/client/tls.js';
 import { hasTable } from '../../io/sql/create.js';
 import type { Database } from '../../io/sql/database.js';
 import type { Query } from '../../io/sql/query.js';
+import { driverUrl, readStoreUrl } from '../../services/app/node/url.js';
 import type { ConnectStoreOptions } from '../../services/coordination/node/member.js';
 import { wrong, type parseOptions } from './shell.js';
 import { STORE_OPTIONS, storeChoice, type StoreChoice } from './store/choice.js';
 import { connectionOf, given } from './store/connect.js';
-import { driverUrl, readStoreUrl } from './store/url.js';
 import { openDatabase } from './transactions/load.js';
 
 /** How a call names an engine of jobs or streams. */
@@ -93,6 +93,6 @@ async function requireTable(database: Database, table: string, kept: string): Pr
 async function connect<Opened>(choice: StoreChoice, { members, redis, other }: Engines<Opened>): Promise<Opened> {
   if (choice.url === null) return members({ ...(await connectionOf(choice)), ...LIMIT, callTimeoutMs: CALL_MS });
   if (!/^rediss?(\+sentinel|\+cluster)?:/.test(choice.url)) return other(choice.url, LIMIT);
-  const url = await readStoreUrl(choice.url, ['prefix']);
+  const url = await readStoreUrl(choice.url, ['prefix'], { name: '--store', error: wrong });
   return redis({ url: driverUrl(url), ...given({ tls: url.tls, prefix: url.parameters['prefix'] }), ...LIMIT });
 }

@@ -2,7 +2,7 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { connectTo, urlOf } from '../../../src/tools/cli/store/connect.js';
-import { driverUrl, readStoreUrl } from '../../../src/tools/cli/store/url.js';
+import { driverUrl, readStoreUrl } from '../../../src/services/app/node/url.js';
 import { temporaryDirectory } from '../../io/storage/temporary-place.js';
 import { serve } from '../inspect/serve.js';
 

@@ -2,7 +2,8 @@ import { beforeAll, beforeEach, expect, it } from 'vitest';
 import { isQuorateError } from '../../../src/entries/core.js';
 import { TransactionTable } from '../../../src/entries/transaction.js';
 import { runCommand } from '../../../src/tools/cli/run.js';
-import { drivers, openByFirst } from '../../../src/tools/cli/transactions/load.js';
+import { drivers, openByFirst } from '../../../src/services/app/node/databases.js';
+import { FOR_ONE_COMMAND } from '../../../src/tools/cli/transactions/load.js';
 import type { DatabasesHere } from '../../services/transaction/databases.js';
 
 export async function quorate(...args: readonly string[]): Promise<{ code: number; out: string; error: string }> {
@@ -112,7 +113,7 @@ export function transactionCommandCases(here: DatabasesHere): void {
     const missing: string[] = [];
     for (const [name, open] of Object.entries(drivers[scheme]!)) {
       try {
-        const { database, close } = await openByFirst({ [name]: open }, address);
+        const { database, close } = await openByFirst({ [name]: open }, address, FOR_ONE_COMMAND);
         expect(await new TransactionTable(database).list()).toHaveLength(2);
         await close();
       } catch (error) {

@@ -13,7 +13,8 @@ import {
   TransactionTable,
 } from '../../../src/entries/transaction.js';
 import { parseTransactionCommand } from '../../../src/tools/cli/transactions/arguments.js';
-import { openByFirst } from '../../../src/tools/cli/transactions/load.js';
+import { openByFirst } from '../../../src/services/app/node/databases.js';
+import { FOR_ONE_COMMAND } from '../../../src/tools/cli/transactions/load.js';
 import { historyText, outcomeText } from '../../../src/tools/cli/transactions/text.js';
 import { freePorts } from '../../process/free-ports.js';
 import { onSqlite } from '../../services/transaction/databases.js';
@@ -67,7 +68,9 @@ describe('quorate transactions', () => {
   it('names the driver that is missing', async () => {
     const missing = (name: string) => () =>
       Promise.reject(notLoaded(name, 'a test', new Error(`Cannot find package '${name}'`)));
-    await expect(openByFirst({ one: missing('one'), two: missing('two') }, 'one:')).rejects.toMatchObject({
+    await expect(
+      openByFirst({ one: missing('one'), two: missing('two') }, 'one:', FOR_ONE_COMMAND),
+    ).rejects.toMatchObject({
       code: 'missing-package',
       message: 'this database needs the package one or two; install it beside quorate: npm install one',
     });
@@ -110,7 +113,7 @@ it.each([
   [notLoaded('one', 'a test', new Error('wrong processor')), 'loading it failed: wrong processor'],
   [Object.assign(new Error('one://ann:hidden@'), { code: 'ERR_INVALID_URL' }), '--database is not a valid address'],
 ])('does not call a driver missing that fails with %s', async (failure, message) => {
-  await expect(openByFirst({ one: () => Promise.reject(failure) }, 'one:')).rejects.toThrow(message);
+  await expect(openByFirst({ one: () => Promise.reject(failure) }, 'one:', FOR_ONE_COMMAND)).rejects.toThrow(message);
 });
 
 it.each([

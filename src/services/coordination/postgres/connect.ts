@@ -3,6 +3,7 @@ import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/o
 import { warn } from '../../../base/core/report.js';
 import { checkServerOptions } from '../../../io/client/settings.js';
 import { checkUrl } from '../../../io/client/url.js';
+import type { Connections } from '../../../io/sql/access.js';
 import type { Database } from '../../../io/sql/database.js';
 import { loadPostgres } from '../../../io/sql/postgres-client.js';
 import { readPostgresUrl } from '../../../io/sql/postgres-url.js';
@@ -10,7 +11,7 @@ import { SERVER_KEYS, startStore, type ServerStoreOptions } from '../server.js';
 import type { CoordinationStore } from '../store.js';
 import { createPool, type PoolOptions } from './connections.js';
 import { PostgresEngine } from './engine.js';
-import { ownPool, queryOf } from './own-pool.js';
+import { listeningPool, ownPool, queryOf } from './own-pool.js';
 import type { Pool, PostgresQuery } from './statements.js';
 
 /** Options of {@link connectPostgres}. Give one of `url`, `database` and `query`. */
@@ -58,7 +59,19 @@ export interface PostgresOptions extends ServerStoreOptions {
  * @throws InvalidOptionError
  * @throws QuorateError with code `unavailable`, `timeout`, `unauthorized`, `wrong-server`, `unknown-format` or `missing-package`
  */
-export async function connectPostgres(options: PostgresOptions): Promise<CoordinationStore> {
+export function connectPostgres(options: PostgresOptions): Promise<CoordinationStore> {
+  return openOn(options, (settings) => poolOf(options, settings));
+}
+
+/** The same store on connections that other engines use too. They stay open. */
+export function postgresStoreOn(connections: Connections, options: PostgresOptions): Promise<CoordinationStore> {
+  return openOn(options, async (settings) => listeningPool(connections, settings));
+}
+
+async function openOn(
+  options: PostgresOptions,
+  openPool: (settings: Omit<PoolOptions, 'url'>) => Promise<Pool>,
+): Promise<CoordinationStore> {
   const { schema = 'quorate', maxConnections = 4 } = checkOptions('options', options);
   checkOptionKeys('connectPostgres', options, `url database query schema pollMs maxConnections ${SERVER_KEYS}`);
   const settings = checkServerOptions(options);
@@ -71,7 +84,7 @@ export async function connectPostgres(options: PostgresOptions): Promise<Coordin
     schema,
     isNamed: options.schema !== undefined,
     pollMs,
-    pool: await poolOf(options, { ...settings, maxConnections, channel: schema, hint }),
+    pool: await openPool({ ...settings, maxConnections, channel: schema, hint }),
     warn: (message) => warn(options, 'unsafe-setting', message),
   });
   return startStore(engine, options, () => engine.prepare());

@@ -1,13 +1,40 @@
 import { InvalidOptionError, isQuorateError } from '../../../base/core/errors.js';
+import type { Connections } from '../../../io/sql/access.js';
 import type { Database } from '../../../io/sql/database.js';
 import { withWrittenNames } from '../../../io/sql/query.js';
 import { isReadOnly } from '../../../io/sql/postgres-errors.js';
 import { forCall } from '../../../io/sql/share.js';
+import type { PoolOptions } from './connections.js';
 import type { Pool, PostgresQuery } from './statements.js';
 
 /** A pool of the application. It gives no hints, and stays open. */
 export function ownPool(query: PostgresQuery): Pool {
   return { query, urgentQuery: query, listen: () => {}, close: async () => {} };
+}
+
+/** As {@link ownPool}, with hints. After a lost connection, watches poll until the next watch begins. */
+export function listeningPool(
+  { database, listen }: Connections,
+  { channel, hint }: Pick<PoolOptions, 'channel' | 'hint'>,
+): Pool {
+  let listening: Promise<() => Promise<unknown>> | undefined;
+  let isOpen = true;
+  const stop = (): void => {
+    listening?.then((end) => end()).catch(() => {}); // calls report a server that is away
+    listening = undefined;
+  };
+  return {
+    ...ownPool(queryOf(database)),
+    listen() {
+      if (!isOpen || listening !== undefined) return;
+      listening = listen?.(channel, hint, stop);
+      listening?.catch(stop);
+    },
+    async close() {
+      isOpen = false;
+      stop();
+    },
+  };
 }
 
 /** Runs each statement on a connection of a database. @throws InvalidOptionError */

@@ -86,7 +86,7 @@ export class Consumer implements AsyncDisposable {
   ) {
     const { link, name: stream } = parts.appender.log;
     const { clock } = link;
-    const rules = { ...rulesOf(options, link.newId()), mayGiveUp };
+    const rules = { ...rulesOf(options, link.newId(), link.defaultAttempts), mayGiveUp };
     const reporting = { clock, ...((onErrorIn(options) ?? options.log) === undefined ? link.reporting : options) };
     const report = reporter<[FailedRecord]>(reporting, 'a record failed', (record) => ({ ...record }));
     const warnOfRestore = (message: string): void => warn(reporting, 'foreign-position', message);

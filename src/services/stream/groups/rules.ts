@@ -56,7 +56,7 @@ export interface ConsumeOptions extends LogOptions {
    * How many times a record may fail before it becomes a dead letter and the next record of its key proceeds. With
    * `Infinity`, no record is skipped. Repeated crashes of the process during a record count as failures.
    *
-   * @defaultValue 10
+   * @defaultValue 10, or 150 with `openApp`
    */
   readonly maxAttempts?: number;
   /**
@@ -132,13 +132,13 @@ export interface ConsumerRules extends BackOff, Required<Omit<ConsumeOptions, 'o
 }
 
 /** @throws InvalidOptionError */
-export function rulesOf(options: Partial<ConsumeInOptions>, newId: string): ConsumerRules {
+export function rulesOf(options: Partial<ConsumeInOptions>, newId: string, defaultAttempts = 10): ConsumerRules {
   const keys =
     'from concurrency maxAttempts backoffMs maxBackoffMs timeoutMs whenTrimmed ttlMs drainMs id database table onError log';
   checkOptionKeys('consume', checkOptions('options', options), keys);
   const {
     from = 'start',
-    maxAttempts = 10,
+    maxAttempts = defaultAttempts,
     backoffMs = 1000,
     timeoutMs = Infinity,
     drainMs = 8000,

@@ -1,6 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { warn } from '../../../base/core/report.js';
 import { readText } from '../../../base/core/text.js';
+import { driverUrl, readStoreUrl, shownScheme, type StoreUrl } from '../../../services/app/node/url.js';
 import { connectConsul } from '../../../services/coordination/consul/connect.js';
 import { connectEtcd } from '../../../services/coordination/etcd/connect.js';
 import { connectNats, type NatsOptions } from '../../../services/coordination/nats/connect.js';
@@ -12,7 +13,6 @@ import { connectZooKeeper } from '../../../services/coordination/zookeeper/conne
 import { numberOf, wrong } from '../shell.js';
 import type { StoreChoice } from './choice.js';
 import { withGroupOf } from './groups.js';
-import { driverUrl, readStoreUrl, shownScheme, type StoreUrl } from './url.js';
 
 interface Engine {
   /** Its parameters, beside `prefix` and those for TLS and the password. */
@@ -81,7 +81,7 @@ export async function connectTo(choice: StoreChoice): Promise<CoordinationStore>
 /** Reads an address with the parameters of its engine. @throws UsageError */
 export async function urlOf(scheme: string, address: string): Promise<StoreUrl> {
   const { takes = [], hasOthers = false } = engines[scheme]!;
-  const url = await readStoreUrl(address, ['prefix', ...takes]);
+  const url = await readStoreUrl(address, ['prefix', ...takes], { name: '--store', error: wrong });
   const [unknown] = url.others;
   if (hasOthers || unknown === undefined) return url;
   const known = ['prefix', ...takes, 'password-file', 'tls', 'ca-file', 'cert-file', 'key-file', 'servername'];

@@ -1,9 +1,19 @@
 import { readTextFile } from '../../../base/config/node/text-file.js';
+import { QuorateError } from '../../../base/core/errors.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import type { EngineTlsOptions } from '../../../io/client/tls.js';
-import { shown, wrong } from '../shell.js';
 
-/** What `--store` says. `URL` cannot read it: it may have several hosts. */
+/** Where a URL was given, for error messages. */
+export interface UrlSource {
+  /** Such as `--store`. */
+  readonly name: string;
+  readonly error: (message: string) => Error;
+}
+
+/** The first argument of `openApp`. */
+export const ARGUMENT: UrlSource = { name: 'the URL', error: (message) => new QuorateError('invalid-option', message) };
+
+/** The URL of an engine. `URL` cannot read it: it may have several hosts. */
 export interface StoreUrl {
   /** Such as `etcd`. */
   readonly scheme: string;
@@ -25,20 +35,20 @@ const PARTS = /^([a-z+]+):\/\/(?:([^:@/?]*)(?::([^/?]*))?@)?([^/?@]*)(\/[^?]*)?(
  * Reads the address of a store, and the files that it names. No error shows a password or a token.
  *
  * @param known - the parameters of this engine, beside those for TLS and the password
- * @throws UsageError
+ * @throws the error of the source
  */
-export async function readStoreUrl(url: string, known: readonly string[]): Promise<StoreUrl> {
+export async function readStoreUrl(url: string, known: readonly string[], source = ARGUMENT): Promise<StoreUrl> {
   const [, scheme, user, secret, hosts, path = '', query = ''] = PARTS.exec(url) ?? [];
   if (scheme === undefined || path.includes('@'))
-    throw wrong(
-      '--store must be like ENGINE://USER:PASSWORD@HOST:PORT,HOST:PORT; write / ? @ in a password as %2F %3F %40',
+    throw source.error(
+      `${source.name} must be like ENGINE://USER:PASSWORD@HOST:PORT,HOST:PORT; write / ? @ in a password as %2F %3F %40`,
     );
-  const given = new Parameters(query);
+  const given = new Parameters(query, source);
   const parameters: Record<string, string | undefined> = {};
   for (const name of known) parameters[name] = given.take(name) ?? (await given.takeFile(name));
-  const password = (await given.takeFile('password')) ?? (secret && decoded(secret));
-  const tls = await tlsOf(given);
-  const username = user === undefined || user === '' ? undefined : decoded(user);
+  const password = (await given.takeFile('password')) ?? (secret && decoded(secret, source));
+  const tls = await tlsOf(given, source);
+  const username = user === undefined || user === '' ? undefined : decoded(user, source);
   return { scheme, hosts: hosts!.split(','), path, username, password, tls, parameters, others: given.left };
 }
 
@@ -54,9 +64,10 @@ export function shownScheme(address: string): string {
   return /^[\w+.-]{1,32}:\/\//.exec(address)?.[0] ?? 'none of them';
 }
 
-async function tlsOf(given: Parameters): Promise<EngineTlsOptions | undefined> {
+async function tlsOf(given: Parameters, source: UrlSource): Promise<EngineTlsOptions | undefined> {
   const [wanted, servername] = [given.take('tls'), given.take('servername')];
-  if (wanted !== undefined && wanted !== 'true') throw wrong(`tls in --store must be true, found ${shown(wanted)}`);
+  if (wanted !== undefined && wanted !== 'true')
+    throw source.error(`tls in ${source.name} must be true, found ${JSON.stringify(wanted)}`);
   const [ca, cert, key] = [await given.takeFile('ca'), await given.takeFile('cert'), await given.takeFile('key')];
   const entries = Object.entries({ ca, cert, key, servername }).filter(([, value]) => value !== undefined);
   return wanted === undefined && entries.length === 0 ? undefined : Object.fromEntries(entries);
@@ -65,14 +76,16 @@ async function tlsOf(given: Parameters): Promise<EngineTlsOptions | undefined> {
 class Parameters {
   /** Those that nobody has taken, as `name=value`. */
   readonly left: string[];
+  readonly #source: UrlSource;
 
-  constructor(query: string) {
+  constructor(query: string, source: UrlSource) {
+    this.#source = source;
     this.left = query.split('&').filter((pair) => pair !== '');
   }
 
   take(name: string): string | undefined {
     const at = this.left.findIndex((pair) => pair.startsWith(`${name}=`));
-    return at < 0 ? undefined : decoded(this.left.splice(at, 1)[0]!.slice(name.length + 1));
+    return at < 0 ? undefined : decoded(this.left.splice(at, 1)[0]!.slice(name.length + 1), this.#source);
   }
 
   /** The text of the file that `NAME-file` names, without the end of its last line. */
@@ -80,16 +93,16 @@ class Parameters {
     const path = this.take(`${name}-file`);
     if (path === undefined) return undefined;
     const text = await readTextFile(path).catch((error: unknown) => {
-      throw wrong(`${name}-file in --store cannot be read: ${reasonOf(error)}`);
+      throw this.#source.error(`${name}-file in ${this.#source.name} cannot be read: ${reasonOf(error)}`);
     });
     return text.replace(/[\r\n]+$/, '');
   }
 }
 
-function decoded(text: string): string {
+function decoded(text: string, source: UrlSource): string {
   try {
     return decodeURIComponent(text);
   } catch {
-    throw wrong('--store has a % that is not followed by two hex digits; write it as %25');
+    throw source.error(`${source.name} has a % that is not followed by two hex digits; write it as %25`);
   }
 }

@@ -1,0 +1,82 @@
+import type { Clock } from '../../base/core/clock.js';
+import type { ReportOptions } from '../../base/core/report.js';
+import type { ClusterCalls } from '../../replication/state/cluster/calls.js';
+import type { AnyState } from '../../replication/state/define.js';
+import type { Replica } from '../../replication/state/replica.js';
+import type {
+  SharedRateLimiter,
+  SharedRateLimiterOptions,
+} from '../../traffic/resilience/fleet/shared-rate-limiter.js';
+import type { CoordinationStore } from '../coordination/store.js';
+import type { MemberJobs } from '../jobs/embedded/replica.js';
+import type { Jobs } from '../jobs/jobs.js';
+import type { Streams } from '../stream/streams.js';
+import type { Coordinator } from '../transaction/coordinator/coordinator.js';
+import type { CoordinatorOptions } from '../transaction/coordinator/options.js';
+import type { AnySaga } from '../transaction/coordinator/saga.js';
+import type { TransactionStore } from '../transaction/store/store.js';
+
+/** The options of an app that do not depend on its engine. All parts report to `onError` and `log`. */
+export interface AppSettings extends ReportOptions {
+  /** The sagas that this process runs. Not on Redis. @defaultValue none */
+  readonly sagas?: readonly AnySaga[] | undefined;
+  /** Further options of the coordinator of `sagas`, such as `maxRunning`. @defaultValue those of `openCoordinator` */
+  readonly coordinator?: Omit<CoordinatorOptions, 'store' | 'transactions'>;
+  /** The clock for pauses and time limits. @defaultValue `systemClock` */
+  readonly clock?: Clock;
+  /** The source of randomness for jitter and ids. @defaultValue the platform's random number generator */
+  readonly random?: () => number;
+}
+
+/** The options that every part takes. */
+export const COMMON_KEYS = 'clock random onError log';
+
+/** All parts of an application on one engine. Made by `openApp`. Close the app, not its parts. */
+export interface App<State extends AnyState = AnyState> extends AsyncDisposable {
+  /** A call for each function of the option `state`; `undefined` without that option. */
+  readonly state: Replica<State>['state'];
+  /** Keys and sessions, for locks, elections and ids. */
+  readonly store: CoordinationStore;
+  /** Queues and schedules. A job gets 25 attempts by default, which take over an hour. */
+  readonly jobs: Jobs;
+  /** Streams and their groups. A record gets 150 attempts by default, which take over an hour. */
+  readonly streams: Streams;
+  /**
+   * The coordinator of the option `sagas`. Without that option it runs none, but can send events and await results.
+   *
+   * @throws QuorateError with code `not-supported` on Redis
+   */
+  readonly sagas: Coordinator;
+  /** This process's member, if it is one: for its status, and for changes of the cluster. */
+  readonly member?: MemberJobs['member'];
+  /** Calls that inspect and change an embedded cluster, in its members and clients. */
+  readonly cluster?: ClusterCalls;
+  /**
+   * Returns a rate limit that all processes share. Calls with the same name and rule return the same limiter.
+   *
+   * @param name - up to 64 letters, digits and `_./-`
+   * @throws InvalidOptionError
+   */
+  readonly rateLimiter: (name: string, rule: Omit<SharedRateLimiterOptions, 'name'>) => SharedRateLimiter;
+  /**
+   * Resolves when the engine answers. Calls need not wait for it.
+   *
+   * @throws QuorateError with code `not-ready`, whose message gives the cause
+   */
+  readonly ready: Replica['ready'];
+  /** Drains all workers, consumers and sagas together, and then closes the engine. Closing twice is harmless. */
+  readonly close: () => Promise<void>;
+}
+
+/** What an engine gives to an app. */
+export interface AppEngine<State extends AnyState = AnyState> extends Pick<
+  App,
+  'store' | 'jobs' | 'streams' | 'member' | 'cluster'
+> {
+  readonly state?: App<State>['state'] | undefined;
+  /** Missing on Redis. */
+  readonly transactions?: TransactionStore;
+  rateLimiter(options: SharedRateLimiterOptions): SharedRateLimiter;
+  /** Closes what the parts share. Called after jobs, streams and the store have closed. */
+  close(): Promise<void>;
+}

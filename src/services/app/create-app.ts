@@ -1,0 +1,98 @@
+import { evictOldest } from '../../base/collections/evict.js';
+import { ClosedError, InvalidOptionError, QuorateError } from '../../base/core/errors.js';
+import { checkOptions, pickOptions } from '../../base/core/options.js';
+import type { AnyState } from '../../replication/state/define.js';
+import { isValidName, VALID_NAME } from '../../traffic/resilience/fleet/limit-store.js';
+import type { SharedRateLimiter } from '../../traffic/resilience/fleet/shared-rate-limiter.js';
+import { openCoordinator, type Coordinator } from '../transaction/coordinator/coordinator.js';
+import { COMMON_KEYS, type App, type AppEngine, type AppSettings } from './app.js';
+import { untilAnswer } from './ready.js';
+
+/** With the default pauses, these outlast an outage of an hour. */
+const JOB_ATTEMPTS = 25;
+const RECORD_ATTEMPTS = 150;
+
+/** How many limiters an app remembers. One that is forgotten keeps working. */
+const MAX_LIMITERS = 1000;
+
+/** What an app has opened so far. */
+export interface AppParts {
+  readonly engine: AppEngine;
+  coordinator?: Coordinator;
+  /** By name and rule. */
+  readonly limiters: Map<string, { readonly name: string; readonly limiter: SharedRateLimiter }>;
+}
+
+const opened = new WeakMap<object, AppParts>();
+
+/** The parts of an app, for inspection and metrics; `undefined` for any other object. */
+export const partsOf = (app: object): AppParts | undefined => opened.get(app);
+
+/** Makes an app of the parts of an engine, and starts its sagas. @throws InvalidOptionError */
+export function createApp<State extends AnyState>(engine: AppEngine<State>, settings: AppSettings): App<State> {
+  const parts: AppParts = { engine: engine as AppEngine, limiters: new Map() };
+  let closing: Promise<void> | undefined;
+  const startSagas = (): Coordinator => {
+    if (engine.transactions === undefined) throw noSagas();
+    if (closing !== undefined) throw new ClosedError('the app');
+    const options = { ...pickOptions(settings, COMMON_KEYS), ...settings.coordinator };
+    return openCoordinator({ ...options, store: engine.transactions, transactions: settings.sagas ?? [] });
+  };
+  engine.jobs.setDefaultAttempts(JOB_ATTEMPTS);
+  engine.streams.setDefaultAttempts(RECORD_ATTEMPTS);
+  if (settings.sagas?.length) parts.coordinator = startSagas();
+  const app: App<State> = {
+    ...pickOptions(engine, 'store jobs streams member cluster'),
+    state: engine.state!,
+    get sagas() {
+      return (parts.coordinator ??= startSagas());
+    },
+    rateLimiter: (name, rule) => limiterOf(parts, settings, name, rule),
+    ready: (options) => engine.member?.ready(options) ?? untilAnswer(engine.store, settings, options),
+    close: () => (closing ??= close(parts)),
+    [Symbol.asyncDispose]: () => app.close(),
+  };
+  opened.set(app, parts);
+  // Copying an app that has no sagas must not start a coordinator.
+  return Object.defineProperty(app, 'sagas', { enumerable: parts.coordinator !== undefined });
+}
+
+export function noSagas(): QuorateError {
+  const remedy = 'use a URL of an SQL database or quorate://, or open a second app there for the sagas';
+  return new QuorateError('not-supported', `Redis cannot keep sagas; ${remedy}`);
+}
+
+function limiterOf(
+  { engine, limiters }: AppParts,
+  settings: AppSettings,
+  name: string,
+  rule: Parameters<App['rateLimiter']>[1],
+): SharedRateLimiter {
+  if (!isValidName(name)) throw new InvalidOptionError('the name of the limiter', name, VALID_NAME);
+  checkOptions('rule', rule, 'an object with limit and windowMs');
+  const key = JSON.stringify([
+    name,
+    Object.entries(rule)
+      .filter(([, value]) => typeof value !== 'object')
+      .sort(),
+  ]);
+  const limiter =
+    limiters.get(key)?.limiter ?? engine.rateLimiter({ ...pickOptions(settings, 'clock onError log'), ...rule, name });
+  limiters.set(key, { name, limiter });
+  evictOldest(limiters, MAX_LIMITERS);
+  return limiter;
+}
+
+async function close({ engine, coordinator }: AppParts): Promise<void> {
+  await coordinator?.close();
+  await closeEngine(engine);
+}
+
+/** Closes the parts of an engine, and then what they share. */
+export async function closeEngine(engine: Pick<AppEngine, 'jobs' | 'streams' | 'store' | 'close'>): Promise<void> {
+  try {
+    await Promise.all([engine.jobs.close(), engine.streams.close()]).finally(() => engine.store.close());
+  } finally {
+    await engine.close();
+  }
+}

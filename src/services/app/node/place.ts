@@ -1,0 +1,93 @@
+import { parseAddress } from '../../../base/core/address.js';
+import { checkNodeId } from '../../../base/core/node-id.js';
+import type { EngineTlsOptions } from '../../../io/client/tls.js';
+import { ARGUMENT, driverUrl, readStoreUrl, shownScheme, type StoreUrl, type UrlSource } from './url.js';
+
+/** The members of an embedded cluster. */
+export interface MembersPlace {
+  readonly engine: 'embedded';
+  readonly members: Readonly<Record<string, string>>;
+  readonly cluster: string | undefined;
+  readonly secret: string | undefined;
+  readonly tls: EngineTlsOptions | undefined;
+}
+
+/** A database, or Redis. */
+export interface ServerPlace {
+  readonly engine: 'sql' | 'redis';
+  /** As its driver takes it. */
+  readonly url: string;
+  /** Replaces `quorate` in the names of tables, and `quorate:` in keys of Redis. */
+  readonly prefix: string | undefined;
+  readonly tls: EngineTlsOptions | undefined;
+}
+
+/** Where the data of an app is. */
+export type AppPlace = { readonly engine: 'memory' } | MembersPlace | ServerPlace;
+
+const FORMS = 'memory:, quorate://a=HOST:PORT, sqlite:FILE, postgres://, mysql://, mariadb:// or redis://';
+
+/** Reads the URL of an app, and the files that it names. No error shows a secret. @throws the error of the source */
+export async function readAppUrl(given: unknown, source = ARGUMENT): Promise<AppPlace> {
+  if (typeof given !== 'string' || given === '') {
+    const found = given === '' ? 'an empty string' : typeof given;
+    throw source.error(
+      `${source.name} must be like ${FORMS}, found ${found}; if you pass QUORATE_URL, set that variable`,
+    );
+  }
+  const text = given.trim();
+  if (/^memory:(\/\/)?$/.test(text)) return { engine: 'memory' };
+  if (text.startsWith('sqlite:')) return fileOf(text, source);
+  if (text.startsWith('quorate://')) return membersOf(await readStoreUrl(text, ['cluster', 'secret'], source), source);
+  const isRedis = /^rediss?(\+sentinel|\+cluster)?:/.test(text);
+  if (!isRedis && !/^(postgres|postgresql|mysql|mariadb):/.test(text))
+    throw source.error(`${source.name} must be like ${FORMS}, found ${shownScheme(text)}`);
+  const url = await readStoreUrl(text, ['prefix'], source);
+  const { prefix } = url.parameters;
+  if (!isRedis) checkPrefix(prefix, source);
+  return { engine: isRedis ? 'redis' : 'sql', url: driverUrl(url), prefix, tls: url.tls };
+}
+
+/** The names of the tables of an app. On PostgreSQL, the store has the schema `prefix` instead. */
+export function tablesOf(prefix = 'quorate'): Record<'store' | 'jobs' | 'streams' | 'transactions' | 'limits', string> {
+  return {
+    store: `${prefix}_store`,
+    jobs: `${prefix}_jobs`,
+    streams: `${prefix}_stream`,
+    transactions: `${prefix}_transactions`,
+    limits: `${prefix}_rate_limits`,
+  };
+}
+
+function fileOf(text: string, source: UrlSource): ServerPlace {
+  const [, path, prefix] = /^sqlite:(?:\/\/)?([^?]*)(?:\?prefix=([^&]*))?$/.exec(text) ?? [];
+  if (!path) throw source.error(`${source.name} must be like sqlite:./app.db, and takes only the parameter prefix`);
+  checkPrefix(prefix, source);
+  return { engine: 'sql', url: `sqlite:${path}`, prefix, tls: undefined };
+}
+
+function checkPrefix(prefix: string | undefined, { name, error }: UrlSource): void {
+  if (prefix === undefined || /^[a-z][a-z\d_]{0,23}$/.test(prefix)) return;
+  throw error(`prefix in ${name} must be up to 24 small letters, digits and _, with a letter first; found "${prefix}"`);
+}
+
+function membersOf(url: StoreUrl, { name, error }: UrlSource): MembersPlace {
+  if ((url.username ?? url.password) !== undefined)
+    throw error(`${name} has a user or a password, but members share a secret; write ?secret-file=FILE`);
+  if (url.path.length > 1) throw error(`${name} has a path; to name the cluster, write ?cluster=NAME`);
+  const [unknown] = url.others;
+  const known = 'cluster, secret, secret-file, ca-file, cert-file and key-file';
+  if (unknown !== undefined) throw error(`${name} takes ${known}, each once; found ${unknown.split('=')[0]}`);
+  const members = new Map<string, string>();
+  for (const [at, host] of url.hosts.entries()) {
+    const [, id, address] = /^([^=&]+)=([^=&]+)$/.exec(host.trim()) ?? [];
+    if (id === undefined || address === undefined)
+      throw error(`member ${at + 1} in ${name} must be ID=HOST:PORT, as in quorate://a=10.0.0.1:4100,b=10.0.0.2:4100`);
+    parseAddress(`the address of ${checkNodeId(`an id in ${name}`, id)} in ${name}`, address);
+    if (members.has(id) || [...members.values()].includes(address))
+      throw error(`${name} repeats the id or the address of ${host}; give each member its own`);
+    members.set(id, address);
+  }
+  const { cluster, secret } = url.parameters;
+  return { engine: 'embedded', members: Object.fromEntries(members), cluster, secret, tls: url.tls };
+}

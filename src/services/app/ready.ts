@@ -1,0 +1,38 @@
+import { isTemporary } from '../../base/core/error-meaning.js';
+import { isQuorateError, QuorateError } from '../../base/core/errors.js';
+import { checkNumber, checkOptionKeys } from '../../base/core/options.js';
+import { reasonOf } from '../../base/core/reason.js';
+import { checkClock } from '../../base/core/system.js';
+import { checkSignal, retryTemporary, withLimit } from '../../base/waiting/index.js';
+import type { CoordinationStore } from '../coordination/store.js';
+import { BACK_OFF } from '../engine-client/link.js';
+import type { App, AppSettings } from './app.js';
+
+/** `ready` of an app that is not a member: reads a key until the engine answers. */
+export async function untilAnswer(
+  store: CoordinationStore,
+  settings: AppSettings,
+  options: Parameters<App['ready']>[0] = {},
+): Promise<void> {
+  const { timeoutMs = 30_000, signal: given } = checkOptionKeys('ready', options, 'timeoutMs signal');
+  checkNumber('timeoutMs', timeoutMs, { min: 0, max: Infinity, integer: false });
+  const clock = checkClock(settings.clock);
+  let cause: unknown;
+  const mayRetry = (error: unknown): boolean => {
+    cause = error;
+    return isTemporary(error);
+  };
+  try {
+    await withLimit({ clock, timeoutMs, signal: checkSignal(given), what: 'the engine' }, (signal) =>
+      retryTemporary(
+        { ...BACK_OFF, clock, signal, random: settings.random },
+        () => store.get('ready', { signal }),
+        mayRetry,
+      ),
+    );
+  } catch (error) {
+    if (given?.aborted === true || !isQuorateError(error, 'timeout')) throw error;
+    const found = `the app is not ready after ${timeoutMs} ms: ${reasonOf(cause ?? error)}`;
+    throw new QuorateError('not-ready', `${found}; check that the servers of its URL are running`, { cause });
+  }
+}
