@@ -1,63 +1,102 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { Settings, type CoordinationStore } from 'quorate/coordination';
-import { connectStore } from 'quorate/coordination/node';
-import { freeAddresses } from '../free-addresses.js';
-import { ServiceProcess } from './processes.js';
-import type { ReportedSpan, Start } from './protocol.js';
+/** The logic of a small shop. It knows no engine: `main.ts` opens a real app for it, and tests open a simulated one. */
+import type { App } from 'quorate/app';
+import { IdBlocks, Mutex } from 'quorate/coordination';
+import { isQuorateError } from 'quorate/core';
+import { defineService, implement, method, RequestError, type } from 'quorate/rpc';
+import { counter, defineState, map } from 'quorate/state';
+import { FinalError, saga } from 'quorate/transaction';
 
-/** All processes of the shop: the store, two instances each of stock and payment, and the front. */
-export class Shop implements AsyncDisposable {
-  /** Where customers order. */
-  readonly web: string;
-  readonly store: ServiceProcess;
-  readonly stock: readonly [ServiceProcess, ServiceProcess];
-  readonly payment: readonly [ServiceProcess, ServiceProcess];
-  readonly front: ServiceProcess;
-  readonly #settings: Settings<object>;
-  readonly #coordination: CoordinationStore;
-  readonly #directory: string;
+export const shopState = defineState(
+  { stock: counter(), orders: map<string, 'reserved' | 'released'>() },
+  {
+    restock: ({ stock }, count: number) => stock.add(count),
+    reserve({ stock, orders }, order: string) {
+      if (orders.has(order)) return; // a step may run again
+      if (stock.value < 1) throw Object.assign(new Error('none is left'), { code: 'sold-out' });
+      stock.add(-1);
+      orders.set(order, 'reserved');
+    },
+    release({ stock, orders }, order: string) {
+      if (orders.get(order) === 'reserved') stock.add(1);
+      orders.set(order, 'released');
+    },
+  },
+  {
+    summary: ({ stock, orders }) => ({
+      stock: stock.value,
+      sold: [...orders.values()].filter((status) => status === 'reserved').length,
+    }),
+  },
+);
 
-  private constructor(
-    [store, web, ...addresses]: readonly string[],
-    coordination: CoordinationStore,
-    onSpan: (span: ReportedSpan) => void,
-  ) {
-    this.#coordination = coordination;
-    this.#settings = new Settings(coordination, 'shop', { initial: {} });
-    this.#directory = mkdtempSync(join(tmpdir(), 'quorate-shop-'));
-    this.web = `http://${web!}`;
-    const all = { web: this.web, store: store!, directory: this.#directory };
-    const processOf = (name: Start['name']): ServiceProcess =>
-      new ServiceProcess({ name, address: name === 'store' ? store! : addresses.pop()!, ...all }, onSpan);
-    this.store = processOf('store');
-    this.stock = [processOf('stock'), processOf('stock')];
-    this.payment = [processOf('payment'), processOf('payment')];
-    this.front = processOf('front');
+export const api = defineService('shop', {
+  restock: method({ input: type<number>(), output: type<number>() }),
+  order: method({ input: type<{ user: string }>(), output: type<string>(), timeoutMs: 30_000 }),
+  summary: method({ output: type<{ stock: number; sold: number }>(), idempotent: true }),
+});
+
+/** The bank and the mail server. After a crash, a call may come again with the same key or order. */
+export interface Outside {
+  /** Resolves with whether the card was accepted. */
+  charge(key: string, user: string, order: string): Promise<boolean>;
+  mail(order: string): Promise<void>;
+  /** How often the books are closed, in milliseconds. @defaultValue an hour */
+  readonly reportEveryMs?: number;
+}
+
+interface Sale {
+  readonly order: string;
+  readonly user: string;
+}
+
+/** A database keeps no state. The shop then keeps no stock, and sells without a limit. */
+type ShopApp = Omit<App<typeof shopState>, 'state'> & { readonly state: App<typeof shopState>['state'] | undefined };
+
+/** Returns the sagas for `openApp`, and a function that starts the shop on that app. Call it once in each process. */
+export function createShop(outside: Outside) {
+  let app: ShopApp;
+  const sales = () => app.streams.stream<Sale>('sales', { partitions: 4 });
+
+  const checkout = saga('checkout', async (step, { order, user }: Sale) => {
+    const charge = async ({ key }: { key: string }) => {
+      if (!(await outside.charge(key, user, order))) throw new FinalError('the card was refused');
+    };
+    await step('reserve', () => app.state?.reserve(order), { undo: () => app.state?.release(order) });
+    await step('charge', charge, { pivot: true });
+    await step('publish', () => sales().append({ id: order, key: user, data: { order, user } }));
+  });
+
+  async function start(opened: ShopApp) {
+    app = opened;
+    const mails = app.jobs.queue<Sale>('mails');
+    sales().consume('mail', ({ data }) => mails.add(data, { id: data.order, key: data.user }));
+    mails.work(({ input }) => outside.mail(input.order), { concurrency: 4 });
+
+    const books = new Mutex(app.store, 'books');
+    const reports = app.jobs.queue('reports');
+    reports.work(({ id, signal }) => books.run(async () => void (await app.store.put('last-report', id)), { signal }));
+    await reports.schedule('books', { everyMs: outside.reportEveryMs ?? 3_600_000 });
+
+    const numbers = new IdBlocks(app.store, 'orders');
+    const limiter = app.rateLimiter('orders', { limit: 600, windowMs: 60_000 });
+    return implement(api, {
+      restock: (count) => stockOf(app).restock(count),
+      summary: () => stockOf(app).summary(),
+      async order({ user }) {
+        if (!(await limiter.allow(user))) throw new RequestError('rate-limited', 'too many orders');
+        const order = `order-${await numbers.next()}`;
+        await app.sagas.run(checkout, order, { order, user }).catch((error: unknown) => {
+          throw isQuorateError(error, 'transaction-aborted') ? new RequestError('refused', error.message) : error;
+        });
+        return order;
+      },
+    });
   }
 
-  /** Prepares a shop; `start` starts its processes. */
-  static async open(onSpan: (span: ReportedSpan) => void): Promise<Shop> {
-    const addresses = await freeAddresses(7);
-    return new Shop(addresses, await connectStore({ members: { store: addresses[0]! } }), onSpan);
-  }
+  return { sagas: [checkout], start };
+}
 
-  async start(): Promise<void> {
-    await this.store.start();
-    await Promise.all([...this.stock, ...this.payment, this.front].map((service) => service.start()));
-  }
-
-  /** Changes settings in all processes, while they run. */
-  async set(values: object): Promise<void> {
-    const { value } = await this.#settings.get();
-    await this.#settings.set({ ...value, ...values });
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    const all = [this.front, ...this.stock, ...this.payment, this.store];
-    await Promise.all(all.map((service) => service.stop('SIGKILL')));
-    await this.#coordination.close();
-    rmSync(this.#directory, { recursive: true, force: true });
-  }
+function stockOf({ state }: ShopApp) {
+  if (state === undefined) throw new RequestError('not-supported', 'this shop keeps no stock');
+  return state;
 }

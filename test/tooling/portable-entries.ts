@@ -1,6 +1,7 @@
 import { entries } from '../../scripts/entries.js';
 
 const needNode = [
+  'quorate/app',
   'quorate/id/node',
   'quorate/hashing/node',
   'quorate/balancer/node',

@@ -1,6 +1,6 @@
 import { readdirSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { parseOptions } from '../../examples/shop/options.js';
+import { parseOptions } from '../../examples/rpc-shop/options.js';
 import { exampleForTests } from '../process/example.js';
 
 const TIMEOUT_MS = 90_000;

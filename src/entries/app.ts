@@ -1,0 +1,6 @@
+/**
+ * A whole application from one URL, on Node.js: `openApp` gives a store, jobs, streams, sagas, rate limits and your state.
+ *
+ * @module app
+ */
+export type { App, AppSettings } from '../services/app/app.js';
