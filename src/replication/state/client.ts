@@ -5,6 +5,7 @@ import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/opti
 import { reporter, type ReportOptions } from '../../base/core/report.js';
 import { checkClock, systemRandom } from '../../base/core/system.js';
 import type { Transport } from '../../base/core/transport.js';
+import { afterOtherWork } from '../../base/waiting/work.js';
 import { checkGroup } from '../../io/driver/group.js';
 import { checkReporting } from '../../io/driver/node-options.js';
 import { LeaderRoute, type AskOptions } from '../sessions/leader-route.js';
@@ -164,12 +165,13 @@ export function openClientWith<State extends AnyState, More extends object>(
     repeated: (name, ask, signal) => caller.repeated(name, ask, signal),
   });
   const stopLearning = every(clock, LEARN_EVERY_MS, () => requests.inBackground(() => route.learnMembers()));
-  const close = async (): Promise<void> => {
-    stopLearning();
-    watches.close();
-    await caller.close();
-    await requests.close();
-  };
+  const close = (): Promise<void> =>
+    afterOtherWork(null, async () => {
+      stopLearning();
+      watches.close();
+      await caller.close();
+      await requests.close();
+    });
   return {
     ...clusterCalls({ ...settings, route }),
     ...more({ ...settings, route }),

@@ -3,6 +3,7 @@ import { isQuorateError, QuorateError } from '../../base/core/errors.js';
 import type { Journal } from '../../base/core/journal.js';
 import type { Transport } from '../../base/core/transport.js';
 import { WakeablePause, whileHeld, withLimit } from '../../base/waiting/index.js';
+import { afterOtherWork } from '../../base/waiting/work.js';
 import { isPromise } from '../../base/core/returned.js';
 import type { ChannelRequests, Requests } from '../../io/requests/request.js';
 import { keepInCluster } from '../log/cluster-requests.js';
@@ -270,7 +271,15 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
     this.#serve(openStateRequests(transport, group, { clock, ...reporting }), false);
   }
 
-  async stop(): Promise<void> {
+  stop(): Promise<void> {
+    return afterOtherWork(null, () => this.#stop());
+  }
+
+  close(): Promise<void> {
+    return afterOtherWork(null, () => this.#close());
+  }
+
+  async #stop(): Promise<void> {
     this.#upkeep.stop();
     this.#watches.close();
     await this.#caller.drain(DRAIN_MS);
@@ -280,7 +289,7 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
     await this.close();
   }
 
-  async close(): Promise<void> {
+  async #close(): Promise<void> {
     this.#upkeep.close();
     this.#watches.close();
     await this.node.close();

@@ -3,12 +3,16 @@ import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ClosedError, systemClock } from 'quorate/core';
 import { VirtualClock } from 'quorate/testing';
 import type * as Shutdown from '../../../src/base/waiting/shutdown.js';
+import { addWork, afterOtherWork, setStopping } from '../../../src/base/waiting/work.js';
 import { catchWarnings } from '../../warnings.js';
 
 const STOP_MS = 700;
 let copies = 0;
 
-afterEach(() => void vi.restoreAllMocks());
+afterEach(() => {
+  vi.restoreAllMocks();
+  setStopping(undefined);
+});
 
 /** Mocks the process. The module stops only once, so each call loads a copy. */
 async function mockProcess() {
@@ -88,6 +92,18 @@ describe('a process without a signal handler of its own', () => {
     expect(onError.mock.calls).toMatchObject([[{ code: 'timeout' }], [{ message: 'stuck' }]]);
     expect(last).toHaveBeenCalledOnce();
     expect(await exitsWithin(1)).toBe(true);
+  });
+
+  it('drains work for an engine that a stop function closes, but not for one that other code closes', async () => {
+    const { stopOnSignals, terminate, exitsWithin, stopSlowly } = await mockProcess();
+    const seen: string[] = [];
+    const close = (name: string) => afterOtherWork(null, async () => void seen.push(name));
+    onTestFinished(addWork({ kind: 'handlers', isBusy: () => true, drain: async () => seen.push('drain') }));
+    stopOnSignals(() => stopSlowly().then(() => close('inside')));
+    terminate();
+    await close('outside');
+    await exitsWithin(STOP_MS);
+    expect(seen).toEqual(['outside', 'drain', 'inside']);
   });
 
   it('exits at once at a second signal', async () => {

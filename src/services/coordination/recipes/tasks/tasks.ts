@@ -100,6 +100,8 @@ export interface TaskStatus {
  * A durable task queue. Tasks start in the order in which they became due. Each task runs at least once. It runs again,
  * from its last checkpoint, if it fails or its worker dies or is cut off. Two workers can briefly run the same task, so
  * send the task's `token` with each effect that must happen only once.
+ *
+ * Prefer `quorate/jobs`, unless your only server is etcd, Consul, ZooKeeper or NATS.
  */
 export class Tasks<Input = unknown, Result = unknown> {
   readonly #store: CoordinationStore;

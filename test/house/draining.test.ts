@@ -1,0 +1,167 @@
+import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { memoryStore } from 'quorate/coordination';
+import { ClosedError, pause } from 'quorate/core';
+import { openSchedule } from 'quorate/jobs';
+import { memoryJobs } from 'quorate/jobs/embedded';
+import { counter, defineState, openClient, openReplica } from 'quorate/state';
+import { MemoryJournal } from 'quorate/storage/memory';
+import { memoryStreams } from 'quorate/stream';
+import { VirtualClock } from 'quorate/testing';
+import { MemoryTransactionStore, openCoordinator, saga } from 'quorate/transaction';
+import { MemoryNetwork } from 'quorate/transport/memory';
+import { FinalError, verdictOf } from '../../src/base/waiting/verdict.js';
+import { addWork, afterOtherWork, setStopping } from '../../src/base/waiting/work.js';
+import { drainApp } from '../../src/services/app/drain.js';
+
+afterEach(() => setStopping(undefined));
+
+/** Parts that were opened one by one. Each function of `begin` starts a handler. */
+function openParts() {
+  const clock = new VirtualClock();
+  const options = { clock, onError: () => {} };
+  const store = memoryStore(options);
+  const jobs = memoryJobs(options);
+  const streams = memoryStreams(options);
+  const handle = vi.fn<(signal: AbortSignal) => Promise<unknown>>();
+  const order = saga('order', (step) => step('pay', ({ signal }) => handle(signal), { pivot: true }));
+  const sagas = openCoordinator({ ...options, store: new MemoryTransactionStore({ clock }), transactions: [order] });
+  const worker = jobs.queue('mails').work(({ signal }) => handle(signal));
+  streams.stream('sales', { partitions: 1 }).consume('mail', (_, { signal }) => handle(signal));
+  const begin = {
+    job: () => jobs.queue('mails').add(1),
+    record: () => streams.stream('sales', { partitions: 1 }).append({ data: 1 }),
+    step: () => sagas.start(order, 'order-1'),
+    slot: () => openSchedule(store, 'report', { everyMs: 1000 }, ({ signal }) => handle(signal)),
+  };
+  const parts = { store, jobs, streams, sagas };
+  const endsWithin = async (ms: number, promise: Promise<unknown>): Promise<boolean> => {
+    const ended = vi.fn();
+    void promise.then(ended);
+    await clock.run(ms);
+    return ended.mock.calls.length > 0;
+  };
+  const closeAll = () => Promise.all(Object.values(parts).map((part) => part.close()));
+  onTestFinished(async () => void (await endsWithin(11_000, drainApp(parts).then(closeAll))));
+  const useAll = () =>
+    Promise.all([
+      store.put('key', 'value'),
+      jobs.queue('other').add(1),
+      streams.stream('other').append({ data: 1 }),
+      sagas.send('none', 'paid').catch((error: unknown) => expect(error).not.toBeInstanceOf(ClosedError)),
+    ]);
+  return { clock, parts, worker, handle, begin, endsWithin, closeAll, useAll };
+}
+
+describe.each(['job', 'record', 'step', 'slot'] as const)('a running %s can use all parts', (kind) => {
+  async function openBusy() {
+    const opened = openParts();
+    const used = vi.fn();
+    opened.handle.mockImplementation(() => pause(opened.clock, 5000).then(opened.useAll).then(used));
+    await opened.endsWithin(2000, opened.begin[kind]());
+    return { ...opened, used };
+  }
+
+  const closed = ['store', 'jobs', 'streams', 'sagas'] as const;
+  it.each(kind === 'step' ? closed.slice(0, 3) : closed)('when a signal closes %s first', async (name) => {
+    const { parts, endsWithin, used } = await openBusy();
+    setStopping(() => true);
+    expect(await endsWithin(6000, parts[name].close())).toBe(true);
+    expect(used).toHaveBeenCalledOnce();
+  });
+
+  it('when its app closes, which leaves other apps alone', async () => {
+    const other = openParts();
+    const { parts, endsWithin, closeAll, used } = await openBusy();
+    expect(await endsWithin(6000, drainApp(parts).then(closeAll))).toBe(true);
+    expect(used).toHaveBeenCalledOnce();
+    expect(other.worker.status().state).toBe('working');
+  });
+});
+
+it.each(['stop', 'close', 'client'] as const)('a state stays usable for a running job: %s', async (how) => {
+  const { clock, handle, begin, endsWithin } = openParts();
+  const network = new MemoryNetwork({ clock });
+  const state = defineState({ sold: counter() }, { sell: ({ sold }) => sold.add(1) });
+  const opening = openReplica({
+    clock,
+    state,
+    transport: network.transport('a'),
+    journal: new MemoryJournal(),
+    members: { a: null },
+  });
+  await endsWithin(1000, opening);
+  const member = await opening;
+  const client = openClient({ clock, state, transport: network.transport('b'), members: ['a'] });
+  const sold = vi.fn();
+  handle.mockImplementation(() =>
+    pause(clock, 3000)
+      .then(() => client.state.sell())
+      .then(sold),
+  );
+  await endsWithin(1000, begin.job());
+  setStopping(() => true);
+  await endsWithin(4000, how === 'client' ? client.close() : member[how]());
+  expect(sold).toHaveBeenCalledOnce();
+  await endsWithin(1000, Promise.all([client.close(), member.close()]));
+});
+
+it.each([[['step']], [['job', 'record', 'step']]] as const)(
+  'endless work %j is aborted after 8 s in all',
+  async (kinds) => {
+    const { clock, parts, handle, begin, endsWithin } = openParts();
+    handle.mockImplementation((signal) => pause(clock, 1e6, signal));
+    await endsWithin(2000, Promise.all(kinds.map((kind) => begin[kind]())));
+    setStopping(() => true);
+    const closing = parts.store.close();
+    expect([await endsWithin(7900, closing), await endsWithin(500, closing)]).toEqual([false, true]);
+    expect(handle.mock.calls.map(([signal]) => signal.aborted)).toEqual(kinds.map(() => true));
+  },
+);
+
+it('a signal leaves an idle worker to later stop functions', async () => {
+  const { clock, parts, worker, handle, begin, endsWithin } = openParts();
+  handle.mockImplementation(() => pause(clock, 3000));
+  await endsWithin(2000, begin.record());
+  setStopping(() => true);
+  expect(await endsWithin(4000, parts.streams.close())).toBe(true);
+  expect(worker.status().state).toBe('working');
+});
+
+it('an engine waits for a job that its own last handler has added', async () => {
+  const { clock, parts, worker, handle, begin, endsWithin, useAll } = openParts();
+  handle.mockImplementationOnce(() =>
+    pause(clock, 3000)
+      .then(begin.job)
+      .then(() => pause(clock, 500)),
+  );
+  handle.mockImplementationOnce(() => pause(clock, 2000).then(useAll));
+  await endsWithin(2000, begin.record());
+  setStopping(() => true);
+  await endsWithin(6000, parts.streams.close());
+  expect(worker.status().done).toBe(1);
+});
+
+it('requests end before handlers drain, and background work after that', async () => {
+  const seen: string[] = [];
+  for (const kind of ['background', 'handlers', 'requests'] as const) {
+    const drain = async (handlersEnded?: Promise<unknown>): Promise<void> => {
+      await handlersEnded;
+      seen.push(kind);
+      await new Promise(setImmediate);
+      seen.push('ended');
+    };
+    onTestFinished(addWork({ kind, isBusy: () => kind === 'requests', drain }));
+  }
+  setStopping(() => true);
+  await afterOtherWork(null, async () => void seen.push('engine'));
+  expect(seen.join(' ')).toBe('requests ended handlers ended background ended engine');
+});
+
+it('only a closed part in a stopping process spares the last attempt', () => {
+  const cause = new ClosedError('Streams');
+  const errors = [new Error('no sale', { cause }), new Error('a bug'), new FinalError('no sale', { cause })];
+  const judge = () => errors.map((error) => verdictOf(error, 1, { maxAttempts: 1, backoffMs: 1, maxBackoffMs: 1 }));
+  expect(judge()[0]).toMatchObject({ isDead: true });
+  setStopping(() => false);
+  expect(judge()).toMatchObject([{ isDead: false, putOffMs: 1000 }, { isDead: true }, { isDead: true }]);
+});
