@@ -1,5 +1,5 @@
 import { joinBytes } from '../../base/core/bytes.js';
-import { MAX_COUNT_BYTES, readCount, type Cursor } from '../../base/core/counts.js';
+import { MAX_COUNT_BYTES, readCount, writeCount, type Cursor } from '../../base/core/counts.js';
 import { MalformedError } from '../../base/core/errors.js';
 import { prepend } from '../log/snapshot-header.js';
 
@@ -50,6 +50,12 @@ export class SnapshotReader {
     this.#bytes = joinBytes(pieces);
     this.#cursor.at = 0;
   }
+}
+
+/** A count, as {@link SnapshotReader.count} reads it. */
+export function encodeCount(count: number): Uint8Array {
+  const bytes = new Uint8Array(MAX_COUNT_BYTES);
+  return bytes.subarray(0, writeCount(bytes, 0, count));
 }
 
 /** The error for an invalid snapshot. */

@@ -18,6 +18,7 @@ import { isWorthRepeating } from '../sessions/attempts.js';
 import type { AskOptions, LeaderRoute } from '../sessions/leader-route.js';
 import { openSession, type Session } from '../sessions/session.js';
 import { valueOf, type CallResult } from './call-result.js';
+import { prefixOfPart } from './combine.js';
 import { CommandRequests } from './command-requests.js';
 import { encodeCall, type StateCall } from './command.js';
 import type { AnyState, Calls } from './define.js';
@@ -39,6 +40,8 @@ export interface CallSettings {
 /** What a {@link Caller} is made with. */
 export interface CallerOptions {
   readonly definition: AnyState;
+  /** Put before the name of each function. Default: nothing */
+  readonly prefix?: string;
   readonly route: LeaderRoute<CallResult>;
   readonly clock: Clock;
   readonly random: () => number;
@@ -82,6 +85,7 @@ export class Caller {
   readonly #over = new AbortController();
   readonly #questions = new Set<Question>();
   readonly #deadlines: Deadlines<Question>;
+  readonly #parts: Caller[] = [];
   /** Opened by the first command. */
   #opening: Opening | null = null;
   /** That session once it is open; `null` before, and after this was closed. */
@@ -100,6 +104,14 @@ export class Caller {
     });
   }
 
+  /** Calls a part of the state. It has a session of its own, so it never queues behind the commands of others. */
+  partOf(name: string): Caller {
+    const definition = this.#options.definition.parts![name]!;
+    const part = new Caller({ ...this.#options, definition, prefix: prefixOfPart(name) });
+    this.#parts.push(part);
+    return part;
+  }
+
   /** A function for each one of the state. */
   calls<State extends AnyState>(settings: CallSettings = {}): Calls<State> {
     const { signal, reads = 'linearizable' } = checkOptions('settings', settings);
@@ -108,12 +120,15 @@ export class Caller {
       throw new InvalidOptionError('reads', reads, "'linearizable' or 'local'");
     }
     const { commands, queries } = this.#options.definition as Readonly<Record<'commands' | 'queries', object>>;
+    const { prefix = '' } = this.#options;
     const calls: Record<string, (...args: readonly unknown[]) => Promise<unknown>> = {};
-    for (const name of Object.keys(commands)) {
-      calls[name] = (...args) => trace(callChannel, { name }, () => this.#command({ name, args }, signal));
+    for (const key of Object.keys(commands)) {
+      const name = prefix + key;
+      calls[key] = (...args) => trace(callChannel, { name }, () => this.#command({ name, args }, signal));
     }
-    for (const name of Object.keys(queries)) {
-      calls[name] = (...args) =>
+    for (const key of Object.keys(queries)) {
+      const name = prefix + key;
+      calls[key] = (...args) =>
         trace(callChannel, { name }, () => this.#query({ name, args }, reads === 'local', signal));
     }
     return Object.freeze(calls) as Calls<State>;
@@ -289,7 +304,9 @@ export class Caller {
     for (const { reject } of this.#questions) reject(new ClosedError('the client of the state'));
     this.#questions.clear();
     this.#deadlines.close();
+    const closing = this.#parts.map((part) => part.close());
     if (this.#opening !== null) await this.#giveUp(this.#opening);
+    await Promise.all(closing);
   }
 }
 

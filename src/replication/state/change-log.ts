@@ -66,6 +66,19 @@ export class ChangeLog {
     }
   }
 
+  /** Runs a step of a command. If it throws, its changes are taken back, since the command may catch the error. */
+  atomically<Result>(step: () => Result): Result {
+    this.requireOpen();
+    const begun = this.#noted;
+    try {
+      return step();
+    } catch (error) {
+      undo(this.#notes, begun, this.#noted);
+      this.#noted = begun;
+      throw error;
+    }
+  }
+
   /** Takes back all that the last command has changed. */
   takeBack(): void {
     undo(this.#notes, this.#begun, this.#noted);

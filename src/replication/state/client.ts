@@ -12,11 +12,12 @@ import { LeaderRoute, type AskOptions } from '../sessions/leader-route.js';
 import type { CallResult } from './call-result.js';
 import { Caller, type CallSettings } from './caller.js';
 import { clusterCalls, type ClusterCalls, type OperatorRoute } from './cluster/calls.js';
+import { prefixOfPart } from './combine.js';
 import type { AnyState, Calls } from './define.js';
 import { every } from './every.js';
 import { openStateRequests, roomOf } from './service.js';
 import { READ } from './watches/protocol.js';
-import { Watches, type WatchQuery } from './watches/watches.js';
+import { Watches, type WatchOptions, type WatchQuery } from './watches/watches.js';
 
 /** Options shared by members and clients. */
 export interface ClientSettings<State extends AnyState = AnyState> extends ReportOptions {
@@ -96,6 +97,25 @@ export interface WithNews {
 export interface WithRoom {
   /** How many bytes fit into a request or an answer. */
   readonly roomBytes?: number | undefined;
+}
+
+/** The calls and watches of one part of a state. */
+export type PartClient<Part extends AnyState> = Pick<StateClient<Part>, 'with' | 'watch'>;
+
+/** What they have for a state from `combineStates`. */
+export interface WithParts {
+  /** Call it once for each part. */
+  readonly partOf: <Part extends AnyState>(name: string) => PartClient<Part>;
+}
+
+/** Makes {@link WithParts.partOf}. */
+export function partsOn(caller: Caller, watches: Watches): WithParts['partOf'] {
+  return <Part extends AnyState>(name: string): PartClient<Part> => {
+    const part = caller.partOf(name);
+    const watch = (query: string, args: readonly unknown[] = [], options?: WatchOptions): unknown =>
+      watches.follow(prefixOfPart(name) + query, args, options?.signal);
+    return { with: (settings) => part.calls(settings), watch: watch as WatchQuery<Part> };
+  };
 }
 
 /** How often a client that meets with no refusal asks who the members are, in milliseconds. */
@@ -181,6 +201,7 @@ export function openClientWith<State extends AnyState, More extends object>(
     ask: (body, given) => caller.ask(body, given),
     status: () => ({ members: route.members, leader: route.leader, knownLeader: route.knownLeader }),
     ...({ news: route.news, roomBytes: roomOf(transport, settings.group) } satisfies WithNews & WithRoom),
+    ...({ partOf: partsOn(caller, watches) } satisfies WithParts),
     close,
     [Symbol.asyncDispose]: close,
   };

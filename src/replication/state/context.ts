@@ -1,3 +1,4 @@
+import { QuorateError } from '../../base/core/errors.js';
 import { nextRandom, seedRandom, type RandomState } from '../../base/core/random.js';
 
 /** The context that a query gets along with the collections. */
@@ -26,6 +27,12 @@ export class StateContext implements CommandContext {
   time = 0;
   index = 0;
   #random: RandomState | null = null;
+
+  /** Replaced in a state that has queues. `quorate/app` declares its type. */
+  addJob: (...args: readonly unknown[]) => string = () => {
+    const remedy = 'open the state with openApp of quorate/app, or in tests with openTestApp';
+    throw new QuorateError('not-supported', `context.addJob needs queues in the log of the state; ${remedy}`);
+  };
 
   /** A command begins, or begins again. */
   begin(index: number, time: number): void {

@@ -73,6 +73,10 @@ export interface StateDefinition<
   restoredFromBackup?(this: void, state: CommandState<C>, index: number): void;
   /** Set if a part of this package keeps its data in the state. @internal */
   readonly part?: Part;
+  /** See `combineStates`. @internal */
+  readonly parts?: Readonly<Record<string, AnyState>>;
+  /** Set in the part that `context.addJob` writes to. @internal */
+  addJob?(this: void, state: CommandState<C>, ...args: readonly unknown[]): string;
   /**
    * For queries that run after nearly every command: all collections that the query reads, which must be counters or
    * ordered maps without expiries. A leader then hides its uncommitted changes only in these. @internal

@@ -12,7 +12,7 @@ import { LeaderNews } from '../sessions/leader-news.js';
 import { LeaderRoute, type AskOptions } from '../sessions/leader-route.js';
 import { valueOf, type CallResult } from './call-result.js';
 import { Caller, type CallSettings } from './caller.js';
-import type { CheckedSettings } from './client.js';
+import { partsOn, type CheckedSettings, type WithParts } from './client.js';
 import { clusterCalls, type ClusterCalls } from './cluster/calls.js';
 import { announceGroup } from './cluster/groups.js';
 import type { ServeBackup } from './cluster/service.js';
@@ -37,6 +37,8 @@ export interface ReplicaParts<Node> extends Pick<Replica, 'transport' | 'journal
   /** Closes what belongs to the replica, after it. */
   readonly closeOthers: () => Promise<void>;
   readonly serveBackup?: ServeBackup;
+  /** Whether the node belongs to another replica: see `SharedMachine`. */
+  readonly isGuest?: boolean;
   /** Whether it asks for a log of calls. */
   readonly wantsCalls: boolean;
   readonly revertTo: number | undefined;
@@ -92,7 +94,8 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
       done: (): Promise<void> => this.#caller.open(),
     }));
     const { peers, versions, dispatcher, commands } = upkeep;
-    const hub = (this.#hub = new WatchHub({ ...settings, id, machine, serves: () => versions.refusal() === null }));
+    const serves = (call: Uint8Array): boolean => versions.refusalOfQuery(call) === null;
+    const hub = (this.#hub = new WatchHub({ ...settings, id, machine, serves }));
     machine.observer = hub;
     const leaderNews = new LeaderNews(node, clock, MOST_QUESTIONS);
     const service = (this.#service = new StateService({
@@ -127,7 +130,7 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
       definition,
       route,
       ask: (query, signal) => service.ask(query, signal),
-      keepAlive: true,
+      keepAlive: definition.part !== 'app', // an idle application writes nothing
     }));
     this.#watches = new Watches({
       ...settings,
@@ -149,10 +152,10 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
 
   /** Serves clients, and follows what happens to the node. */
   #begin(leaderNews: LeaderNews): void {
-    const { node, requests, listeners } = this.#parts;
+    const { node, requests, listeners, isGuest = false } = this.#parts;
     const { group, state, clock } = this.#settings;
     this.#serve(requests, true);
-    requests.onClose.add(announceGroup(this.transport, { group, part: state.part ?? 'state' }, clock));
+    if (!isGuest) requests.onClose.add(announceGroup(this.transport, { group, part: state.part ?? 'state' }, clock));
     listeners.add(() => this.#upkeep.applied());
     node.on('members', () => this.#clusterChanged());
     node.on('leader', () => (this.#clusterChanged(), leaderNews.leaderChanged()));
@@ -193,6 +196,10 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
   /** As of `CollectionMachine`: for a gate. */
   newCallsIn(command: Uint8Array): StateCall[] {
     return this.#parts.machine.newCallsIn(command);
+  }
+
+  get partOf(): WithParts['partOf'] {
+    return partsOn(this.#caller, this.#watches);
   }
 
   with(settings: CallSettings): Calls<State> {

@@ -13,6 +13,7 @@ import { CallLog } from './calls/call-log.js';
 import type { Effects } from './calls/comparison.js';
 import { stamped, startOfCommand } from './calls/stamp.js';
 import type { ChangeVisitor, Reads } from './change-log.js';
+import { isOfPart } from './combine.js';
 import { nameOfCall, readCall, unknownFunction, type StateCall } from './command.js';
 import { Contents } from './contents.js';
 import type { AnyState } from './define.js';
@@ -195,7 +196,7 @@ export class CollectionMachine implements StateMachine<Answer> {
     if (command === null || !('payload' in command) || command.payload === null) return false;
     const name = nameOfCall(command.payload);
     const { store } = this.contents;
-    if (store.hasCommand(name)) return true;
+    if (store.hasCommand(name)) return !isOfPart(name);
     if (name === ANNOUNCEMENT || name === BATCHES || (name === UPDATES && store.canRedo)) return false;
     throw unknownFunction(name);
   }
@@ -230,8 +231,8 @@ export class CollectionMachine implements StateMachine<Answer> {
 
   /** Runs a query on what is committed. @param reads - is told what it reads */
   query(call: StateCall, reads: QueryReads | null = null): CallResult {
-    if (!Object.hasOwn(this.#definition.queries as object, call.name)) throw unknownFunction(call.name);
     const { store } = this.contents;
+    if (!store.hasQuery(call.name)) throw unknownFunction(call.name);
     this.contents.showCommitted(store.readBy(call.name));
     const outer = store.changes.reads;
     store.changes.reads = reads ?? outer;

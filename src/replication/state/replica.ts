@@ -231,7 +231,7 @@ export async function openReplicaOn<State extends AnyState, Node extends Replica
 export async function openLogReplica<State extends AnyState, Node extends ReplicaNode>(
   options: LogReplicaOptions<State>,
   openNode: (parts: NodeParts) => Promise<Node>,
-  owned: Pick<ReplicaParts<Node>, 'closeOthers' | 'serveBackup'> = { closeOthers: async () => {} },
+  owned: Pick<ReplicaParts<Node>, 'closeOthers' | 'serveBackup' | 'isGuest'> = { closeOthers: async () => {} },
 ): Promise<Replica<State, Node>> {
   const settings = checkClientSettings(options);
   const { transport, journal, onWarning } = options;

@@ -134,7 +134,7 @@ export class StateService {
     const isLocal = question !== READ && 'query' in question && question.local;
     if (!isLocal) await log.read(signal && { signal });
     if (question === READ) return null;
-    const refusal = versions.refusal();
+    const refusal = versions.refusalOfQuery('query' in question ? question.query : question.$watch);
     if (refusal === null) {
       return 'query' in question ? machine.query(decodeCall(question.query)) : hub.answer(question, signal);
     }

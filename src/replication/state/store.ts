@@ -10,6 +10,7 @@ import { orderedMap } from './collections/ordered-map.js';
 import { queue } from './collections/queue.js';
 import { schedule } from './collections/schedule.js';
 import { Timetable } from './collections/timetable.js';
+import { isOfPart, prefixOfPart } from './combine.js';
 import type { StateCall } from './command.js';
 import { StateContext, type QueryContext } from './context.js';
 import { isName, type AnyState, type CollectionOf, type Collections } from './define.js';
@@ -20,7 +21,17 @@ import { WriteGuard } from './write-guard.js';
 /** Told of a mistake in a function. */
 export type Warn = (warning: QuorateError) => void;
 
-type Functions = Readonly<Record<string, (state: object, ...args: readonly unknown[]) => unknown>>;
+type StateFunction = (state: object, ...args: readonly unknown[]) => unknown;
+
+/** A function, with the collections of its own definition as its first argument. */
+interface Bound {
+  /** The object that has the function, which gets it as `this`. */
+  readonly functions: Readonly<Record<string, StateFunction>>;
+  readonly key: string;
+  readonly state: object;
+  /** See `StateDefinition.narrowQueries`. */
+  readonly reads?: Collection[] | undefined;
+}
 
 /** The kinds of the library. A member can hold such a collection though its program does not know it. */
 const KINDS: readonly (() => CollectionKind)[] = [map, orderedMap, queue, counter, schedule];
@@ -40,10 +51,10 @@ export class Store {
   readonly #declared: Readonly<Record<string, Collection>>;
   /** Those that another release declares. */
   readonly #foreign: NamedCollection[] = [];
-  /** What commands get first. */
-  readonly #state: object;
-  /** Copied for each query. It has the field `context` already, because adding a field to a copy is slow. */
-  readonly #queryState: object;
+  /** The first argument of commands, for the definition and for each of its parts. */
+  readonly #states = new Map<AnyState, object>();
+  readonly #commands = new Map<string, Bound>();
+  readonly #queries = new Map<string, Bound>();
   readonly #warn: Warn | null;
   /** Functions whose mistake was told. */
   readonly #mistakes = new Set<string>();
@@ -63,11 +74,28 @@ export class Store {
       context: this.context,
       hasCommand: (name) => this.hasCommand(name),
     });
-    const kinds = Object.entries(definition.collections as Collections);
-    this.#declared = Object.fromEntries(kinds.map(([name, kind]) => [name, this.#add(name, kind).collection]));
-    this.#state = Object.freeze({ ...this.#declared, context: this.context });
-    this.#queryState = { ...this.#declared, context: null };
+    this.#declared = this.#declare(definition, '');
+    for (const [name, part] of Object.entries(definition.parts ?? {})) this.#declare(part, prefixOfPart(name));
     this.canRedo = this.collections.every(({ collection }) => collection.redo !== undefined);
+  }
+
+  /** Adds the collections and functions of a definition under a prefix. Returns the collections by their plain names. */
+  #declare(definition: AnyState, prefix: string): Record<string, Collection> {
+    const { addJob, narrowQueries } = definition;
+    const { commands, queries } = definition as Record<'commands' | 'queries', Bound['functions']>;
+    const kinds = Object.entries(definition.collections as Collections);
+    const declared = Object.fromEntries(kinds.map(([name, kind]) => [name, this.#add(prefix + name, kind).collection]));
+    const state = Object.freeze({ ...declared, context: this.context });
+    // Copied for each query. It has the field `context` already, because adding a field to a copy is slow.
+    const queryState = { ...declared, context: null };
+    this.#states.set(definition, state);
+    for (const key of Object.keys(commands)) this.#commands.set(prefix + key, { functions: commands, key, state });
+    for (const key of Object.keys(queries)) {
+      const reads = narrowQueries?.get(key)?.map((name) => declared[name]!);
+      this.#queries.set(prefix + key, { functions: queries, key, state: queryState, reads });
+    }
+    if (addJob !== undefined) this.context.addJob = (...args) => this.changes.atomically(() => addJob(state, ...args));
+    return declared;
   }
 
   /** All collections: those of the program, of other releases, and of the library, whose names begin with `$`. */
@@ -82,7 +110,7 @@ export class Store {
     const made = KINDS.map((make) => make()).find((one) => one.kind === kind);
     if (made === undefined) throw unknownCollection(name, kind);
     const added = this.#add(name, made);
-    if (!name.startsWith('$')) this.#foreign.push(added);
+    if (!name.startsWith('$') && !isOfPart(name)) this.#foreign.push(added);
     return added.collection;
   }
 
@@ -131,16 +159,20 @@ export class Store {
 
   /** The collections that a query reads, if the definition lists them. */
   readBy(query: string): Collection[] | undefined {
-    return this.#definition.narrowQueries?.get(query)?.map((name) => this.#declared[name]!);
+    return this.#queries.get(query)?.reads;
   }
 
   hasCommand(name: string): boolean {
-    return Object.hasOwn(this.#definition.commands as object, name);
+    return this.#commands.has(name);
+  }
+
+  hasQuery(name: string): boolean {
+    return this.#queries.has(name);
   }
 
   /** Runs a command, whose changes are noted. What it throws is a result, too: then nothing has changed. */
   run(call: StateCall, index: number, time: number): CallResult {
-    return this.#change(this.#definition.commands as Functions, call, index, time);
+    return this.#change(this.#commands.get(call.name)!, call, index, time);
   }
 
   /** Runs `migrate` or `revert`, as a command. @param other - the version that the data comes from, or goes back to */
@@ -155,7 +187,8 @@ export class Store {
       this.#requireMoved(name);
     };
     this.agenda.keepsExpiries = true;
-    const result = this.#change({ [name]: migration }, { name, args: [] }, index, time);
+    const bound = { functions: { migration }, key: 'migration', state: this.#states.get(this.#definition)! };
+    const result = this.#change(bound, { name, args: [] }, index, time);
     this.agenda.keepsExpiries = false;
     return result;
   }
@@ -163,7 +196,8 @@ export class Store {
   /** Lets the counters of a state of this package jump with the log. */
   restoredFromBackup(index: number, time: number): void {
     this.context.begin(index, time);
-    this.changes.during(() => this.#definition.restoredFromBackup?.(this.#state as never, index));
+    for (const [{ restoredFromBackup }, state] of this.#states)
+      this.changes.during(() => restoredFromBackup?.(state as never, index));
     this.changes.keep();
   }
 
@@ -179,23 +213,23 @@ export class Store {
     }
   }
 
-  #change(functions: Functions, call: StateCall, index: number, time: number): CallResult {
+  #change(command: Bound, call: StateCall, index: number, time: number): CallResult {
     this.context.begin(index, time);
-    const result = this.changes.during(() => this.#resultOf(functions, call, this.#state), this.#guards.get(call.name));
+    const result = this.changes.during(() => this.#resultOf(command, call), this.#guards.get(call.name));
     if (isRefused(result)) this.changes.takeBack();
     return result;
   }
 
   query(call: StateCall, context: QueryContext): CallResult {
-    return this.#resultOf(this.#definition.queries as Functions, call, { ...this.#queryState, context });
+    return this.#resultOf(this.#queries.get(call.name)!, call, context);
   }
 
-  /** What a function returns, or why it throws. */
-  #resultOf(functions: Functions, { name, args }: StateCall, state: object): CallResult {
+  /** What a function returns, or why it throws. @param context - given for a query */
+  #resultOf({ functions, key, state }: Bound, { name, args }: StateCall, context?: QueryContext): CallResult {
     try {
-      const value = functions[name]!(state, ...args);
+      const value = functions[key]!(context === undefined ? state : { ...state, context }, ...args);
       requireSync(name, value);
-      if (state === this.#state && this.changes.writeBack()) warnOfBytes(name);
+      if (context === undefined && this.changes.writeBack()) warnOfBytes(name);
       return value === undefined ? undefined : { value: seal(value) };
     } catch (error) {
       const refusal = refusalOf(error);

@@ -2,6 +2,8 @@ import { QuorateError } from '../../base/core/errors.js';
 import { wellFormed } from '../../base/core/key.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import type { MemberProblem } from '../log/problems.js';
+import { isOfPart, NO_STATE } from './combine.js';
+import { nameOfCall } from './command.js';
 import type { AnyState } from './define.js';
 import type { CollectionMachine } from './machine.js';
 import type { Peers } from './peers.js';
@@ -95,9 +97,8 @@ export class Versions {
   get serving(): NodeId[] {
     const { data } = this;
     const { peers, kind } = this.#options;
-    return peers.all.filter(
-      (member) => (data === 0 || this.#factsOf(member, data).version === data) && !kind.isOutvoted(member),
-    );
+    const fits = (version: number): boolean => (data === 0 ? version !== NO_STATE : version === data);
+    return peers.all.filter((member) => fits(this.#factsOf(member, data).version) && !kind.isOutvoted(member));
   }
 
   /** The members that can bring the data to the version that most have, if it has another. */
@@ -121,6 +122,12 @@ export class Versions {
     return new QuorateError(isOutvoted ? 'not-deterministic' : this.differenceCode, `${message}; ${remedy}`);
   }
 
+  /** As {@link refusal}, for an encoded query. Those of parts run on data of any version. */
+  refusalOfQuery(call: Uint8Array): QuorateError | null {
+    const refusal = this.refusal();
+    return refusal === null || isOfPart(nameOfCall(call)) ? null : refusal;
+  }
+
   /** The code of errors that say why the program and the data differ. */
   get differenceCode(): string {
     return this.#failedMember() === undefined ? 'version-differs' : 'migration-failed';
@@ -133,7 +140,11 @@ export class Versions {
 
   /** Whether the program and the data differ, and that may end without another restart of a member. */
   get isSettling(): boolean {
-    return this.data !== 0 && this.data !== this.own && this.#isChanging;
+    return this.#differs && this.#isChanging;
+  }
+
+  get #differs(): boolean {
+    return this.data !== 0 && this.own !== NO_STATE && this.data !== this.own;
   }
 
   get #isChanging(): boolean {
@@ -151,7 +162,7 @@ export class Versions {
   /** Whether this member will not run functions, however the others are restarted, unless a program is changed. */
   get isStuck(): boolean {
     const { data, own } = this;
-    if (data === 0 || data === own) return false;
+    if (!this.#differs) return false;
     if (own > data) return this.#failure !== null;
     return !this.serving.some((member) => {
       const { reverts, failure } = this.#factsOf(member, data);
@@ -167,6 +178,11 @@ export class Versions {
   #difference(data: number): Pick<MemberProblem, 'message' | 'remedy'> {
     const { id, machine } = this.#options;
     const failed = this.#failedMember();
+    if (this.own === NO_STATE)
+      return {
+        message: `${id} was opened without a state`,
+        remedy: `start a member with version ${data} of the state`,
+      };
     const found = `the data has version ${data}, and the program of ${id} has version ${this.own}`;
     if (failed !== undefined) {
       const message = `${found}; on ${failed}, ${this.#factsOf(failed, data).failure}`;
@@ -189,7 +205,8 @@ export class Versions {
 
   /** The highest version above that of the data which most voters have reached, else the lowest below it to which most have gone back. */
   #agreed(data: number, counted = this.#options.peers.voters): number {
-    const versions = this.#options.peers.voters.map((member) => {
+    const voters = this.#options.peers.voters.filter((member) => this.#factsOf(member, data).version !== NO_STATE);
+    const versions = voters.map((member) => {
       const { wanted, failure } = this.#factsOf(member, data);
       return failure === null && counted.includes(member) ? wanted : data;
     });

@@ -59,6 +59,9 @@ export type WithIsoTime<Options> = Omit<Options, 'runAt'> & {
   readonly runAt?: Date | number | string | undefined;
 };
 
+/** What a new job needs of its process, or of the command that adds it. */
+type Drafter = Pick<Link, 'newId' | 'clock' | 'reporting'>;
+
 export const JOB_KEYS = 'id key priority delayMs runAt children';
 
 /** A job that is not added yet. Made by {@link Queue.child}. */
@@ -93,7 +96,7 @@ export function checkAll(drafts: readonly JobDraft[]): Promise<unknown> {
 
 /** @throws QuorateError with code `not-encodable` or `too-large`; InvalidOptionError */
 export function draftOf(
-  link: Link,
+  link: Drafter,
   rules: QueueRules,
   input: unknown,
   options: WithIsoTime<JobOptions>,
@@ -181,7 +184,7 @@ function checkChildren(given: Iterable<JobDraft>): readonly JobDraft[] {
 }
 
 /** One draft may be the child of several jobs. */
-function renamed(link: Link, job: NewJob): NewJob {
+function renamed(link: Drafter, job: NewJob): NewJob {
   const children = job.children && {
     group: link.newId(),
     jobs: job.children.jobs.map((child) => renamed(link, child)),

@@ -22,9 +22,10 @@ export async function claimDirectory(journal: FileJournal, own: PartGroup): Prom
   const label = await readLabel(directory);
   if (label?.group === own.group ? label.part === own.part : groups.includes(own.group)) return;
   const found = groups.map((group) => (group === label?.group ? describeGroup(label) : `the group ${group}`));
-  const message =
-    `${directory} holds ${found.join(' and ')}, but was opened for ${describeGroup(own)}. Nothing was changed. ` +
-    'Check the directory and the option group (--group); a new part needs an empty directory';
+  const remedy = [own.part, label?.part].includes('app')
+    ? 'openApp cannot share a directory with another opener: open it as before, or use an empty directory'
+    : 'Check the directory and the option group (--group); a new part needs an empty directory';
+  const message = `${directory} holds ${found.join(' and ')}, but was opened for ${describeGroup(own)}. Nothing was changed. ${remedy}`;
   throw new JournalError('journal-mismatch', message, { path: directory });
 }
 

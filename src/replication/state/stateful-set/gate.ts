@@ -25,6 +25,11 @@ export class Gate implements Transport {
     this.#transport = transport;
   }
 
+  /** The transport behind a gate, which clients reach. Any other transport is returned as it is. */
+  static behind(transport: Transport): Transport {
+    return transport instanceof Gate ? transport.#transport : transport;
+  }
+
   /** Lets the messages of this cluster pass. Call it only once. */
   open(cluster: string): void {
     this.#cluster = cluster;

@@ -16,8 +16,8 @@ export interface WatchHubOptions {
   readonly machine: CollectionMachine;
   readonly clock: Clock;
   readonly maxWatches: number;
-  /** Whether this member may run queries. */
-  readonly serves: () => boolean;
+  /** Whether this member may run an encoded query. */
+  readonly serves: (call: Uint8Array) => boolean;
 }
 
 /** The watches that wait with the same call, and have the same answer. */
@@ -169,7 +169,7 @@ export class WatchHub implements Observer {
     const reads = new ReadSet();
     let answer: WatchAnswer | null = null;
     try {
-      if (this.#options.serves()) answer = this.#run(group.call, reads);
+      if (this.#options.serves(group.call)) answer = this.#run(group.call, reads);
     } catch {
       // The watches ask again, and get the error then.
     }

@@ -100,13 +100,19 @@ export class Watches {
 
   /** See {@link WatchQuery}. */
   open(name: string, args: readonly unknown[] = [], options: WatchOptions = {}): QueryWatch<unknown> {
-    const { definition, maxWatches, clock } = this.#options;
+    const { definition } = this.#options;
     checkCallOptions('watch', checkOptions('options', options));
     const signal = checkSignal(options.signal);
     const queries = Object.keys(definition.queries as object);
     if (!queries.includes(name))
       throw new InvalidOptionError('query', name, `the name of a query: ${queries.join(', ')}`);
     if (!Array.isArray(args)) throw new InvalidOptionError('args', args, 'an array of the arguments');
+    return this.follow(name, args, signal);
+  }
+
+  /** As {@link open}, without checking the arguments. */
+  follow(name: string, args: readonly unknown[], signal: AbortSignal | undefined): QueryWatch<unknown> {
+    const { maxWatches, clock } = this.#options;
     const call = checkWatchedCall(encodeCall({ name, args }));
     if (this.#isClosed) throw new ClosedError('the client of the state');
     if (this.#open.size >= maxWatches) throw tooManyWatches('this process', maxWatches);

@@ -104,12 +104,41 @@ export interface StoreSettings {
   readonly onRequest: (body: unknown, signal?: AbortSignal) => unknown;
 }
 
+type ServeOptions = Pick<StoreReplicaOptions, 'clock' | 'random' | 'group' | 'maxBytes'> & ReportOptions;
+
+/** A replica that serves a store. */
+export interface ServedStore<Node extends ReplicaNode> {
+  readonly replica: StoreReplica<Node>;
+  readonly service: StoreService;
+  /** Closing it stops the service and the replica. */
+  readonly access: StoreAccess;
+}
+
 /** Opens a member whose replica is opened by a function. @param heapRoom - given if `maxBytes` is only a default */
 export async function openMemberBy<Node extends ReplicaNode>(
-  options: Pick<StoreReplicaOptions, 'clock' | 'random' | 'group' | 'maxBytes'> & ReportOptions,
+  options: ServeOptions,
   open: (settings: StoreSettings) => Promise<StoreReplica<Node>>,
   heapRoom?: HeapRoom,
 ): Promise<StoreMember<Node>> {
+  const { replica, service, access } = await serveStore(options, open, heapRoom);
+  return Object.assign(createEmbeddedStore(access, options), {
+    ...clusterCallsOf(replica),
+    node: replica.node,
+    transport: replica.transport,
+    journal: replica.journal,
+    status: replica.status.bind(replica),
+    ready: replica.ready.bind(replica),
+    serve: replica.serve.bind(replica),
+    contents: () => service.contents(),
+  });
+}
+
+/** Serves a store on a replica that a function opens. */
+export async function serveStore<Node extends ReplicaNode>(
+  options: ServeOptions,
+  open: (settings: StoreSettings) => Promise<StoreReplica<Node>>,
+  heapRoom?: HeapRoom,
+): Promise<ServedStore<Node>> {
   const { random, group = GROUP } = options;
   const clock = checkClock(options.clock);
   const limit = new SizeLimit(checkMaxBytes(options), options, heapRoom);
@@ -141,14 +170,5 @@ export async function openMemberBy<Node extends ReplicaNode>(
       await replica.stop();
     },
   };
-  return Object.assign(createEmbeddedStore(access, options), {
-    ...clusterCallsOf(replica),
-    node: replica.node,
-    transport: replica.transport,
-    journal: replica.journal,
-    status: replica.status.bind(replica),
-    ready: replica.ready.bind(replica),
-    serve: replica.serve.bind(replica),
-    contents: () => opened.contents(),
-  });
+  return { replica, service: opened, access };
 }

@@ -1,9 +1,8 @@
-import { writeCount, MAX_COUNT_BYTES } from '../../../base/core/counts.js';
 import { ClosedError, QuorateError } from '../../../base/core/errors.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { RecordFile } from '../../../io/driver/record-files.js';
 import type { CommittedCommand, StateMachine } from '../../../replication/log/state-machine.js';
-import { SnapshotReader } from '../../../replication/sessions/snapshot-reader.js';
+import { encodeCount, SnapshotReader } from '../../../replication/sessions/snapshot-reader.js';
 import { findGaps, parsePieceRequest, type Gap, type Sources } from './catch-up.js';
 import type { Cryptography } from './data-keys.js';
 import { Disk } from './disk.js';
@@ -161,9 +160,9 @@ export class StreamsMachine<Answer> implements StateMachine<Answer> {
       encodeStored(head, head.encrypted ? 2 : 1),
       ...tables.map((rows) => new Uint8Array(rows.buffer, 0, rows.byteLength)),
     ];
-    yield countOf(blocks.length);
+    yield encodeCount(blocks.length);
     for (const block of blocks) {
-      yield countOf(block.length);
+      yield encodeCount(block.length);
       for (let at = 0; at < block.length; at += CHUNK_BYTES) yield block.subarray(at, at + CHUNK_BYTES);
     }
     yield* store;
@@ -241,11 +240,6 @@ export class StreamsMachine<Answer> implements StateMachine<Answer> {
     this.#over.abort(new ClosedError('the member'));
     return this.#disk.close();
   }
-}
-
-function countOf(count: number): Uint8Array {
-  const bytes = new Uint8Array(MAX_COUNT_BYTES);
-  return bytes.subarray(0, writeCount(bytes, 0, count));
 }
 
 async function readSaved(reader: SnapshotReader): Promise<SavedState> {

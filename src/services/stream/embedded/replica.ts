@@ -16,6 +16,7 @@ import type { CollectionMachine } from '../../../replication/state/machine.js';
 import { membersLacking } from '../../../replication/state/peers.js';
 import { LOG_REPLICA_KEYS, openReplicaOn, REPLICA_KEYS, tuningOf } from '../../../replication/state/replica.js';
 import type { NodeParts, Replica, ReplicaOptions } from '../../../replication/state/replica.js';
+import type { OnRequest } from '../../../replication/state/service.js';
 import { storeOf } from '../../coordination/embedded/client.js';
 import { openMemberBy, type StoreSettings, type WithoutState } from '../../coordination/embedded/replica.js';
 import { storeState } from '../../coordination/embedded/state.js';
@@ -140,7 +141,7 @@ type Options = Omit<StreamsReplicaOptions, 'transport' | 'journal' | 'files' | '
 const LOG_DEFAULTS = { snapshotEveryBytes: 32 * 1024 ** 2, logMemoryBytes: 8 * 1024 ** 2 };
 
 /** What a member's records need of the platform. */
-interface Platform {
+export interface Platform {
   readonly files: SegmentFiles;
   readonly cryptography?: Cryptography;
 }
@@ -159,21 +160,11 @@ export async function openMemberStreams(
   try {
     const storeOptions = { group: GROUP, ...pickOptions(options, 'clock random group onError log') };
     const store = await openMemberBy(storeOptions, async (settings) => {
-      const onRequest = (body: unknown, signal?: AbortSignal): unknown =>
-        isOfStreams(body) ? records.service.answer(parseRequest(body), signal) : settings.onRequest(body, signal);
+      const onRequest = records.answering(settings.onRequest);
       const state = { ...settings.state, part: 'streams' } as const;
       return (replica = await open({ ...settings, state, onRequest }, (parts) => records.openNode(parts)));
     });
-    const access: StreamsAccess = {
-      store,
-      ask: replica!.ask.bind(replica),
-      news: (replica as WithNews).news!,
-      roomBytes: (replica as WithRoom).roomBytes,
-      follow: (stream, tell) => records.service.follow(stream, 0, tell),
-      close: () => store.close().finally(() => records.close()),
-    };
-    const streams = new Streams(new EmbeddedEngine(access, options), pickOptions(options, LINK_KEYS));
-    records.startUpkeep(access);
+    const streams = records.streamsOn(replica!, store, () => store.close().finally(() => records.close()));
     return Object.assign(streams, { member: operated(replica!) });
   } catch (error) {
     await replica?.close();
@@ -183,7 +174,7 @@ export async function openMemberStreams(
 }
 
 /** What a member of streams has beyond a member of a store. */
-class Records {
+export class Records {
   readonly #options: Options;
   readonly #platform: Platform;
   readonly #limits: Required<StreamsLimits>;
@@ -208,8 +199,14 @@ class Records {
     return this.#service;
   }
 
-  /** Opens the node with a state machine that has the records besides the store. */
-  async openNode(parts: NodeParts): Promise<Node> {
+  /** Answers the requests of streams, and passes the others on. */
+  answering(others: OnRequest): OnRequest {
+    return (body, signal) =>
+      isOfStreams(body) ? this.service.answer(parseRequest(body), signal) : others(body, signal);
+  }
+
+  /** Opens the node with a state machine that has the records besides the store. @param timed - the machine that tells the time */
+  async openNode(parts: NodeParts, timed = parts.stateMachine): Promise<Node> {
     const { transport, group, stateMachine: store } = parts;
     const { random = systemRandom } = this.#options;
     const clock = checkClock(parts.clock);
@@ -236,7 +233,7 @@ class Records {
     machine.start();
     addProblems(node, () => machine.repairs.problems(transport.id));
     requests.serve((body) => machine.piece(body));
-    const stamp = () => ({ time: (store as CollectionMachine).time.read(), ...this.#limits });
+    const stamp = () => ({ time: (timed as CollectionMachine).time.read(), ...this.#limits });
     const keyWanted = (): string | undefined => {
       const keyId = cryptography?.keyIdOf(parts.journal);
       const madeFor = `${transport.id} ${keyId}`;
@@ -255,11 +252,21 @@ class Records {
     return node;
   }
 
-  /** Call it once the node is open. */
-  startUpkeep(access: StreamsAccess): void {
+  /** Makes the streams, and starts their upkeep. Call it once the node is open. @param store - keeps the groups */
+  streamsOn(replica: Pick<Replica, 'ask'>, store: StreamsAccess['store'], close: () => Promise<void>): Streams {
+    const access: StreamsAccess = {
+      store,
+      ask: replica.ask.bind(replica),
+      news: (replica as WithNews).news!,
+      roomBytes: (replica as WithRoom).roomBytes,
+      follow: (stream, tell) => this.service.follow(stream, 0, tell),
+      close,
+    };
+    const streams = new Streams(new EmbeddedEngine(access, this.#options), pickOptions(this.#options, LINK_KEYS));
     const parts = this.#upkeep!;
     const limit = { signal: parts.signal, timeoutMs: ATTEMPT_MS, idempotent: true };
     void runUpkeep({ ...parts, askLeader: (request) => access.ask(request, limit) });
+    return streams;
   }
 
   close(): Promise<unknown> {

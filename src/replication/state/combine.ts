@@ -1,0 +1,25 @@
+import type { AnyState } from './define.js';
+
+/** The version of a program that has no state of its own. It has no say in the version of the data. */
+export const NO_STATE = 0;
+
+/**
+ * Adds states of this package to the state of a user, so that one command can change several of them. Their collections
+ * and functions are stored and called as `PART.NAME`. The user's version does not apply to them.
+ */
+export function combineStates<State extends AnyState>(
+  own: State | undefined,
+  parts: Readonly<Record<string, AnyState>>,
+): State {
+  return { ...(own ?? ({ collections: {}, commands: {}, queries: {}, version: NO_STATE } as State)), parts };
+}
+
+/** What the names of a part begin with. */
+export function prefixOfPart(part: string): string {
+  return `${part}.`;
+}
+
+/** Whether a function or a collection belongs to a part. The names of users have no dot. */
+export function isOfPart(name: string): boolean {
+  return name.includes('.');
+}

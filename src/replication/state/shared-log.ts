@@ -1,0 +1,134 @@
+import { joinBytes } from '../../base/core/bytes.js';
+import { QuorateError } from '../../base/core/errors.js';
+import { clusterIds } from '../log/cluster-requests.js';
+import { onNodeFailure, tellNodeFailure } from '../log/node-failure.js';
+import type { CommittedCommand, StateMachine } from '../log/state-machine.js';
+import { encodeCount, SnapshotReader } from '../sessions/snapshot-reader.js';
+import type { Answer } from './call-result.js';
+import type { ReplicaNode } from './replica.js';
+
+/*
+ * The entries of the host, which is machine 0, stand in the log as they are: their first byte is below TAG. An entry of
+ * guest N stands behind the byte TAG + N. Behind TAG itself stands the first command, which all machines apply.
+ *
+ * A snapshot holds the number of machines, and then for each its chunks, each behind its length, and a 0.
+ */
+const TAG = 0xa0;
+
+type Machine = StateMachine<Answer>;
+type Chunks = ReturnType<Machine['snapshot']>;
+
+/**
+ * Lets several replicas share one log and one snapshot. The host owns the node, and each guest gets a {@link guestNode}.
+ * Each replica keeps its own sessions, versions and kind of entries.
+ */
+export class SharedMachine implements Machine {
+  readonly snapshotIsFrozen = true;
+  readonly #machines: Machine[];
+
+  constructor(host: Machine) {
+    this.#machines = [host];
+  }
+
+  /** Returns the number of the guest. Add all guests before the node opens, always in the same order. */
+  addGuest(machine: Machine): number {
+    return this.#machines.push(machine) - 1;
+  }
+
+  apply(entries: readonly CommittedCommand[]): readonly Answer[] {
+    const answers: Answer[] = [];
+    while (answers.length < entries.length) {
+      const tag = tagOf(entries[answers.length]!.data);
+      let end = answers.length + 1;
+      while (end < entries.length && tagOf(entries[end]!.data) === tag) end++;
+      const run = entries.slice(answers.length, end).map(({ index, data }) => ({ index, data: untagged(data) }));
+      const [results] = this.#machinesOf(tag).map((machine) => machine.apply(run) as readonly Answer[]);
+      for (const result of results!) answers.push(result);
+    }
+    return answers;
+  }
+
+  #machinesOf(tag: number | null): readonly Machine[] {
+    if (tag === TAG) return this.#machines;
+    const number = tag === null ? 0 : tag - TAG;
+    if (number >= this.#machines.length) throw this.#unknownFormat(`an entry of the log is for state ${number + 1}`);
+    return [this.#machines[number]!];
+  }
+
+  checkCommand(entry: Uint8Array): void {
+    for (const machine of this.#machinesOf(tagOf(entry))) machine.checkCommand!(untagged(entry));
+  }
+
+  firstCommand(): Uint8Array {
+    return joinBytes([Uint8Array.of(TAG), this.#machines[0]!.firstCommand!()]);
+  }
+
+  async restoredFromBackup(index: number): Promise<void> {
+    for (const machine of this.#machines) await machine.restoredFromBackup!(index);
+  }
+
+  snapshot(): Chunks {
+    return framed(this.#machines.map((machine) => machine.snapshot()));
+  }
+
+  async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
+    const reader = new SnapshotReader(chunks);
+    const count = await reader.count('the number of states');
+    if (count !== this.#machines.length) throw this.#unknownFormat(`the snapshot has ${count} states`);
+    for (const machine of this.#machines) await machine.restore(unframed(reader));
+  }
+
+  #unknownFormat(found: string): QuorateError {
+    const remedy = 'install the version of quorate that wrote it';
+    return new QuorateError('unknown-format', `${found}, and this member has ${this.#machines.length}; ${remedy}`);
+  }
+}
+
+function tagOf(entry: Uint8Array): number | null {
+  return entry[0]! >= TAG ? entry[0]! : null;
+}
+
+function untagged(entry: Uint8Array): Uint8Array {
+  return tagOf(entry) === null ? entry : entry.subarray(1);
+}
+
+async function* framed(snapshots: readonly Chunks[]): AsyncGenerator<Uint8Array> {
+  yield encodeCount(snapshots.length);
+  for (const snapshot of snapshots) {
+    for await (const chunk of snapshot) if (chunk.length > 0) yield joinBytes([encodeCount(chunk.length), chunk]);
+    yield encodeCount(0);
+  }
+}
+
+async function* unframed(reader: SnapshotReader): AsyncGenerator<Uint8Array> {
+  for (;;) {
+    const length = await reader.count('the size of a chunk');
+    if (length === 0) return;
+    yield await reader.bytes('a chunk', length);
+  }
+}
+
+/**
+ * The node of a {@link SharedMachine} as a guest uses it. A guest cannot close it.
+ *
+ * @param stop - stops the host. The guest serves clients until then
+ */
+export function guestNode(node: ReplicaNode, guest: number, stop: () => Promise<void>): ReplicaNode {
+  const tag = Uint8Array.of(TAG + guest);
+  const close = async (): Promise<void> => {};
+  const view: ReplicaNode = {
+    propose: (command, options) => node.propose(joinBytes([tag, command]), options),
+    read: (options) => node.read(options),
+    ready: (options) => node.ready(options),
+    on: (event, listener) => node.on(event, listener),
+    status: () => node.status(),
+    snapshot: () => node.snapshot(),
+    changeMembers: (change, options) => node.changeMembers(change, options),
+    stop,
+    close,
+    [Symbol.asyncDispose]: close,
+  };
+  clusterIds.set(view, clusterIds.get(node)!);
+  onNodeFailure(node, () => tellNodeFailure(view));
+  return view;
+}

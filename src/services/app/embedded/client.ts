@@ -1,0 +1,67 @@
+import { pickOptions } from '../../../base/core/options.js';
+import { checkClock } from '../../../base/core/system.js';
+import { withLimit } from '../../../base/waiting/index.js';
+import { READY_TIMEOUT_MS, type ReadyOptions } from '../../../replication/log/ready.js';
+import {
+  CLIENT_KEYS,
+  openClient,
+  openClientWith,
+  type ClientOptions,
+  type StateClient,
+} from '../../../replication/state/client.js';
+import { clusterCallsOf, type OperatorRoute } from '../../../replication/state/cluster/calls.js';
+import type { AnyState } from '../../../replication/state/define.js';
+import { storeOf, type StoreClient } from '../../coordination/embedded/client.js';
+import { storeState } from '../../coordination/embedded/state.js';
+import type { ClientJobs } from '../../jobs/embedded/replica.js';
+import { clientStreams, type ClientStreams } from '../../stream/embedded/replica.js';
+import { closerOf, partsOfState, type EmbeddedParts, type OfApp } from './parts.js';
+import { appState, GROUP, STORE_GROUP, STREAMS_GROUP } from './state.js';
+
+/** The parts of an application whose members are other processes. */
+export interface AppClient<State extends AnyState = AnyState, More = object> extends EmbeddedParts<State> {
+  readonly store: StoreClient;
+  readonly jobs: ClientJobs;
+  readonly streams: ClientStreams;
+  /** The client of the user's state, which also operates the cluster. */
+  readonly cluster: StateClient<State> & More;
+}
+
+/**
+ * Opens a client of all parts on a transport, which stays open when the client closes.
+ *
+ * @param more - makes further calls for operators
+ * @throws whatever `openClient` throws
+ */
+export function openAppClient<State extends AnyState, More extends object = object>(
+  options: OfApp<ClientOptions, State>,
+  more: (operator: OperatorRoute) => More = () => ({}) as More,
+): AppClient<State, More> {
+  const known = { ...pickOptions(options, `${CLIENT_KEYS} transport`), members: [...options.members] };
+  const cluster = openClientWith({ ...known, group: GROUP, state: appState<State>(options) }, more);
+  try {
+    const operator = clusterCallsOf(cluster);
+    const parts = partsOfState<State>(cluster, options);
+    const jobs = Object.assign(parts.jobs, { cluster: operator });
+    const clientOf = (group: string): StateClient<typeof storeState> =>
+      openClient({ ...known, group, state: storeState });
+    const store = Object.assign(storeOf(clientOf(STORE_GROUP), options), operator);
+    const streams = clientStreams(clientOf(STREAMS_GROUP), operator, options);
+    const ready = async ({ signal, timeoutMs = READY_TIMEOUT_MS }: ReadyOptions = {}): Promise<void> => {
+      const limit = { clock: checkClock(options.clock), signal, timeoutMs, what: 'the cluster' };
+      await withLimit(limit, (either) => cluster.clusterStatus({ signal: either }));
+    };
+    return {
+      ...parts,
+      store,
+      jobs,
+      streams,
+      cluster,
+      ready,
+      close: closerOf({ jobs, streams, store }, () => cluster.close()),
+    };
+  } catch (error) {
+    void cluster.close();
+    throw error;
+  }
+}

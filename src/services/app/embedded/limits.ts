@@ -1,0 +1,99 @@
+import { QuorateError } from '../../../base/core/errors.js';
+import { checkOptionKeys } from '../../../base/core/options.js';
+import { counter } from '../../../replication/state/collections/counter.js';
+import { map } from '../../../replication/state/collections/map.js';
+import { orderedMap } from '../../../replication/state/collections/ordered-map.js';
+import { defineState, type Calls, type CommandState, type StateDefinition } from '../../../replication/state/define.js';
+import { debtAfter, escaped, prefixOf, type Charge } from '../../../traffic/resilience/fleet/limit-store.js';
+import {
+  SHARED_KEYS,
+  SharedRateLimiter,
+  type SharedRateLimiterOptions,
+} from '../../../traffic/resilience/fleet/shared-rate-limiter.js';
+
+const collections = {
+  /** When the bucket of each key is full again, in microseconds. */
+  fullAt: /* @__PURE__ */ map<string, number>(),
+  /** The keys by that time. Charges delete the old ones: an expiry would make an idle member write. */
+  byTime: /* @__PURE__ */ orderedMap<[fullAt: number, key: string], true>(),
+  bytes: /* @__PURE__ */ counter(),
+};
+
+type Buckets = CommandState<typeof collections>;
+
+/** The counts of all shared rate limits. */
+export type LimitsState = StateDefinition<
+  typeof collections,
+  { charge(state: Buckets, charges: readonly Charge[], capacity: number): number[] },
+  object
+>;
+
+/** What a key takes in memory besides its text, roughly. */
+const KEY_BYTES = 200;
+
+/** The most charges in one command. It also deletes up to twice as many full buckets. */
+const BATCH_SIZE = 250;
+
+/** Defines the state. A command that would exceed `maxBytes` is refused, so the limiter follows `whenAway`. */
+export function limitsState(maxBytes: number): LimitsState {
+  return defineState(collections, {
+    charge(state, charges: readonly Charge[], capacity: number): number[] {
+      const now = state.context.time * 1000;
+      const held = state.bytes.value;
+      forgetFull(state, now);
+      const debts = charges.map((charge) => chargeKey(state, charge, capacity, now));
+      if (state.bytes.value <= Math.max(maxBytes, held)) return debts;
+      const remedy = 'use fewer keys or shorter windows, or raise maxBytes';
+      throw new QuorateError('store-full', `the keys of rate limits exceed their ${maxBytes} bytes; ${remedy}`);
+    },
+  });
+}
+
+/** Returns the debt before the charge. */
+function chargeKey(state: Buckets, charge: Charge, capacity: number, now: number): number {
+  const { key } = charge;
+  const debt = Math.max((state.fullAt.get(key) ?? now) - now, 0);
+  const after = Math.floor(debtAfter(debt, charge, capacity));
+  if (after === debt) return debt;
+  forget(state, key);
+  state.fullAt.set(key, now + after);
+  state.byTime.set([now + after, key], true);
+  state.bytes.add(KEY_BYTES + key.length);
+  return debt;
+}
+
+function forgetFull(state: Buckets, now: number): void {
+  let left = 2 * BATCH_SIZE;
+  for (const [fullAt, key] of state.byTime.keys()) {
+    if (fullAt > now || left-- === 0) return;
+    forget(state, key);
+  }
+}
+
+function forget({ fullAt, byTime, bytes }: Buckets, key: string): void {
+  const time = fullAt.get(key);
+  if (time === undefined) return;
+  fullAt.delete(key);
+  byTime.delete([time, key]);
+  bytes.add(-KEY_BYTES - key.length);
+}
+
+/** A shared rate limit whose counts are in the log of an application. */
+export class EmbeddedRateLimiter extends SharedRateLimiter {
+  /** @throws InvalidOptionError */
+  constructor(calls: (signal: AbortSignal | undefined) => Calls<LimitsState>, options: SharedRateLimiterOptions) {
+    checkOptionKeys('rateLimiter', options, SHARED_KEYS);
+    super(options, (rule) => {
+      const prefix = prefixOf(rule, options.name);
+      const stored = ({ key, cost, times }: Charge): Charge => ({ key: prefix + escaped(key), cost, times });
+      return {
+        name: 'the cluster',
+        prefix,
+        timeoutMs: 5000, // longer than an election
+        batchSize: BATCH_SIZE,
+        isPooled: true, // one request at a time, which ends when it is given up
+        charge: (charges, capacity, signal) => calls(signal).charge(charges.map(stored), capacity),
+      };
+    });
+  }
+}

@@ -1,0 +1,189 @@
+import { pickOptions } from '../../../base/core/options.js';
+import { checkClock } from '../../../base/core/system.js';
+import { RAFT_TUNING_KEYS } from '../../../replication/raft/node-options.js';
+import { CLIENT_KEYS } from '../../../replication/state/client.js';
+import type { AnyState } from '../../../replication/state/define.js';
+import { LOG_REPLICA_KEYS, openLogReplica } from '../../../replication/state/replica.js';
+import type { NodeParts, Replica, ReplicaNode, ReplicaOptions } from '../../../replication/state/replica.js';
+import { guestNode, SharedMachine } from '../../../replication/state/shared-log.js';
+import { Gate } from '../../../replication/state/stateful-set/gate.js';
+import { createEmbeddedStore } from '../../coordination/embedded/access.js';
+import {
+  logLimits,
+  serveStore,
+  type ServedStore,
+  type StoreMember,
+  type StoreSettings,
+} from '../../coordination/embedded/replica.js';
+import type { CoordinationStore } from '../../coordination/store.js';
+import { operated } from '../../engine-client/member.js';
+import type { MemberJobs } from '../../jobs/embedded/replica.js';
+import { Records, type MemberStreams, type Platform, type StreamsLimits } from '../../stream/embedded/replica.js';
+import { closerOf, partsOfState, type AppLimits, type EmbeddedParts, type OfApp } from './parts.js';
+import { appState, GROUP, sharesOf, STORE_GROUP, STREAMS_GROUP } from './state.js';
+
+/** What a member takes beyond the options of a replica. */
+export type MemberSettings = AppLimits & StreamsLimits & Pick<ReplicaOptions, 'onWarning' | 'revertTo'>;
+
+/** Options of {@link openAppReplica}. */
+export type AppReplicaOptions<State extends AnyState = AnyState> = OfApp<ReplicaOptions, State> &
+  MemberSettings &
+  Platform;
+
+/** The parts of an application on one of its members. */
+export interface AppMember<State extends AnyState = AnyState> extends EmbeddedParts<State> {
+  readonly store: StoreMember;
+  readonly jobs: MemberJobs;
+  readonly streams: MemberStreams;
+  /** The replica of the user's state, which owns the node. Close the application instead of it. */
+  readonly member: Replica<State>;
+}
+
+type Node = Replica['node'];
+type Guest = ServedStore<ReplicaNode>;
+type Options<State extends AnyState> = Omit<AppReplicaOptions<State>, 'transport' | 'journal' | 'members'>;
+
+/** Opens the replica of the user's state. */
+type OpenHost<State extends AnyState> = (
+  settings: Pick<ReplicaOptions<State>, 'state' | 'group' | 'onWarning' | 'revertTo'>,
+  openNode: (parts: NodeParts) => Promise<Node>,
+) => Promise<Replica<State>>;
+
+/** More than streams alone take, since each snapshot writes all jobs and keys again. */
+const SNAPSHOT_EVERY_BYTES = 256 * 1024 ** 2;
+
+/**
+ * Opens a member with all parts in one log, on your own transport, journal and files.
+ *
+ * @throws whatever `openStreamsReplica` throws
+ */
+export function openAppReplica<State extends AnyState>(options: AppReplicaOptions<State>): Promise<AppMember<State>> {
+  const tuning = pickOptions(options, `${RAFT_TUNING_KEYS} incarnation`);
+  return openAppMemberBy<State>(options, (settings, openNode) =>
+    openLogReplica({ ...pickOptions(options, LOG_REPLICA_KEYS), ...settings }, (parts) =>
+      openNode({ ...tuning, ...parts }),
+    ),
+  );
+}
+
+/** As {@link openAppReplica}, on a replica that a function opens. */
+export async function openAppMemberBy<State extends AnyState>(
+  options: Options<State>,
+  openHost: OpenHost<State>,
+): Promise<AppMember<State>> {
+  const replicas = new Replicas<State>(options);
+  try {
+    return await replicas.open(openHost);
+  } catch (error) {
+    await replicas.abandon();
+    throw error;
+  }
+}
+
+/**
+ * The three replicas on the log of a member. The host has the user's state, jobs, sagas and rate limits. One guest has
+ * the store, and the other the consumer groups. The records lie beside them.
+ */
+class Replicas<State extends AnyState> {
+  readonly #options: Options<State>;
+  readonly #records: Records;
+  /** By the name under which clients reach them. */
+  readonly #guests = new Map<string, Guest>();
+  #host: Replica<State> | undefined;
+  #stopping: Promise<void> | undefined;
+
+  constructor(options: Options<State>) {
+    this.#options = options;
+    this.#records = new Records(options, options);
+  }
+
+  async open(openHost: OpenHost<State>): Promise<AppMember<State>> {
+    const options = this.#options;
+    const clock = checkClock(options.clock);
+    let ledSince = clock.now();
+    const state = appState<State>(options, () => clock.now() - ledSince);
+    const settings = { ...pickOptions(options, 'onWarning revertTo'), state, group: GROUP };
+    const host = (this.#host = await openHost(settings, (parts) => this.#openNode(parts)));
+    ledSince = clock.now();
+    host.node.on('leader', () => (ledSince = clock.now()));
+    return this.#partsOn(host);
+  }
+
+  /** Each replica makes its machine and then asks for the node. The node needs all machines, so the calls are nested. */
+  #openNode(parts: NodeParts): Promise<Node> {
+    const shares = sharesOf(this.#options);
+    const stateMachine = new SharedMachine(parts.stateMachine);
+    const shared = { snapshotEveryBytes: SNAPSHOT_EVERY_BYTES, ...logLimits(this.#options), ...parts, stateMachine };
+    return this.#openGuest(STORE_GROUP, shares.store, shared, () =>
+      this.#openGuest(STREAMS_GROUP, shares.groups, shared, () => this.#records.openNode(shared, parts.stateMachine)),
+    );
+  }
+
+  async #openGuest(
+    group: string,
+    maxBytes: number,
+    { transport, journal, stateMachine: shared }: NodeParts & { readonly stateMachine: SharedMachine },
+    openNode: () => Promise<Node>,
+  ): Promise<Node> {
+    const options = {
+      ...pickOptions(this.#options, CLIENT_KEYS),
+      group,
+      maxBytes,
+      journal,
+      transport: Gate.behind(transport),
+    };
+    let node: Node | undefined;
+    const join = async ({ stateMachine }: NodeParts): Promise<ReplicaNode> => {
+      const number = shared.addGuest(stateMachine);
+      node = await openNode();
+      return guestNode(node, number, () => this.#stopHost());
+    };
+    const open = (settings: StoreSettings): Promise<Guest['replica']> => {
+      const state = { ...settings.state, part: 'app' } as const;
+      const onRequest = this.#records.answering(settings.onRequest);
+      return openLogReplica({ ...options, state, onRequest }, join, { isGuest: true, closeOthers: async () => {} });
+    };
+    this.#guests.set(group, await serveStore(options, open));
+    return node!;
+  }
+
+  #partsOn(host: Replica<State>): AppMember<State> {
+    const member = operated(host);
+    const parts = partsOfState<State>(host, this.#options);
+    const jobs = Object.assign(parts.jobs, { member });
+    const ofStore = this.#guests.get(STORE_GROUP)!;
+    const store = Object.assign(this.#storeOn(ofStore), member, { contents: () => ofStore.service.contents() });
+    const ofStreams = this.#guests.get(STREAMS_GROUP)!;
+    const groups = this.#storeOn(ofStreams);
+    const streams = Object.assign(
+      this.#records.streamsOn(ofStreams.replica, groups, () => groups.close()),
+      { member },
+    );
+    const close = closerOf({ jobs, streams, store }, () => this.#stop().finally(() => this.#records.close()));
+    return { ...parts, store, jobs, streams, member: host, ready: (options) => host.ready(options), close };
+  }
+
+  /** Closing this store ends only its own sessions: the member goes on serving the other processes. */
+  #storeOn({ access }: Guest): CoordinationStore {
+    return createEmbeddedStore({ ...access, close: async () => {} }, this.#options);
+  }
+
+  /** All at once, since without a majority each waits in vain for the end of its session. */
+  async #stop(): Promise<void> {
+    await Promise.all([...Array.from(this.#guests.values(), ({ access }) => access.close()), this.#stopHost()]);
+  }
+
+  #stopHost(): Promise<void> {
+    return (this.#stopping ??= this.#host!.stop());
+  }
+
+  /** Closes what a failed start has opened. */
+  async abandon(): Promise<void> {
+    await this.#host?.close();
+    await this.#records.close();
+    for (const { service, replica } of this.#guests.values()) {
+      service.close();
+      await replica.close();
+    }
+  }
+}

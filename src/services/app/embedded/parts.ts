@@ -1,0 +1,85 @@
+import { checkOptions, pickOptions } from '../../../base/core/options.js';
+import { checkClock } from '../../../base/core/system.js';
+import type { ReadyOptions } from '../../../replication/log/ready.js';
+import type { WithParts, WithRoom } from '../../../replication/state/client.js';
+import type { AnyState, Calls } from '../../../replication/state/define.js';
+import type {
+  SharedRateLimiter,
+  SharedRateLimiterOptions,
+} from '../../../traffic/resilience/fleet/shared-rate-limiter.js';
+import type { WithoutState } from '../../coordination/embedded/replica.js';
+import type { CoordinationStore } from '../../coordination/store.js';
+import { LINK_KEYS, type LinkOptions } from '../../engine-client/link.js';
+import { EmbeddedEngine } from '../../jobs/embedded/engine.js';
+import type { JobsState } from '../../jobs/embedded/state.js';
+import { Jobs } from '../../jobs/jobs.js';
+import type { Streams } from '../../stream/streams.js';
+import { replicatedTransactions } from '../../transaction/store/replicated.js';
+import type { transactionState } from '../../transaction/store/state.js';
+import type { TransactionStore } from '../../transaction/store/store.js';
+import { EmbeddedRateLimiter, type LimitsState } from './limits.js';
+
+/** The options of a replica or a client, as an application takes them. */
+export type OfApp<Options, State extends AnyState> = Omit<WithoutState<Options>, 'group'> &
+  LinkOptions & { readonly state?: State | undefined };
+
+/** The memory budget of a member. */
+export interface AppLimits {
+  /**
+   * The limit on the data in memory, in bytes; at most 2 GiB. Jobs get 5/8 of it, the store 1/4, and rate limits and
+   * consumer groups 1/16 each, so full queues leave room for locks. Your state and sagas are not counted.
+   *
+   * @defaultValue about a quarter of the Node.js heap limit
+   */
+  readonly maxBytes?: number;
+}
+
+/** All parts of an embedded application, on a member or on a client. Closing one part leaves the others open. */
+export interface EmbeddedParts<State extends AnyState = AnyState> {
+  /** The calls of the user's state; empty without one. */
+  readonly state: Calls<State>;
+  readonly store: CoordinationStore;
+  readonly jobs: Jobs;
+  readonly streams: Streams;
+  /** The store of sagas. */
+  readonly transactions: TransactionStore;
+  readonly rateLimiter: (name: string, options: SharedRateLimiterOptions) => SharedRateLimiter;
+  /** Resolves when the cluster works. */
+  readonly ready: (options?: ReadyOptions) => Promise<void>;
+  /** Closes all parts, and then the member or the client. */
+  readonly close: () => Promise<void>;
+}
+
+/** The parts that `appState` holds, on its replica or its client. @throws InvalidOptionError */
+export function partsOfState<State extends AnyState>(
+  host: { readonly state: Calls<State> },
+  options: LinkOptions,
+): Pick<EmbeddedParts<State>, 'state' | 'jobs' | 'transactions' | 'rateLimiter'> {
+  const { state, partOf, roomBytes } = host as typeof host & WithParts & WithRoom;
+  const access = { ...partOf<JobsState>('jobs'), roomBytes, readsLocally: 'local' in host, close: async () => {} };
+  const limits = partOf<LimitsState>('limits');
+  const shared = pickOptions(options, 'clock onError log');
+  return {
+    state,
+    jobs: new Jobs(
+      new EmbeddedEngine(access, checkClock(options.clock), options.random),
+      pickOptions(options, LINK_KEYS),
+    ),
+    transactions: replicatedTransactions(partOf<typeof transactionState>('sagas').with({})),
+    rateLimiter: (name, rule) =>
+      new EmbeddedRateLimiter((signal) => limits.with({ signal }), { ...shared, ...checkOptions('rule', rule), name }),
+  };
+}
+
+/** Makes {@link EmbeddedParts.close}. The store closes after the handlers have ended, since they may hold locks. */
+export function closerOf(
+  { jobs, streams, store }: Pick<EmbeddedParts, 'jobs' | 'streams' | 'store'>,
+  closeHost: () => Promise<void>,
+): () => Promise<void> {
+  let closing: Promise<unknown> | undefined;
+  return async () => {
+    await (closing ??= Promise.all([jobs.close(), streams.close()])
+      .finally(() => store.close())
+      .finally(closeHost));
+  };
+}

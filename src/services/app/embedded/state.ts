@@ -1,0 +1,56 @@
+import { InvalidOptionError } from '../../../base/core/errors.js';
+import { checkClientSettings, type ClientSettings } from '../../../replication/state/client.js';
+import { combineStates } from '../../../replication/state/combine.js';
+import type { AnyState } from '../../../replication/state/define.js';
+import { Store } from '../../../replication/state/store.js';
+import { checkMaxBytes } from '../../coordination/embedded/room.js';
+import { jobsState } from '../../jobs/embedded/state.js';
+import { transactionState } from '../../transaction/store/state.js';
+import { withAddJob } from './add-job.js';
+import { limitsState } from './limits.js';
+import type { AppLimits, OfApp } from './parts.js';
+
+/** The Raft group of an application. Clients reach the user's state, jobs, sagas and rate limits under this name. */
+export const GROUP = 'quorate-app';
+/** Clients reach the store under this name. */
+export const STORE_GROUP = `${GROUP}/store`;
+/** Clients reach the records, and the store of their consumer groups, under this name. */
+export const STREAMS_GROUP = `${GROUP}/streams`;
+
+/** A small budget must not stop consumers from storing their positions. */
+const LEAST_GROUPS_BYTES = 1024 ** 2;
+
+/** Divides `maxBytes` into fixed shares, so that no part can take the room of another. @throws InvalidOptionError */
+export function sharesOf(limits: AppLimits): Record<'jobs' | 'store' | 'groups' | 'limits', number> {
+  const sixteenth = Math.ceil(checkMaxBytes(limits) / 16);
+  return {
+    jobs: 10 * sixteenth,
+    store: 4 * sixteenth,
+    groups: Math.max(sixteenth, LEAST_GROUPS_BYTES),
+    limits: sixteenth,
+  };
+}
+
+/**
+ * The user's state, if there is one, together with jobs, sagas and rate limits.
+ *
+ * @param ledForMs - on a member: for how long the cluster has had its leader
+ * @throws InvalidOptionError
+ */
+export function appState<State extends AnyState>(
+  options: OfApp<ClientSettings, State> & AppLimits,
+  ledForMs = (): number => Infinity,
+): State {
+  const { state } = options;
+  const shares = sharesOf(options);
+  const jobs = jobsState({ maxBytes: shares.jobs, ledForMs });
+  const settings = checkClientSettings({ ...options, state: state ?? jobs });
+  if (state !== undefined && !new Store(state, null).canRedo)
+    throw new InvalidOptionError(
+      'state',
+      'a state with a custom collection',
+      'made of the collections of quorate/state; or use openMember',
+    );
+  const parts = { jobs: withAddJob(jobs, settings), sagas: transactionState, limits: limitsState(shares.limits) };
+  return { ...combineStates(state, parts), part: 'app' };
+}

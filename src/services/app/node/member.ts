@@ -1,0 +1,53 @@
+import { checkRecord } from '../../../base/core/options.js';
+import { checkDirectory } from '../../../io/storage/file/options.js';
+import type { AnyState } from '../../../replication/state/define.js';
+import { fetchBackup, type BackupCall } from '../../../replication/state/node/backup.js';
+import { openClientTransport, type ConnectOptions } from '../../../replication/state/node/connect.js';
+import { openMemberOn, pickMemberOptions, type MemberOptions } from '../../../replication/state/node/member.js';
+import type { InStatefulSet } from '../../../replication/state/node/stateful-set.js';
+import { defaultMaxBytes } from '../../coordination/node/heap.js';
+import { nodeCryptography } from '../../stream/node/cryptography.js';
+import { DirectoryFiles } from '../../stream/node/files.js';
+import { openAppClient, type AppClient } from '../embedded/client.js';
+import { openAppMemberBy, type AppMember, type MemberSettings } from '../embedded/member.js';
+import type { OfApp } from '../embedded/parts.js';
+
+/** Options of {@link openAppMember}. */
+export type AppMemberOptions<State extends AnyState = AnyState> = OfApp<MemberOptions, State> & MemberSettings;
+
+/**
+ * Opens a member with all parts on one port and in one directory. The caller checks for unknown options, and handles signals.
+ *
+ * @throws whatever `openStreams` throws
+ */
+export async function openAppMember<State extends AnyState>(
+  options: AppMemberOptions<State> | InStatefulSet<AppMemberOptions<State>>,
+): Promise<AppMember<State>> {
+  const { maxBytes = defaultMaxBytes() } = options;
+  const files = new DirectoryFiles(checkDirectory('directory', options.directory));
+  const known = { ...pickMemberOptions(options), stopOnSignals: false };
+  return openAppMemberBy<State>({ ...options, maxBytes, files, cryptography: nodeCryptography }, (settings, openNode) =>
+    openMemberOn({ ...known, ...settings }, openNode),
+  );
+}
+
+/**
+ * Connects all parts over one TCP connection to each member. Resolves without waiting for a leader.
+ *
+ * @throws whatever `connect` throws
+ */
+export async function connectAppMembers<State extends AnyState>(
+  options: OfApp<ConnectOptions, State>,
+): Promise<AppClient<State, BackupCall>> {
+  const members = checkRecord('members', options.members, 'a record of addresses by id').map(([id]) => id);
+  const transport = await openClientTransport(options);
+  try {
+    const client = openAppClient<State, BackupCall>({ ...options, transport, members }, (operator) => ({
+      backUp: (directory, given) => fetchBackup(operator, directory, given),
+    }));
+    return { ...client, close: () => client.close().finally(() => transport.close()) };
+  } catch (error) {
+    await transport.close();
+    throw error;
+  }
+}
