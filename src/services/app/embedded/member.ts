@@ -1,9 +1,8 @@
 import { pickOptions } from '../../../base/core/options.js';
 import { checkClock } from '../../../base/core/system.js';
-import { RAFT_TUNING_KEYS } from '../../../replication/raft/node-options.js';
 import { CLIENT_KEYS } from '../../../replication/state/client.js';
 import type { AnyState } from '../../../replication/state/define.js';
-import { LOG_REPLICA_KEYS, openLogReplica } from '../../../replication/state/replica.js';
+import { LOG_REPLICA_KEYS, openLogReplica, tuningOf } from '../../../replication/state/replica.js';
 import type { NodeParts, Replica, ReplicaNode, ReplicaOptions } from '../../../replication/state/replica.js';
 import { guestNode, SharedMachine } from '../../../replication/state/shared-log.js';
 import { Gate } from '../../../replication/state/stateful-set/gate.js';
@@ -58,7 +57,7 @@ const SNAPSHOT_EVERY_BYTES = 256 * 1024 ** 2;
  * @throws whatever `openStreamsReplica` throws
  */
 export function openAppReplica<State extends AnyState>(options: AppReplicaOptions<State>): Promise<AppMember<State>> {
-  const tuning = pickOptions(options, `${RAFT_TUNING_KEYS} incarnation`);
+  const tuning = tuningOf(options);
   return openAppMemberBy<State>(options, (settings, openNode) =>
     openLogReplica({ ...pickOptions(options, LOG_REPLICA_KEYS), ...settings }, (parts) =>
       openNode({ ...tuning, ...parts }),

@@ -1,0 +1,113 @@
+import { onTestFinished } from 'vitest';
+import type { AnyState } from '../../../../src/entries/state.js';
+import { MemoryJournal } from '../../../../src/entries/storage/memory.js';
+import { memorySegmentFiles } from '../../../../src/entries/stream/embedded.js';
+import { VirtualClock } from '../../../../src/entries/testing.js';
+import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
+import { openAppClient, type AppClient } from '../../../../src/services/app/embedded/client.js';
+import {
+  openAppReplica,
+  type AppMember,
+  type AppReplicaOptions,
+} from '../../../../src/services/app/embedded/member.js';
+import type { EmbeddedParts } from '../../../../src/services/app/embedded/parts.js';
+import { drive } from '../../jobs/drive.js';
+
+/** Members of an application in memory. Call its methods inside {@link inCluster}. */
+export class Cluster {
+  readonly clock = new VirtualClock(0, 1.8e12);
+  readonly network = new MemoryNetwork({ clock: this.clock });
+  readonly errors: unknown[] = [];
+  readonly #ids: readonly string[];
+  readonly #running = new Map<string, AppMember>();
+  readonly #clients: AppClient[] = [];
+  readonly #disks = new Map<string, Pick<AppReplicaOptions, 'journal' | 'files'>>();
+  readonly #common = { clock: this.clock, onError: (error: unknown) => void this.errors.push(error) };
+
+  constructor(ids: readonly string[]) {
+    this.#ids = ids;
+    for (const id of ids) this.#disks.set(id, { journal: new MemoryJournal(), files: memorySegmentFiles() });
+  }
+
+  /** Starts or restarts a member. */
+  async start<State extends AnyState>(
+    id: string,
+    options: Partial<AppReplicaOptions<State>> = {},
+  ): Promise<AppMember<State>> {
+    await this.stop(id);
+    const members = Object.fromEntries(this.#ids.map((member) => [member, null]));
+    const own = {
+      ...this.#disks.get(id)!,
+      transport: options.transport ?? this.network.transport(id),
+      seed: id.charCodeAt(0),
+    };
+    const app = await openAppReplica<State>({ ...this.#common, ...own, members, ...options });
+    this.#running.set(id, app as AppMember);
+    return app;
+  }
+
+  /** Starts all members, and returns the first, which then leads. */
+  async startAll<State extends AnyState>(options: Partial<AppReplicaOptions<State>> = {}): Promise<AppMember<State>> {
+    const [first] = await Promise.all(this.#ids.map((id) => this.start(id, options)));
+    await first!.ready();
+    await first!.member.transferLeadership(this.#ids[0]);
+    return first!;
+  }
+
+  async stop(id: string): Promise<void> {
+    await this.#running.get(id)?.close();
+    await this.#running.get(id)?.member.transport.close();
+  }
+
+  client<State extends AnyState>(state?: State): AppClient<State> {
+    const transport = this.network.transport(`client-${this.#clients.length}`);
+    const client = openAppClient<State>({ ...this.#common, transport, members: this.#ids, state });
+    this.#clients.push(client as AppClient);
+    return client;
+  }
+
+  pass(ms: number): Promise<void> {
+    return new Promise((resolve) => this.clock.after(ms, resolve));
+  }
+
+  async close(): Promise<void> {
+    for (const app of [...this.#clients, ...this.#running.values()]) await app.close();
+  }
+}
+
+/** Makes a test that runs in the virtual time of a cluster. @param ids - a letter for each member */
+export function inCluster(ids: string, test: (cluster: Cluster) => Promise<void>): () => Promise<void> {
+  return () => {
+    const cluster = new Cluster(ids.split(''));
+    onTestFinished(() => drive(cluster.clock, cluster.close(), 500));
+    return drive(cluster.clock, test(cluster), 500);
+  };
+}
+
+type Parts = Omit<EmbeddedParts, 'state'>;
+
+const TEN_A_DAY = { limit: 10, windowMs: 86_400_000, whenAway: 'refuse' } as const;
+
+/** Writes one item to each part of the library. */
+export async function writeToAll(app: Parts, id: string): Promise<void> {
+  await Promise.all([
+    app.store.put(id, id),
+    app.jobs.queue('mails').add(id),
+    app.streams.stream('sales').append({ data: id }),
+    app.transactions.create({ id, name: 'order', input: '', dueInMs: 0 }),
+    app.rateLimiter('orders', TEN_A_DAY).consume('ann'),
+  ]);
+}
+
+/** How many items of {@link writeToAll} each part has. */
+export async function countAll(app: Parts): Promise<number[]> {
+  const records = [];
+  for await (const record of app.streams.stream('sales').read()) records.push(record);
+  return [
+    (await app.store.list('')).entries.length,
+    (await app.jobs.queue('mails').counts()).waiting,
+    records.length,
+    (await app.transactions.list()).length,
+    10 - (await app.rateLimiter('orders', TEN_A_DAY).look('ann')).remaining,
+  ];
+}
