@@ -9,5 +9,5 @@ import { FAULTS } from './faults.js';
 export function parseOptions(args: readonly string[]): FaultOptions {
   const description = 'A shop of three services.';
   const exitCodes = '0 no order failed, 1 some did';
-  return parseFaultOptions({ folder: 'shop', description, faults: FAULTS, exitCodes }, args);
+  return parseFaultOptions({ folder: 'rpc-shop', description, faults: FAULTS, exitCodes }, args);
 }

@@ -14,7 +14,7 @@ interface Event {
   readonly story: readonly string[];
 }
 
-const start = exampleForTests('shop', 'service');
+const start = exampleForTests('rpc-shop', 'service');
 
 /** Runs the shop with these faults, one after the other, and returns what it printed. */
 async function withFaults(...faults: readonly string[]): Promise<readonly Event[]> {
