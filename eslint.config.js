@@ -176,6 +176,16 @@ export default defineConfig(
   ...Object.entries(packages).map(([files, names]) => ({ files: [files], rules: importsOnly(names) })),
   { files: ['src/replication/state/calls/log-platform.ts'], rules: { 'no-restricted-syntax': ['error', ...rawForms] } },
   { files: ['src/base/core/error-table.ts'], rules: { 'max-lines-per-function': 'off' } },
+  {
+    files: ['src/services/app/node/open.ts'], // it loads our own engines on demand
+    rules: {
+      'no-restricted-syntax': [
+        'error',
+        wholeMath,
+        ...rawForms.filter(({ selector }) => !selector.startsWith('ImportExpression')),
+      ],
+    },
+  },
   { files: homes, rules: { 'no-restricted-syntax': ['error', wholeMath] } },
   {
     // Nodes say by a merged interface what `Emitter` has besides the class that it is by its type.

@@ -4,3 +4,5 @@
  * @module app
  */
 export type { App, AppSettings } from '../services/app/app.js';
+export { openApp } from '../services/app/node/open.js';
+export type { AppOptions } from '../services/app/node/options.js';

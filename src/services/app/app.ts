@@ -1,6 +1,6 @@
 import type { Clock } from '../../base/core/clock.js';
 import type { ReportOptions } from '../../base/core/report.js';
-import type { ClusterCalls } from '../../replication/state/cluster/calls.js';
+import type { StateClient } from '../../replication/state/client.js';
 import type { AnyState } from '../../replication/state/define.js';
 import type { Replica } from '../../replication/state/replica.js';
 import type {
@@ -8,7 +8,6 @@ import type {
   SharedRateLimiterOptions,
 } from '../../traffic/resilience/fleet/shared-rate-limiter.js';
 import type { CoordinationStore } from '../coordination/store.js';
-import type { MemberJobs } from '../jobs/embedded/replica.js';
 import type { Jobs } from '../jobs/jobs.js';
 import type { Streams } from '../stream/streams.js';
 import type { Coordinator } from '../transaction/coordinator/coordinator.js';
@@ -47,10 +46,10 @@ export interface App<State extends AnyState = AnyState> extends AsyncDisposable 
    * @throws QuorateError with code `not-supported` on Redis
    */
   readonly sagas: Coordinator;
-  /** This process's member, if it is one: for its status, and for changes of the cluster. */
-  readonly member?: MemberJobs['member'];
-  /** Calls that inspect and change an embedded cluster, in its members and clients. */
-  readonly cluster?: ClusterCalls;
+  /** This process's member, if it is one: for its status, watches of the state, and changes of the cluster. */
+  readonly member?: Replica<State>;
+  /** The same for a client of an embedded cluster. */
+  readonly cluster?: StateClient<State>;
   /**
    * Returns a rate limit that all processes share. Calls with the same name and rule return the same limiter.
    *
@@ -70,13 +69,12 @@ export interface App<State extends AnyState = AnyState> extends AsyncDisposable 
 
 /** What an engine gives to an app. */
 export interface AppEngine<State extends AnyState = AnyState> extends Pick<
-  App,
-  'store' | 'jobs' | 'streams' | 'member' | 'cluster'
+  App<State>,
+  'rateLimiter' | 'store' | 'jobs' | 'streams' | 'member' | 'cluster'
 > {
   readonly state?: App<State>['state'] | undefined;
   /** Missing on Redis. */
   readonly transactions?: TransactionStore;
-  rateLimiter(options: SharedRateLimiterOptions): SharedRateLimiter;
   /** Closes what the parts share. Called after jobs, streams and the store have closed. */
   close(): Promise<void>;
 }

@@ -6,6 +6,7 @@ import { isValidName, VALID_NAME } from '../../traffic/resilience/fleet/limit-st
 import type { SharedRateLimiter } from '../../traffic/resilience/fleet/shared-rate-limiter.js';
 import { openCoordinator, type Coordinator } from '../transaction/coordinator/coordinator.js';
 import { COMMON_KEYS, type App, type AppEngine, type AppSettings } from './app.js';
+import { drainApp } from './drain.js';
 import { untilAnswer } from './ready.js';
 
 /** With the default pauses, these outlast an outage of an hour. */
@@ -30,7 +31,7 @@ export const partsOf = (app: object): AppParts | undefined => opened.get(app);
 
 /** Makes an app of the parts of an engine, and starts its sagas. @throws InvalidOptionError */
 export function createApp<State extends AnyState>(engine: AppEngine<State>, settings: AppSettings): App<State> {
-  const parts: AppParts = { engine: engine as AppEngine, limiters: new Map() };
+  const parts: AppParts = { engine: engine as unknown as AppEngine, limiters: new Map() };
   let closing: Promise<void> | undefined;
   const startSagas = (): Coordinator => {
     if (engine.transactions === undefined) throw noSagas();
@@ -77,14 +78,14 @@ function limiterOf(
       .sort(),
   ]);
   const limiter =
-    limiters.get(key)?.limiter ?? engine.rateLimiter({ ...pickOptions(settings, 'clock onError log'), ...rule, name });
+    limiters.get(key)?.limiter ?? engine.rateLimiter(name, { ...pickOptions(settings, 'clock onError log'), ...rule });
   limiters.set(key, { name, limiter });
   evictOldest(limiters, MAX_LIMITERS);
   return limiter;
 }
 
 async function close({ engine, coordinator }: AppParts): Promise<void> {
-  await coordinator?.close();
+  await drainApp({ ...engine, sagas: coordinator });
   await closeEngine(engine);
 }
 

@@ -1,0 +1,18 @@
+/**
+ * Runs the shop. Try `curl --json 10 127.0.0.1:8080/shop/restock`, and `curl --json '{"user":"ann"}' 127.0.0.1:8080/shop/order`.
+ * To keep its data, set `QUORATE_URL=quorate://a=127.0.0.1:4100 ID=a`, or the URL of an SQL database.
+ */
+import { createServer } from 'node:http';
+import { openApp } from 'quorate/app';
+import { fetchListener, GracefulServer } from 'quorate/http/node';
+import { rpcServer } from 'quorate/rpc';
+import { httpHandler } from 'quorate/rpc/http';
+import { createShop, shopState } from './shop.js';
+
+const { QUORATE_URL: url = 'memory:', ID: id, DATA: directory = `./data-${id}`, PORT = 8080, JOIN } = process.env;
+const { sagas, start } = createShop({ charge: async () => true, mail: async (order) => console.log('mailed', order) });
+const state = /^(memory|quorate):/.test(url) ? shopState : undefined;
+const app = await openApp(url, { id, directory, join: JOIN === '1', state, sagas, stopOnSignals: true });
+const web = createServer(fetchListener(httpHandler(rpcServer({ services: [await start(app)] }))));
+web.listen(Number(PORT), '127.0.0.1', () => console.log(`the shop is at http://127.0.0.1:${PORT}`));
+new GracefulServer(web, { stopOnSignals: true });

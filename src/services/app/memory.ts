@@ -1,0 +1,51 @@
+import { checkOptionKeys, pickOptions } from '../../base/core/options.js';
+import { checkClock } from '../../base/core/system.js';
+import { debtAfter, prefixOf, type Charge } from '../../traffic/resilience/fleet/limit-store.js';
+import {
+  SHARED_KEYS,
+  SharedRateLimiter,
+  type SharedRateLimiterOptions,
+} from '../../traffic/resilience/fleet/shared-rate-limiter.js';
+import { KeyedNumbers } from '../../traffic/resilience/limits/keyed-numbers.js';
+import { memoryStore } from '../coordination/memory-engine.js';
+import { LINK_KEYS, type LinkOptions } from '../engine-client/link.js';
+import { memoryJobs } from '../jobs/embedded/memory.js';
+import { memoryStreams } from '../stream/memory.js';
+import { MemoryTransactionStore } from '../transaction/store/memory.js';
+import { COMMON_KEYS, type AppEngine } from './app.js';
+
+/** All parts in memory, for an app without a state: they need no log. */
+export function memoryEngine(options: LinkOptions): AppEngine {
+  return {
+    jobs: memoryJobs(pickOptions(options, `${LINK_KEYS} maxBytes`)),
+    store: memoryStore(pickOptions(options, COMMON_KEYS)),
+    streams: memoryStreams(pickOptions(options, LINK_KEYS)),
+    transactions: new MemoryTransactionStore(pickOptions(options, 'clock')),
+    rateLimiter: (name, rule) => new MemoryRateLimiter({ ...rule, name }),
+    close: async () => {},
+  };
+}
+
+class MemoryRateLimiter extends SharedRateLimiter {
+  constructor(options: SharedRateLimiterOptions) {
+    const clock = checkClock(options.clock);
+    super(checkOptionKeys('rateLimiter', options, SHARED_KEYS), (rule) => {
+      const fullAt = new KeyedNumbers(1, (rule.windowMs * rule.burst) / rule.limit, options.maxKeys ?? 1_000_000);
+      const chargeKey = (charge: Charge, capacity: number): number => {
+        const now = Math.floor(clock.now() * 1000);
+        const at = fullAt.placeOf(charge.key, clock.now());
+        const debt = fullAt.numbers[at]! > now ? fullAt.numbers[at]! - now : 0;
+        fullAt.numbers[at] = now + Math.floor(debtAfter(debt, charge, capacity));
+        return debt;
+      };
+      return {
+        name: 'memory',
+        prefix: prefixOf(rule, options.name),
+        timeoutMs: 1000,
+        batchSize: 1000,
+        isPooled: false,
+        charge: async (charges, capacity) => charges.map((charge) => chargeKey(charge, capacity)),
+      };
+    });
+  }
+}

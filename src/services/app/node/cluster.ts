@@ -1,0 +1,77 @@
+import { isLoopback, parseAddress } from '../../../base/core/address.js';
+import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
+import { pickOptions } from '../../../base/core/options.js';
+import { MemoryJournal } from '../../../io/storage/memory.js';
+import { MemoryNetwork } from '../../../io/transport/memory.js';
+import { LINK_KEYS } from '../../engine-client/link.js';
+import { memorySegmentFiles } from '../../stream/embedded/files.js';
+import type { AppEngine } from '../app.js';
+import { openAppReplica } from '../embedded/member.js';
+import { connectAppMembers, openAppMember } from './member.js';
+import type { AppOptions } from './options.js';
+import type { MembersPlace } from './place.js';
+
+/** Opens a member of the cluster that a URL names, or a client if the options name no member. */
+export function openMembers(place: MembersPlace, given: AppOptions): Promise<AppEngine> {
+  const { members } = place;
+  const {
+    id,
+    directory,
+    statefulSet,
+    secret = place.secret,
+    cluster = place.cluster,
+    tls = tlsOf(place),
+    ...others
+  } = given;
+  const options = {
+    ...others,
+    ...(secret !== undefined && { secret }),
+    ...(cluster !== undefined && { cluster }),
+    ...(tls && { tls }),
+  };
+  requireProtection(members, { ...given, ...options });
+  if (statefulSet !== undefined) return openAppMember({ ...options, statefulSet, directory: directory! });
+  if (id === undefined) return connectAppMembers({ ...options, members });
+  if (!Object.hasOwn(members, id))
+    throw new InvalidOptionError(
+      'id',
+      id,
+      `a member in the URL (${Object.keys(members).join(', ')}), or left out in a client`,
+    );
+  return openAppMember({ ...options, members, id, directory: directory! });
+}
+
+/** The only member of a cluster in memory. A state needs a log, which it shares with the jobs that its commands add. */
+export function openMemoryMember(options: AppOptions): Promise<AppEngine> {
+  return openAppReplica({
+    ...pickOptions(options, `${LINK_KEYS} state maxBytes callTimeoutMs onWarning`),
+    transport: new MemoryNetwork(pickOptions(options, 'clock')).transport('memory'),
+    journal: new MemoryJournal(),
+    files: memorySegmentFiles(),
+    members: { memory: null },
+  });
+}
+
+function tlsOf({ tls }: MembersPlace): AppOptions['tls'] {
+  if (tls === undefined) return undefined;
+  if (tls.ca !== undefined) return { ...tls, ca: tls.ca };
+  throw new QuorateError(
+    'invalid-option',
+    'the URL asks for TLS without authorities; add ca-file, cert-file and key-file',
+  );
+}
+
+/** @throws QuorateError with code `invalid-option` if other machines could connect without proving who they are */
+export function requireProtection(members: MembersPlace['members'], options: AppOptions): void {
+  const { secret, tls, listen, statefulSet } = options;
+  if (secret || (tls && tls.clientCertificates !== false)) return;
+  const hosts = Object.values(members).map((address) => parseAddress('the URL', address).host);
+  if (listen?.host !== undefined) hosts.push(listen.host);
+  const exposed = statefulSet === undefined ? hosts.find((host) => !isLoopback(host)) : 'the address of a pod';
+  if (exposed === undefined) return;
+  throw new QuorateError(
+    'invalid-option',
+    `${exposed} is not a loopback address, so anyone who reaches it could read and change the data; give all members and clients ` +
+      'the option secret (make one by openssl rand -base64 32), ?secret-file=FILE in the URL, or tls with client certificates',
+  );
+}

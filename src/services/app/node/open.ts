@@ -1,0 +1,68 @@
+import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
+import { checkOptions, checkProtectedKeys } from '../../../base/core/options.js';
+import type { AnyState } from '../../../replication/state/define.js';
+import { stopping } from '../../engine-client/node/stopping.js';
+import type { App, AppEngine } from '../app.js';
+import { closeEngine, createApp, noSagas } from '../create-app.js';
+import { APP_KEYS, type AppOptions } from './options.js';
+import { readAppUrl, type AppPlace, type ServerPlace } from './place.js';
+
+/**
+ * Opens all parts of an application on the engine that a URL names, and loads only that engine. On a server it creates
+ * missing tables. A member or a client resolves without waiting for a leader.
+ *
+ * @param url - `memory:`, `quorate://a=HOST:PORT,b=HOST:PORT`, `sqlite:FILE`, `postgres://`, `mysql://`, `mariadb://` or
+ * `redis://`. The command line reads the same URL from `QUORATE_URL`. `undefined` is refused.
+ * @throws QuorateError with code `invalid-option` for a wrong URL, or for members off loopback without `secret` or `tls`
+ * @throws QuorateError with code `not-supported` for a `state` on a server, or `sagas` on Redis
+ * @throws QuorateError with code `missing-package`, `unavailable`, `timeout`, `unauthorized` or `wrong-server`
+ * @throws whatever `openMember` throws, such as `journal-mismatch` for the directory of another opener
+ */
+export async function openApp<State extends AnyState = AnyState>(
+  url: string | undefined,
+  options: AppOptions<State> = {},
+): Promise<App<State>> {
+  const place = await readAppUrl(url);
+  checkProtectedKeys('openApp', checkOptions('options', options), APP_KEYS);
+  const { sagas = [] } = options;
+  if (!Array.isArray(sagas)) throw new InvalidOptionError('sagas', sagas, 'an array of sagas, such as [checkout]');
+  const engine = await openEngine(place, options);
+  try {
+    const state = options.state && engine.state;
+    return stopping(createApp({ ...engine, state } as unknown as AppEngine<State>, options), options);
+  } catch (error) {
+    await closeEngine(engine);
+    throw error;
+  }
+}
+
+export async function openEngine(place: AppPlace, options: AppOptions): Promise<AppEngine> {
+  switch (place.engine) {
+    case 'memory':
+      if (options.state === undefined) return (await import('../memory.js')).memoryEngine(options);
+      return (await import('./cluster.js')).openMemoryMember(options);
+    case 'embedded':
+      return (await import('./cluster.js')).openMembers(place, options);
+    case 'sql':
+      refuseUnsupported(place, options);
+      return (await import('./sql.js')).openSql(place, options);
+    case 'redis':
+      refuseUnsupported(place, options);
+      return (await import('./redis.js')).openRedis(place, options);
+  }
+}
+
+function refuseUnsupported({ engine, url }: ServerPlace, options: AppOptions): void {
+  const remedies = {
+    state: 'use quorate://, or leave it out and keep that data in the server yourself',
+    encryption: "leave it out, and encrypt the server's disk",
+    tls: 'leave it out, and add tls=true or ca-file=FILE to the URL',
+  };
+  for (const [option, remedy] of Object.entries(remedies))
+    if (options[option as keyof typeof remedies])
+      throw new QuorateError(
+        'not-supported',
+        `an app on ${url.split(':')[0]} cannot take the option ${option}; ${remedy}`,
+      );
+  if (engine === 'redis' && options.sagas?.length) throw noSagas();
+}

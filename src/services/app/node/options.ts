@@ -1,0 +1,54 @@
+import type { AnyState } from '../../../replication/state/define.js';
+import type { MemberOptions } from '../../../replication/state/node/member.js';
+import type { StatefulSetOptions } from '../../../replication/state/node/stateful-set.js';
+import type { LinkOptions } from '../../engine-client/link.js';
+import type { AppSettings } from '../app.js';
+import type { MemberSettings } from '../embedded/member.js';
+
+type NotOfApp = 'state' | 'members' | 'group' | 'onRequest' | 'replicate' | 'maxApplyDelayMs';
+
+/**
+ * Options of {@link openApp}. Those of `openMember` apply to `quorate://`. Other engines ignore them, so that one program
+ * runs on all; but a server refuses `encryption` and `tls`.
+ */
+export interface AppOptions<State extends AnyState = AnyState>
+  extends
+    AppSettings,
+    Omit<MemberOptions, NotOfApp | 'id' | 'directory' | 'secret' | 'stopOnSignals' | keyof AppSettings>,
+    Pick<LinkOptions, 'timeoutMs' | 'pollMs'>,
+    MemberSettings {
+  /** Your state, as `defineState` returns it. Only for `quorate://` and `memory:`. @defaultValue none */
+  readonly state?: State | undefined;
+  /** Which member in the URL this process is. @defaultValue none: this process is a client of the members */
+  readonly id?: string | undefined;
+  /** Where a member keeps its data. Created if missing; its parent must exist. @defaultValue none: a member needs it */
+  readonly directory?: string | undefined;
+  /**
+   * The secret of all members and clients, of at least 16 bytes. Off loopback, they need this or `tls`.
+   *
+   * @defaultValue that of `?secret-file=` or `?secret=` in the URL
+   */
+  readonly secret?: MemberOptions['secret'] | undefined;
+  /** Makes this process a member in a StatefulSet, in place of `id` and the members of the URL. @defaultValue none */
+  readonly statefulSet?: StatefulSetOptions;
+  /**
+   * The size of the pool on PostgreSQL and MySQL; at least 4. On PostgreSQL, up to three more connections listen for
+   * changes. An embedded app ignores it.
+   *
+   * @defaultValue 10
+   */
+  readonly poolSize?: number;
+  /** Whether SIGINT and SIGTERM close the app before they end the process. @defaultValue `false` */
+  readonly stopOnSignals?: boolean;
+}
+
+/** Written out, since importing the keys of a member would load Raft on every engine. The compiler finds a missing one. */
+export const APP_KEYS = `state sagas coordinator poolSize maxBytes maxKeys segmentBytes onWarning revertTo
+  timeoutMs pollMs cluster keepAliveMs tls codec codecs maxFrameBytes maxQueuedBytes maxConnections
+  handshakeTimeoutMs silenceTimeoutMs pingIntervalMs reconnectMinMs reconnectMaxMs closeGraceMs secret
+  onConnectionProblem onRefused onError log callTimeoutMs maxWatches clock random newCluster
+  snapshotEveryEntries snapshotEveryBytes electionTimeoutMs heartbeatIntervalMs leaseReads maxClockDrift
+  maxApplyBytes maxPendingReads logMemoryBytes trailingEntries maxTrailingEntries stalledWriteMs seed
+  maxAppendBytes maxInflightAppends maxInflightBytes maxUncommittedBytes snapshotChunkBytes preVote
+  checkQuorum electionPriority failback id listen directory encryption join rejoin moved statefulSet
+  stopOnSignals`;

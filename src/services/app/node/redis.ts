@@ -1,0 +1,58 @@
+import { ClosedError } from '../../../base/core/errors.js';
+import { pickOptions } from '../../../base/core/options.js';
+import { loadRedis, type RedisClient } from '../../../io/redis/connection.js';
+import { checkScriptOptions, ScriptClient, type ScriptSettings } from '../../../io/redis/script-client.js';
+import { RedisRateLimiter } from '../../../traffic/resilience/fleet/redis-rate-limiter.js';
+import { connectRedis } from '../../coordination/redis/connect.js';
+import { LINK_KEYS, type Part } from '../../engine-client/link.js';
+import { connectRedisJobs } from '../../jobs/redis/connect.js';
+import { connectRedisStreams } from '../../stream/redis/connect.js';
+import { COMMON_KEYS, type AppEngine } from '../app.js';
+import type { AppOptions } from './options.js';
+import type { ServerPlace } from './place.js';
+
+/** Opens all parts that Redis can keep. */
+export async function openRedis(place: ServerPlace, options: AppOptions): Promise<AppEngine> {
+  const { url, prefix = 'quorate:', tls = false } = place;
+  const link = { ...pickOptions(options, LINK_KEYS), url, prefix, tls };
+  const settings = checkScriptOptions(link);
+  const limits = limitsOn(await loadRedis('an app on Redis'), settings);
+  const opened: Part[] = [];
+  try {
+    const store = await connectRedis({
+      ...pickOptions(options, `${COMMON_KEYS} callTimeoutMs pollMs`),
+      url,
+      tls,
+      keyPrefix: prefix,
+    });
+    opened.push(store);
+    const jobs = await connectRedisJobs(link);
+    opened.push(jobs);
+    return { store, jobs, streams: await connectRedisStreams(link), ...limits };
+  } catch (error) {
+    await Promise.all(opened.map((part) => part.close()));
+    throw error;
+  }
+}
+
+/** Limiters with a name all run the same script, so one client serves them. */
+function limitsOn(Redis: RedisClient, settings: ScriptSettings): Pick<AppEngine, 'rateLimiter' | 'close'> {
+  const keyPrefix = `${settings.prefix}limit:`;
+  let client: ScriptClient | undefined;
+  let isClosed = false;
+  const redis = {
+    async eval(script: string, keyCount: number, ...args: (string | number)[]): Promise<unknown> {
+      if (isClosed) throw new ClosedError('the app');
+      // The client puts a key of its own first, by which it finds the server in a cluster.
+      client ??= new ScriptClient(Redis, settings, `local KEYS = {unpack(KEYS, 2)}\n${script}`, [keyPrefix]);
+      return client.run(args.slice(keyCount), undefined, args.slice(0, keyCount).map(String));
+    },
+  };
+  return {
+    rateLimiter: (name, rule) => new RedisRateLimiter({ ...rule, name, redis, keyPrefix }),
+    async close() {
+      isClosed = true;
+      client?.close();
+    },
+  };
+}

@@ -1,0 +1,43 @@
+import { expect } from 'vitest';
+import type { App } from '../../../src/entries/app.js';
+import { Mutex } from '../../../src/entries/coordination.js';
+import { saga } from '../../../src/entries/transaction.js';
+
+export const doubling = saga('doubling', async (step, count: number) => {
+  const added = Number(await step.event('more', { timeoutMs: 60_000 }));
+  return step('double', () => 2 * count + added, { undo() {} });
+});
+
+export const RULE = { limit: 3, windowMs: 3_600_000, whenAway: 'refuse', timeoutMs: 30_000 } as const;
+
+/** Checks that two apps on new data share a lock, a queue, a stream and a limit. */
+export async function expectSharedParts(one: App, other: App): Promise<void> {
+  await Promise.all([one.ready(), other.ready()]);
+  const mutexOf = ({ store }: App) => new Mutex(store, 'books', { unsafe: store.caps.fencing === 'none' });
+  await mutexOf(one).run(async () => expect(await mutexOf(other).tryLock()).toBeNull());
+
+  const mailed: unknown[] = [];
+  for (const data of [1, 2, 3]) await one.streams.stream('sales').append({ key: 'ann', data });
+  other.streams.stream('sales').consume('mail', ({ data }) => other.jobs.queue('mails').add(data, { key: 'ann' }));
+  one.jobs.queue('mails').work(({ input }) => void mailed.push(input));
+  await expect.poll(() => mailed).toEqual([1, 2, 3]);
+
+  const allowed: boolean[] = [];
+  for (const app of [one, other, one, other]) allowed.push(await app.rateLimiter('orders', RULE).allow('ann'));
+  expect(allowed).toEqual([true, true, true, false]);
+  expect(await one.rateLimiter('orders', RULE).allow('ben')).toBe(true);
+  expect(await one.rateLimiter('logins', RULE).allow('ann')).toBe(true);
+}
+
+/** Checks that the first app runs `doubling`, with events from the other. Five at once share their statements. */
+export async function expectSharedSagas(one: App, other: App): Promise<void> {
+  const results = [1, 2, 3, 4, 5].map(async (count) => {
+    await one.sagas.start(doubling, `t${count}`, count);
+    await other.sagas.send(`t${count}`, 'more', 10);
+    return one.sagas.result(`t${count}`);
+  });
+  expect(await Promise.all(results)).toEqual([12, 14, 16, 18, 20]);
+}
+
+/** The options of an app that runs `doubling`, and notices others soon. */
+export const RUNNING = { sagas: [doubling], coordinator: { pollMs: 20 }, pollMs: 20 };

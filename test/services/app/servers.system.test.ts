@@ -1,0 +1,125 @@
+import pg from 'pg';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { openApp } from '../../../src/entries/app.js';
+import { Mutex } from '../../../src/entries/coordination.js';
+import { connectPostgres } from '../../../src/entries/coordination/postgres.js';
+import { sqlStore } from '../../../src/entries/coordination/sql.js';
+import { postgresDatabase } from '../../../src/entries/sql.js';
+import { notLoaded } from '../../../src/base/core/optional-package.js';
+import { drivers } from '../../../src/services/app/node/databases.js';
+import { isThorough } from '../../budget.js';
+import { isInstalled } from '../../engines/installed.js';
+import { startMariadb } from '../../engines/mariadb.js';
+import { administer, postgresUrl, startPostgres, type PostgresServer } from '../../engines/postgres.js';
+import { startRedis, startRedisCluster } from '../../engines/redis.js';
+import { expectSharedParts, expectSharedSagas, RUNNING } from './all-parts.js';
+
+/** Both apps create the tables at once. */
+async function expectAllParts(url: string): Promise<void> {
+  const onError = vi.fn();
+  const opened = await Promise.all([openApp(url, { ...RUNNING, onError }), openApp(url, { poolSize: 4, onError })]);
+  await using one = opened[0];
+  await using other = opened[1];
+  await expectSharedParts(one, other);
+  await expectSharedSagas(one, other);
+  expect(onError.mock.calls).toEqual([]);
+}
+
+describe.runIf(isInstalled('postgres'))('an app on PostgreSQL', () => {
+  let server: PostgresServer;
+  let url: string;
+  beforeAll(async () => {
+    server = await startPostgres();
+    url = postgresUrl(server.port);
+  });
+  afterAll(() => server.stop());
+
+  function poolAt(connectionString: string): pg.Pool {
+    const pool = new pg.Pool({ connectionString });
+    onTestFinished(() => pool.end());
+    return pool;
+  }
+
+  const connections = async (which = 'true'): Promise<number> =>
+    (
+      await administer(
+        server.port,
+        `SELECT FROM pg_stat_activity WHERE backend_type = 'client backend' AND pid <> pg_backend_pid() AND ${which}`,
+      )
+    ).length;
+
+  it.each(['postgres', 'pg'])('has all parts by the package %s, and leaves no connection', async (name) => {
+    const first = vi.spyOn(drivers['postgres:']!, 'postgres');
+    onTestFinished(() => first.mockRestore());
+    if (name === 'pg')
+      first.mockRejectedValue(notLoaded('postgres', 'it', new Error("Cannot find package 'postgres'")));
+    await expectAllParts(`${url}?prefix=by_${name}`);
+    await expect.poll(connections).toBe(0);
+  });
+
+  it.each(['connectpostgres', 'sqlstore'])('shares the locks of a store that %s made', async (name) => {
+    await administer(server.port, `CREATE DATABASE ${name}`);
+    const own = url.replace(/postgres$/, name);
+    const database = postgresDatabase(poolAt(own));
+    await using old = name === 'sqlstore' ? sqlStore({ database }) : await connectPostgres({ database });
+    await new Mutex(old, 'billing').lock();
+    await using app = await openApp(own);
+    expect(await new Mutex(app.store, 'billing').tryLock()).toBeNull();
+  });
+
+  it('is notified of a released lock', async () => {
+    await using one = await openApp(url);
+    await using other = await openApp(url, { pollMs: 3_600_000 });
+    let next: Promise<unknown> | undefined;
+    await new Mutex(one.store, 'next').run(async () => {
+      next = new Mutex(other.store, 'next').lock();
+      await expect.poll(() => connections("query ILIKE 'listen%'")).toBeGreaterThan(0);
+    });
+    await next;
+  });
+
+  it('renews a lock while calls of jobs and sagas hang on all other connections', async () => {
+    await using app = await openApp(url, { poolSize: 5 });
+    const lock = await new Mutex(app.store, 'kept', { ttlMs: 1500 }).lock();
+    const calls = await postgresDatabase(poolAt(url)).transaction(async (query) => {
+      await query('LOCK quorate_jobs_jobs, quorate_transactions');
+      const hanging = Array.from({ length: 20 }, () => [app.jobs.queue('q').get('a'), app.sagas.operator.list()]);
+      await query('SELECT pg_sleep(1.7)');
+      expect(await connections("wait_event_type = 'Lock'")).toBe(4);
+      return hanging.flat();
+    });
+    await Promise.all(calls);
+    expect(lock.signal.aborted).toBe(false);
+  });
+
+  it('names a refused login', async () => {
+    await expect(openApp(postgresUrl(server.port, 'nobody'))).rejects.toMatchObject({ code: 'unauthorized' });
+  });
+});
+
+it.runIf(isThorough && isInstalled('mariadb'))('an app on MariaDB has all parts', async () => {
+  const server = await startMariadb();
+  onTestFinished(() => server.stop());
+  await expectAllParts(`mariadb://root@127.0.0.1:${server.port}/test`);
+});
+
+describe.runIf(isInstalled('redis'))('an app on Redis', () => {
+  async function expectAllButSagas(url: string): Promise<void> {
+    await using one = await openApp(url, { log() {} });
+    await using other = await openApp(url, { log() {} });
+    await expectSharedParts(one, other);
+    expect(() => one.sagas).toThrow('Redis cannot keep sagas');
+  }
+
+  it('has all parts but sagas, under each prefix', async () => {
+    const server = await startRedis();
+    onTestFinished(() => server.stop());
+    for (const query of ['', '?prefix=shop:']) await expectAllButSagas(`redis://127.0.0.1:${server.port}${query}`);
+  });
+
+  it.runIf(isThorough)('has them in a cluster', async () => {
+    const cluster = await startRedisCluster();
+    onTestFinished(() => cluster.stop());
+    await expectAllButSagas(`redis+cluster://127.0.0.1:${cluster.second.port}`);
+  });
+});
