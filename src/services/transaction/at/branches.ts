@@ -179,8 +179,7 @@ export class AtBranches {
     let hasBegun = false;
     const undo = async (query: Query): Promise<void> => {
       hasBegun = true;
-      const changes = await new Undo(dialect, query, context, approach).run();
-      await this.#watch.checkUndo(query, context, changes);
+      await new Undo(dialect, query, context, approach).run((tables) => this.#watch.checkUndo(query, context, tables));
       await forgetChanges(dialect, query, context);
     };
     try {

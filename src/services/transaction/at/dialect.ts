@@ -116,6 +116,8 @@ export interface Dialect {
    * database where {@link touched} misses such migrations.
    */
   withoutTriggers?(query: Query, schema: string | null): Promise<readonly TableName[] | null>;
+  /** A table with rows that refer, by a cascade that runs no triggers, to the rows that these changes wrote. */
+  dependentTable?(query: Query, table: TrackedTable, seqs: readonly string[]): Promise<string | undefined>;
   /** Whether the triggers of an installed table are known to record nothing for this connection. */
   isUnrecorded?(query: Query, name: TableName): Promise<boolean>;
   /** Whether the triggers write to the log that this connection reads. Each schema may have one. */

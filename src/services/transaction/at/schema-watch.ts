@@ -81,10 +81,10 @@ export class SchemaWatch {
   }
 
   /**
-   * Warns of migrations that {@link check} cannot see, and that may have made an undo inexact. Call it in the undo's
+   * Warns of migrations that {@link check} cannot see, and that may make an undo inexact. Call it in the undo's
    * transaction, with the changes of each table.
    *
-   * @throws QuorateError with code `undo-refused` instead, with `strict`, if the changes are of a kind that cascades
+   * @throws QuorateError with code `undo-refused` instead, with `strict`, if the undo would cascade to other rows
    */
   async checkUndo(query: Query, names: BranchNames, tables: readonly (readonly Change[])[]): Promise<void> {
     if (this.#dialect.withoutTriggers === undefined) return;
@@ -93,8 +93,12 @@ export class SchemaWatch {
       const { table } = changes[0]!;
       this.include(table);
       const found = await this.#cascades(query, table);
-      if (this.#isStrict && found.length > 0 && changes.some((change) => change.old?.key !== change.new?.key))
-        throw undoRefused(names, `${found.join('; and ')}. Restore by hand any rows that a cascade has changed`);
+      if (this.#isStrict && found.length > 0) {
+        const seqs = changes.filter((change) => change.old?.key !== change.new?.key).map(({ seq }) => seq);
+        const child = await this.#dialect.dependentTable?.(query, table, seqs);
+        if (child !== undefined)
+          throw undoRefused(names, `a cascade would change rows of ${child}: ${found.join('; and ')}`);
+      }
       doubts.push(...found);
     }
     doubts.push(...(await this.#lostTriggers(query)));

@@ -63,13 +63,14 @@ export class Undo {
   }
 
   /**
-   * @returns the changes of the branch, by table
+   * @param check - gets the changes of the branch, by table, before any is taken back
    * @throws QuorateError with code `row-changed`: others have changed one of the rows since
    * @throws QuorateError with code `undo-refused`: a rule of the database forbids it
    */
-  async run(): Promise<Change[][]> {
+  async run(check?: (tables: Change[][]) => Promise<void>): Promise<void> {
     const tables = await this.#read();
     for (const changes of tables) await this.#refuseChanged(changes);
+    await check?.(tables);
     const changes = tables.flat().sort((one, other) => Number(one.seq) - Number(other.seq));
     this.#last = Number(changes.at(-1)?.seq);
     await this.#replay(this.#approach === 'forward' ? changes : changes.reverse());
@@ -79,7 +80,6 @@ export class Undo {
       await this.#repair(); // deferred triggers have run
     }
     await runAll(this.#query, this.#ends);
-    return tables;
   }
 
   /** The changes so far, for each table that has some. */

@@ -138,8 +138,10 @@ export function operationCases(here: DatabasesHere): void {
       await run('INSERT INTO notes VALUES (3)');
       await expect(cancel()).rejects.toThrow(/not undone.*notes/);
       expect(await rows('notes')).toHaveLength(1);
-      await run('DROP TABLE notes');
+      await run('UPDATE notes SET item = 1');
       await cancel();
+      expect(await rows('notes')).toHaveLength(1);
+      await run('DROP TABLE notes');
     });
   }
 

@@ -31,6 +31,8 @@ function start(isStrict = false, lost: TableName[] | null = []) {
     withoutTriggers: async () => lost,
     obstacle: async (_: unknown, { table }: TableName) => (cascading.has(table) ? 'without cascades' : undefined),
     doubts: async () => [],
+    dependentTable: async (_: unknown, _table: unknown, seqs: readonly string[]) =>
+      seqs.length > 0 ? 'notes' : undefined,
   };
   const watch = new SchemaWatch(database, dialect, installer as unknown as Installer, isStrict);
   const run = () => watch.withCurrentTables(() => watch.check(query, { transaction: 't', branch: 'b' }));

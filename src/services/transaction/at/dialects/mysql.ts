@@ -22,7 +22,7 @@ import {
   type Touched,
   type TrackedTable,
 } from '../dialect.js';
-import { all, EVENTS, imagesOf, insertable, isLockOf, list, lockColumns } from '../fragments.js';
+import { all, EVENTS, hasKey, imagesOf, insertable, isLockOf, list, lockColumns } from '../fragments.js';
 import { inChunks } from '../log.js';
 import { digestOf, LOG, parseName, quoted, SHARE_LOG, tableName, UNRECORDED, type TableName } from '../names.js';
 
@@ -49,8 +49,13 @@ const TRIGGERS = `
   FROM information_schema.triggers WHERE event_object_schema = ${SCHEMA} AND event_object_table = $2 ORDER BY action_order`;
 
 const CASCADES = `
-  SELECT constraint_name AS name, table_name AS child FROM information_schema.referential_constraints
+  SELECT constraint_name AS name, constraint_schema AS child_schema, table_name AS child
+  FROM information_schema.referential_constraints
   WHERE (delete_rule IN ('CASCADE', 'SET NULL') OR update_rule IN ('CASCADE', 'SET NULL'))`;
+
+const FOREIGN_KEY = `
+  SELECT column_name AS own, referenced_column_name AS referenced FROM information_schema.key_column_usage
+  WHERE table_schema = $1 AND table_name = $2 AND constraint_name = $3 AND referenced_column_name IS NOT NULL`;
 
 const WITHOUT_TRANSACTIONS = `
   SELECT t.engine AS name FROM information_schema.tables t JOIN information_schema.engines e ON e.engine = t.engine
@@ -341,6 +346,21 @@ export const mysql: Dialect = {
         (row) => `its engine ${String(row['name'])} has no transactions; run ALTER TABLE ... ENGINE = InnoDB`,
       ),
     ];
+  },
+  async dependentTable(query, table, seqs) {
+    const name = (text: unknown): string => quoted('mysql', String(text));
+    const toTable = `${CASCADES} AND unique_constraint_schema = ${SCHEMA} AND referenced_table_name = $2`;
+    for (const key of await ask(query, toTable, table.schema, table.table)) {
+      const child = `${name(key['child_schema'])}.${name(key['child'])}`;
+      const columns = await ask(query, FOREIGN_KEY, key['child_schema'], key['child'], key['name']);
+      const refers = columns.map((row) => `c.${name(row['own'])} = t.${name(row['referenced'])}`).join(' AND ');
+      const joined = `${table.undo} u JOIN ${table.own} t ON ${hasKey(mysql, table, 'new')} JOIN ${child} c ON ${refers}`;
+      for (const chunk of inChunks(seqs)) {
+        const rows = await read(query, `SELECT 1 FROM ${joined} WHERE u.${chunk} LIMIT 1 LOCK IN SHARE MODE`);
+        if (rows.length > 0) return child;
+      }
+    }
+    return undefined;
   },
   hidesRows: () => Promise.resolve(false),
   installed: async (query) => namesOf(await ask(query, RECORDED, null)),
