@@ -73,6 +73,7 @@ export class Execution {
   readonly #awaited = new Map<ExecutedStep, { resolve(value: unknown): void; reject(error: unknown): void }>();
   /** Names of steps that were called at another point than before. */
   readonly #moved = new Set<string>();
+  readonly #unseen: Set<string>;
   #running = 0;
   #resting: (() => void)[] = [];
   #order: number;
@@ -94,6 +95,7 @@ export class Execution {
     this.#ledger = ledger;
     this.#settings = settings;
     this.#order = ledger.history.lastOrder;
+    this.#unseen = new Set(ledger.history.labels);
     this.#turns = new Turns(settings.clock, () => this.#isParallel, this.#check);
     const outcomes = { done: this.#done.bind(this), failed: this.#failed.bind(this) };
     this.waits = new Waits(ledger, settings, { ...outcomes, wake: this.#check });
@@ -130,7 +132,7 @@ export class Execution {
       const isComplete = this.#isAtRest && this.unseen.length === 0;
       if (isComplete || this.#interruption !== null || clock.now() >= deadline) break;
     }
-    const hasReturned = this.#output !== null && !this.#awaitsStep;
+    const hasReturned = this.#output !== null && !this.#awaitsStep && this.#skippedWait(true) === undefined;
     return this.#interruption ?? (hasReturned ? { type: 'returned', output: this.#output! } : null);
   }
 
@@ -171,11 +173,7 @@ export class Execution {
 
   /** Steps that have a record, and that the function has not called. */
   get unseen(): readonly string[] {
-    const { labels } = this.#ledger.history;
-    const seen = new Set(
-      labels.length === 0 ? [] : [...this.steps, ...this.#waitSteps.keys()].map(({ label }) => label),
-    );
-    return labels.filter((label) => !seen.has(label));
+    return [...this.#unseen];
   }
 
   /** Whether a wait has ended during a pause, so that the function has not got its outcome. */
@@ -260,6 +258,7 @@ export class Execution {
   #call(make: () => ExecutedStep): Promise<unknown> {
     const result = new Promise((resolve, reject) => {
       const step = make();
+      this.#unseen.delete(step.label);
       this.#awaited.set(step, { resolve, reject });
       this.#isParallel ||= this.#awaited.size > 1;
       this.#requireSamePlace(step);
@@ -330,11 +329,19 @@ export class Execution {
       );
   }
 
-  /** The stored copy of an error may have sent the function another way. @returns whether there is no sign of that */
-  #requireSameWay(): boolean {
-    if (this.#doubt === undefined || this.unseen.length === 0) return true;
-    this.#needsAttention(this.#doubt);
-    return false;
+  /** A release, or the stored copy of an error, may have sent the function another way. @returns whether it may go on */
+  #requireSameWay(isDeciding = true): boolean {
+    const problem = this.#doubt !== undefined && this.unseen.length > 0 ? this.#doubt : this.#skippedWait(isDeciding);
+    if (problem !== undefined) this.#needsAttention(problem);
+    return problem === undefined;
+  }
+
+  /** Describes a stored wait that the function has not called, and must not go past. */
+  #skippedWait(isDeciding: boolean): string | undefined {
+    const { history, ageMs } = this.#ledger;
+    const label = this.unseen.find((unseen) => history.isBlocking(unseen, ageMs, isDeciding));
+    const remedy = 'run it with the function that began this wait, or abort it';
+    return label && `its function has changed, and would go on without ${label}; ${remedy}`;
   }
 
   #needsAttention(problem: string): void {
@@ -356,7 +363,7 @@ export class Execution {
       if (this.#isRewinding) await this.#attempts.recall(step);
       else if (step.hasOtherKind)
         this.#needsAttention(`${label} began as another kind of step; run it with the earlier function`);
-      else if (this.#requireSameWay())
+      else if (this.#requireSameWay(isPivot(step)))
         await (wait === undefined ? this.#attempts.run(step, begun) : this.waits.begin(step, wait, begun));
     });
   }

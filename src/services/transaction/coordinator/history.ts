@@ -80,7 +80,7 @@ export class History {
   readonly #outcomes = new Map<string, Outcome>();
   readonly #begun = new Map<string, Begun>();
   readonly #pauses = new Map<number, Pause>();
-  readonly #marks = new Set<string>();
+  readonly #marks = new Map<string, string>();
 
   constructor({ token, attempts, steps }: TransactionHistory) {
     this.#token = token;
@@ -88,7 +88,7 @@ export class History {
     for (const { name, value } of steps) {
       if (name.startsWith(BEGIN)) this.#begun.set(name.slice(BEGIN.length), JSON.parse(value) as Begun);
       else if (name.startsWith(PAUSE)) this.#pauses.set(Number(name.slice(PAUSE.length)), JSON.parse(value) as Pause);
-      else if (name.startsWith(MARK)) this.#marks.add(name);
+      else if (name.startsWith(MARK)) this.#marks.set(name, value);
       else this.#outcomes.set(name, JSON.parse(value) as Outcome);
     }
     for (const { order = 0 } of this.#outcomes.values()) this.lastOrder = Math.max(this.lastOrder, order);
@@ -121,6 +121,18 @@ export class History {
   /** The waits that have begun and have no outcome. */
   get waits(): readonly StoredWait[] {
     return [...this.#begun].flatMap(([label, { wait }]) => (this.#outcomes.has(label) ? [] : (wait ?? [])));
+  }
+
+  /**
+   * Whether this is a wait that a changed function must not go past: a sleep that has not ended, or an event that has not
+   * come. Before a decision, the function must also have read the event, whose value may be a refusal.
+   */
+  isBlocking(label: string, ageMs: number, isDeciding: boolean): boolean {
+    const wait = this.#begun.get(label)?.wait;
+    if (wait === undefined || this.progressOf(label)!.effect === 'done') return false;
+    if (wait.type === 'sleep') return ageMs < wait.untilAgeMs!;
+    const event = this.#marks.get(EVENT + wait.name);
+    return isDeciding || event === undefined || (JSON.parse(event) as StoredEvent).result === undefined;
   }
 
   /**

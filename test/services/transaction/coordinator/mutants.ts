@@ -10,6 +10,13 @@ const sharedWrites = 'test/services/transaction/store/on-sqlite.test.ts';
 /** Bugs that coordinators of sagas and TCC have had. */
 export const coordinatorMutants: readonly Mutant[] = [
   {
+    name: 'a changed function passes its pivot with an event unread',
+    suite: waits,
+    file: 'services/transaction/coordinator/execution.ts',
+    find: '#requireSameWay(isPivot(step))',
+    replace: '#requireSameWay(false)',
+  },
+  {
     name: 'a sleep puts off an abort',
     suite: waits,
     file: 'services/transaction/coordinator/ledger.ts',

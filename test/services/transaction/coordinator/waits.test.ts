@@ -214,6 +214,62 @@ describe('a wait', () => {
   });
 });
 
+describe('a function that leaves out a wait', () => {
+  const RARE = { firstPauseMs: HOUR, maxPauseMs: HOUR };
+  const reserve = (step: SagaStep) => step('reserve', scene.note('reserve'), { undo: scene.note('release') });
+  const mail = (step: SagaStep) => step('mail', scene.note('mail'));
+  const ship = (step: SagaStep) => step('ship', scene.note('ship'), { pivot: true });
+
+  async function deploy(first: (step: SagaStep) => unknown, second: typeof first, options: SagaOptions = {}) {
+    await (await start(first, options)).close();
+    return start((step) => reserve(step).then(() => second(step)), { ...RARE, ...options });
+  }
+
+  it.each([
+    ['a step without the event', mail, false],
+    ['another wait without the event', (step: SagaStep) => step.event('renamed'), false],
+    ['a pivot with the event unread', ship, true],
+    ['its end with the event unread', () => {}, true],
+  ])('stops before %s, until the right function is back', async (_, rest, isPaid) => {
+    const coordinator = await deploy(order, rest);
+    if (isPaid) await coordinator.send('t', 'paid', 5);
+    expect((await after(3 * DAY + HOUR)).problem).toContain('paid (event)');
+    await coordinator.close();
+    await start(order);
+    await after(2 * HOUR);
+    expect(scene.log).toEqual(['reserve', isPaid ? 'ship 5' : 'release']);
+  });
+
+  it('does a step that was added before an event that has come', async () => {
+    const coordinator = await deploy(order, (step) => mail(step).then(() => step.event('paid')));
+    await coordinator.send('t', 'paid', 5);
+    expect([(await after(1)).state, scene.problems]).toEqual(['committed', []]);
+  });
+
+  it.each([true, false])('goes past an ended wait only if its event came (%s)', async (isPaid) => {
+    const first = await start(async (step) => {
+      await step.event('paid', { timeoutMs: HOUR }).catch(() => {});
+      await step.sleep('rest', DAY);
+    });
+    if (isPaid) await first.send('t', 'paid');
+    await after(2 * HOUR);
+    await first.close();
+    await start(mail, RARE);
+    expect([(await after(DAY)).state, scene.log]).toEqual(isPaid ? ['committed', ['mail']] : ['open', []]);
+  });
+
+  it('does not cut a sleep short', async () => {
+    await (await deploy((step) => reserve(step).then(() => step.sleep('rest', DAY)), ship)).operator.retry('t');
+    expect((await after(DAY - HOUR)).state).toBe('open');
+    expect((await after(3 * HOUR)).state).toBe('committed');
+  });
+
+  it('does not commit at the time limit of the saga', async () => {
+    await deploy(order, () => {}, { timeoutMs: DAY });
+    expect([(await after(2 * DAY)).state, scene.log]).toEqual(['aborted', ['reserve', 'release']]);
+  });
+});
+
 describe('an abort', () => {
   it('lets no further step begin, and gives the last result to its undo', async () => {
     const undo = vi.fn();
@@ -269,6 +325,12 @@ describe('a pause', () => {
     expect(scene.log).toHaveLength(1);
     await after(200);
     expect(scene.log).toHaveLength(2);
+  });
+
+  it('ignores a Unix time in Retry-After', async () => {
+    const response = new Response(null, { status: 429, headers: { 'retry-after': '1000000000' } });
+    await start((step) => step('a', vi.fn().mockResolvedValueOnce(response)));
+    expect((await after(200)).state).toBe('committed');
   });
 
   it('is skipped once after a retry during the attempt', async () => {
