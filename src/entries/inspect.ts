@@ -26,3 +26,4 @@ export type { EngineView } from '../tools/inspect/kinds/survey.js';
 export type { ClusterView, MemberView, StoreView } from '../tools/inspect/cluster.js';
 export type { InspectedEvent, MemberEvent } from '../tools/inspect/events.js';
 export type { Json } from '../tools/inspect/to-json.js';
+export type { Inspected } from '../tools/inspect/app.js';

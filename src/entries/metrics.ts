@@ -6,6 +6,7 @@
 export type { Log, Logger, LogLevel } from '../base/core/log.js';
 export { consoleLog, countLines, logEvents, logMetrics, pinoLog, winstonLog } from '../tools/metrics/logs.js';
 export type { CountedLog } from '../tools/metrics/logs.js';
+export { appMetrics } from '../tools/metrics/collectors/app.js';
 export { rpcMetrics, serverMetrics } from '../tools/metrics/collectors/calls.js';
 export { jobMetrics, workerMetrics } from '../tools/metrics/collectors/jobs.js';
 export type { JobsReading } from '../tools/metrics/collectors/jobs.js';

@@ -1,4 +1,4 @@
-import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { afterAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { memoryStore } from 'quorate/coordination';
 import { ClosedError, pause } from 'quorate/core';
 import { openSchedule } from 'quorate/jobs';
@@ -10,10 +10,11 @@ import { VirtualClock } from 'quorate/testing';
 import { MemoryTransactionStore, openCoordinator, saga } from 'quorate/transaction';
 import { MemoryNetwork } from 'quorate/transport/memory';
 import { FinalError, verdictOf } from '../../src/base/waiting/verdict.js';
-import { addWork, afterOtherWork, setStopping } from '../../src/base/waiting/work.js';
+import { addWork, afterOtherWork, resetWork, setStopping } from '../../src/base/waiting/work.js';
 import { drainApp } from '../../src/services/app/drain.js';
 
-afterEach(() => setStopping(undefined));
+beforeEach(resetWork);
+afterAll(resetWork);
 
 /** Parts that were opened one by one. Each function of `begin` starts a handler. */
 function openParts() {

@@ -4,12 +4,19 @@ import { waitAtMost } from './limit.js';
 /** How long background work gets to finish, in milliseconds. */
 const DRAIN_MS = 8000;
 
+/** A part with the label values of its metrics. */
+export interface Measured {
+  readonly part: object;
+  readonly labels: readonly string[];
+}
+
 /** A part that runs the user's code. That code may call any engine, so it must end before one closes. */
 export interface Work {
   /** Requests may wait for handlers, and both may wait for `background` work. */
   readonly kind: 'requests' | 'handlers' | 'background';
   /** The engine, store or coordinator that it runs on. */
   readonly owner?: object;
+  readonly measured?: Measured;
   isBusy(): boolean;
   /** Lets running code finish. Background work must go on until `handlersEnded` resolves. */
   drain(handlersEnded?: Promise<unknown>): Promise<unknown>;
@@ -20,7 +27,7 @@ const open = /* @__PURE__ */ new Set<WeakRef<Work>>();
 /** Set from the first signal on. */
 let isInStopFunction: (() => boolean) | undefined;
 
-/** Registers work until the returned function is called. The part must keep that function. */
+/** Registers work until the returned function is called. The part must keep that function, which holds the work. */
 export function addWork(work: Work): Cancel {
   const reference = new WeakRef(work);
   open.add(reference);
@@ -32,7 +39,8 @@ function openWork(): Work[] {
   return Array.from(open, (reference) => reference.deref()!);
 }
 
-async function drainTogether(works: readonly Work[]): Promise<void> {
+/** Drains requests, and then all the rest at once. Never rejects. */
+export async function drainTogether(works: readonly Work[]): Promise<void> {
   const drain = (kind: Work['kind'], handlersEnded?: Promise<unknown>): Promise<unknown> =>
     Promise.allSettled(works.filter((work) => work.kind === kind).map((work) => work.drain(handlersEnded)));
   await drain('requests');
@@ -52,14 +60,20 @@ export async function finishesInTime(
   return (await waitAtMost({ clock, timeoutMs: Math.max(deadline - clock.now(), 0) }, finished)) ?? false;
 }
 
-/** Drains all work that runs on one of `owners`. */
-export function drainWorkOf(owners: readonly unknown[]): Promise<void> {
-  return drainTogether(openWork().filter(({ owner }) => owner !== undefined && owners.includes(owner)));
+/** The work that runs on one of `owners`. */
+export function workOf(owners: readonly unknown[]): Work[] {
+  return openWork().filter(({ owner }) => owner !== undefined && owners.includes(owner));
 }
 
 /** Notes that a signal stops the process. `isInside` tells whether its caller was called by a stop function. */
-export function setStopping(isInside: (() => boolean) | undefined): void {
+export function setStopping(isInside: () => boolean): void {
   isInStopFunction = isInside;
+}
+
+/** For tests that share a process: forgets all work, and the signal. */
+export function resetWork(): void {
+  open.clear();
+  isInStopFunction = undefined;
 }
 
 /** Whether a signal stops the process. */

@@ -1,4 +1,4 @@
-import { afterOtherWork, drainWorkOf } from '../../base/waiting/work.js';
+import { afterOtherWork, drainTogether, workOf } from '../../base/waiting/work.js';
 import type { CoordinationStore } from '../coordination/store.js';
 import type { Jobs } from '../jobs/jobs.js';
 import type { Streams } from '../stream/streams.js';
@@ -15,7 +15,7 @@ interface Working {
 /** The first phase of closing an app: all its work drains together, and its coordinator closes. Engines stay usable. */
 export function drainApp({ store, jobs, streams, sagas }: Working): Promise<void> {
   return afterOtherWork(null, async () => {
-    await drainWorkOf([store, jobs.engine, streams.engine, sagas]);
+    await drainTogether(workOf([store, jobs.engine, streams.engine, sagas]));
     await sagas?.close();
   });
 }

@@ -229,7 +229,7 @@ class EngineStore implements CoordinationStore {
   }
 
   close(): Promise<void> {
-    return (this.#closing ??= afterOtherWork(null, () => this.#close()));
+    return afterOtherWork(null, () => (this.#closing ??= this.#close()));
   }
 
   async #close(): Promise<void> {

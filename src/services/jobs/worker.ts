@@ -138,7 +138,13 @@ export class Worker implements AsyncDisposable {
       link.own(this),
       holdProcess(clock),
       engine.watch(queue, 'ready', () => this.#pause.wake()),
-      addWork({ kind: 'handlers', owner: engine, isBusy: () => this.#counts.running > 0, drain: () => this.close() }),
+      addWork({
+        kind: 'handlers',
+        owner: engine,
+        measured: { part: this, labels: [queue] },
+        isBusy: () => this.#counts.running > 0,
+        drain: () => this.close(),
+      }),
     ];
     this.#leases = new Leases({ link, queue, ttlMs, report: this.#reportEngine, signal: this.#ended.signal });
     if (engine.watchControl !== undefined)

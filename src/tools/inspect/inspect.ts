@@ -2,6 +2,7 @@ import { tell } from '../../base/core/call-listener.js';
 import { reporter } from '../../base/core/report.js';
 import type { Transport } from '../../base/core/transport.js';
 import { Api } from './api.js';
+import { metricsOfApps, spreadApps, type Inspected } from './app.js';
 import { Commands } from './commands.js';
 import { EventStreams } from './event-streams.js';
 import { EventLog } from './events.js';
@@ -30,12 +31,19 @@ export interface Inspection extends AsyncDisposable {
  *
  * In the background it keeps the last 200 events, and asks each cluster member once a second which members are away.
  *
- * @param parts - the objects to show, such as cluster members, by name
+ * @param parts - an app, or the objects to show by name, such as cluster members
  * @throws InvalidOptionError
  * @throws QuorateError with code `channel-in-use` when there is another inspection on the transport
  */
-export function inspect(parts: Parts | PartsOrEngines, options: InspectOptions = {}): Inspection {
-  const settings = checkInspectOptions(options);
+export function inspect(parts: Parts | PartsOrEngines | Inspected, options: InspectOptions = {}): Inspection {
+  return inspectParts(spreadApps(parts), parts, options);
+}
+
+/** As {@link inspect}. Shows `parts`, and serves the metrics of the apps in `given`. */
+export function inspectParts(parts: PartsOrEngines, given: Inspected, options: InspectOptions): Inspection {
+  const checked = checkInspectOptions(options);
+  const closed = new AbortController();
+  const settings = { ...checked, metrics: checked.metrics ?? metricsOfApps(given, options, closed.signal) };
   const { clock, tokens, onCommand } = settings;
   const failed = reporter<[part: string]>(options, 'a part of the inspection could not be opened', (part) => ({
     part,
@@ -44,7 +52,6 @@ export function inspect(parts: Parts | PartsOrEngines, options: InspectOptions =
   const streams = new EventStreams(events, clock);
   const commands = new Commands(clock, events, (record) => tell(() => onCommand(record)));
   let peers: Peers | null = null;
-  let isClosed = false;
   const meet = (transport: Transport | null): void => {
     if (transport === null || peers !== null) return;
     peers = new Peers(transport, clock, (request) => api.answer(request, true));
@@ -54,8 +61,8 @@ export function inspect(parts: Parts | PartsOrEngines, options: InspectOptions =
   const probes = new Probes(named, clock);
   const handler = new Handler({ settings, api, probes, events, streams });
   const close = async (): Promise<void> => {
-    if (isClosed) return;
-    isClosed = true;
+    if (closed.signal.aborted) return;
+    closed.abort();
     for (const part of named.values()) part.close();
     commands.close();
     streams.close();

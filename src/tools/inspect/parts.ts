@@ -3,10 +3,12 @@ import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/cor
 import { checkRecord } from '../../base/core/options.js';
 import { reasonOf } from '../../base/core/reason.js';
 import type { Report } from '../../base/core/report.js';
+import type { CoordinationStore } from '../../services/coordination/store.js';
 import type { Jobs } from '../../services/jobs/jobs.js';
 import type { Streams } from '../../services/stream/streams.js';
 import type { EventLog } from './events.js';
 import { serversKind } from './kinds/balancer.js';
+import { coordinationPart } from './kinds/coordination.js';
 import { isJobs, jobsPart } from './kinds/jobs.js';
 import { hasMethods, type Additions, type Kind } from './kinds/kind.js';
 import { logKind } from './kinds/log.js';
@@ -48,6 +50,7 @@ function complete(name: string, part: Part | Jobs | Streams, clock: Clock): Comp
   if (isJobs(part)) return completed(jobsPart(part, clock), {});
   if (isStreams(part)) return completed(streamsPart(part, clock), {});
   if (!hasMethods<Part>(part, 'status')) {
+    if (hasMethods<CoordinationStore>(part, 'list', 'openSession')) return completed(coordinationPart(part), {});
     throw new InvalidOptionError(`parts.${name}`, part, 'an object with status(), or a promise of one');
   }
   for (const kind of kinds) {
@@ -133,6 +136,11 @@ export function memberOf(part: unknown): Part | undefined {
   return hasMethods<Part>(member, 'status') ? member : undefined;
 }
 
+/** The parts of an app have different objects for their one member. */
+function isSameMember(member: object, other: unknown): boolean {
+  return other === member || ('node' in member && member.node === (Object(other) as { node?: unknown }).node);
+}
+
 /** Names are parts of URLs. */
 const NAME = /^[\w.-]{1,64}$/;
 
@@ -146,7 +154,8 @@ export function openParts(parts: PartsOrEngines, named: Map<string, NamedPart>, 
     const opened = (part: object): void => {
       listeners.opened(part);
       const member = memberOf(part);
-      if (member !== undefined && !Object.values(parts).includes(member)) add(`${name}.member`, member);
+      if (member !== undefined && !Object.values(parts).some((other) => isSameMember(member, other)))
+        add(`${name}.member`, member);
     };
     named.set(name, new NamedPart(name, given, { ...listeners, opened }));
   };

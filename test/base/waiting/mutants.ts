@@ -3,6 +3,27 @@ import type { Mutant } from '../../mutants.js';
 /** Ways in which a wait forgets one of its duties, or a failure goes unheard. */
 export const waitingMutants: readonly Mutant[] = [
   {
+    name: 'drains idle workers that a later stop function needs',
+    suite: 'test/house/draining.test.ts',
+    file: 'base/waiting/work.ts',
+    find: ' && work.isBusy()',
+    replace: '',
+  },
+  {
+    name: 'gives sagas their whole time again after the workers',
+    suite: 'test/house/draining.test.ts',
+    file: 'base/waiting/work.ts',
+    find: 'Math.max(deadline - clock.now(), 0)',
+    replace: 'DRAIN_MS',
+  },
+  {
+    name: 'drains the work of other apps',
+    suite: 'test/house/draining.test.ts',
+    file: 'base/waiting/work.ts',
+    find: ' && owners.includes(owner)',
+    replace: '',
+  },
+  {
     name: 'gives up before it has read what arrived',
     suite: 'test/base/waiting/limit.test.ts',
     file: 'base/waiting/limit.ts',

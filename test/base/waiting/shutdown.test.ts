@@ -3,7 +3,7 @@ import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ClosedError, systemClock } from 'quorate/core';
 import { VirtualClock } from 'quorate/testing';
 import type * as Shutdown from '../../../src/base/waiting/shutdown.js';
-import { addWork, afterOtherWork, setStopping } from '../../../src/base/waiting/work.js';
+import { addWork, afterOtherWork, resetWork } from '../../../src/base/waiting/work.js';
 import { catchWarnings } from '../../warnings.js';
 
 const STOP_MS = 700;
@@ -11,7 +11,7 @@ let copies = 0;
 
 afterEach(() => {
   vi.restoreAllMocks();
-  setStopping(undefined);
+  resetWork();
 });
 
 /** Mocks the process. The module stops only once, so each call loads a copy. */

@@ -1,4 +1,6 @@
+import { openApp } from 'quorate/app';
 import {
+  appMetrics,
   callSpans,
   channelSpans,
   collector,
@@ -27,6 +29,15 @@ export default {
           const metrics = new Metrics(options);
           metrics.add(collector((): unknown => JSON.parse('{'), []));
           metrics.collect();
+        },
+      },
+      appMetrics: {
+        make: async (more, { clock }) => appMetrics(await openApp('memory:', { clock }), { clock, ...more }),
+        waits: { call: 'it returns at once; the signal ends its background work' },
+        async fails(options, { clock }) {
+          const app = await openApp('memory:', { clock });
+          app.jobs.engine.queues = () => Promise.reject(new Error('the engine is away'));
+          appMetrics(app, { clock, ...options });
         },
       },
       jobMetrics: {

@@ -123,7 +123,13 @@ export class Consumer implements AsyncDisposable {
       link.own(this),
       holdProcess(clock),
       addLocal(link, { stream, group, applied }),
-      addWork({ kind: 'handlers', owner: link.engine, isBusy, drain: () => this.close() }),
+      addWork({
+        kind: 'handlers',
+        owner: link.engine,
+        measured: { part: this, labels: [stream, group] },
+        isBusy,
+        drain: () => this.close(),
+      }),
     ];
     this.#serving.add(this.#consume());
   }

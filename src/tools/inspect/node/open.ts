@@ -6,7 +6,8 @@ import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptions, checkProtectedKeys, pickOptions } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { fetchListener } from '../../../traffic/http/node/fetch-listener.js';
-import { inspect } from '../inspect.js';
+import { spreadApps, type Inspected } from '../app.js';
+import { inspectParts } from '../inspect.js';
 import { INSPECT_KEYS, type InspectOptions } from '../options.js';
 import type { Parts, PartsOrEngines } from '../parts.js';
 import { disksPart, processPart } from './parts.js';
@@ -47,12 +48,14 @@ const MAX_CONNECTIONS = 128;
  * Serves an inspection on its own HTTP server: `await openInspection({ member }, { port: 4180 })`. It also shows this
  * process and the disks that hold the members' journals. To use your own server, see `inspectionListener`.
  *
+ * `openInspection(app)` shows all parts of an app, and serves their metrics.
+ *
  * @throws InvalidOptionError
  * @throws QuorateError with code `unknown-option` if the name of the option `token` is misspelt, `address-in-use` if
  * the port is taken, or `address-unavailable` if the server cannot listen for another reason
  */
 export async function openInspection(
-  parts: Parts | PartsOrEngines,
+  parts: Parts | PartsOrEngines | Inspected,
   options: OpenInspectionOptions = {},
 ): Promise<OpenInspection> {
   checkProtectedKeys('openInspection', checkOptions<OpenInspectionOptions & InspectOptions>('options', options), KEYS);
@@ -61,8 +64,9 @@ export async function openInspection(
   if (token === undefined && !isLoopback(host)) {
     throw new InvalidOptionError('token', token, `set, because other machines can reach the inspection at ${host}`);
   }
-  const { process = processPart(), disks = disksPart(parts) } = parts; // the program may have parts of these names
-  const inspection = inspect({ ...parts, process, disks }, pickOptions(options, INSPECT_KEYS));
+  const named = spreadApps(parts);
+  const { process = processPart(), disks = disksPart(named) } = named; // the program may have parts of these names
+  const inspection = inspectParts({ ...named, process, disks }, parts, pickOptions(options, INSPECT_KEYS));
   try {
     const server = await listen(fetchListener(inspection, pickOptions(options, 'onError log')), host, port);
     const { port: found } = server.address() as AddressInfo;

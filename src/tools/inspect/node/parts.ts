@@ -33,7 +33,7 @@ export function disksPart(parts: Parts | PartsOrEngines): Part {
     const keep = (part: unknown): unknown => (opened[i] = part);
     Promise.resolve(given).then(keep, () => keep(null));
   }
-  return { kind: 'disks', status: () => Promise.all(opened.flatMap(directoryOf).map(diskOf)) };
+  return { kind: 'disks', status: () => Promise.all(Array.from(new Set(opened.flatMap(directoryOf)), diskOf)) };
 }
 
 function directoryOf(part: unknown): string[] {

@@ -6,7 +6,7 @@ import { checkClock } from '../../../base/core/system.js';
 import { checkSignal, pauseInBackground, withLimit } from '../../../base/waiting/index.js';
 import { gauge, type Metric } from '../metric.js';
 
-/** Options of `jobMetrics` and `streamMetrics`. `onError` and `log` get the reason when a count fails. */
+/** Options of `appMetrics`, `jobMetrics` and `streamMetrics`. `onError` and `log` get the reason when a count fails. */
 export interface CountingOptions extends ReportOptions {
   /** The pause between two counts, in milliseconds. @defaultValue 10000 */
   readonly everyMs?: number;
@@ -15,6 +15,8 @@ export interface CountingOptions extends ReportOptions {
   /** @defaultValue `systemClock` */
   readonly clock?: Clock;
 }
+
+export const COUNTING_KEYS = 'everyMs signal clock onError log';
 
 /** What is counted. */
 interface Subject<Counts> {
@@ -41,7 +43,7 @@ export function keepCounting<Counts>(
   { call, what, engine, count, minPauseMs }: Subject<Counts>,
   options: CountingOptions,
 ): () => (Counts & { readonly ageMs: number }) | null {
-  checkOptionKeys(call, checkOptions('options', options), 'everyMs signal clock onError log');
+  checkOptionKeys(call, checkOptions('options', options), COUNTING_KEYS);
   const everyMs = checkNumber('everyMs', options.everyMs ?? 10_000, { min: 1, integer: false });
   const [clock, signal] = [checkClock(options.clock), checkSignal(options.signal)];
   const report = reporter(options, `the ${what} on ${engine} cannot be counted, and their metrics are missing`);

@@ -1,0 +1,81 @@
+import { InvalidOptionError } from '../../../base/core/errors.js';
+import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
+import { workOf, type Measured } from '../../../base/waiting/work.js';
+import type { App } from '../../../services/app/app.js';
+import { partsOf } from '../../../services/app/create-app.js';
+import type { StoreMember } from '../../../services/coordination/embedded/replica.js';
+import type { Metric, MetricRow } from '../metric.js';
+import { collector, type Collector } from '../metrics.js';
+import { COUNTING_KEYS, type CountingOptions } from './counting.js';
+import { jobMetrics, workerMetrics } from './jobs.js';
+import { limitMetrics } from './policies.js';
+import { raftMetrics, sessionMetrics, storeMetrics } from './raft.js';
+import { consumerMetrics, streamMetrics } from './streams.js';
+import { transactionMetrics } from './transactions.js';
+
+/**
+ * Collects the metrics of all parts of an app: its member, store, queues, streams, sagas, workers, consumers and rate
+ * limits. It includes workers, consumers and limits that are made later. Like `jobMetrics`, it counts in the background.
+ *
+ * @throws InvalidOptionError
+ */
+export function appMetrics(app: Pick<App, 'store' | 'jobs' | 'streams'>, options: CountingOptions = {}): Collector {
+  const parts = partsOf(app);
+  if (parts === undefined) throw new InvalidOptionError('app', app, 'the result of await openApp()');
+  checkOptionKeys('appMetrics', checkOptions('options', options), COUNTING_KEYS);
+  const counting = pickOptions(options, COUNTING_KEYS);
+  const { engine, coordinator, limiters } = parts;
+  const { member, store, jobs, streams } = engine;
+  const runningOn = (owner: object) => () => workOf([owner]).flatMap(({ measured }) => measured ?? []);
+  const limits = (): Measured[] =>
+    Array.from(limiters.values(), ({ name, limiter }) => ({ part: limiter, labels: [name] }));
+  return combined([
+    ...(member ? [raftMetrics(member), sessionMetrics(member), storeMetrics(store as StoreMember)] : []),
+    ...(coordinator ? [transactionMetrics(coordinator)] : []),
+    jobMetrics(jobs, counting),
+    streamMetrics(streams, counting),
+    ofEach(workerMetrics, ['queue'], runningOn(jobs.engine)),
+    ofEach(consumerMetrics, ['stream', 'group'], runningOn(streams.engine)),
+    ofEach(limitMetrics, ['limit'], limits),
+  ] as Collector[]);
+}
+
+function combined(collectors: readonly Collector[]): Collector {
+  const metrics = collectors.flatMap(({ metrics }, at) =>
+    metrics.map((metric): Metric => ({ ...metric, read: (sources) => metric.read((sources as unknown[])[at]) })),
+  );
+  return collector<unknown>(() => collectors.map(({ read }) => read()), metrics);
+}
+
+interface Reading<Source> {
+  readonly labels: readonly string[];
+  readonly source: Source;
+}
+
+/** One collector for a changing list of parts. The label `number` distinguishes parts whose other labels are equal. */
+function ofEach<Source>(
+  collectorOf: (part: never) => Collector<Source>,
+  labelNames: readonly string[],
+  list: () => readonly Measured[],
+): Collector<Reading<Source>[]> {
+  const read = (): Reading<Source>[] => {
+    const counts = new Map<string, number>();
+    return list().map(({ part, labels }) => {
+      const number = (counts.get(labels.join()) ?? 0) + 1;
+      counts.set(labels.join(), number);
+      return { labels: [...labels, String(number)], source: collectorOf(part as never).read() };
+    });
+  };
+  const { metrics } = collectorOf(undefined as never); // only `read` uses the part
+  return collector(
+    read,
+    metrics.map((metric) => ({
+      ...metric,
+      labels: [...labelNames, 'number', ...metric.labels],
+      read: (readings) =>
+        readings.flatMap(({ labels, source }) =>
+          Array.from(metric.read(source), (row): MetricRow => [...labels, ...row]),
+        ),
+    })),
+  );
+}

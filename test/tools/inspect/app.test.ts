@@ -1,0 +1,79 @@
+import { expect, it, onTestFinished } from 'vitest';
+import { openApp } from 'quorate/app';
+import { memoryStore, Mutex } from 'quorate/coordination';
+import { inspect, type Inspected, type InspectOptions } from 'quorate/inspect';
+import { openInspection } from 'quorate/inspect/node';
+import { appMetrics, Metrics } from 'quorate/metrics';
+import { counter, defineState } from 'quorate/state';
+import { saga } from 'quorate/transaction';
+
+async function open(options?: Parameters<typeof openApp>[1]) {
+  const app = await openApp('memory:', options);
+  onTestFinished(() => app.close());
+  return app;
+}
+
+function reader(parts: Inspected, options?: InspectOptions) {
+  const inspection = inspect(parts, options);
+  onTestFinished(() => inspection.close());
+  return async (path: string) => (await inspection(new Request(`http://localhost/${path}`))).text();
+}
+
+const namesIn = (status: string): string => Object.keys((JSON.parse(status) as { parts: object }).parts).join(' ');
+
+it('shows each part of an app once, with its metrics', async () => {
+  const app = await open({ state: defineState({ sold: counter() }, {}), sagas: [saga('order', async () => {})] });
+  await app.jobs.queue('mails').add(1);
+  const inspection = await openInspection(app);
+  onTestFinished(() => inspection.close());
+  const read = async (path: string) => (await fetch(inspection.url + path)).text();
+  expect(namesIn(await read('status'))).toBe('member jobs streams sagas store limits process disks');
+  for (const text of [
+    'jobs{queue="mails",state="waiting"} 1',
+    'streams_up 1',
+    'transactions_running 0',
+    'store_keys 0',
+    'raft_',
+    'sessions ',
+    'metrics_errors_total 0',
+  ])
+    await expect.poll(() => read('metrics')).toContain(`\nquorate_${text}`);
+});
+
+it('tells two apps apart, beside other parts', async () => {
+  const read = reader({ a: await open(), own: { status: () => 1 }, b: await open() });
+  expect(namesIn(await read('status'))).toBe('a.jobs a.streams a.store a.limits own b.jobs b.streams b.store b.limits');
+  expect((await read('metrics')).match(/jobs_up\{.*\}/g)).toEqual(['jobs_up{app="a"}', 'jobs_up{app="b"}']);
+});
+
+it('serves the option metrics in place of those of the app', async () => {
+  expect(await reader(await open(), { metrics: new Metrics() })('metrics')).not.toContain('quorate_jobs');
+});
+
+it('follows the workers, consumers and limits of its app as they come and go', async () => {
+  const app = await open();
+  const read = reader(app);
+  (await open()).jobs.queue('foreign').work(() => {});
+  const workers = ['mails', 'prints', 'mails', 'ended'].map((name) => app.jobs.queue(name).work(() => {}));
+  await workers[3]!.close();
+  app.streams.stream('sales').consume('mail', () => {});
+  await app.rateLimiter('orders', { limit: 5, windowMs: 1000 }).allow('ann');
+  expect((await read('metrics')).match(/(?<=^quorate_)(worker_running|consumer_running|limit_allowed).*/gm)).toEqual([
+    'worker_running{queue="mails",number="1"} 0',
+    'worker_running{queue="prints",number="1"} 0',
+    'worker_running{queue="mails",number="2"} 0',
+    'consumer_running{stream="sales",group="mail",number="1"} 0',
+    'limit_allowed_total{limit="orders",number="1"} 1',
+  ]);
+});
+
+it('refuses the metrics of an app that was not awaited', () => {
+  expect(() => appMetrics(Promise.resolve() as never)).toThrow('await openApp()');
+});
+
+it('shows the locks of a store that has no status', async () => {
+  const store = memoryStore();
+  onTestFinished(() => store.close());
+  await new Mutex(store, 'books').lock();
+  expect(await reader({ store })('status')).toContain('locks/books');
+});
