@@ -124,6 +124,11 @@ export class CollectionMachine implements StateMachine<Answer> {
     return this.contents.programs;
   }
 
+  /** See `combineStates`. */
+  get hasParts(): boolean {
+    return this.#definition.parts !== undefined;
+  }
+
   get effects(): Effects {
     return this.#calls.effects;
   }

@@ -11,6 +11,7 @@ import type { ReplicatedLog } from '../log/replicated-log.js';
 import { isLeaderQuestion, type LeaderNews } from '../sessions/leader-news.js';
 import type { Answer } from './call-result.js';
 import { answerOperator, isClusterRequest, notAnOperatorError, type ClusterParts } from './cluster/service.js';
+import { isOfPart } from './combine.js';
 import { decodeCall } from './command.js';
 import type { CommandService } from './command-service.js';
 import type { CollectionMachine } from './machine.js';
@@ -87,6 +88,7 @@ export class StateService {
    */
   answer(body: unknown, isInside: boolean, context: Pick<RequestContext, 'from' | 'signal'>): unknown {
     const { commands, machine, dispatcher, peers } = this.#options;
+    if (!isInside && machine.hasParts) this.#refuseParts(body);
     if (isBytes(body)) return commands.propose(body); // without the signal, which takes a tenth of the time of a leader
     if (body === 'members') return this.#members(isInside);
     if (body === TIME_OF_DAY) return machine.time.own();
@@ -101,6 +103,17 @@ export class StateService {
     if (!peers.all.includes(context.from)) peers.refresh();
     if (peers.all.includes(context.from)) return dispatcher.answer(request);
     throw new QuorateError('not-served', `${peers.id} does not know ${context.from} as a member`);
+  }
+
+  /** Clients on other transports, such as browsers, use only the state of the user. */
+  #refuseParts(body: unknown): void {
+    const question = parseQuestion(body);
+    const calls = isBytes(body) ? this.#options.machine.newCallsIn(body) : [];
+    if (question !== null && question !== READ) calls.push(decodeCall(callOf(question)));
+    const refused = calls.find(({ name }) => isOfPart(name));
+    if (refused === undefined) return;
+    const remedy = 'connect to the addresses at which the members reach each other';
+    throw new QuorateError('permission-denied', `clients on this transport cannot call ${refused.name}; ${remedy}`);
   }
 
   #answerQuestion(
@@ -134,7 +147,7 @@ export class StateService {
     const isLocal = question !== READ && 'query' in question && question.local;
     if (!isLocal) await log.read(signal && { signal });
     if (question === READ) return null;
-    const refusal = versions.refusalOfQuery('query' in question ? question.query : question.$watch);
+    const refusal = versions.refusalOfQuery(callOf(question));
     if (refusal === null) {
       return 'query' in question ? machine.query(decodeCall(question.query)) : hub.answer(question, signal);
     }
@@ -163,6 +176,10 @@ export class StateService {
 
 /** What any member answers, also a follower. */
 type Question = QueryRequest | WatchRequest | typeof READ;
+
+function callOf(question: QueryRequest | WatchRequest): Uint8Array {
+  return 'query' in question ? question.query : question.$watch;
+}
 
 function parseQuestion(body: unknown): Question | null {
   if (body === READ) return READ;

@@ -225,7 +225,7 @@ export const stateMutants: readonly Mutant[] = [
     name: 'lets the sessions of dead clients stay while nobody calls',
     suite: 'test/replication/state/replica.system.test.ts',
     file: 'replication/state/log-replica.ts',
-    find: 'keepAlive: true',
+    find: "keepAlive: definition.part !== 'app'",
     replace: 'keepAlive: false',
   },
   {

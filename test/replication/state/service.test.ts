@@ -27,7 +27,7 @@ function outdated() {
     cluster,
     onRequest,
     machine: { time: { own: () => 7 }, effects: { all: ['effect'] } },
-    versions: { refusal, refusalOfCall: refusal, serving: [...'abc'] },
+    versions: { refusalOfQuery: refusal, refusalOfCall: refusal, serving: [...'abc'] },
     dispatcher: { answer: () => 'dispatched' },
   } as never);
   const answer = (body: unknown, from = 'client', isInside = true) => service.answer(body, isInside, { from, signal });

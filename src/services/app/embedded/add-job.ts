@@ -1,29 +1,19 @@
 import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { InvalidOptionError } from '../../../base/core/errors.js';
-import { draftOf, type JobOptions, type WithIsoTime } from '../../jobs/draft.js';
+import { draftOf, type JobOptions } from '../../jobs/draft.js';
 import type { Writable } from '../../jobs/embedded/rows.js';
 import type { JobsState } from '../../jobs/embedded/state.js';
 import type { Link } from '../../jobs/link.js';
 import { rulesOf } from '../../jobs/rules.js';
 
-// Declared here, so that programs without `quorate/app` can still make a context of their own.
-declare module '../../../replication/state/context.js' {
-  interface CommandContext {
-    /**
-     * Adds a job in the same entry of the log: the job exists if and only if the command is applied. Only a state of
-     * `openApp` can do that. The options of `jobs.queue` are not known here: the worker checks the input against the
-     * schema, and `maxJobs` has its default.
-     *
-     * @returns the id of the job
-     * @throws QuorateError with code `queue-full`, `not-encodable` or `too-large`; InvalidOptionError
-     */
-    addJob(queue: string, input?: unknown, options?: WithIsoTime<Omit<JobOptions, 'children'>>): string;
-  }
-}
-
 /** Lets the commands of a user add jobs to these queues. */
 export function withAddJob(jobs: JobsState, { clock, reporting }: Pick<Link, 'clock' | 'reporting'>): JobsState {
-  const addJob = (state: Writable, queue: string, input: unknown, options: Omit<JobOptions, 'children'> = {}): string => {
+  const addJob = (
+    state: Writable,
+    queue: string,
+    input: unknown,
+    options: Omit<JobOptions, 'children'> = {},
+  ): string => {
     const refused = ['children', 'ifWaiting'].find(
       (key) => Reflect.get(checkOptions('options', options), key) !== undefined,
     );

@@ -1,5 +1,6 @@
 import { QuorateError } from '../../../base/core/errors.js';
 import { checkOptionKeys } from '../../../base/core/options.js';
+import { sha256 } from '../../../base/core/system.js';
 import { counter } from '../../../replication/state/collections/counter.js';
 import { map } from '../../../replication/state/collections/map.js';
 import { orderedMap } from '../../../replication/state/collections/ordered-map.js';
@@ -30,6 +31,9 @@ export type LimitsState = StateDefinition<
 
 /** What a key takes in memory besides its text, roughly. */
 const KEY_BYTES = 200;
+
+/** Longer keys are stored as their hash. They may come from a request, and must not fill a command or the memory. */
+const MAX_KEY_LENGTH = 255;
 
 /** The most charges in one command. It also deletes up to twice as many full buckets. */
 const BATCH_SIZE = 250;
@@ -78,6 +82,15 @@ function forget({ fullAt, byTime, bytes }: Buckets, key: string): void {
   bytes.add(-KEY_BYTES - key.length);
 }
 
+async function withStoredKeys(prefix: string, charges: readonly Charge[]): Promise<Charge[]> {
+  const stored: Charge[] = [];
+  for (const { key, cost, times } of charges) {
+    const whole = prefix + escaped(key);
+    stored.push({ key: whole.length <= MAX_KEY_LENGTH ? whole : `#${await sha256(whole)}`, cost, times });
+  }
+  return stored;
+}
+
 /** A shared rate limit whose counts are in the log of an application. */
 export class EmbeddedRateLimiter extends SharedRateLimiter {
   /** @throws InvalidOptionError */
@@ -85,14 +98,14 @@ export class EmbeddedRateLimiter extends SharedRateLimiter {
     checkOptionKeys('rateLimiter', options, SHARED_KEYS);
     super(options, (rule) => {
       const prefix = prefixOf(rule, options.name);
-      const stored = ({ key, cost, times }: Charge): Charge => ({ key: prefix + escaped(key), cost, times });
       return {
         name: 'the cluster',
         prefix,
         timeoutMs: 5000, // longer than an election
         batchSize: BATCH_SIZE,
         isPooled: true, // one request at a time, which ends when it is given up
-        charge: (charges, capacity, signal) => calls(signal).charge(charges.map(stored), capacity),
+        charge: async (charges, capacity, signal) =>
+          calls(signal).charge(await withStoredKeys(prefix, charges), capacity),
       };
     });
   }

@@ -2,7 +2,10 @@ import { describe, expect, it } from 'vitest';
 import { Mutex } from '../../../../src/entries/coordination.js';
 import { counter, defineState, map } from '../../../../src/entries/state.js';
 import { openCoordinator, saga } from '../../../../src/entries/transaction.js';
+import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
 import { Store } from '../../../../src/replication/state/store.js';
+import '../../../../src/services/app/embedded/add-job-type.js';
+import { openAppClient } from '../../../../src/services/app/embedded/client.js';
 import { sharesOf } from '../../../../src/services/app/embedded/state.js';
 import { storeState } from '../../../../src/services/coordination/embedded/state.js';
 import { countAll, inCluster, writeToAll } from './cluster.js';
@@ -118,6 +121,21 @@ describe('a member of an application', () => {
     'refuses a state with a custom collection',
     inCluster('a', async (cluster) => {
       await expect(cluster.start('a', { state: storeState })).rejects.toThrow('custom collection');
+    }),
+  );
+
+  it(
+    'serves only the state of the user on a further transport',
+    inCluster('a', async (cluster) => {
+      const { clock } = cluster;
+      const outside = new MemoryNetwork({ clock });
+      (await cluster.startAll({ state: shop })).member.serve(outside.transport('a'));
+      const browser = openAppClient({ transport: outside.transport('browser'), members: ['a'], state: shop, clock });
+      await browser.state.add('x', ['1']);
+      expect(await browser.state.get('x')).toBe('open');
+      await expect(browser.jobs.queue('mails').add(1)).rejects.toMatchObject({ code: 'permission-denied' });
+      await expect(browser.transactions.count()).rejects.toMatchObject({ code: 'permission-denied' });
+      await browser.close();
     }),
   );
 

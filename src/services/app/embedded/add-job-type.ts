@@ -1,0 +1,16 @@
+import type { JobOptions, WithIsoTime } from '../../jobs/draft.js';
+
+// Declared here, so that programs without `quorate/app` can still make a context of their own.
+declare module '../../../replication/state/context.js' {
+  interface CommandContext {
+    /**
+     * Adds a job in the same entry of the log: the job exists if and only if the command is applied. Only a state of
+     * `openApp` can do that. The options of `jobs.queue` are not known here: the worker checks the input against the
+     * schema, and `maxJobs` has its default.
+     *
+     * @returns the id of the job
+     * @throws QuorateError with code `queue-full`, `not-encodable` or `too-large`; InvalidOptionError
+     */
+    addJob(queue: string, input?: unknown, options?: WithIsoTime<Omit<JobOptions, 'children'>>): string;
+  }
+}

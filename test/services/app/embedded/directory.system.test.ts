@@ -1,0 +1,84 @@
+import { randomBytes } from 'node:crypto';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, expect, it } from 'vitest';
+import { openStore } from '../../../../src/entries/coordination/node.js';
+import { openJobs } from '../../../../src/entries/jobs/node.js';
+import { defineState, map } from '../../../../src/entries/state.js';
+import { openMember } from '../../../../src/entries/state/node.js';
+import { openStreams } from '../../../../src/entries/stream/node.js';
+import { connectAppMembers, openAppMember } from '../../../../src/services/app/node/member.js';
+import { runJournalCommand } from '../../../../src/tools/cli/journal.js';
+import { freePorts } from '../../../process/free-ports.js';
+import { countAll, writeToAll } from './cluster.js';
+
+const folder = mkdtempSync(join(tmpdir(), 'quorate-app-'));
+afterAll(() => rmSync(folder, { recursive: true, force: true }));
+const [a, b] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`) as [string, string];
+const at = (name: string) => ({ id: 'a', members: { a }, directory: join(folder, name) });
+
+const state = defineState(
+  { notes: map<string, true>() },
+  { note: ({ notes, context }, text: string) => (notes.set(text, true), context.index) },
+  { count: ({ notes }) => notes.size },
+);
+
+function contentsOf(name: string): string[] {
+  const files = readdirSync(join(folder, name), { withFileTypes: true }).filter((entry) => entry.isFile());
+  return files.map((file) => `${file.name} ${readFileSync(join(folder, name, file.name), 'latin1')}`);
+}
+
+it('encrypts all parts, restores them from one backup, and grows by one change', async () => {
+  const key = randomBytes(32);
+  const common = { state, encryption: { keys: [key] }, maxBytes: 160_000 };
+  const first = await openAppMember({ ...at('old'), ...common });
+  const client = await connectAppMembers({ members: { a }, state });
+  for (const id of ['secret1', 'secret2', 'secret3'])
+    await Promise.all([writeToAll(client, id), client.state.note(id)]);
+  const limiter = client.rateLimiter('long', { limit: 1, windowMs: 60_000, whenAway: 'refuse' });
+  const longKeys = ['1', '2', '1'].map((end) => 'x'.repeat(20_000) + end);
+  expect(await Promise.all(longKeys.map((long) => limiter.allow(long)))).toEqual([true, true, false]);
+  await client.cluster.backUp(join(folder, 'backup'));
+  await writeToAll(first, 'lost');
+  const lost = { index: await first.state.note('lost'), revision: first.store.contents().revision };
+  await client.close();
+  await first.close();
+
+  writeFileSync(join(folder, 'keys'), key.toString('hex'), { mode: 0o600 });
+  const keys = { file: join(folder, 'keys'), acceptPlain: false };
+  const restore = { backup: join(folder, 'backup'), target: join(folder, 'new'), cluster: 'new', members: { a }, keys };
+  await runJournalCommand({ type: 'restore', json: true, ...restore }, { out() {}, error() {} });
+  const restored = await openAppMember({ ...at('new/a'), ...common, cluster: 'new' });
+  const joined = await openAppMember({
+    ...at('new/b'),
+    ...common,
+    cluster: 'new',
+    id: 'b',
+    members: { b },
+    join: true,
+  });
+  await restored.member.changeMembers({ type: 'add', member: { id: 'b', address: b } });
+  await restored.member.transferLeadership('b');
+  expect([...(await countAll(joined)), await joined.state.count()]).toEqual([3, 3, 3, 3, 3, 3]);
+  expect(await joined.state.note('secret4')).toBeGreaterThan(lost.index + 1000);
+  expect(joined.store.contents().revision).toBeGreaterThan(lost.revision);
+  await Promise.all([joined.close(), restored.close()]);
+  expect(['old', 'backup', 'new/b'].filter((name) => contentsOf(name).join().includes('secret'))).toEqual([]);
+});
+
+it('refuses the directory of another opener, which refuses that of an application, and changes neither', async () => {
+  const openState = (place: ReturnType<typeof at>) => openMember({ ...place, state });
+  const refusal = { code: 'journal-mismatch', message: expect.stringContaining('openApp cannot share') as string };
+  const app = await openAppMember(at('app'));
+  await writeToAll(app, 'one');
+  await app.close();
+  for (const [name, open] of Object.entries({ openState, openStore, openJobs, openStreams })) {
+    await (await open(at(name))).close();
+    const before = [name, 'app'].flatMap(contentsOf);
+    await expect(openAppMember(at(name))).rejects.toMatchObject(refusal);
+    await expect(open(at('app'))).rejects.toMatchObject(refusal);
+    const changed = [name, 'app'].flatMap(contentsOf).filter((file) => !before.includes(file));
+    expect(changed.map((file) => file.slice(0, 40))).toEqual([]);
+  }
+});
