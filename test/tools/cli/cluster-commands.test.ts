@@ -47,6 +47,15 @@ it.each([
   expect(await cluster(line, STATUS, 'b')).toMatchObject({ code: 0, out: 'b leads\n', lastRequest: { to } });
 });
 
+it.each([
+  ['status', true],
+  ['backup unused', true],
+  ['backup unused --group jobs', false],
+])('cluster %s suggests --group after a timeout: %s', async (line, suggests) => {
+  const { error } = await cluster(line, new QuorateError('timeout', 'no leader'));
+  expect(error.includes('--group streams')).toBe(suggests);
+});
+
 it('cluster status shows roles and lag, and fails on a problem', async () => {
   const problems = [{ member: 'b', message: 'it is silent', remedy: 'start it' }];
   const { code, out } = await cluster('status --group jobs', { ...STATUS, problems });

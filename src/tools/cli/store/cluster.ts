@@ -5,7 +5,11 @@ import type { ClusterStatus, MemberStatus } from '../../../replication/state/clu
 import { every } from '../../../replication/state/every.js';
 import { storeStatus } from '../../../services/coordination/embedded/access.js';
 import type { StoreStatus } from '../../../services/coordination/embedded/service.js';
-import { connectStore, type ConnectedStore } from '../../../services/coordination/node/member.js';
+import {
+  connectStore,
+  type ConnectedStore,
+  type ConnectStoreOptions,
+} from '../../../services/coordination/node/member.js';
 import { afterBackupText } from '../journal-next.js';
 import { untilSignal, type Streams } from '../shell.js';
 import { asText } from '../terminal.js';
@@ -30,10 +34,25 @@ interface Operator {
 }
 
 /** Runs a command of `quorate cluster` on a cluster that runs. Returns the exit code: 1 when its status has a problem. */
-export async function operate({ store, operation, json }: OperateCommand, streams: Streams): Promise<number> {
-  const given = await connectionOf(store);
+export async function operate(command: OperateCommand, streams: Streams): Promise<number> {
+  const given = await connectionOf(command.store);
   const { group, part } = await findGroup(given, null);
-  const connection = { ...given, group };
+  const isStore = part === 'store' && command.store.group === undefined;
+  try {
+    return await operateOn({ ...given, group }, isStore, command, streams);
+  } catch (error) {
+    if (!isStore || !isQuorateError(error, 'timeout')) throw error;
+    const message = `${error.message}. Members of version 0.2 that keep no store need --group jobs, --group streams or --group raft`;
+    throw new QuorateError('timeout', message, { cause: error, outcome: error.outcome });
+  }
+}
+
+async function operateOn(
+  connection: ConnectStoreOptions & { readonly group: string },
+  isStore: boolean,
+  { store, operation, json }: OperateCommand,
+  streams: Streams,
+): Promise<number> {
   await using cluster = await connectStore({ ...connection, callTimeoutMs: LEADER_WITHIN_MS });
   const operator: Operator = {
     cluster,
@@ -41,7 +60,6 @@ export async function operate({ store, operation, json }: OperateCommand, stream
     progress: (text) => streams.error(`quorate: ${asText(text)}\n`),
   };
   if (operation.type === 'status') {
-    const isStore = part === 'store' && store.group === undefined;
     const status = isStore ? await statusOfStore(cluster) : inWords(await cluster.clusterStatus());
     operator.tell(status, statusText(status) + differences(store.members, status.members));
     return status.problems.length === 0 ? 0 : 1;
@@ -60,10 +78,6 @@ export async function operate({ store, operation, json }: OperateCommand, stream
 
 async function statusOfStore(store: ConnectedStore): Promise<StoreStatus> {
   await store.clusterStatus().catch((error: unknown) => {
-    if (isQuorateError(error, 'timeout')) {
-      const message = `${error.message}. Members of version 0.2 that keep no store need --group jobs, --group streams or --group raft`;
-      throw new QuorateError('timeout', message, { cause: error, outcome: error.outcome });
-    }
     if (!isQuorateError(error, 'malformed')) throw error; // it says why no leader answers; members of version 0.1 do not know it
   });
   return storeStatus(store);
