@@ -132,9 +132,12 @@ export class Holding {
 
   /** The clock keeps tokens growing where the stored one is gone: offsets expire, and Kafka's tools overwrite their metadata. */
   async #claim(): Promise<void> {
-    const { joins, retrying } = this.#holder;
-    const stored = (await this.#holder.marks())[this.#partition]!;
-    this.#mark ??= { ...stored, token: Math.max(stored.token + 1, Math.floor(retrying.clock.wall() * 1000)) };
+    const { joins, retrying, member } = this.#holder;
+    const marks = await this.#holder.marks();
+    const stored = marks[this.#partition]!;
+    const isNewGroup = marks.every(({ offset }) => offset === null);
+    const starts = isNewGroup && member.starts !== undefined ? [...member.starts.values()] : stored.starts;
+    this.#mark ??= { ...stored, starts, token: Math.max(stored.token + 1, Math.floor(retrying.clock.wall() * 1000)) };
     if (stored.token > this.#mark.token) this.lose('another consumer has owned it in the meantime');
     this.#requireValid();
     this.#checkedJoin = joins;

@@ -2,13 +2,14 @@ import { expect, it, vi } from 'vitest';
 import { deferred } from '../../../../src/base/waiting/index.js';
 import { VirtualClock } from '../../../../src/entries/testing.js';
 import { Holding } from '../../../../src/services/stream/kafka/holding.js';
+import { readMarks, toMetadata, type Mark } from '../../../../src/services/stream/kafka/marks.js';
 import { never } from '../../jobs/world.js';
 import type { Assignment } from '../../../../src/services/stream/engine.js';
 
 const STORED = { offset: 5, token: 41, isCopy: true, seek: { id: 'old', offset: 2 } };
 const staleGeneration = () => Object.assign(new Error('refused'), { type: 'ILLEGAL_GENERATION' });
 
-async function open() {
+async function open(marks: readonly Mark[] = [{ offset: 0, token: 0, seek: null }, STORED]) {
   const clock = new VirtualClock();
   const started = deferred<Assignment>();
   const run = (assignment: Assignment) => {
@@ -16,7 +17,7 @@ async function open() {
     return never();
   };
   const holder = {
-    member: { run, report: vi.fn() },
+    member: { run, report: vi.fn(), starts: new Map([7, 8].entries()) },
     reader: { forget: vi.fn() },
     retrying: { clock, backoffMs: 10, maxBackoffMs: 10 },
     failed: vi.fn(),
@@ -24,7 +25,7 @@ async function open() {
     isRebalancing: false,
     isWorking: true,
     checkSession: vi.fn(),
-    marks: async () => [{ offset: 0, token: 0, seek: null }, STORED],
+    marks: async () => marks,
     commit: vi.fn(async () => {}),
   };
   const holding = new Holding(holder as never, 1);
@@ -41,6 +42,31 @@ it.each([true, undefined])('commits with isCopy: %s, and keeps token and seek', 
   const { holder, assignment } = await open();
   await assignment.commit(0, isCopy);
   expect(holder.commit).toHaveBeenLastCalledWith(1, { ...STORED, token: 42, offset: 0, isCopy: isCopy ?? false });
+});
+
+const NONE = { offset: null, token: 0, seek: null };
+
+/** Stores marks as a broker does, and reads them. */
+function readBack(...marks: Mark[]) {
+  const partitions = marks.map((mark, partition) => ({
+    partition,
+    offset: mark.offset ?? -1,
+    metadata: toMetadata(mark),
+  }));
+  const topics = { groupIds: { idOf: () => 'g' }, ask: async () => [{ partitions }] };
+  return readMarks(topics as never, { partitions: marks.length } as never, 'g');
+}
+
+it('gives all partitions of a new group their start with the first commit, but not those added later', async () => {
+  const { holder, assignment } = await open([NONE, NONE]);
+  await assignment.commit(9);
+  const [, first] = holder.commit.mock.lastCall as unknown as [number, Mark];
+  expect(await readBack(NONE, first, NONE)).toMatchObject([{ offset: 7, isCopy: true }, { offset: 9 }, NONE]);
+  expect((await readBack(STORED, first))[1]!.starts).toBeUndefined();
+});
+
+it('leaves out starts that are too long for a broker', () => {
+  expect(toMetadata({ ...STORED, starts: Array<number>(151).fill(1e8) })).not.toContain('starts');
 });
 
 it('a seek ends the run, whose last commit does not undo it', async () => {
