@@ -41,6 +41,6 @@ export function parsePosition(stream: StreamInfo, position: Position): Offsets {
 }
 
 export function foreignPosition({ name }: Pick<StreamInfo, 'name'>, position: Position, why: string): QuorateError {
-  const message = `the position ${position.slice(0, 200)} ${why}; read the stream ${name} from 'start' or from a time`;
+  const message = `the position ${position.slice(0, 200)} ${why}; read the stream ${name} from 'start' or from a time; for a group, call seek`;
   return new QuorateError('foreign-position', message);
 }

@@ -1,4 +1,6 @@
+import { crc32 } from '../../base/core/crc32.js';
 import { isQuorateError } from '../../base/core/errors.js';
+import { encoder } from '../../base/core/utf8.js';
 import type { RecordPage, StoredRecord, StreamEngine, StreamInfo } from './engine.js';
 import { beyondEnd } from './log.js';
 import { foreignPosition, toPosition } from './position.js';
@@ -6,9 +8,10 @@ import { foreignPosition, toPosition } from './position.js';
 /** Reads the partition from an offset. */
 type Read = (from: number) => Promise<RecordPage>;
 
-interface Mark {
+/** Tells a record from another one that got its offset. Groups store it, so `print` must stay the same in all releases. */
+export interface Fingerprint {
   readonly offset: number;
-  readonly print: string;
+  readonly print: number;
 }
 
 /** Reads of a partition that followed each other. */
@@ -16,7 +19,7 @@ interface Path {
   readonly first: number;
   next: number;
   /** The last records of some pages, the oldest first. */
-  marks: Mark[];
+  marks: Fingerprint[];
 }
 
 /** Beyond this many, each second mark of a partition is forgotten. */
@@ -30,10 +33,19 @@ export class Trail {
   readonly #info: StreamInfo;
   readonly #isChecked: boolean;
   readonly #paths = new Map<number, Path>();
+  /** By partition: the id of the group's last seek. */
+  readonly #seeks = new Map<number, string | undefined>();
 
   constructor({ caps }: StreamEngine, info: StreamInfo) {
     this.#info = info;
     this.#isChecked = caps.reusesOffsets === true;
+  }
+
+  /** Goes on at a stored position, which follows the record `last`. What was seen before a seek does not count. */
+  resume(partition: number, from: number, last: Fingerprint | undefined, seek: string | undefined): void {
+    if (this.#paths.get(partition)?.next === from && this.#seeks.get(partition) === seek) return;
+    this.#seeks.set(partition, seek);
+    this.#paths.set(partition, { first: from, next: from, marks: last === undefined ? [] : [last] });
   }
 
   /** The page from an offset. @throws QuorateError with code `foreign-position`; what `read` throws */
@@ -54,9 +66,16 @@ export class Trail {
     for (const seen of [...marks].reverse()) {
       if (seen.offset < start) return start;
       const [record] = (await read(seen.offset)).records;
-      if (record !== undefined && printOf(record) === seen.print) return seen.offset + 1;
+      if (record !== undefined && fingerprintOf(record).print === seen.print) return seen.offset + 1;
     }
     return first <= start ? start : undefined;
+  }
+
+  /** @throws QuorateError with code `foreign-position` if the record before `from` is not the one that was seen */
+  requireSame(partition: number, from: number, seen: Fingerprint, found: StoredRecord): void {
+    if (fingerprintOf(found).print === seen.print) return;
+    const why = 'follows a record that no longer exists: the server has lost records in a failover or a restore';
+    throw foreignPosition(this.#info, toPosition(this.#info, new Map([[partition, from]])), why);
   }
 
   /** `undefined` if the record before was trimmed, or the page does not get past it. An erased one cannot be checked either. */
@@ -68,22 +87,18 @@ export class Trail {
     if (page === undefined) return undefined;
     const before = page.records[0] !== undefined && page.records[0].offset < from ? page.records[0] : undefined;
     if (seen === undefined) mark(path, before);
-    else if (before !== undefined && printOf(before) !== seen.print) {
-      const why = 'follows a record that no longer exists: the server has lost records in a failover or a restore';
-      throw foreignPosition(this.#info, toPosition(this.#info, new Map([[partition, from]])), why);
-    }
+    else if (before !== undefined) this.requireSame(partition, from, seen, before);
     if (page.next <= from && page.next < page.end) return undefined;
     return { ...page, records: page.records.filter(({ offset }) => offset >= from) };
   }
 }
 
-/** Tells a record from another one that got its offset. It is a copy, since an id may be a slice that keeps all the record in memory. */
-function printOf({ offset, id, time }: StoredRecord): string {
-  return JSON.stringify([offset, id, time]);
+export function fingerprintOf({ offset, id, time }: StoredRecord): Fingerprint {
+  return { offset, print: crc32(encoder.encode(JSON.stringify([offset, id, time]))) };
 }
 
 function mark(path: Path, record: StoredRecord | undefined): void {
   if (record === undefined) return;
-  path.marks.push({ offset: record.offset, print: printOf(record) });
+  path.marks.push(fingerprintOf(record));
   if (path.marks.length > MAX_MARKS) path.marks = path.marks.filter((_, at) => at % 2 === 0);
 }

@@ -27,6 +27,8 @@ async function lostDuringHandler(count: number, size: number, end = () => {}) {
     signal,
     releasing: signal,
     read,
+    handover: {},
+    begin: vi.fn(),
     advance: vi.fn(),
     crashes: { blame() {}, isSuspect: () => false },
     watch: (_record: unknown, attempt: () => unknown) => attempt(),

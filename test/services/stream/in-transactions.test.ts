@@ -30,6 +30,8 @@ function open(death: string | null = null, offsets = [3, 5, 8]) {
     },
     releasing: releasing.signal,
     signal: lost.signal,
+    begin: vi.fn(),
+    lastBefore: vi.fn(),
     advance: vi.fn(),
     read: vi.fn().mockResolvedValueOnce(page).mockRejectedValue(new Error('no further page')),
     handover: {},
@@ -63,7 +65,8 @@ it('a transaction that runs out of time stores the position of the first unhandl
   const { clock, handler, run, end } = open();
   handler.mockImplementation(() => clock.advance(30));
   expect(await end()).toEqual(['3 5 to 8', '8 to 11']);
-  expect(run.advance.mock.calls).toEqual([[3], [8], [11]]);
+  expect(run.advance.mock.calls).toEqual([[8], [11]]);
+  expect(run.begin).toHaveBeenCalledWith(3, undefined);
   expect(run.handling.counts.handled).toBe(3);
 });
 

@@ -18,7 +18,7 @@ function open(until = Infinity) {
   const handling = { parts: { link: { clock }, rules: { drainMs: 1000 } }, intake: { hold: () => release } };
   const assignment = { partition: 0, offset: 0, signal, releasing: signal, read, commit };
   const call = (signal: AbortSignal, request: (signal: AbortSignal) => unknown) => request(signal);
-  const log = { link: { clock, call }, read: vi.fn(), bounds: async () => [{ start: 0 }] };
+  const log = { link: { clock, call, engine: { caps: {} } }, read: vi.fn(), bounds: async () => [{ start: 0 }] };
   const trail = { intactUntil: async () => 5 };
   const run = new PartitionRun(
     assignment as never,
@@ -71,6 +71,13 @@ it.each([
   run.advance(from);
   await run.goBack();
   expect(run.offset).toBe(to);
+});
+
+it('knows the record before a position, also of a finished page', async () => {
+  const { run } = open();
+  for (const from of [0, 3, 6]) await run.read(from);
+  run.advance(3);
+  expect([2, 3, 4, 8].map((offset) => run.lastBefore(offset)?.offset)).toEqual([undefined, 2, 3, 7]);
 });
 
 it('takes a record for lost if it has moved or is out of range, but not in an outage', async () => {

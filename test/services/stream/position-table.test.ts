@@ -43,8 +43,14 @@ it.each([
 });
 
 it.each([
-  ['mysql', [/^UPDATE .* AND owner = \?$/, /^SELECT .* place = \? .* AND owner = \? FOR UPDATE$/]],
-  ['postgres', [/AND owner = \$2 RETURNING set_config\('idle_in_transaction_session_timeout'/]],
+  [
+    'mysql',
+    [
+      /^UPDATE .* AND substr\(owner, 1, 64\) = \?$/,
+      /^SELECT .* place = \? .* AND substr\(owner, 1, 64\) = \? FOR UPDATE$/,
+    ],
+  ],
+  ['postgres', [/AND substr\(owner, 1, 64\) = \$2 RETURNING set_config\('idle_in_transaction_session_timeout'/]],
 ])('a write on %s checks its owner', async (dialect, statements) => {
   const query = vi.fn(async (text: string) => (/SELECT|RETURNING/.test(text) ? [{ held: 1 }] : []));
   const write = () =>

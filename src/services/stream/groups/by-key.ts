@@ -57,7 +57,7 @@ class Lanes {
     this.#room = new WakeablePause(run.source.log.link.clock);
     this.#unread = run.assignment.passed;
     this.#readUntil = from;
-    run.advance(from);
+    run.begin(from, run.handover.last);
   }
 
   async work(): Promise<void> {

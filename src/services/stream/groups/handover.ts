@@ -1,5 +1,6 @@
 import { KeyTurns } from '../../../base/waiting/index.js';
 import type { Assignment } from '../engine.js';
+import type { Fingerprint } from '../trail.js';
 
 /** The offsets from the first up to, but not including, the second. */
 export type Range = readonly [number, number];
@@ -11,26 +12,38 @@ export interface Note {
   /** With a database: the id of the last seek that was applied, and the ranges that seeks have skipped. */
   seek?: string | undefined;
   skips?: readonly Range[] | undefined;
+  /** Without a database: the record before the position, and the id of the last seek at that time. */
+  last?: (Fingerprint & { readonly seek?: string | undefined }) | undefined;
   /** How many owners in a row began on a backlog and disappeared. */
   crashes?: number | undefined;
   /** By offset: how many owners disappeared while they handled that record alone. */
   strikes?: Readonly<Record<number, number>> | undefined;
 }
 
+type LastBefore = (offset: number) => Fingerprint | undefined;
+
 /** Commits the position of a partition together with its note, one commit at a time. */
 export class Handover {
   /** Changes are stored by the next commit. */
   readonly note: Note;
+  /** The record before the assignment's offset, if an earlier owner has noted it. */
+  readonly last: Fingerprint | undefined;
+  readonly #lastBefore: LastBefore | undefined;
   readonly #assignment: Assignment;
   readonly #isCopy: boolean;
   readonly #commits = new KeyTurns<null>('commits of a partition');
   #passed: Assignment['passed'];
   #stored: string | undefined;
 
-  /** @param isCopy - whether the position that counts is in a database */
-  constructor(assignment: Assignment, isCopy: boolean) {
+  /**
+   * @param isCopy - whether the position that counts is in a database
+   * @param lastBefore - pass it to note the record before each position
+   */
+  constructor(assignment: Assignment, isCopy: boolean, lastBefore?: LastBefore) {
     const note = JSON.parse(assignment.note ?? '{}') as Note;
     this.note = isCopy ? note : { crashes: note.crashes, strikes: note.strikes };
+    this.last = note.last?.seek === assignment.seek?.id ? note.last : undefined;
+    this.#lastBefore = lastBefore;
     this.#assignment = assignment;
     this.#isCopy = isCopy;
     this.#passed = assignment.passed;
@@ -50,7 +63,9 @@ export class Handover {
   }
 
   #textAt(offset: number): string | undefined {
-    const text = JSON.stringify({ ...this.note, at: this.#isCopy ? offset : undefined });
+    const before = this.#isCopy ? undefined : this.#lastBefore?.(offset);
+    const last = before && { ...before, seek: this.#assignment.seek?.id };
+    const text = JSON.stringify({ ...this.note, last, at: this.#isCopy ? offset : undefined });
     return text === '{}' ? undefined : text;
   }
 }

@@ -27,14 +27,15 @@ export async function handleInTransactions(run: PartitionRun, table: PositionTab
   };
   assignment.requireValid();
   const first = (): Promise<number> => source.first(partition, run.releasing);
-  const { offset, death, skips } = await table.claim(claim, assignment, first, handover.note);
+  const { offset, death, last, skips } = await table.claim(claim, assignment, first, handover.note);
   await handling.parts.onClaim(assignment.isCopy && offset < (assignment.offset ?? 0), run.releasing);
   if (assignment.seek !== null) {
     handover.note.seek = assignment.seek.id;
     handover.note.skips = skips;
     await handover.save(offset);
   }
-  run.advance(offset);
+  run.begin(offset, last);
+  if (last !== undefined) await run.requireLast(last);
   const transactions = new Transactions(run, table, claim);
   if (death !== null) transactions.failure = { offset, attempts: 0, verdict: { death: JSON.parse(death) as Death } };
   for (;;) {
@@ -116,7 +117,7 @@ class Transactions {
       }
       current = undefined;
       signal.throwIfAborted();
-      await this.#table.write(query, this.#claim, { offset: offsetAfter(done), death: null }, run.offset!);
+      await this.#move(query, offsetAfter(done), null);
     };
     run.releasing.throwIfAborted();
     assignment.requireValid();
@@ -148,10 +149,13 @@ class Transactions {
     this.failure = { offset: record.offset, attempts, verdict };
   }
 
+  #move(query: Query, offset: number, death: string | null): Promise<void> {
+    const run = this.#run;
+    return this.#table.write(query, this.#claim, { offset, death, last: run.lastBefore(offset) }, run.offset!);
+  }
+
   async #write(offset: number, death: string | null): Promise<void> {
-    await this.#table.database.transaction((query) =>
-      this.#table.write(query, this.#claim, { offset, death }, this.#run.offset!),
-    );
+    await this.#table.database.transaction((query) => this.#move(query, offset, death));
     this.#run.advance(offset);
   }
 }

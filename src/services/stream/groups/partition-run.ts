@@ -1,3 +1,5 @@
+import { countWhile } from '../../../base/collections/search.js';
+import { isTemporary } from '../../../base/core/error-meaning.js';
 import { ClosedError, isQuorateError, TimeoutError } from '../../../base/core/errors.js';
 import type { Report } from '../../../base/core/report.js';
 import { linkAbort, pauseInBackground, WakeablePause, withAnySignal } from '../../../base/waiting/index.js';
@@ -5,7 +7,7 @@ import type { Query } from '../../../io/sql/query.js';
 import { Cursor } from '../cursor.js';
 import type { Assignment, GroupMember, RecordPage, StoredRecord, StreamInfo } from '../engine.js';
 import type { Log, Opened } from '../log.js';
-import type { Trail } from '../trail.js';
+import { fingerprintOf, type Fingerprint, type Trail } from '../trail.js';
 import { Crashes } from './crashes.js';
 import type { Death, Original } from './dead-letters.js';
 import type { Handling } from './handling.js';
@@ -54,16 +56,19 @@ export class PartitionRun {
   readonly #left = new AbortController();
   readonly #moved: WakeablePause;
   /** The pages that are not finished, the oldest first. */
-  readonly #held: { readonly next: number; readonly release: () => void }[] = [];
+  readonly #held: (RecordPage & { readonly release: () => void })[] = [];
+  /** The last finished record that is in none of these pages. */
+  #last: Fingerprint | undefined;
   #closesGaps = true;
   #cursor: Cursor | undefined;
 
   constructor(assignment: Assignment, source: Source, handling: Handling, report: Report) {
-    const { clock } = source.log.link;
+    const { clock, engine } = source.log.link;
+    const lastBefore = engine.caps.reusesOffsets === true ? (offset: number) => this.lastBefore(offset) : undefined;
     this.assignment = assignment;
     this.source = source;
     this.handling = handling;
-    this.handover = new Handover(assignment, handling.parts.rules.table !== undefined);
+    this.handover = new Handover(assignment, handling.parts.rules.table !== undefined, lastBefore);
     this.crashes = new Crashes(source.log.link, this.handover.note, () => this.#saveNote());
     this.#report = report;
     this.#moved = new WakeablePause(clock);
@@ -117,6 +122,39 @@ export class PartitionRun {
     this.#over.abort(error ?? new ClosedError('the partition'));
   }
 
+  /** Starts at a stored position, which follows the record `last`. */
+  begin(offset: number, last: Fingerprint | undefined): void {
+    const { partition, seek } = this.assignment;
+    this.#last = last;
+    this.source.trail.resume(partition, offset, last, seek?.id);
+    this.advance(offset);
+  }
+
+  /**
+   * Checks the record before the position, unless each read does that. Any engine can be replaced by an older copy.
+   *
+   * @throws QuorateError with code `foreign-position`
+   */
+  async requireLast(last: Fingerprint): Promise<void> {
+    const { log, trail } = this.source;
+    if (log.link.engine.caps.reusesOffsets === true) return;
+    const found = await this.#recordAt(last.offset).catch((error: unknown) => {
+      if (isTemporary(error)) throw error; // lasting damage to a finished record must not stop the group
+    });
+    if (found !== undefined) trail.requireSame(this.assignment.partition, this.offset!, last, found);
+  }
+
+  /** The record to store with a position, if it is known. */
+  lastBefore(offset: number): Fingerprint | undefined {
+    let last: StoredRecord | undefined;
+    for (const { records, next } of this.#held) {
+      last = records[countWhile(records.length, (at) => records[at]!.offset < offset) - 1] ?? last;
+      if (next >= offset) break;
+    }
+    if (last !== undefined) return fingerprintOf(last);
+    return this.#last !== undefined && this.#last.offset < offset ? this.#last : undefined;
+  }
+
   /** All before this offset is done. */
   advance(offset: number): void {
     this.crashes.advance(offset);
@@ -137,7 +175,7 @@ export class PartitionRun {
       const page = await (this.assignment.read?.(from, this.releasing) ?? this.#follow(from));
       if (this.offset === from) this.progressAt = log.link.clock.now();
       this.end = page.end;
-      this.#held.push({ next: page.next, release: this.handling.intake.hold(page.records) });
+      this.#held.push({ ...page, release: this.handling.intake.hold(page.records) });
       await this.crashes.begin(page);
       if (page.next <= until) return page;
       return { records: page.records.filter(({ offset }) => offset < until), next: until, end: until };
@@ -164,14 +202,18 @@ export class PartitionRun {
 
   /** Whether the server still has a record. If it has lost that, others may have the offsets before it. */
   async has({ offset, id }: Pick<StoredRecord, 'offset' | 'id'>): Promise<boolean> {
+    return (await this.#recordAt(offset))?.id === id;
+  }
+
+  async #recordAt(offset: number): Promise<StoredRecord | undefined> {
     const { log, opened } = this.source;
     try {
       const { records } = await log.link.call(this.releasing, (signal) =>
         log.read(opened.info, this.assignment.partition, offset, signal),
       );
-      return records[0]?.offset === offset && records[0].id === id;
+      return records[0]?.offset === offset ? records[0] : undefined;
     } catch (error) {
-      if (isQuorateError(error, 'foreign-position') || isQuorateError(error, 'trimmed')) return false;
+      if (isQuorateError(error, 'foreign-position') || isQuorateError(error, 'trimmed')) return undefined;
       throw error;
     }
   }
@@ -217,7 +259,10 @@ export class PartitionRun {
   }
 
   #release(offset: number): void {
-    while (this.#held.length > 0 && this.#held[0]!.next <= offset) this.#held.shift()!.release();
+    while (this.#held.length > 0 && this.#held[0]!.next <= offset) {
+      this.#last = this.lastBefore(Math.min(this.offset!, this.#held[0]!.next));
+      this.#held.shift()!.release();
+    }
   }
 
   /** Whatever ends the run, it closes gaps for half of `drainMs`, and waits for handlers for all of it. */

@@ -11,10 +11,14 @@ import { textOf, textOrNull } from '../../../io/sql/template.js';
 import type { Assignment, StreamInfo } from '../engine.js';
 import type { Offsets } from '../position.js';
 import { SharedRequests } from '../shared-requests.js';
+import type { Fingerprint } from '../trail.js';
 import type { Note } from './handover.js';
 import { newSeekOf, resume, type Resumption, type Told } from './resume.js';
 
-const OWNED = 'name = $1 AND owner = $2';
+/** The column `owner` has the owner, padded to this width, and then the fingerprint of the last record (decision 35). */
+const OWNER_WIDTH = 64;
+const OWNED = `name = $1 AND substr(owner, 1, ${OWNER_WIDTH}) = $2`;
+const LAST = `substr(owner, ${OWNER_WIDTH + 1})`;
 
 /** Identifies a row of positions and its writer. `owner` is new for each claim. */
 export interface Claim {
@@ -27,6 +31,8 @@ export interface StoredOffset {
   readonly offset: number;
   /** Set while the first record from there becomes a dead letter: it must not be handled as well. */
   readonly death: string | null;
+  /** The record before the offset, if it is known. */
+  readonly last?: Fingerprint | undefined;
 }
 
 /** The name of a partition's row. */
@@ -72,10 +78,13 @@ export class PositionTable {
     if (!this.#isThere) await this.#prepare();
     const table = this.#table;
     this.#isThere = false; // until the statements show it
+    const owner = database.dialect === 'mysql' ? `CONCAT($2, ${LAST})` : `$2 || ${LAST}`;
     const take = async (query: Query): Promise<Row | undefined> => {
-      await this.#run(query, `UPDATE ${table} SET owner = $2 WHERE name = $1`, claim);
+      await this.#run(query, `UPDATE ${table} SET owner = ${owner} WHERE name = $1`, claim);
       assignment.requireValid(); // a claim that comes late would apply a seek that is long over
-      return (await this.#run(query, `SELECT place, seek, death FROM ${table} WHERE ${OWNED}`, claim))[0];
+      return (
+        await this.#run(query, `SELECT place, seek, death, ${LAST} AS fingerprint FROM ${table} WHERE ${OWNED}`, claim)
+      )[0];
     };
     const found = await writeAlone(database, take);
     let row = found;
@@ -91,20 +100,24 @@ export class PositionTable {
     const next = resume(before, assignment, found === undefined ? { ...note, at: undefined } : note);
     const seek = assignment.seek?.id ?? before.seek;
     const moves = next.offset !== before.offset || seek !== before.seek;
+    // A restored engine may name an older seek, which must not clear the evidence of that restore.
+    const isSought = seek !== before.seek && newSeekOf(assignment, note) !== null;
+    const last = isSought || next.offset !== before.offset ? undefined : parseLast(textOf(row['fingerprint']));
     const move = async (query: Query): Promise<void> => {
       await this.#run(
         query,
-        `UPDATE ${table} SET place = $3, seek = $4, death = NULL WHERE ${OWNED}`,
+        `UPDATE ${table} SET place = $3, seek = $4, death = NULL, owner = $5 WHERE ${OWNED}`,
         claim,
         next.offset,
         seek,
+        ownerText(claim, last),
       );
       if ((await this.#run(query, `SELECT 1 AS held FROM ${table} WHERE ${OWNED}`, claim)).length === 0)
         throw taken(claim);
     };
     if (moves) await writeAlone(database, move);
     this.#isThere = true;
-    return { ...next, death: moves ? null : textOrNull(row['death']) };
+    return { ...next, last, death: moves ? null : textOrNull(row['death']) };
   }
 
   /** The positions of a group. A missing table has none. */
@@ -132,9 +145,9 @@ export class PositionTable {
    * @param from - where the row must be. A restore or a failover can move it back and keep its owner
    * @throws QuorateError with code `not-held`
    */
-  async write(query: Query, claim: Claim, { offset, death }: StoredOffset, from: number): Promise<void> {
+  async write(query: Query, claim: Claim, { offset, death, last }: StoredOffset, from: number): Promise<void> {
     const table = this.#table;
-    const update = `UPDATE ${table} SET place = $3, death = $4 WHERE place = $5 AND ${OWNED}`;
+    const update = `UPDATE ${table} SET place = $3, death = $4, owner = $6 WHERE place = $5 AND ${OWNED}`;
     const isMysql = this.database.dialect === 'mysql';
     // A process that freezes from here on would keep the row from the next owner.
     const held = this.database.dialect === 'postgres' ? END_IF_SILENT : '1';
@@ -145,6 +158,7 @@ export class PositionTable {
       offset,
       death,
       from,
+      ownerText(claim, last),
     );
     if (isMysql)
       rows = await this.#run(
@@ -162,9 +176,18 @@ export class PositionTable {
     if (this.#table === name) this.#table = qualifier + name;
   }
 
-  #run(query: Query, text: string, { name, owner }: Claim, ...values: readonly unknown[]): Promise<readonly Row[]> {
-    return statement(this.database.dialect, text)(query, name, owner, ...values);
+  #run(query: Query, text: string, claim: Claim, ...values: readonly unknown[]): Promise<readonly Row[]> {
+    return statement(this.database.dialect, text)(query, claim.name, ownerText(claim), ...values);
   }
+}
+
+function ownerText({ owner }: Claim, last?: Fingerprint): string {
+  return owner.padEnd(OWNER_WIDTH, '.') + (last === undefined ? '' : `${last.offset}:${last.print}`);
+}
+
+function parseLast(text: string): Fingerprint | undefined {
+  const [offset, print] = text.split(':');
+  return print === undefined ? undefined : { offset: Number(offset), print: Number(print) };
 }
 
 /** Where a new row is before {@link resume} moves it. It skips nothing that the group has yet to handle. */

@@ -1,0 +1,79 @@
+import Sqlite from 'libsql';
+import { describe, expect, it } from 'vitest';
+import { QuorateError } from '../../../src/entries/core.js';
+import { sqliteDatabase } from '../../../src/entries/sql.js';
+import type { StreamEngine } from '../../../src/entries/stream.js';
+import { PositionTable } from '../../../src/services/stream/groups/position-table.js';
+import { filled } from './filled.js';
+
+/** A group that has handled three of five records, and has stopped. */
+async function stopped(hasDatabase: boolean, reusesOffsets: boolean) {
+  const all = await filled(3, 1);
+  const { world } = all;
+  const options: object = hasDatabase
+    ? { database: sqliteDatabase(new Sqlite(':memory:'), { clock: world.clock }) }
+    : {};
+  const caps = { ...world.engine.caps, reusesOffsets };
+  /** Starts a process, to which the records from `lostFrom` on are others than before. */
+  const start = async (lostFrom: number, failure?: Error) => {
+    const read: StreamEngine['read'] = async (...request) => {
+      const page = await (world.engine as StreamEngine).read(...request);
+      if (failure !== undefined && page.records[0]?.offset === 2) throw failure;
+      return { ...page, records: page.records.map((one) => (one.offset < lostFrom ? one : { ...one, id: 'other' })) };
+    };
+    const consumer = all.consume(undefined, options, { caps, read });
+    await world.run(500);
+    return consumer;
+  };
+  await world.end((await start(Infinity)).close());
+  await all.append(3, 5);
+  return { ...all, start, codes: () => [...new Set(world.reports.map(({ code }) => code))] };
+}
+
+describe.each([
+  ['a database', true, true],
+  ['a database, on an engine that keeps its offsets', true, false],
+  ['a store elsewhere', false, true],
+])('a position in %s', (_, hasDatabase, reusesOffsets) => {
+  it('holds if only later records were lost', async () => {
+    const { start, seen, codes } = await stopped(hasDatabase, reusesOffsets);
+    await start(3);
+    expect([seen, codes()]).toEqual([[0, 1, 2, 3, 4], []]);
+  });
+
+  it.each([
+    [2, [2, 3, 4]],
+    [3, [3, 4]],
+  ])('is refused by each process after its record was lost, until a seek to %i', async (offset, rest) => {
+    const { world, stream, group, start, seen, codes, caughtUp } = await stopped(hasDatabase, reusesOffsets);
+    await world.end((await start(2)).close());
+    await start(2);
+    expect([seen, codes()]).toEqual([[0, 1, 2], ['foreign-position']]);
+    await world.end(group.seek(`${(await world.end(stream.status())).id}:0.${offset}`));
+    await caughtUp();
+    expect(seen.slice(3)).toEqual(rest);
+  });
+});
+
+it.each([
+  ['trimmed', 5],
+  ['journal-corrupt', 5],
+  ['unavailable', 3],
+] as const)('when the last record is %s, a group gets to offset %i', async (code, count) => {
+  const { world, start, seen } = await stopped(true, false);
+  await start(Infinity, new QuorateError(code, 'no record'));
+  await world.run(60_000);
+  expect(seen).toHaveLength(count);
+});
+
+it('a row keeps its fingerprint when the engine names an older seek, but not when it moves', async () => {
+  const table = new PositionTable(sqliteDatabase(new Sqlite(':memory:')), 'positions');
+  const row = { name: 'row', owner: 'me' };
+  const claim = (id: string, offset: number, isCopy = true) =>
+    table.claim(row, { offset, isCopy, seek: { id, offset: 0 }, requireValid() {} }, async () => 0, { seek: 'old' });
+  const last = { offset: 4, print: 7 };
+  await claim('new', 0);
+  await table.database.transaction((query) => table.write(query, row, { offset: 5, death: null, last }, 0));
+  const claims = [await claim('old', 2), await claim('old', 2), await claim('old', 9, false), await claim('old', 9)];
+  expect(claims.map((one) => one.last)).toEqual([last, last, undefined, undefined]);
+});
