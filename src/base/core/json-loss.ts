@@ -41,7 +41,7 @@ const warned = /* @__PURE__ */ new WeakMap<LogOptions, Set<string>>();
 export function warnOfJsonChange(what: string, value: unknown, options: LogOptions): void {
   let change: string | undefined;
   JSON.stringify(value, function (this: Record<string, unknown>, key, part: unknown) {
-    change ??= changeOf(this[key]); // `part` has been through `toJSON`
+    change ??= changeOf(this[key], Array.isArray(this)); // `part` has been through `toJSON`
     return change === undefined ? part : undefined;
   });
   if (change === undefined) return;
@@ -52,9 +52,21 @@ export function warnOfJsonChange(what: string, value: unknown, options: LogOptio
   warn(options, 'not-encodable', message);
 }
 
-function changeOf(part: unknown): string | undefined {
+function changeOf(part: unknown, isInArray: boolean): string | undefined {
+  if (part === undefined && isInArray) return 'undefined in an array, which comes back as null';
+  if (typeof part === 'function' || typeof part === 'symbol') return `a ${typeof part}, which is not stored`;
   if (typeof part === 'number' && !Number.isFinite(part)) return `${part}, which comes back as null`;
   if (typeof part !== 'object') return undefined;
   if (ArrayBuffer.isView(part)) return 'bytes, which come back as a plain object';
-  return CHANGES[Object.prototype.toString.call(part)];
+  const tag = Object.prototype.toString.call(part);
+  return tag === '[object Object]' && inheritsMethods(part)
+    ? 'a class instance, which loses its methods'
+    : CHANGES[tag];
+}
+
+/** Getters count as methods. Those of `Object.prototype`, of any realm, do not count. */
+function inheritsMethods(value: unknown): boolean {
+  const prototype = Object.getPrototypeOf(value) as object | null;
+  if (prototype === null || Object.getPrototypeOf(prototype) === null) return false;
+  return Object.getOwnPropertyNames(prototype).some((name) => name !== 'constructor') || inheritsMethods(prototype);
 }

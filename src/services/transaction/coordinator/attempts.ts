@@ -64,6 +64,7 @@ export class Attempts {
       return host.failed(step, new QuorateError('failed', message, { outcome: 'unknown' }));
     }
     if (!host.mayAttempt()) return;
+    if ((step.retryAtAgeMs ?? 0) > ledger.ageMs) return host.pause(step.attempts, step.problem!);
     const work = isPivot(step) ? null : ledger.jointWorkOf(step.branch);
     if (work === null || ledger.isResumed) this.#begin(step, begun);
     else if (step.cause !== undefined) ledger.requireState();
@@ -85,8 +86,12 @@ export class Attempts {
         step.problem = `${step.label} fails: ${fullReasonOf(error)}`;
         if (++step.attempts >= maxAttempts || isRefusal) return host.failed(step, error);
         await ledger.begin(); // it is to go on after a crash
-        step.askedMs = askedMsOf(error);
-        await this.#backOff(step.attempts, step.problem, step.askedMs);
+        const askedMs = askedMsOf(error);
+        step.retryAtAgeMs = ledger.ageMs + askedMs;
+        const pauseMs = Math.max(this.#pauseMs(step.attempts), askedMs);
+        const needsAttention = step.attempts >= this.#definition.options.attentionAfter;
+        if (needsAttention || pauseMs > HELD_PAUSE_MS) return host.pause(step.attempts, step.problem);
+        await this.#backOff(pauseMs);
       }
     }
   }
@@ -96,10 +101,7 @@ export class Attempts {
     this.#ledger.requireState();
   }
 
-  async #backOff(attempts: number, problem: string, askedMs: number): Promise<void> {
-    const pauseMs = Math.max(this.#pauseMs(attempts), askedMs);
-    const needsAttention = attempts >= this.#definition.options.attentionAfter;
-    if (needsAttention || pauseMs > HELD_PAUSE_MS) return this.#host.pause(attempts, problem);
+  async #backOff(pauseMs: number): Promise<void> {
     await pauseInBackground(this.#settings.clock, pauseMs, this.#host.signal);
     if (!this.#host.mayAttempt()) return;
     this.#ledger.requireState(); // it may have been aborted during the pause
@@ -165,8 +167,9 @@ export class Attempts {
         return;
       } catch (error) {
         const problem = `could not find out whether ${step.label} was done: ${fullReasonOf(error)}`;
-        step.askedMs = askedMsOf(error);
-        if (attempt === 3 || step.askedMs > 0 || isFinal(error))
+        const askedMs = askedMsOf(error);
+        step.retryAtAgeMs = this.#ledger.ageMs + askedMs;
+        if (attempt === 3 || askedMs > 0 || isFinal(error))
           return this.#host.pause(this.#ledger.attempts + 1, problem, isFinal(error));
         await pauseInBackground(this.#settings.clock, this.#pauseMs(attempt));
       }

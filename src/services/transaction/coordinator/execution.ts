@@ -88,6 +88,8 @@ export class Execution {
   #isOverdue = false;
   #output: string | null = null;
   #interruption: Interruption | null = null;
+  /** The pause of a step, which becomes the interruption when nothing else is left to do. */
+  #pendingPause: Interruption | null = null;
   #hasEnded = false;
 
   constructor(definition: AnySaga, ledger: Ledger, settings: CoordinatorSettings) {
@@ -103,7 +105,7 @@ export class Execution {
       signal: this.#controller.signal,
       mayAttempt: () => this.#mayAttempt(),
       hasOneStep: () => this.#awaited.size === 1,
-      pause: (attempts, problem, isFinal = false) => this.interrupt({ type: 'pause', attempts, problem, isFinal }),
+      pause: (attempts, problem, isFinal = false) => this.#pauseStep({ type: 'pause', attempts, problem, isFinal }),
       ...outcomes,
     });
   }
@@ -176,9 +178,10 @@ export class Execution {
     return [...this.#unseen];
   }
 
-  /** Whether a wait has ended during a pause, so that the function has not got its outcome. */
-  get hasUnusedWait(): boolean {
-    return [...this.#waitSteps.keys()].some((step) => step.hasOutcome && this.#awaited.has(step));
+  /** A step that keeps failing must not hold up the steps that follow a parallel wait. */
+  #pauseStep(pause: Interruption): void {
+    if (this.#waitSteps.size === 0 || this.#isRewinding) this.interrupt(pause);
+    else this.#pendingPause ??= pause;
   }
 
   /** Waits do not count: the loser of a race may never end. */
@@ -196,6 +199,7 @@ export class Execution {
     if (this.#hasEnded || this.#isRewinding) return;
     if (!this.waits.isEmpty && this.#output === null) this.#checkWaits();
     if (this.#isAtRest && this.#output !== null) this.#requireSameWay();
+    if (this.#isAtRest) this.#interruption ??= this.#pendingPause;
     const end =
       this.#interruption ?? (this.#output === null ? null : ({ type: 'returned', output: this.#output } as const));
     if (end === null || this.#hasEnded || (!this.#isAtRest && (end.type === 'pause' || end.type === 'returned')))
@@ -203,6 +207,7 @@ export class Execution {
     this.#hasEnded = true;
     this.#cancelStoring();
     this.waits.close();
+    if (this.#output !== null) this.waits.clear();
     const hasGoneOn = end.type === 'returned' || end.type === 'wait';
     if (hasGoneOn || !(this.#ledger.state === 'committing' || this.isAtPivot)) this.#storeFailure();
     this.#ended.resolve(end);
@@ -211,9 +216,10 @@ export class Execution {
   /** Ends a wait that is over. Gives the transaction back if nothing else is left, and no wait ends soon. */
   #checkWaits(): void {
     const { waits } = this;
-    if (!this.#turns.isIdle || (this.#interruption !== null && this.#interruption.type !== 'pause')) return;
+    if (!this.#turns.isIdle || this.#interruption !== null) return;
     if (waits.mayHaveEnded) void this.#work(() => waits.endFirst());
-    else if (this.#isAtRest && waits.dueInMs > HELD_PAUSE_MS) this.#interruption ??= { type: 'wait' };
+    else if (this.#isAtRest && waits.dueInMs > HELD_PAUSE_MS)
+      this.#interruption = this.#pendingPause ?? { type: 'wait' };
   }
 
   #returned(value: unknown): void {

@@ -1,5 +1,5 @@
 import type { BranchKind } from '../branch.js';
-import { BEGIN, EVENT, finishedMark, MARK, PAUSE } from '../records.js';
+import { BEGIN, EVENT, finishedMark, MARK, PAUSE, RETRY } from '../records.js';
 import type { StepRecord, TransactionHistory } from '../store/store.js';
 import type { StoredResult } from './results.js';
 import type { Duty, Effect, Progress } from './step.js';
@@ -166,7 +166,8 @@ export class History {
     if (since === undefined) return undefined;
     const lost = this.#token - since - [...this.#pauses.keys()].filter((claim) => claim >= since).length;
     const attempts = Math.min(progress.attempts, this.#attempts) + lost; // an operator's retry counts from 0
-    return { attempts, effect: lost > 0 ? 'unanswered' : progress.effect };
+    const isRetried = this.#attempts === 0 || this.#marks.has(`${RETRY}${this.#token - 1}`);
+    return { ...(!isRetried && progress), attempts, effect: lost > 0 ? 'unanswered' : progress.effect };
   }
 }
 

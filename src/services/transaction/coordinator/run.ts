@@ -15,7 +15,7 @@ import { isToCancel, keptSteps, lostDuties, lostDuty, strandedSteps, type Ending
 import type { CoordinatorSettings } from './options.js';
 import type { StoredResult } from './results.js';
 import type { AnySaga } from './saga.js';
-import { mayHaveHappened, pauseMsAfter, type ExecutedStep } from './step.js';
+import { mayHaveHappened, pauseMsAfter, type ExecutedStep, type Progress } from './step.js';
 import { unrecordedSteps } from './unrecorded.js';
 
 /** How a run ended: the transaction has ended, waits for its next attempt, or is left, perhaps after an error or against the will of the run. */
@@ -179,7 +179,8 @@ export class Run {
         await execution.rest();
         const attempts = Math.max(end.attempts, this.#most('attempts'));
         const needsAttention = end.isFinal === true || attempts >= this.#definition.options.attentionAfter;
-        const change = this.#waiting(attempts, needsAttention ? end.problem : null, this.#most('askedMs'));
+        const askedMs = Math.ceil(this.#most('retryAtAgeMs') - ledger.ageMs);
+        const change = this.#waiting(attempts, needsAttention ? end.problem : null, askedMs);
         return end.isFinal === true ? this.#giveBack(change) : this.#suspend(change);
       }
       case 'wait':
@@ -282,8 +283,8 @@ export class Run {
 
   /** Gives the transaction back, at most until one of its waits ends. */
   #suspend(change: Waiting): Promise<RunEnd> {
-    const { waits, hasUnusedWait } = this.#execution;
-    const dueInMs = hasUnusedWait ? 0 : Math.min(change.dueInMs, waits.dueInMs);
+    const { waits } = this.#execution;
+    const dueInMs = Math.min(change.dueInMs, waits.dueInMs);
     return this.#giveBack({ ...change, dueInMs }, waits.wakeOn);
   }
 
@@ -322,15 +323,15 @@ export class Run {
 
   /** Tells the next claim how far the steps without an outcome have come. */
   #pause(attempts: number): StepRecord[] {
-    const { token, history, hasProgress } = this.#ledger;
+    const { token, history, hasProgress, ageMs } = this.#ledger;
     if (history.isStalled && !hasProgress) return [];
     const open = this.#execution.steps.filter(({ hasOutcome }) => !hasOutcome);
-    const pause: Pause = { attempts, steps: open.map(({ label, attempts, effect }) => [label, { attempts, effect }]) };
+    const pause: Pause = { attempts, steps: open.map((step) => [step.label, storedProgress(step, ageMs)]) };
     return [{ name: `${PAUSE}${token}`, value: JSON.stringify(pause) }];
   }
 
   /** The greatest value among the steps without an outcome. */
-  #most(field: 'attempts' | 'askedMs'): number {
+  #most(field: 'attempts' | 'retryAtAgeMs'): number {
     return this.#execution.steps.reduce((most, step) => Math.max(most, step.hasOutcome ? 0 : (step[field] ?? 0)), 0);
   }
 
@@ -341,6 +342,12 @@ export class Run {
     const message = `the transaction had not ended within ${this.#definition.options.timeoutMs} ms`;
     return new QuorateError('time-limit', [message, ...underWay].join('; '));
   }
+}
+
+/** Includes a pause that an error asked for, since a parallel wait may wake the transaction before its end. */
+function storedProgress({ attempts, effect, problem, retryAtAgeMs = 0 }: Progress, ageMs: number): Progress {
+  if (problem === undefined || retryAtAgeMs <= ageMs) return { attempts, effect };
+  return { attempts, effect, problem: storableReason(problem), retryAtAgeMs };
 }
 
 function isToConfirm({ effect, branch }: ExecutedStep): boolean {

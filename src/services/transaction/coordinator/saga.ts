@@ -70,7 +70,7 @@ export interface EventOptions {
  * second, is kept in the store alone. Its deadlines stay the same across restarts.
  */
 export interface SagaStep extends Step {
-  /** Waits for `ms` milliseconds. */
+  /** Waits for `ms` milliseconds. A negative time counts as 0. */
   readonly sleep: (name: string, ms: number) => Promise<void>;
   /**
    * Waits for the event that `coordinator.send` sends under this name, and resolves with its value. The event may have

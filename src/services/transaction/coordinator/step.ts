@@ -29,6 +29,10 @@ export interface Progress {
   /** How many attempts have failed or were lost. */
   attempts: number;
   effect: Effect;
+  /** The reason for the last failed attempt. */
+  problem?: string;
+  /** The age of the transaction until which the error of that attempt asked for a pause. */
+  retryAtAgeMs?: number;
 }
 
 /** A step that the function of a transaction has called. */
@@ -45,10 +49,6 @@ export interface ExecutedStep extends Progress {
   readonly cause: ExecutedStep | undefined;
   hasOutcome: boolean;
   result?: unknown;
-  /** The reason for the last failed attempt. */
-  problem?: string;
-  /** The pause that the error of that attempt asked for. */
-  askedMs?: number;
 }
 
 export function isPivot({ duties }: ExecutedStep): boolean {

@@ -19,6 +19,7 @@ export interface Wait extends Pick<StoredWait, 'type' | 'name'> {
 /** @throws InvalidOptionError */
 export function checkWait(type: Wait['type'], name: string, ms: number): Wait {
   checkStepName(name);
+  if (Number.isFinite(ms) && ms < 0) return { type, name, ms: 0 }; // the deadline has passed
   const option = type === 'sleep' ? 'ms' : 'timeoutMs';
   const isEndless = type === 'event' && ms === Infinity;
   if (!isEndless && checkNumber(option, ms, { min: 0, integer: false }) >= UNIX_TIME_MS)
@@ -130,6 +131,11 @@ export class Waits {
     this.#open = this.#open.filter((other) => other !== wait);
     if (event.result !== undefined) this.#host.done(step, event.result);
     else this.#host.failed(step, new TimeoutError(`the wait for ${name}`, ms, { outcome: 'failed' }));
+  }
+
+  /** Drops the waits that have lost a race, so that they do not wake the transaction. */
+  clear(): void {
+    this.#open = [];
   }
 
   close(): void {

@@ -283,6 +283,13 @@ export const coordinatorMutants: readonly Mutant[] = [
     replace: 'hasFinal = isFinal(error);',
   },
   {
+    name: 'a step that pauses holds up the steps after a parallel wait',
+    suite: 'test/services/transaction/coordinator/waits.test.ts',
+    file: 'services/transaction/coordinator/execution.ts',
+    find: 'this.#pendingPause ??= pause',
+    replace: 'this.interrupt(pause)',
+  },
+  {
     name: 'outcomes are replayed in the order of the calls',
     suite: 'test/services/transaction/coordinator/programs.system.test.ts',
     file: 'services/transaction/coordinator/execution.ts',

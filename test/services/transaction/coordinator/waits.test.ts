@@ -190,6 +190,16 @@ describe('a wait', () => {
     expect((await after(3 * DAY + 2 * HOUR)).state).toBe('aborted');
   });
 
+  it('takes a deadline that has passed, in the first run and in a later one', async () => {
+    const deadline = scene.clock.now() + DAY;
+    const coordinator = await start(async (step) => {
+      await step.sleep('until', deadline - scene.clock.now());
+      return step.event('paid', { timeoutMs: -1 }).catch((error) => error instanceof TimeoutError);
+    });
+    await after(2 * DAY);
+    expect(await coordinator.result('t')).toBe(true);
+  });
+
   it('counts as no attempt in a long loop', async () => {
     const attempt = vi
       .fn()
@@ -204,7 +214,7 @@ describe('a wait', () => {
   });
 
   it.each<[string, (step: SagaStep) => unknown]>([
-    ['must be a number', (step) => step.sleep('a', -1)],
+    ['must be a number', (step) => step.sleep('a', NaN)],
     ['must be a number', (step) => step.sleep('a', Infinity)],
     ['Unix time', (step) => step.event('a', { timeoutMs: 1e12 })],
     ['name of a step', (step) => step.event('~a')],
@@ -333,6 +343,37 @@ describe('a pause', () => {
     expect((await after(200)).state).toBe('committed');
   });
 
+  const reminding = (step: SagaStep) =>
+    Promise.all([
+      step('a', limited),
+      step.sleep('first', 5000).then(async () => {
+        await step('write', takes(10));
+        await step.sleep('second', 5000);
+        await step('remind', scene.note('remind'));
+      }),
+    ]);
+
+  it('keeps its length and its reason while parallel waits end and their steps run', async () => {
+    await start(reminding, { attentionAfter: 1 });
+    expect((await after(59_900)).problem).toBe('a fails: slow down');
+    expect(scene.log).toEqual(['attempt', 'remind']);
+    await after(200);
+    expect(scene.log).toEqual(['attempt', 'remind', 'attempt']);
+  });
+
+  it('is not ended by waits that have lost a race', async () => {
+    await start((step) => Promise.race([step('a', limited), step.sleep('won', 2000), step.sleep('lost', 4000)]));
+    expect(await after(50_000)).toMatchObject({ state: 'open', token: 2 });
+  });
+
+  it('that was asked for gives way to a retry, during the attempt and after it', async () => {
+    const store = storeWith(givesBack, () => elsewhere().operator.retry('t'));
+    const { operator } = await start((step) => step('a', limited), {}, { store, pollMs: 100 });
+    await operator.retry('t');
+    await after(200);
+    expect(scene.log).toHaveLength(3);
+  });
+
   it('is skipped once after a retry during the attempt', async () => {
     await start(away, LONG_PAUSES, { store: storeWith(givesBack, () => elsewhere().operator.retry('t')) });
     expect(scene.log).toHaveLength(2);
@@ -349,7 +390,25 @@ describe('a pause', () => {
   });
 });
 
-it.each([new Date(0), NaN, new Uint8Array(1)])('warns once of a result that JSON changes: %s', async (part) => {
+class Row {
+  cents = 1;
+}
+class Price extends Row {
+  get euros() {
+    return this.cents / 100;
+  }
+}
+class Discount extends Price {}
+
+it('does not warn of a class without methods, an absent field or a response', async () => {
+  const log = vi.fn();
+  await start((step) => step('read', () => [new Row(), { note: undefined }, null, new Response()]), {}, { log });
+  expect(log).not.toHaveBeenCalled();
+});
+
+const CHANGED = [new Date(0), NaN, new Uint8Array(1), new Discount(), { list: [1, undefined] }, () => 1, Symbol('a')];
+
+it.each(CHANGED)('warns once of a result that JSON changes (%#)', async (part) => {
   const log = vi.fn();
   await start((step) => Promise.all([1, 2, 3].map(() => step('read', () => ({ part })))), {}, { log });
   expect(log.mock.calls).toEqual([['warn', expect.stringContaining('the result of read'), { code: 'not-encodable' }]]);
