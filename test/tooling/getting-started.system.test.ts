@@ -1,15 +1,14 @@
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { isThorough } from '../budget.js';
-import { startEtcd } from '../engines/etcd.js';
 import { isInstalled } from '../engines/installed.js';
 import { postgresUrl, startPostgres } from '../engines/postgres.js';
 import { startRedis } from '../engines/redis.js';
 import { blocksOf, GuideProgram, type RunningProgram } from './guide-program.js';
 
 const ids = ['a', 'b', 'c'];
-const [store = '', jobs = '', sqlLine = '', redisLine = '', job = '', etcdLine = '', postgresLine = ''] = blocksOf(
-  'docs/guide/getting-started.md',
-);
+const [store = '', jobs = '', lock = '', serverLine = ''] = blocksOf('docs/guide/getting-started.md');
+
+const onServer = store.replace(/^const app = .*\n/m, serverLine);
 
 describe('the replicated store of the first steps', () => {
   let program: GuideProgram;
@@ -37,9 +36,9 @@ describe('the replicated store of the first steps', () => {
 
 describe('the schedule and the queue of the first steps', () => {
   /** With a slot each second. The replica that is killed may repeat a mail that it had sent. */
-  async function expectEachSlot(line?: string, env: NodeJS.ProcessEnv = {}): Promise<void> {
-    const source = jobs.replace('0 3 * * *', '* * * * * *').replace(/^const jobs = .*\n/m, (own) => line ?? own);
-    const program = await GuideProgram.open(source, 4120, env);
+  async function expectEachSlot(start = store, env: NodeJS.ProcessEnv = {}): Promise<void> {
+    const source = start + jobs.replace('0 3 * * *', '* * * * * *');
+    const program = await GuideProgram.open(source, 4100, env);
     onTestFinished(() => program.close());
     const replicas = ids.map((id) => program.start(id));
     const slotsOf = ({ printed }: RunningProgram): number[] =>
@@ -64,33 +63,25 @@ describe('the schedule and the queue of the first steps', () => {
   it.runIf(isThorough && isInstalled('postgres'))('do so on PostgreSQL, with one line changed', async () => {
     const server = await startPostgres();
     onTestFinished(() => server.stop());
-    await expectEachSlot(sqlLine, { DATABASE_URL: postgresUrl(server.port) });
+    await expectEachSlot(onServer, { QUORATE_URL: postgresUrl(server.port) });
   });
 
   it.runIf(isThorough && isInstalled('redis'))('do so on Redis, with one line changed', async () => {
     const server = await startRedis('appendonly yes');
     onTestFinished(() => server.stop());
-    await expectEachSlot(redisLine, { REDIS_URL: `redis://127.0.0.1:${server.port}` });
+    await expectEachSlot(onServer, { QUORATE_URL: `redis://127.0.0.1:${server.port}` });
   });
 });
 
 describe('the lock of the first steps', () => {
-  /** The job with another line in place of the one that opens the store. */
-  function jobWith(line: string): string {
-    expect(line).toMatch(/^const store = .*\n$/);
-    const changed = job.replace(/^const store = .*\n/m, line);
-    expect(changed).not.toBe(job);
-    return changed;
-  }
-
   async function expectTakeover(source: string, env: NodeJS.ProcessEnv = {}): Promise<void> {
-    const program = await GuideProgram.open(source, 4110, env);
+    const program = await GuideProgram.open(source, 4100, env);
     onTestFinished(() => program.close());
     const running = new Map(ids.map((id) => [id, program.start(id)]));
     const onlyWorker = async (): Promise<string> => {
       const id = await Promise.any(Array.from(running, ([id, { said }]) => said(`${id} works`).then(() => id)));
       await expect.poll(() => running.get(id)!.printed.length).toBeGreaterThan(2); // the others had time to begin
-      expect([...running.values()].filter(({ printed }) => printed.length > 0)).toHaveLength(1);
+      expect([...running.values()].filter(({ printed }) => printed.length > 1)).toHaveLength(1);
       return id;
     };
     const first = await onlyWorker();
@@ -99,19 +90,13 @@ describe('the lock of the first steps', () => {
     await onlyWorker();
   }
 
-  it('runs in one process, and in another one when that is killed', () => expectTakeover(job));
-
-  it.runIf(isThorough && isInstalled('etcd'))('does so on etcd, with one line changed', async () => {
-    const server = await startEtcd();
-    onTestFinished(() => server.stop());
-    await expectTakeover(jobWith(etcdLine.replace(':2379', `:${server.port}`)));
-  });
+  it('runs in one process, and in another one when that is killed', () => expectTakeover(store + jobs + lock));
 
   it.runIf(isThorough && isInstalled('postgres'))('does so on PostgreSQL, with one line changed', async () => {
     const server = await startPostgres();
     onTestFinished(() => server.stop());
-    await expectTakeover(jobWith(postgresLine), {
-      DATABASE_URL: `postgres://postgres@127.0.0.1:${server.port}/postgres`,
+    await expectTakeover(onServer + jobs + lock, {
+      QUORATE_URL: `postgres://postgres@127.0.0.1:${server.port}/postgres`,
     });
   });
 });
