@@ -19,7 +19,7 @@ const SECTIONS = {
   'Reach consensus': 'raft paxos registers zab primary-backup quorum sessions',
   'Send and store bytes': 'transport requests codec storage host',
   'Test your system': 'testing explorer linearizability conformance',
-  Operate: 'production operations inspect metrics stateful-set supervisor config errors',
+  Operate: 'production operations outgrowing inspect metrics stateful-set supervisor config errors',
   Recover: `disasters/index disasters/lost-disk disasters/lost-majority disasters/restore disasters/full-disk
     disasters/old-copy disasters/new-addresses disasters/other-cluster disasters/wrong-clock`,
 };

@@ -50,6 +50,11 @@ export async function countKeys(store: CoordinationStore, prefix: string): Promi
   return store instanceof EngineStore ? EngineStore.count(store, prefix) : undefined;
 }
 
+/** The engine of a store that `createStore` made. */
+export function engineOf(store: CoordinationStore): StoreEngine | undefined {
+  return store instanceof EngineStore ? EngineStore.engineOf(store) : undefined;
+}
+
 /** The keys of {@link StoreOptions}. */
 export const STORE_KEYS = 'onError log random';
 
@@ -65,6 +70,10 @@ class EngineStore implements CoordinationStore {
 
   static count(store: EngineStore, prefix: string): Promise<number> | undefined {
     return store.#engine.count?.(checkPrefix(store, prefix), store.#begin({}));
+  }
+
+  static engineOf(store: EngineStore): StoreEngine {
+    return store.#engine;
   }
 
   get engine(): string {

@@ -86,6 +86,8 @@ export interface StoredJob extends JobFields {
   readonly token: number;
   /** The number of children that the job was added with. */
   readonly children: number;
+  /** Present if the job was added as a child. Only `quorate jobs move` needs it. */
+  readonly isChild?: true;
   readonly addedAt: number;
   /** When the job is or was due; `null` while it waits for children. */
   readonly runAt: number | null;
@@ -330,6 +332,8 @@ export interface JobEngine {
    * no schedules, and is not paused.
    */
   queues(options?: CallOptions): Promise<readonly string[]>;
+  /** For `quorate jobs move`. From now on, each start of a job with a key gets a token above `floor`, in all queues. */
+  raiseTokens?(floor: number, options?: CallOptions): Promise<void>;
   /** Pauses or resumes a queue. Claims on a paused queue return no jobs. */
   setPaused(queue: string, isPaused: boolean, options?: CallOptions): Promise<void>;
   /**

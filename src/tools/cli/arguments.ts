@@ -1,6 +1,7 @@
 import { isIP } from 'node:net';
 import { journalKeysOf, KEY_OPTIONS, type JournalKeys } from './journal-keys.js';
 import { numberOf, parseOptions, shown, wrong } from './shell.js';
+import { appUrlOf, type AppUrl } from './store/choice.js';
 
 /** What was asked for. */
 export type Command =
@@ -30,6 +31,8 @@ export interface RestoreCommand {
   /** With the keys of the backup, if it is encrypted; the new journals get the first one. */
   readonly keys: JournalKeys | null;
   readonly members: Readonly<Record<string, string | null>>;
+  /** Stands in place of `members`. */
+  readonly app?: AppUrl;
   readonly json: boolean;
 }
 
@@ -48,7 +51,7 @@ const OPTIONS = {
 type Values = ReturnType<typeof parseOptions<typeof OPTIONS>>['values'];
 
 /** Understands a command line. @throws UsageError */
-export function parseCommand(args: readonly string[]): Command {
+export function parseCommand(args: readonly string[], environment: NodeJS.ProcessEnv = {}): Command {
   const { values, positionals } = parseOptions(args, OPTIONS);
   const json = values.json ?? false;
   const [noun, verb, ...paths] = positionals;
@@ -81,7 +84,7 @@ export function parseCommand(args: readonly string[]): Command {
     }
     case 'restore': {
       const [backup, target] = expectPaths(paths, 'BACKUP', 'TARGET');
-      return { type: 'restore', backup, target, json, ...newClusterOf(values) };
+      return { type: 'restore', backup, target, json, ...newClusterOf(values, environment) };
     }
     default:
       throw wrong(verb === undefined ? 'journal needs a command' : `there is no command journal ${shown(verb)}`);
@@ -104,12 +107,17 @@ function expectPaths<N extends string[]>(paths: readonly string[], ...names: N):
   throw wrong(`${names.join(' and ')} must be given, found ${paths.map(shown).join(' ') || 'nothing'}`);
 }
 
-function newClusterOf(values: Values): Pick<RestoreCommand, 'cluster' | 'members' | 'keys'> {
+function newClusterOf(
+  values: Values,
+  environment: NodeJS.ProcessEnv,
+): Pick<RestoreCommand, 'app' | 'cluster' | 'members' | 'keys'> {
   const { 'as-new-cluster': cluster, member = [] } = values;
   if (cluster === undefined) {
     const why = 'a member that is reset to a backup would forget its votes and the writes that it acknowledged';
     throw wrong(`--as-new-cluster must name a new cluster: ${why}`);
   }
+  const app = appUrlOf(environment);
+  if (member.length === 0 && app !== undefined) return { cluster, keys: journalKeysOf(values), members: {}, app };
   if (member.length === 0) throw wrong('--member must name at least one member of the new cluster');
   const members = member.map((text): [string, string | null] => {
     const at = text.indexOf('=');

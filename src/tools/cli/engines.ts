@@ -1,15 +1,11 @@
-import { QuorateError } from '../../base/core/errors.js';
-import { withLimit } from '../../base/waiting/index.js';
 import type { EngineTlsOptions } from '../../io/client/tls.js';
-import { hasTable } from '../../io/sql/create.js';
 import type { Database } from '../../io/sql/database.js';
-import type { Query } from '../../io/sql/query.js';
 import { driverUrl, readStoreUrl } from '../../services/app/node/url.js';
 import type { ConnectStoreOptions } from '../../services/coordination/node/member.js';
 import { wrong, type parseOptions } from './shell.js';
-import { STORE_OPTIONS, storeChoice, type StoreChoice } from './store/choice.js';
+import { appUrlOf, STORE_OPTIONS, storeChoice, warnOfIgnoredUrl, type StoreChoice } from './store/choice.js';
 import { connectionOf, given } from './store/connect.js';
-import { openDatabase } from './transactions/load.js';
+import { LIMIT, openDatabase, requireTable } from './transactions/load.js';
 
 /** How a call names an engine of jobs or streams. */
 export const ENGINE_OPTIONS = { ...STORE_OPTIONS, database: { type: 'string' }, prefix: { type: 'string' } } as const;
@@ -23,24 +19,23 @@ type Values = ReturnType<typeof parseOptions<typeof ENGINE_OPTIONS>>['values'];
 export function placeOf(values: Values, environment: NodeJS.ProcessEnv): EnginePlace {
   const options = (['member', 'database', 'store'] as const).filter((name) => values[name] !== undefined);
   const variables = ['QUORATE_MEMBERS', 'QUORATE_DATABASE', 'QUORATE_STORE'].filter((name) => environment[name]);
-  const [first, second] = options.length > 0 ? options.map((name) => `--${name}`) : variables;
+  const [first = appUrlOf(environment)?.name, second] =
+    options.length > 0 ? options.map((name) => `--${name}`) : variables;
   if (first === undefined)
     throw wrong(
-      'no engine is given: use --member ID=HOST:PORT for each member, --database URL or --store redis://HOST',
+      'no engine is given: set QUORATE_URL, or use --member ID=HOST:PORT for each member, --database URL or --store redis://HOST',
     );
   if (second !== undefined) throw wrong(`${first} and ${second} name two engines; give one of them as an option`);
   if (!/database/i.test(first)) {
     if (values.prefix !== undefined)
-      throw wrong('--prefix works only with --database; for other engines, add ?prefix= to --store');
+      throw wrong('--prefix works only with --database; for other engines, add ?prefix= to --store or QUORATE_URL');
     return storeChoice(values, environment);
   }
   if (values.cluster !== undefined) throw wrong('--cluster works only with --member');
   if (values.group !== undefined) throw wrong('--group works only with --member');
+  if (values.database === undefined) warnOfIgnoredUrl(first, environment);
   return { database: values.database ?? environment['QUORATE_DATABASE']!, prefix: values.prefix };
 }
-
-/** Several elections, and less than the patience of a person. */
-const LIMIT = { timeoutMs: 10_000 };
 
 /** Shorter, so that the error says why the members do not answer. */
 const CALL_MS = 4000;
@@ -54,7 +49,9 @@ export interface Engines<Opened> {
   /** The usual prefix in a database, and what follows it in the name of one table. */
   readonly tables: readonly [prefix: string, table: string];
   readonly sql: (options: Limited<{ database: Database; prefix: string }>) => Opened;
-  readonly members: (options: Limited<ConnectStoreOptions>) => Promise<Opened>;
+  /** `null` unless the call names an app on a server. */
+  readonly app: (choice: StoreChoice) => Promise<Opened | null>;
+  readonly members: (options: Limited<ConnectStoreOptions>, choice: StoreChoice) => Promise<Opened>;
   readonly redis: (options: Limited<{ url: string; prefix?: string; tls?: EngineTlsOptions }>) => Promise<Opened>;
   /** For any other `--store`. @throws UsageError */
   readonly other: (url: string, limit: typeof LIMIT) => Promise<Opened>;
@@ -67,31 +64,24 @@ export async function withEngine<Opened extends AsyncDisposable, Result>(
   use: (opened: Opened) => Promise<Result>,
 ): Promise<Result> {
   if (!('database' in at)) {
-    await using opened = await connect(at, engines);
+    await using opened = (await engines.app(at)) ?? (await connect(at, engines));
     return await use(opened);
   }
   const { database, close } = await openDatabase(at.database);
   try {
     const { prefix = engines.tables[0] } = at;
     await using opened = engines.sql({ database, prefix, ...LIMIT });
-    await requireTable(database, `${prefix}_${engines.tables[1]}`, engines.kept);
+    const remedy = `name the prefix of your ${engines.kept} with --prefix, or run your program once to create the tables`;
+    await requireTable(database, `${prefix}_${engines.tables[1]}`, remedy);
     return await use(opened);
   } finally {
     await close();
   }
 }
 
-/** The engine would create it, also for a misspelt prefix. */
-async function requireTable(database: Database, table: string, kept: string): Promise<void> {
-  const limit = { clock: database.clock, what: 'the database', ...LIMIT };
-  const look = (query: Query): Promise<boolean> => hasTable(database.dialect, query, table);
-  if (await withLimit(limit, () => database.connection(look))) return;
-  const remedy = `name the prefix of your ${kept} with --prefix, or run your program once to create the tables`;
-  throw new QuorateError('missing-table', `the database has no table ${table}; ${remedy}`);
-}
-
 async function connect<Opened>(choice: StoreChoice, { members, redis, other }: Engines<Opened>): Promise<Opened> {
-  if (choice.url === null) return members({ ...(await connectionOf(choice)), ...LIMIT, callTimeoutMs: CALL_MS });
+  if (choice.url === null)
+    return members({ ...(await connectionOf(choice)), ...LIMIT, callTimeoutMs: CALL_MS }, choice);
   if (!/^rediss?(\+sentinel|\+cluster)?:/.test(choice.url)) return other(choice.url, LIMIT);
   const url = await readStoreUrl(choice.url, ['prefix'], { name: '--store', error: wrong });
   return redis({ url: driverUrl(url), ...given({ tls: url.tls, prefix: url.parameters['prefix'] }), ...LIMIT });

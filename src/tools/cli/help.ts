@@ -1,5 +1,6 @@
 const CLUSTER = `  quorate cluster start --id ID --directory DIRECTORY --member ID=HOST:PORT ...
       Starts a member of a replicated store, and runs it until Ctrl-C or SIGTERM. Give the same members to each of them.
+      With QUORATE_URL in place of --member, starts a member of an app that has no state of its own.
       --group jobs|streams    keeps job queues or streams instead of a store
       --key-file FILE         encrypts its journal with the first key in the file, and reads it with all of them
       --accept-plain          also reads data that was written before the journal was encrypted
@@ -39,6 +40,9 @@ const CLUSTER = `  quorate cluster start --id ID --directory DIRECTORY --member 
 const KEYS = `  quorate kv get KEY | put KEY VALUE | delete KEY | list [PREFIX] | watch [PREFIX]
       Reads and changes keys. get and delete exit with 1 when there is no such key. Put -- before a key or a value
       that begins with a dash and is not a number.
+  quorate kv copy --to URL [--unsafe]
+      Copies the keys that no session holds, such as id counters and settings, to another app. Stop all writers first.
+      Exits with 1 if a key is left. --unsafe accepts a target whose fencing tokens are lower.
 `;
 
 const LOCKS = `  quorate lock NAME -- COMMAND ...
@@ -54,7 +58,11 @@ const LOCKS = `  quorate lock NAME -- COMMAND ...
       --unsafe                accepts Redis, where a failover can give the lock a second owner
 `;
 
-const STORE = `  --member ID=HOST:PORT       a member of the store; repeated. Or QUORATE_MEMBERS=a=HOST:PORT,b=HOST:PORT
+const APP = `  QUORATE_URL                 the URL of your app, as openApp takes it: quorate://a=HOST:PORT,b=HOST:PORT, sqlite:FILE,
+                              postgres://, mysql:// or redis://. The options and variables below come before it
+`;
+
+const STORE = `${APP}  --member ID=HOST:PORT       a member of the store; repeated. Or QUORATE_MEMBERS=a=HOST:PORT,b=HOST:PORT
   --cluster NAME              the name of their cluster; default quorate. Or QUORATE_CLUSTER
   --group NAME                their group; needed only if they run several that fit
   --store URL                 another engine: etcd://USER:PASSWORD@HOST:PORT,HOST:PORT, zookeeper://, consul://, nats://,
@@ -87,7 +95,7 @@ const TRANSACTIONS = `  quorate transactions [--stuck] [--limit NUMBER]
       Ends a transaction by hand at each given node where it is in doubt, and frees its locks. WARNING: this breaks atomicity
       if other participants decide differently. Restart its coordinator if you can; otherwise check all participants first.
 
-  --database URL              postgres://USER:PASSWORD@HOST/DATABASE, mysql://USER:PASSWORD@HOST/DATABASE or sqlite:FILE. Or
+${APP}  --database URL              postgres://USER:PASSWORD@HOST/DATABASE, mysql://USER:PASSWORD@HOST/DATABASE or sqlite:FILE. Or
                               QUORATE_DATABASE, which keeps the password out of the list of processes
   --table NAME                the table of the coordinators; default quorate_transactions
   --member ID=HOST:PORT       a member of a replicated store of transactions, instead of a database; repeated
@@ -102,7 +110,7 @@ const engineHelp = (
   group: string,
   prefix: string,
   stores: string,
-): string => `  --member ID=HOST:PORT       a member of the embedded engine; repeated. Or QUORATE_MEMBERS. To run one: cluster start --group ${group}
+): string => `${APP}  --member ID=HOST:PORT       a member of the embedded engine; repeated. Or QUORATE_MEMBERS. To run one: cluster start --group ${group}
   --cluster NAME              the name of their cluster; default quorate. Or QUORATE_CLUSTER
   --group NAME                their group; needed only if they run several that fit
   --secret-file FILE          the secret that members and clients share
@@ -138,6 +146,9 @@ const JOBS = `  quorate jobs [queues [QUEUE]]
       Lists schedules with their last and next runs.
   quorate jobs unschedule QUEUE NAME
       Deletes a schedule. A process that defines it again brings it back.
+  quorate jobs move [QUEUE] --to URL [--unsafe]
+      Moves schedules and jobs that never started to another app, and makes its tokens higher than the old ones. Exits with 1,
+      and names the jobs, if any is left. It can be repeated. --unsafe accepts members as the target, whose tokens stay lower.
 
   --create                    accepts a queue that the engine does not list: one that is new, or empty
 ${engineHelp('jobs', 'quorate_jobs', 'redis://, redis+cluster:// or redis+sentinel://')}`;
@@ -190,7 +201,7 @@ const JOURNAL = `  quorate journal check DIRECTORY
       old cluster to a backup: it would forget its later votes and acknowledgements, and the cluster could lose writes.
 
   --as-new-cluster NAME       the name of the new cluster; not that of the old one
-  --member ID[=ADDRESS]       a member of the new cluster and where the others reach it; repeated
+  --member ID[=ADDRESS]       a member of the new cluster and where the others reach it; repeated. Default: those of QUORATE_URL
   --key-file FILE             the keys of the backup, if it is encrypted; the new journals are encrypted with the first one
   --accept-plain              with --key-file: also reads data that was written before the journal was encrypted
 `;

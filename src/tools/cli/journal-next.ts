@@ -4,6 +4,7 @@ import { openJournalBackup } from '../../io/storage/file/backup.js';
 import type { JournalReport } from '../../io/storage/file/inspect.js';
 import type { SeededGroup } from '../../replication/consensus/leader-log/new-cluster.js';
 import { decodeRecord, snapshotHeader } from '../../replication/consensus/leader-log/record-codec.js';
+import { GROUP as APP } from '../../services/app/embedded/state.js';
 import { GROUP } from '../../services/coordination/embedded/replica.js';
 import type { RestoreCommand } from './arguments.js';
 import { asText } from './terminal.js';
@@ -49,12 +50,17 @@ export function afterRestoreText(
   groups: readonly SeededGroup[],
 ): string {
   const end = 'Keep the old data until the new cluster works. No server of the old cluster may run again.\n';
+  const all = Object.entries(members).map(([id, address]) => ({ id, address: address ?? NO_ADDRESS }));
+  if (groups.some(({ group }) => group === APP)) {
+    const url = `quorate://${all.map(({ id, address }) => `${id}=${address}`).join()}?cluster=${encodeURIComponent(cluster)}`;
+    const how = 'and start your app there with this QUORATE_URL. Add your secret or TLS to it. Clients need it too.';
+    return `Move each directory to its server, ${how}\n\n  ${asText(url)}\n\nThe cluster serves once all members have started.\n${end}`;
+  }
   // `quorate cluster start` runs the store on Raft alone.
   if (!groups.some(({ group, protocol }) => group === GROUP && protocol === undefined)) {
     const how = `start your program there with the option cluster: ${asText(JSON.stringify(cluster))}`;
     return `Move each journal to its server, and ${how}. Clients need that option too. The cluster serves once all members have started.\n${end}`;
   }
-  const all = Object.entries(members).map(([id, address]) => ({ id, address: address ?? NO_ADDRESS }));
   const store = ['--cluster', cluster, ...memberOptions(all)];
   const keyFile = keys === null ? [] : ['--key-file', keys.file];
   const starts = all.map(({ id }, at) => {

@@ -19,6 +19,7 @@ import { openFileJournal } from '../../io/storage/file/open.js';
 import { backUpRegularly } from '../../io/storage/file/regular-backups.js';
 import { copyFailure } from '../../io/storage/file/system-failure.js';
 import { checkSeed, seedNewCluster, type SeededGroup } from '../../replication/consensus/leader-log/new-cluster.js';
+import { membersAt } from './app.js';
 import { doubtsAbout, type Command, type RestoreCommand } from './arguments.js';
 import { readJournalKeys } from './journal-keys.js';
 import { afterBackupText, afterRestoreText } from './journal-next.js';
@@ -42,7 +43,8 @@ export async function runJournalCommand(
   };
   if (command.type === 'restore') {
     for (const doubt of doubtsAbout(command)) error(`quorate: WARNING: ${doubt}\n`);
-    return restore(command, tell, layer);
+    const { members } = command.app === undefined ? command : await membersAt(command.app);
+    return restore({ ...command, members }, tell, layer);
   }
   if (command.type === 'check') return tellReport(await inspectFileJournal(command.directory));
   const { directory, target, regularly } = command;

@@ -7,6 +7,8 @@ import { helpOf } from './help.js';
 import { JOBS_OPTIONS, parseJobsCommand } from './jobs/arguments.js';
 import { runJobsCommand } from './jobs/run.js';
 import { runJournalCommand } from './journal.js';
+import { copyKeys } from './move/keys.js';
+import { tellReport } from './move/report.js';
 import { UsageError, type Streams } from './shell.js';
 import { isStoreCommand, LOCK_OPTIONS, parseStoreCommand, type StoreCommand } from './store/arguments.js';
 import { CLUSTER_OPTIONS } from './store/cluster-arguments.js';
@@ -38,7 +40,7 @@ export async function runCommand(args: readonly string[], given: Streams): Promi
     if (call[0] === 'jobs') return await runJobsCommand(parseJobsCommand(call.slice(1), process.env), streams);
     if (call[0] === 'stream') return await runStreamCommand(parseStreamCommand(call.slice(1), process.env), streams);
     if (isSuperviseCommand(call)) return await runSuperviseCommand(parseSuperviseCommand(call), streams);
-    const command = parseCommand(args);
+    const command = parseCommand(args, process.env);
     if (command.type === 'help') streams.out(helpOf(command.topic));
     else if (command.type === 'version') streams.out(`${await version()}\n`);
     else await runJournalCommand(command, streams);
@@ -94,16 +96,16 @@ async function runStoreCommand(command: StoreCommand, streams: Streams): Promise
     return 0;
   }
   if (command.type === 'operate') return operate(command, streams);
-  const store = await connectTo(command.store);
-  try {
-    switch (command.type) {
-      case 'lock':
-      case 'elect':
-        return await runLocked(store, command, error);
-      default:
-        return await runKeyCommand(store, command, streams);
+  await using store = await connectTo(command.store);
+  switch (command.type) {
+    case 'lock':
+    case 'elect':
+      return await runLocked(store, command, error);
+    case 'copy': {
+      await using target = await connectTo(command.to);
+      return tellReport(await copyKeys(store, target, command.unsafe), command.json, streams);
     }
-  } finally {
-    await store.close();
+    default:
+      return await runKeyCommand(store, command, streams);
   }
 }

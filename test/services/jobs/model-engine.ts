@@ -92,6 +92,7 @@ export class ModelEngine implements Seam.JobEngine {
         runAt,
       },
       ...{ children: children?.jobs.length ?? 0, finishedAt: null, progress: null, checkpoint: null, outcome: null },
+      ...(parent && { isChild: true as const }),
     };
     const row: Row = {
       job,

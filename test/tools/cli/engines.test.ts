@@ -17,6 +17,7 @@ it('a command uses a database only if it has the tables of its prefix, and close
     kept: 'queues',
     tables: ['usual', 'jobs'] as const,
     sql,
+    app: vi.fn(),
     members: vi.fn(),
     redis: vi.fn(),
     other: vi.fn(),

@@ -2,6 +2,27 @@ import type { Mutant } from '../../mutants.js';
 
 export const cliMutants: readonly Mutant[] = [
   {
+    name: 'a job is moved away from a started job of its key',
+    suite: 'test/tools/cli/move.test.ts',
+    file: 'tools/cli/move/jobs.ts',
+    find: 'movable.has(id) && !this.#stayingKeys.has(key)',
+    replace: 'movable.has(id)',
+  },
+  {
+    name: 'a move to the same engine removes all jobs',
+    suite: 'test/tools/cli/move.test.ts',
+    file: 'tools/cli/move/jobs.ts',
+    find: 'if (seen !== null) throw sameEngine();',
+    replace: '',
+  },
+  {
+    name: 'a repeated copy sets a counter of ids back',
+    suite: 'test/tools/cli/move.test.ts',
+    file: 'tools/cli/move/keys.ts',
+    find: 'counterThere >= counter + skip',
+    replace: 'counterThere === counter + skip',
+  },
+  {
     name: 'jobs check passes with a problem',
     suite: 'test/tools/jobs-on-call.system.test.ts',
     file: 'tools/cli/jobs/run.ts',

@@ -70,7 +70,10 @@ export class Operator {
   /** Types a line of the guide. Members run on; a status is asked for until it is as the comment says. */
   async type(line: string, before = ''): Promise<void> {
     const [, name, value] = /^export (\w+)=(\S+)$/.exec(line) ?? [];
-    if (name !== undefined) return void (this.#environment[name] = this.here(value!));
+    if (name !== undefined) {
+      const expanded = value!.replaceAll('"', '').replace(/\$(\w+)/g, (_, known: string) => this.#environment[known]!);
+      return void (this.#environment[name] = this.here(expanded));
+    }
     const id = /quorate cluster start --id (\w+)/.exec(line)?.[1];
     if (id !== undefined) {
       const member = this.start(line, before);
@@ -83,9 +86,9 @@ export class Operator {
   }
 
   /** Returns a function that types the next block of commands of a page. The test fails if it leaves one out. */
-  read(page: string): () => Promise<void> {
+  read(page: string, adapt = (block: string) => block): () => Promise<void> {
     const text = readFileSync(new URL(`../../../docs/guide/${page}.md`, import.meta.url), 'utf8');
-    const blocks = Array.from(text.matchAll(/^```bash\n([^]*?)\n```$/gm), ([, block]) => block!);
+    const blocks = Array.from(text.matchAll(/^```bash\n([^]*?)\n```$/gm), ([, block]) => adapt(block!));
     onTestFinished(() => void expect(blocks).toEqual([]));
     return async () => {
       for (const line of blocks.shift()!.split('\n')) await this.type(line);

@@ -52,7 +52,7 @@ export function openMemoryMember(options: AppOptions): Promise<AppEngine> {
   });
 }
 
-function tlsOf({ tls }: MembersPlace): AppOptions['tls'] {
+export function tlsOf({ tls }: MembersPlace): AppOptions['tls'] {
   if (tls === undefined) return undefined;
   if (tls.ca !== undefined) return { ...tls, ca: tls.ca };
   throw new QuorateError(

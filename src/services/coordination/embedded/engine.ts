@@ -10,7 +10,7 @@ import type { ChangesAfter, StoreChange } from '../watches.js';
 import type { StoreAccess } from './access.js';
 import { rowsInPages } from './pages.js';
 import type { Change, KeyRow } from './read.js';
-import { rangeOf } from './rows.js';
+import { places, rangeOf } from './rows.js';
 import type { storeState } from './state.js';
 
 /** The embedded store as an engine. */
@@ -102,6 +102,13 @@ export class EmbeddedEngine implements StoreEngine {
     );
     const { rows, revision } = this.#answered(await answerTo('list', 'reads', listing));
     return { entries: rows.map(toEntry), revision: BigInt(revision) };
+  }
+
+  async sessionKeys(): Promise<readonly string[]> {
+    const { rows } = await rowsInPages({ from: '', roomBytes: this.#access.roomBytes }, (page) =>
+      this.#calls.range(page),
+    );
+    return rows.filter(([, row]) => row[places.lease] !== '').map(([key]) => keyText(key));
   }
 
   async count(prefix: string, signal?: AbortSignal): Promise<number> {

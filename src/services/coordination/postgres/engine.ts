@@ -88,6 +88,16 @@ export class PostgresEngine implements StoreEngine {
     return Number(row!['keys']);
   }
 
+  async sessionKeys(): Promise<readonly string[]> {
+    const keys = `SELECT key FROM "${this.#settings.schema}".entries WHERE session IS NOT NULL`;
+    const rows = await this.#tables.select('write', `SELECT * FROM (${keys}) AS owned`, []); // a write, as in `count`
+    return rows.flatMap((row) => (row['key'] as string | null) ?? []);
+  }
+
+  raiseRevision(floor: bigint): Promise<void> {
+    return this.#tables.raiseRevision(floor);
+  }
+
   async previous(prefix: string, revision: bigint, signal?: AbortSignal): Promise<Entry | null> {
     const [row] = await this.#call('read', 'previous', [...rangeOf(prefix), revision], signal);
     return row!['key'] === null ? null : entryOf(row!);

@@ -123,13 +123,22 @@ export class Tables {
     throw new QuorateError('unknown-format', `${message}; install a newer version, or use another schema`);
   }
 
-  /** Keeps tokens rising on a server that has lost writes. */
-  async #leap(send: Send, seen: bigint): Promise<void> {
-    const { schema, report } = this.#settings;
+  raiseRevision(floor: bigint): Promise<void> {
+    return this.#statements.run('write', undefined, (send) => this.#raise(send, floor));
+  }
+
+  async #raise(send: Send, floor: bigint): Promise<void> {
+    const { schema } = this.#settings;
     await send(
-      `UPDATE "${schema}".store SET revision = greatest(revision, ${seen + LEAP})
+      `UPDATE "${schema}".store SET revision = greatest(revision, ${floor})
         WHERE set_config('lock_timeout', '${this.#statements.lockTimeoutMs}', true) IS NOT NULL`,
     );
+  }
+
+  /** Keeps tokens rising on a server that has lost writes. */
+  async #leap(send: Send, seen: bigint): Promise<void> {
+    const { report } = this.#settings;
+    await this.#raise(send, seen + LEAP);
     const lost = `PostgreSQL has lost writes up to revision ${seen}, so ids may repeat`;
     report(new QuorateError('went-back', `${lost}; use synchronous replication, and check for duplicate ids`));
   }

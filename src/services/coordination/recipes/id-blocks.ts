@@ -48,6 +48,17 @@ const OF_THE_CLOCK = 1e15;
 /** So many revisions since a counter was written suggest a restore in between. */
 const RESTORE_GAP = 1e7;
 
+/** The first free id of a counter, as stored; `null` for any other key. */
+export function counterIn({ key, text }: Entry): number | null {
+  return key.startsWith('ids/') && /^\d{1,16}$/.test(text) ? Number(text) : null;
+}
+
+/** How many ids a counter has yet to skip, because its store was restored from a backup since it was written. */
+export function skipAfterRestore({ engine }: CoordinationStore, revision: bigint, counter: Entry): number {
+  const gap = Number(revision - counter.revision);
+  return engine === 'quorate' && revision >= RESTORED_FROM && gap >= RESTORE_GAP ? gap : 0;
+}
+
 /**
  * Issues numbers that are unique across processes. Each process reserves a block at a time, so most calls of `next`
  * need no request. Numbers increase within a process, but not across processes, and there can be gaps. After an

@@ -93,6 +93,10 @@ export class RedisEngine implements StoreEngine {
     return { entries: entriesOf(found), revision: BigInt(textOf(revision)) };
   }
 
+  async sessionKeys(): Promise<readonly string[]> {
+    return (await this.#run(undefined, 'owned')).map((pair) => textOf(pair).replace(/^\S+ /, ''));
+  }
+
   async count(prefix: string, signal?: AbortSignal): Promise<number> {
     return Number(textOf((await this.#run(signal, 'count', prefix))[0]));
   }

@@ -98,6 +98,10 @@ function operations.list(prefix, limit)
   return found
 end
 
+function operations.owned()
+  return redis.call('ZRANGEBYLEX', OWNED, '(', '+')
+end
+
 function operations.count(prefix)
   return { tostring(redis.call('ZLEXCOUNT', SORTED, '[' .. prefix, '(' .. prefix .. '\\255')) }
 end

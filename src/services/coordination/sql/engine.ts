@@ -124,6 +124,10 @@ export class SqlStoreEngine implements StoreEngine {
     return (await this.#list([key, `${key}\u0001`], 1, signal)).entries[0] ?? null; // a NUL is in no key
   }
 
+  sessionKeys(): Promise<readonly string[]> {
+    return this.#calls.run(undefined, (signal) => this.access.read(signal, (tables) => tables.sessionKeys()));
+  }
+
   list(prefix: string, signal?: AbortSignal, limit = Number.MAX_SAFE_INTEGER): Promise<Listing> {
     return this.#list(rangeOf(prefix), limit, signal);
   }

@@ -104,6 +104,11 @@ export class StoreTables extends SqlSession<'head' | 'sessions' | 'entries'> {
     return new Set(rows.map((row) => textOf(row['id'])));
   }
 
+  async sessionKeys(): Promise<string[]> {
+    const rows = await this.run`SELECT path FROM ${this.table('entries')} WHERE owner IS NOT NULL`;
+    return rows.map((row) => textOf(row['path']));
+  }
+
   /** The revisions of those keys that exist. */
   async revisionsOf(keys: readonly string[]): Promise<Map<string, bigint>> {
     const rows = await this.each(

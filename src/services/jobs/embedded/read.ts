@@ -45,13 +45,14 @@ export function sentJob(state: Readable, number: number): SentJob {
 
 /** A job as the seam has it, and whether the lease of its last attempt ran out. */
 export function receivedJob([number, row, input, meta, progress, checkpoint, outcome]: SentJob): [StoredJob, boolean] {
-  const { queue, id, key, priority, state, attempts, token, children, addedAt, runAt, at, wasLost } = unpack(
+  const { queue, id, key, priority, state, attempts, token, children, addedAt, runAt, at, wasLost, parent } = unpack(
     number,
     row,
   );
   const finishedAt = state === 'done' || state === 'dead' ? at : null;
   // prettier-ignore
   const job = { queue, id, key, priority, input, meta, state, attempts, token, children, addedAt, runAt, finishedAt, progress, checkpoint, outcome };
+  if (parent !== null) Object.assign(job, { isChild: true });
   const cancelled = markIn(outcome);
   if (cancelled === undefined) return [job, wasLost];
   return [{ ...job, outcome: null, ...(state === 'running' && { cancelled }) }, wasLost];

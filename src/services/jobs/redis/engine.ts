@@ -33,7 +33,8 @@ type Row = readonly [
   progress: Text,
   checkpoint: Text,
   outcome: Text,
-  cancelled?: Seam.CancelMode,
+  cancelled: Seam.CancelMode | null,
+  isChild?: 1,
 ];
 
 type ScheduleRow = readonly [name: string, text: string];
@@ -140,6 +141,10 @@ export class RedisJobEngine implements Seam.JobEngine {
 
   queues(options?: CallOptions): Promise<readonly string[]> {
     return this.#run(options, ['queues']);
+  }
+
+  async raiseTokens(floor: number, options?: CallOptions): Promise<void> {
+    await this.#run(options, ['raise_tokens', floor]);
   }
 
   async setPaused(queue: string, isPaused: boolean, options?: CallOptions): Promise<void> {
@@ -301,6 +306,7 @@ function jobOf(queue: string, row: Row): Seam.StoredJob {
     checkpoint,
     outcome,
     cancelled,
+    isChild,
   ] = row;
   return {
     queue,
@@ -320,5 +326,6 @@ function jobOf(queue: string, row: Row): Seam.StoredJob {
     checkpoint,
     outcome,
     ...(cancelled && { cancelled }),
+    ...(isChild && { isChild: true }),
   };
 }

@@ -192,7 +192,8 @@ local function row_of(job, was_lost)
     job.id, job.key or false, job.priority, job.state, job.attempts, job.token, job.children,
     job.added_at, job.run_at or false, job.finished_at or false, was_lost and 1 or 0,
     answered(text_of(job, 'input')), answered(text_of(job, 'meta')), answered(text_of(job, 'progress')),
-    answered(text_of(job, 'checkpoint')), answered(text_of(job, 'outcome')), cancel_mode_of(job) or nil,
+    answered(text_of(job, 'checkpoint')), answered(text_of(job, 'outcome')), cancel_mode_of(job) or false,
+    job.parent_id and 1 or nil,
   }
 end
 

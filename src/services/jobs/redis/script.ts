@@ -250,6 +250,10 @@ function operations.sweep()
   return #old
 end
 
+function operations.raise_tokens()
+  set(VALUES, 'token', math.max(number(), tonumber(get(VALUES, 'token')) or 0))
+end
+
 function operations.set_paused()
   local queue = text()
   local mark = within(queue, 'paused')

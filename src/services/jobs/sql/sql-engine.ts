@@ -17,6 +17,7 @@ import { Recent } from './recent.js';
 import * as schedules from './schedules.js';
 import { Session } from './session.js';
 import { schemaOf, stateOf, within } from './tables.js';
+import { skipNumbers } from './tokens.js';
 import { planSweep, sweep, tidy, type SweepRule } from './upkeep.js';
 import { upsert } from './upsert.js';
 import { Wakes } from '../../../io/sql/wakes.js';
@@ -238,6 +239,10 @@ export class SqlEngine implements Seam.JobEngine {
 
   queues({ signal }: CallOptions = {}): Answer<'queues'> {
     return this.access.read(signal, reads.queues);
+  }
+
+  raiseTokens(floor: number, { signal }: CallOptions = {}): Answer<'raiseTokens'> {
+    return this.access.transaction(signal, (session) => skipNumbers(session, floor));
   }
 
   async setPaused(queue: string, isPaused: boolean, { signal }: CallOptions = {}): Answer<'setPaused'> {

@@ -31,6 +31,17 @@ export async function drawNumbers(
   return new Map(keyed.map(({ seq }, at) => [seq, first + at]));
 }
 
+/** Makes the serial numbers of later notes higher than `floor`. They never go back. */
+export async function skipNumbers(session: Session, floor: number): Promise<void> {
+  if (session.dialect === 'postgres') {
+    await session.run`SELECT setval(name, ${floor}) FROM pg_get_serial_sequence('${session.table('notes')}', 'seq') name
+      WHERE nextval(name) < ${floor}`;
+    return;
+  }
+  await session.insert('notes', [{ seq: floor, queue: '', moment: 0 }]);
+  await session.delete('notes', 'seq', [floor]);
+}
+
 /** The new value of the column `token` for a job that starts. */
 export function nextToken({ dialect }: Session, drawn: Sql | number): Sql {
   const greatest = raw(dialect === 'sqlite' ? 'max' : 'greatest');

@@ -4,10 +4,12 @@ import { LISTED_STATES, type JobChange } from '../../../services/jobs/operate.js
 import { MAX_MS } from '../../../services/jobs/rules.js';
 import { ENGINE_OPTIONS, placeOf, type EnginePlace } from '../engines.js';
 import { numberOf, parseOptions, shown, wrong } from '../shell.js';
+import { MOVE_OPTIONS, moveTargetOf, type MoveTarget } from '../store/choice.js';
 import { verbOf, wrongOperands, type Grammar } from '../verbs.js';
 
 export const JOBS_OPTIONS = {
   ...ENGINE_OPTIONS,
+  ...MOVE_OPTIONS,
   state: { type: 'string' },
   limit: { type: 'string' },
   id: { type: 'string' },
@@ -39,12 +41,13 @@ type Overview = 'queues' | 'check' | 'schedules';
 /** What `quorate jobs` was asked for. */
 export type JobsCommand = { readonly json: boolean; readonly at: EnginePlace } & (
   | { readonly type: Overview; readonly queue: string | undefined }
+  | ({ readonly type: 'move'; readonly queue: string | undefined } & MoveTarget)
   | { readonly type: 'queue'; readonly queue: string; readonly mayBeNew: boolean; readonly action: QueueAction }
 );
 
 type Values = ReturnType<typeof parseOptions<typeof JOBS_OPTIONS>>['values'];
 
-type Verb = Overview | Exclude<QueueAction['type'], 'retry-all'>;
+type Verb = Overview | 'move' | Exclude<QueueAction['type'], 'retry-all'>;
 
 const GRAMMAR: Grammar<Verb> = {
   command: 'jobs',
@@ -63,8 +66,11 @@ const GRAMMAR: Grammar<Verb> = {
     schedules: ['one QUEUE at most', 0, 1],
     unschedule: ['QUEUE and NAME', 2, 2],
     check: ['one QUEUE at most', 0, 1],
+    move: ['one QUEUE at most', 0, 1],
   },
   takenBy: {
+    to: ['move'],
+    unsafe: ['move'],
     state: ['list', 'clear'],
     limit: ['list'],
     all: ['retry'],
@@ -87,11 +93,12 @@ export function parseJobsCommand(args: readonly string[], environment: NodeJS.Pr
   if (verb === 'clear' && values.state === undefined) throw wrongOperands(GRAMMAR, verb, operands);
   const common = { json: values.json ?? false, at: placeOf(values, environment) };
   if (verb === 'queues' || verb === 'check' || verb === 'schedules') return { ...common, type: verb, queue };
+  if (verb === 'move') return { ...common, type: verb, queue, ...moveTargetOf(values) };
   const action = actionOf(verb, rest, values);
   return { ...common, type: 'queue', queue: queue!, mayBeNew: values.create ?? false, action };
 }
 
-function actionOf(type: Exclude<Verb, Overview>, rest: readonly string[], values: Values): QueueAction {
+function actionOf(type: Exclude<Verb, Overview | 'move'>, rest: readonly string[], values: Values): QueueAction {
   switch (type) {
     case 'list': {
       const states = values.state === undefined ? LISTED_STATES : [stateOf(values.state)];

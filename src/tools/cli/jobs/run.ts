@@ -1,4 +1,5 @@
 import { MAX_BATCH } from '../../../services/jobs/engine.js';
+import type { Jobs } from '../../../services/jobs/jobs.js';
 import {
   changeJobs,
   explainJobs,
@@ -11,7 +12,9 @@ import { mostOverdue, problemsOf, type QueueReport } from '../../../services/job
 import type { Queue } from '../../../services/jobs/queue.js';
 import { withEngine } from '../engines.js';
 import { helpOf } from '../help.js';
-import { teller, type Streams, type Tell } from '../shell.js';
+import { moveJobs } from '../move/jobs.js';
+import { tellReport } from '../move/report.js';
+import { teller, untilSignal, type Streams, type Tell } from '../shell.js';
 import { asText } from '../terminal.js';
 import type { JobsCommand, QueueAction } from './arguments.js';
 import { JOB_ENGINES } from './connect.js';
@@ -28,6 +31,8 @@ export async function runJobsCommand(command: JobsCommand | null, { out, error }
   }
   const tell = teller(command.json, { out });
   return withEngine(command.at, JOB_ENGINES, async (jobs) => {
+    if (command.type === 'move')
+      return withEngine(command.to, JOB_ENGINES, (to) => move(jobs, to, command, { out, error }));
     if (command.type !== 'queue') {
       const names = command.queue === undefined ? await jobs.queues() : [(await knownQueue(jobs, command.queue)).name];
       const queues = names.map((name) => jobs.queue(name));
@@ -40,6 +45,25 @@ export async function runJobsCommand(command: JobsCommand | null, { out, error }
       error(`quorate: there may be more than these ${action.limit}; raise --limit\n`);
     return 0;
   });
+}
+
+/** Returns the exit code: 1 if anything is left on the old engine. */
+async function move(
+  from: Jobs,
+  to: Jobs,
+  { queue, unsafe, json }: JobsCommand & { type: 'move' },
+  streams: Streams,
+): Promise<number> {
+  // The old engine may not list a queue that an earlier move has emptied.
+  if (queue !== undefined && !(await to.queues()).includes(queue)) await knownQueue(from, queue);
+  const queues = queue === undefined ? await from.queues() : [queue];
+  let code = 0;
+  for await (const report of moveJobs(from.engine, to.engine, queues, { unsafe, signal: untilSignal() }))
+    code = Math.max(code, tellReport(report, json, streams));
+  if (queues.length === 0 && !json) streams.out('there is no queue to move\n');
+  if (queues.length < MAX_BATCH) return code;
+  streams.error(`quorate: an engine lists only ${MAX_BATCH} queues; move any further ones by name\n`);
+  return 1;
 }
 
 function hintFor({ type }: QueueAction): { readonly remedy?: string } {

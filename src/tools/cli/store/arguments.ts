@@ -1,5 +1,5 @@
 import { numberOf, parseOptions, shown, wrong } from '../shell.js';
-import { STORE_OPTIONS, storeChoice, type StoreChoice } from './choice.js';
+import { MOVE_OPTIONS, moveTargetOf, STORE_OPTIONS, storeChoice, type MoveTarget, type StoreChoice } from './choice.js';
 import { clusterCommand, type OperateCommand, type StartCommand } from './cluster-arguments.js';
 
 /** The options of commands that run another one under a lock. */
@@ -16,6 +16,7 @@ export type StoreCommand = { readonly json: boolean } & (
   | { readonly type: 'help'; readonly topic: string }
   | StartCommand
   | OperateCommand
+  | ({ readonly type: 'copy'; readonly store: StoreChoice } & MoveTarget)
   | {
       readonly type: 'get' | 'put' | 'delete' | 'list' | 'watch';
       readonly store: StoreChoice;
@@ -56,12 +57,19 @@ const MARK = '\0';
 function keyCommand(args: readonly string[], environment: NodeJS.ProcessEnv): StoreCommand {
   const isOperand = (at: number): boolean => !/^--(store|member|cluster|secret-file)$/.test(args[at - 1] ?? '');
   const marked = args.map((arg, at) => (/^-\.?\d/.test(arg) && isOperand(at) ? MARK + arg : arg));
-  const { values, positionals } = parseOptions(marked, STORE_OPTIONS);
+  const { values, positionals } = parseOptions(marked, { ...STORE_OPTIONS, ...MOVE_OPTIONS });
   const json = values.json ?? false;
   if (values.help === true) return { type: 'help', topic: 'kv', json };
   const [verb, key, value, ...rest] = positionals.map((arg) => arg.replace(MARK, ''));
+  if (verb === 'copy') {
+    if (key !== undefined) throw wrong('kv copy copies all keys, and takes only options, such as --to URL');
+    return { type: verb, json, store: storeChoice(values, environment), ...moveTargetOf(values) };
+  }
+  if ((values.to ?? values.unsafe) !== undefined) throw wrong('--to and --unsafe are only for kv copy');
   if (verb !== 'get' && verb !== 'put' && verb !== 'delete' && verb !== 'list' && verb !== 'watch') {
-    throw wrong(`kv needs get, put, delete, list or watch, found ${verb === undefined ? 'nothing' : shown(verb)}`);
+    throw wrong(
+      `kv needs get, put, delete, list, watch or copy, found ${verb === undefined ? 'nothing' : shown(verb)}`,
+    );
   }
   const isPrefix = verb === 'list' || verb === 'watch';
   if (key === undefined && !isPrefix) throw wrong(`kv ${verb} needs a key`);

@@ -1,4 +1,5 @@
 import { checkNodeId } from '../../../base/core/node-id.js';
+import { warn } from '../../../base/core/report.js';
 import { shown, wrong, type parseOptions } from '../shell.js';
 
 /** What all commands that use a store take. */
@@ -12,8 +13,16 @@ export const STORE_OPTIONS = {
   help: { type: 'boolean', short: 'h' },
 } as const;
 
+/** A URL as `openApp` takes it, and where it was given. */
+export interface AppUrl {
+  readonly name: 'QUORATE_URL' | '--to';
+  readonly url: string;
+}
+
 /** Where the store is, as the call or the environment says. */
 export interface StoreChoice {
+  /** Stands in place of `url` and `members`. */
+  readonly app?: AppUrl;
   /** An address such as `etcd://127.0.0.1:2379`; `null` for members of an embedded store. */
   readonly url: string | null;
   /** The members of an embedded store with their addresses. */
@@ -35,15 +44,46 @@ export function storeChoice(values: StoreValues, environment: NodeJS.ProcessEnv)
   const { QUORATE_STORE, QUORATE_MEMBERS = '' } = environment;
   const texts = member.length > 0 ? member : QUORATE_MEMBERS.split(',').filter((text) => text !== '');
   if (store === undefined && texts.length > 0) {
+    if (member.length === 0) warnOfIgnoredUrl('QUORATE_MEMBERS', environment);
     const members = Object.fromEntries(texts.map((text) => memberOf(text)));
     return { url: null, members, cluster: clusterOf(values, environment), group: values.group, secretFile };
   }
   const url = store ?? QUORATE_STORE;
-  if (url === undefined) throw wrong('no store is given: use --member ID=HOST:PORT for each member, or --store URL');
+  const app = appUrlOf(environment);
+  if (store === undefined && !url && app !== undefined)
+    return { app, url: null, members: {}, cluster: clusterOf(values, environment), group: values.group, secretFile };
+  if (url === undefined)
+    throw wrong('no store is given: set QUORATE_URL, or use --member ID=HOST:PORT for each member, or --store URL');
   if (values.cluster !== undefined)
     throw wrong('--cluster works only with --member; for other engines, add ?prefix= to --store');
   if (values.group !== undefined) throw wrong('--group works only with --member');
+  if (store === undefined) warnOfIgnoredUrl('QUORATE_STORE', environment);
   return { url, members: {}, secretFile };
+}
+
+export function appUrlOf({ QUORATE_URL: url }: NodeJS.ProcessEnv): AppUrl | undefined {
+  return url ? { name: 'QUORATE_URL', url } : undefined;
+}
+
+/** The variables of single parts come before `QUORATE_URL`. */
+export function warnOfIgnoredUrl(variable: string, environment: NodeJS.ProcessEnv): void {
+  if (appUrlOf(environment) === undefined) return;
+  warn({}, 'invalid-option', `QUORATE_URL is ignored, because ${variable} is set; unset one of them`);
+}
+
+/** The options of `kv copy` and `jobs move`. */
+export const MOVE_OPTIONS = { to: { type: 'string' }, unsafe: { type: 'boolean' } } as const;
+
+/** Where data is moved to, and whether tokens may go back. */
+export interface MoveTarget {
+  readonly to: StoreChoice;
+  readonly unsafe: boolean;
+}
+
+/** @throws UsageError */
+export function moveTargetOf({ to, unsafe = false }: { readonly to?: string; readonly unsafe?: boolean }): MoveTarget {
+  if (!to) throw wrong('--to must give the URL of the new engine, such as postgres://HOST/DATABASE');
+  return { to: { app: { name: '--to', url: to }, url: null, members: {}, secretFile: null }, unsafe };
 }
 
 /** The name of the cluster that a call or the environment gives, if one does. @throws InvalidOptionError */

@@ -1,4 +1,5 @@
 import type { StatefulSetOptions } from '../../../replication/state/node/stateful-set.js';
+import { GROUP as APP } from '../../../services/app/embedded/state.js';
 import { GROUP as JOBS } from '../../../services/jobs/embedded/replica.js';
 import { GROUP as STREAMS, MOST_KEYS } from '../../../services/stream/embedded/replica.js';
 import { journalKeysOf, KEY_OPTIONS, type JournalKeys } from '../journal-keys.js';
@@ -43,7 +44,7 @@ export interface StartCommand {
   readonly type: 'start';
   readonly json: boolean;
   readonly store: StoreChoice;
-  readonly keeps: 'store' | (typeof KEPT)[number];
+  readonly keeps: 'store' | typeof APP | (typeof KEPT)[number];
   /** In a pod, this and the members of `store` are empty until `asPod` has found them. */
   readonly id: string;
   readonly statefulSet?: StatefulSetOptions;
@@ -159,13 +160,14 @@ function asMember(values: Values, environment: NodeJS.ProcessEnv): Who {
 
 function startCommand(values: Values, environment: NodeJS.ProcessEnv): StartCommand {
   const keys = journalKeysOf(values);
-  const keeps = keptBy(values);
+  const part = keptBy(values);
   const who: Who = podOf(values, environment) ?? asMember(values, environment);
   const { id, store } = who;
+  const keeps = store.app !== undefined && values.group === undefined ? APP : part;
   const { directory, listen = null, join = false, rejoin = false, moved = false, json = false } = values;
   if (directory === undefined) throw wrong('--directory must say where this member keeps its journal');
   if (store.url !== null) throw wrong('a cluster is started with --member for each member, not with --store');
-  if (who.statefulSet === undefined && !Object.hasOwn(store.members, id))
+  if ((who.statefulSet ?? store.app) === undefined && !Object.hasOwn(store.members, id))
     throw wrong(`--member must name this member too, such as --member ${id}=10.0.0.1:4100`);
   if (rejoin && Object.keys(store.members).length === 1) throw wrong('--rejoin needs --member for the others too');
   const number = (option: 'max-bytes' | 'max-keys' | 'etcd-port', max: number, min = 0): number | null =>

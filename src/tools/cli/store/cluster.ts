@@ -36,7 +36,7 @@ interface Operator {
 /** Runs a command of `quorate cluster` on a cluster that runs. Returns the exit code: 1 when its status has a problem. */
 export async function operate(command: OperateCommand, streams: Streams): Promise<number> {
   const given = await connectionOf(command.store);
-  const { group, part } = await findGroup(given, null);
+  const { group, part } = await findGroup(given, null, command.store);
   const isStore = part === 'store' && command.store.group === undefined;
   try {
     return await operateOn({ ...given, group }, isStore, command, streams);
@@ -50,7 +50,7 @@ export async function operate(command: OperateCommand, streams: Streams): Promis
 async function operateOn(
   connection: ConnectStoreOptions & { readonly group: string },
   isStore: boolean,
-  { store, operation, json }: OperateCommand,
+  { operation, json }: OperateCommand,
   streams: Streams,
 ): Promise<number> {
   await using cluster = await connectStore({ ...connection, callTimeoutMs: LEADER_WITHIN_MS });
@@ -61,7 +61,7 @@ async function operateOn(
   };
   if (operation.type === 'status') {
     const status = isStore ? await statusOfStore(cluster) : inWords(await cluster.clusterStatus());
-    operator.tell(status, statusText(status) + differences(store.members, status.members));
+    operator.tell(status, statusText(status) + differences(connection.members, status.members));
     return status.problems.length === 0 ? 0 : 1;
   }
   if (operation.type === 'transfer') {

@@ -1,6 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { warn } from '../../../base/core/report.js';
 import { readText } from '../../../base/core/text.js';
+import { tlsOf } from '../../../services/app/node/cluster.js';
 import { driverUrl, readStoreUrl, shownScheme, type StoreUrl } from '../../../services/app/node/url.js';
 import { connectConsul } from '../../../services/coordination/consul/connect.js';
 import { connectEtcd } from '../../../services/coordination/etcd/connect.js';
@@ -10,9 +11,9 @@ import { connectPostgres } from '../../../services/coordination/postgres/connect
 import { connectRedis } from '../../../services/coordination/redis/connect.js';
 import type { CoordinationStore } from '../../../services/coordination/store.js';
 import { connectZooKeeper } from '../../../services/coordination/zookeeper/connect.js';
+import { membersAt, partOnMembers, partOnServer } from '../app.js';
 import { numberOf, wrong } from '../shell.js';
 import type { StoreChoice } from './choice.js';
-import { withGroupOf } from './groups.js';
 
 interface Engine {
   /** Its parameters, beside `prefix` and those for TLS and the password. */
@@ -67,9 +68,12 @@ const engines: Readonly<Record<string, Engine>> = {
   ),
 };
 
-/** Connects to the store that a call names. @throws UsageError */
+/** Connects to the store that a call names. Close it with `await using`. @throws UsageError */
 export async function connectTo(choice: StoreChoice): Promise<CoordinationStore> {
-  if (choice.url === null) return connectStore(await withGroupOf('store', await connectionOf(choice)));
+  if (choice.url === null)
+    return (
+      (await partOnServer('store', choice)) ?? partOnMembers('store', choice, await connectionOf(choice), connectStore)
+    );
   const scheme = /^([a-z+]+):/.exec(choice.url)?.[1] ?? '';
   if (!Object.hasOwn(engines, scheme)) {
     const known = Object.keys(engines).map((name) => `${name}://`);
@@ -99,8 +103,11 @@ export function natsOptions(url: StoreUrl): Pick<NatsOptions, 'servers' | 'repli
 
 /** Returns the options for connecting to an embedded store: its members, cluster name, group and secret. */
 export async function connectionOf(choice: Omit<StoreChoice, 'url'>): Promise<ConnectStoreOptions> {
-  const { members, cluster, group } = choice;
-  return { members, ...given({ cluster, group }), ...(await secretOf(choice)) };
+  const { app, members, cluster, group } = choice;
+  const place = app && (await membersAt(app));
+  const ofUrl =
+    place && given({ members: place.members, cluster: place.cluster, secret: place.secret, tls: tlsOf(place) });
+  return { members, ...ofUrl, ...given({ cluster, group }), ...(await secretOf(choice)) };
 }
 
 function endpointsOf({ hosts, path }: Pick<StoreUrl, 'hosts' | 'path'>, tls: StoreUrl['tls']): string[] {

@@ -7,38 +7,43 @@ import { describeGroup, GROUPS_CHANNEL, isPartGroup } from '../../../replication
 import type { Part, PartGroup } from '../../../replication/state/cluster/groups.js';
 import { openClientTransport } from '../../../replication/state/node/connect.js';
 import { openStateRequests } from '../../../replication/state/service.js';
+import { GROUP as APP } from '../../../services/app/embedded/state.js';
 import type { ConnectStoreOptions } from '../../../services/coordination/node/member.js';
 import { wrong } from '../shell.js';
+import type { StoreChoice } from './choice.js';
 
 /** How long members have to name their groups, in milliseconds. */
 const ANSWER_WITHIN_MS = 3000;
 
 const POLL_MS = 5;
 
+/** The default groups that are not named after their part. */
+const USUAL_GROUPS: Partial<Record<Part, string>> = { state: 'raft', app: APP };
+
 /**
  * Finds the group for a command: the one of `--group`; else the part's default group, if the members run it; else their
- * only group of that part. If no member answers, the command goes on with the default, and reports why that fails.
+ * only group of that part, or their app. If no member answers, the command goes on with the default, and reports why that fails.
  *
  * @param part - `null` for a command that works on every part; it prefers the store
+ * @param choice - with the URL of an app, the default group is that of an app
  * @throws QuorateError with code `not-found` if the members run no such group; UsageError if several fit
  */
-export async function findGroup(connection: ConnectStoreOptions, part: Part | null): Promise<PartGroup> {
-  const usual = part ?? 'store';
-  const expected = { part: usual, group: connection.group ?? (usual === 'state' ? 'raft' : usual) };
+export async function findGroup(
+  connection: ConnectStoreOptions,
+  part: Part | null,
+  { app }: Pick<StoreChoice, 'app'> = {},
+): Promise<PartGroup> {
+  const usual = app === undefined ? (part ?? 'store') : 'app';
+  const expected = { part: usual, group: connection.group ?? USUAL_GROUPS[usual] ?? usual };
   await using transport = await openClientTransport({ ...connection, log: () => {} });
   const others = await groupsInsteadOf(expected.group, transport, Object.keys(connection.members));
   if (others.length === 0) return expected;
-  const fitting = connection.group === undefined ? others.filter((one) => part === null || one.part === part) : [];
+  const fitting =
+    connection.group === undefined ? others.filter((one) => part === null || [part, 'app'].includes(one.part)) : [];
   if (fitting.length === 1) return fitting[0]!;
   const found = `the members run ${others.map(describeGroup).join(' and ')}`;
   if (fitting.length > 1) throw wrong(`${found}; choose one with --group NAME`);
   throw new QuorateError('not-found', `${found}, but not the group ${expected.group}; check --member and --group`);
-}
-
-/** Adds the group in which the members run a part to the options of its client. @throws as {@link findGroup} */
-export async function withGroupOf<Options extends ConnectStoreOptions>(part: Part, options: Options): Promise<Options> {
-  const { group } = await findGroup(options, part);
-  return { ...options, group };
 }
 
 /** The groups that the members run. Empty if they run the expected group, or do not answer. */

@@ -6,6 +6,9 @@ import type { FileJournal } from '../../../io/storage/file/file-journal.js';
 import { seePage } from '../../../replication/log/log-errors.js';
 import type { MemberProblem } from '../../../replication/log/problems.js';
 import { every } from '../../../replication/state/every.js';
+import type { App } from '../../../services/app/app.js';
+import { GROUP as APP } from '../../../services/app/embedded/state.js';
+import { openApp } from '../../../services/app/node/open.js';
 import type { StoreMember } from '../../../services/coordination/embedded/replica.js';
 import { openStore } from '../../../services/coordination/node/member.js';
 import { GROUP as JOBS, type MemberJobs } from '../../../services/jobs/embedded/replica.js';
@@ -27,7 +30,8 @@ import { serveEtcd } from './etcd.js';
 /** Prints what happens: as data, or for people. */
 type Tell = (data: object, text: string) => void;
 
-type Kept = StoreMember | MemberJobs | MemberStreams;
+type MemberApp = App & Pick<MemberJobs, 'member'> & { readonly store: StoreMember };
+type Kept = StoreMember | MemberJobs | MemberStreams | MemberApp;
 type Member = StoreMember | MemberJobs['member'];
 
 const memberOf = (kept: Kept): Member => ('member' in kept ? kept.member : kept);
@@ -43,6 +47,7 @@ export async function runMember(call: StartCommand, { out, error }: Streams): Pr
   const guards = { hosts: call.hosts, ...token };
   if (rejoin) error(`quorate: ${id} will ask to rejoin the cluster if its directory is empty\n`);
   const early = rejoin ? null : untilSignal(); // asking the others may take long, and a signal then ends the process at once
+  const address = store.members[id] ?? (await connectionOf(store)).members[id];
   const kept = await open(call);
   const member = memberOf(kept);
   const stopped = early ?? untilSignal();
@@ -58,13 +63,14 @@ export async function runMember(call: StartCommand, { out, error }: Streams): Pr
         error(
           `quorate: PROBLEM ${id} runs the group ${call.keeps}, but its directory also has ${group}; check --group\n`,
         );
-    if (call.etcdPort !== null && !('member' in kept)) opened.push(await serveEtcd(kept, call.etcdPort, call, guards));
+    const keys = 'store' in kept ? kept.store : kept;
+    if (call.etcdPort !== null && !('member' in keys)) opened.push(await serveEtcd(keys, call.etcdPort, call, guards));
     const page = call.http && (await openPage(kept, { ...call.http, ...guards }, tell));
     if (page !== null) opened.push(page);
-    const where = `${id} listens on ${listen ?? store.members[id]}${page === null ? '' : `, with its page at ${page.url}`}`;
+    const where = `${id} listens on ${listen ?? address}${page === null ? '' : `, with its page at ${page.url}`}`;
     tell({ state: 'started', ...(page !== null && { url: page.url }) }, `${where}; waiting for the others`);
     tellChanges(member, tell);
-    opened.push({ close: tellProblems(member, store.members[id], error) });
+    opened.push({ close: tellProblems(member, address, error) });
     const failed = await ended;
     if (failed !== null) throw failed.reason;
   } finally {
@@ -76,8 +82,8 @@ export async function runMember(call: StartCommand, { out, error }: Streams): Pr
 async function open(call: StartCommand): Promise<Kept> {
   const { keeps, id, directory, keys, join, rejoin, moved, store, listen, maxBytes, maxKeys, statefulSet } = call;
   const { members, ...connection } = await connectionOf(store);
+  const own = { id, join, rejoin, moved };
   const options = {
-    ...(statefulSet === undefined ? { id, members, join, rejoin, moved } : { statefulSet }),
     ...{ directory, ...connection },
     ...(keys !== null && { encryption: await readJournalKeys(keys) }),
     ...(listen !== null && { listen: parseAddress('--listen', listen) }),
@@ -85,10 +91,15 @@ async function open(call: StartCommand): Promise<Kept> {
     ...(maxBytes !== null && { maxBytes }),
     ...(maxKeys !== null && { maxKeys }),
   };
-  return { store: openStore, [JOBS]: openJobs, [STREAMS]: openStreams }[keeps](options);
+  if (keeps === APP)
+    return (await openApp(store.app?.url, { ...options, ...(statefulSet ? { statefulSet } : own) })) as MemberApp;
+  const who = statefulSet ? { statefulSet } : { ...own, members };
+  return { store: openStore, [JOBS]: openJobs, [STREAMS]: openStreams }[keeps]({ ...options, ...who });
 }
 
 function openPage(kept: Kept, options: OpenInspectionOptions, tell: Tell): Promise<OpenInspection> {
+  const onCommand = (command: object): void => tell({ command }, `command ${JSON.stringify(command)}`);
+  if ('store' in kept) return openInspection(kept, { ...options, onCommand });
   const metrics = new Metrics();
   metrics.add(raftMetrics(memberOf(kept)));
   const quiet = { onError: () => {} }; // its problems are printed
@@ -97,14 +108,7 @@ function openPage(kept: Kept, options: OpenInspectionOptions, tell: Tell): Promi
   else metrics.add(streamMetrics(kept, quiet));
   metrics.add(sessionMetrics(memberOf(kept)));
   const name = 'member' in kept ? ('queue' in kept ? JOBS : STREAMS) : 'store';
-  return openInspection(
-    { [name]: kept },
-    {
-      ...options,
-      metrics,
-      onCommand: (command) => tell({ command }, `command ${JSON.stringify(command)}`),
-    },
-  );
+  return openInspection({ [name]: kept }, { ...options, metrics, onCommand });
 }
 
 /** Prints who leads, and what this member is after a change of members. */

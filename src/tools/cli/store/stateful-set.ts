@@ -1,6 +1,6 @@
 import { findPod, MAX_FOUNDERS } from '../../../replication/state/node/stateful-set.js';
 import { numberOf, shown, wrong } from '../shell.js';
-import { clusterOf } from './choice.js';
+import { appUrlOf, clusterOf } from './choice.js';
 import type { StartCommand } from './cluster-arguments.js';
 
 /** The options of `cluster start` for a pod. */
@@ -31,10 +31,11 @@ export function podOf(
     ...(founders !== undefined && { founders: numberOf('--founders', founders, MAX_FOUNDERS, 1) }),
   };
   const secretFile = values['secret-file'] ?? null;
+  const app = appUrlOf(environment);
   return {
     id: '',
     statefulSet,
-    store: { url: null, members: {}, cluster: clusterOf(values, environment), secretFile },
+    store: { url: null, members: {}, cluster: clusterOf(values, environment), secretFile, ...(app && { app }) },
   };
 }
 

@@ -3,16 +3,17 @@ import { connectStreams } from '../../../services/stream/node/member.js';
 import { connectRedisStreams } from '../../../services/stream/redis/connect.js';
 import { sqlStreams } from '../../../services/stream/sql/sql-streams.js';
 import type { Streams } from '../../../services/stream/streams.js';
+import { partOnMembers, partOnServer } from '../app.js';
 import type { Engines } from '../engines.js';
 import { wrong } from '../shell.js';
 import { given, natsOptions, urlOf } from '../store/connect.js';
-import { withGroupOf } from '../store/groups.js';
 
 export const STREAM_ENGINES: Engines<Streams> = {
   kept: 'streams',
   tables: ['quorate_stream', 'streams'],
   sql: sqlStreams,
-  members: async (options) => connectStreams(await withGroupOf('streams', options)),
+  app: (choice) => partOnServer('streams', choice),
+  members: (options, choice) => partOnMembers('streams', choice, options, connectStreams),
   redis: connectRedisStreams,
   async other(address, limit) {
     if (!address.startsWith('nats:'))

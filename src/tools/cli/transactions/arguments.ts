@@ -1,6 +1,6 @@
 import type { CommitDecision } from '../../../services/transaction/commit/participant.js';
 import { parseOptions, shown, wrong } from '../shell.js';
-import { clusterOf, memberOf } from '../store/choice.js';
+import { appUrlOf, clusterOf, memberOf, warnOfIgnoredUrl, type AppUrl } from '../store/choice.js';
 
 export const TRANSACTION_OPTIONS = {
   database: { type: 'string' },
@@ -19,6 +19,8 @@ export const TRANSACTION_OPTIONS = {
 
 /** Where transactions are kept. */
 export interface PlaceChoice {
+  /** Stands in place of `database` and `members`. */
+  readonly app?: AppUrl;
   /** An address such as `postgres://HOST/DATABASE` or `sqlite:FILE`; `null` for members of a replicated store. */
   readonly database: string | null;
   readonly table: string;
@@ -72,9 +74,6 @@ export function parseTransactionCommand(args: readonly string[], environment: No
   if (values.help === true) return { type: 'help', json };
   const [verb = 'list', ...ids] = positionals;
   if (values.node !== undefined) return nodeCommand(verb, ids, values, values.node);
-  for (const name of ['cluster', 'group'] as const)
-    if (values[name] !== undefined && values.member === undefined)
-      throw wrong(`--${name} works only with --member or --node`);
   if (verb !== 'list' && (stuck ?? limit) !== undefined)
     throw wrong('--stuck and --limit are only for listing transactions');
   if (verb !== 'abort' && reason !== undefined) throw wrong('--reason is only for transactions abort');
@@ -118,10 +117,20 @@ function placeChoice(values: Values, environment: NodeJS.ProcessEnv): PlaceChoic
     if ((database ?? table) !== undefined) throw wrong('--member cannot be combined with --database or --table');
     return { database: null, table: '', members, cluster: clusterOf(values, environment), group, secretFile };
   }
+  const app = appUrlOf(environment);
+  if (app !== undefined && database === undefined && !environment['QUORATE_DATABASE']) {
+    if (table !== undefined) throw wrong('--table works only with --database; for an app, add ?prefix= to QUORATE_URL');
+    return { app, database: null, table: '', members, cluster: clusterOf(values, environment), group, secretFile };
+  }
+  if (database === undefined) warnOfIgnoredUrl('QUORATE_DATABASE', environment);
+  for (const name of ['cluster', 'group'] as const)
+    if (values[name] !== undefined) throw wrong(`--${name} works only with --member or --node`);
   if (secretFile !== null) throw wrong('--secret-file works only with --member');
   const address = database ?? environment['QUORATE_DATABASE'];
   if (address !== undefined) return { database: address, table: table ?? 'quorate_transactions', members, secretFile };
-  throw wrong('no store is given: use --database postgres://HOST/DATABASE, or --member ID=HOST:PORT for each member');
+  throw wrong(
+    'no store is given: set QUORATE_URL, or use --database postgres://HOST/DATABASE, or --member ID=HOST:PORT for each member',
+  );
 }
 
 function idOf(verb: string, ids: readonly string[]): string {

@@ -1,5 +1,13 @@
+import { QuorateError } from '../../../base/core/errors.js';
+import { withLimit } from '../../../base/waiting/index.js';
+import { hasTable } from '../../../io/sql/create.js';
+import type { Database } from '../../../io/sql/database.js';
+import type { Query } from '../../../io/sql/query.js';
 import { openPool, type OpenedDatabase, type PoolSettings } from '../../../services/app/node/databases.js';
 import { wrong } from '../shell.js';
+
+/** Several elections, and less than the patience of a person. */
+export const LIMIT = { timeoutMs: 10_000 };
 
 export const FOR_ONE_COMMAND: PoolSettings = {
   source: { name: '--database', error: wrong },
@@ -10,4 +18,12 @@ export const FOR_ONE_COMMAND: PoolSettings = {
 /** Opens a database for one command. @throws UsageError; QuorateError with code `missing-package` */
 export function openDatabase(address: string): Promise<OpenedDatabase> {
   return openPool(address, FOR_ONE_COMMAND);
+}
+
+/** An engine would create the table, also for a misspelt prefix. @throws QuorateError with code `missing-table` */
+export async function requireTable(database: Database, table: string, remedy: string): Promise<void> {
+  const limit = { clock: database.clock, what: 'the database', ...LIMIT };
+  const look = (query: Query): Promise<boolean> => hasTable(database.dialect, query, table);
+  if (await withLimit(limit, () => database.connection(look))) return;
+  throw new QuorateError('missing-table', `the database has no table ${table}; ${remedy}`);
 }

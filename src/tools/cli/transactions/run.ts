@@ -1,14 +1,15 @@
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { connect } from '../../../replication/state/node/connect.js';
+import type { ConnectStoreOptions } from '../../../services/coordination/node/member.js';
 import { listStuckFirst, TransactionOperator } from '../../../services/transaction/coordinator/operator.js';
 import { replicatedTransactions } from '../../../services/transaction/store/replicated.js';
 import { transactionState } from '../../../services/transaction/store/state.js';
 import type { TransactionHistory, TransactionStore } from '../../../services/transaction/store/store.js';
 import { TransactionTable } from '../../../services/transaction/store/table.js';
+import { partOnMembers, partOnServer } from '../app.js';
 import { helpOf } from '../help.js';
 import type { Streams } from '../shell.js';
 import { connectionOf } from '../store/connect.js';
-import { withGroupOf } from '../store/groups.js';
 import type { ChangeCommand, PlaceChoice, TransactionCommand } from './arguments.js';
 import { openDatabase } from './load.js';
 import { runNodeCommand } from './nodes.js';
@@ -86,13 +87,19 @@ async function find(operator: TransactionOperator, id: string): Promise<Transact
   throw new QuorateError('unknown-transaction', `there is no transaction ${id}; it may have finished and been deleted`);
 }
 
+async function connectAlone(connection: ConnectStoreOptions): Promise<TransactionStore & AsyncDisposable> {
+  const client = await connect({ ...connection, state: transactionState });
+  return Object.assign(replicatedTransactions(client.state), { [Symbol.asyncDispose]: () => client.close() });
+}
+
 /** Opens the store that a call names. @throws UsageError */
 async function openTransactions(choice: PlaceChoice): Promise<{ store: TransactionStore; close: () => unknown }> {
   const { database: address, table } = choice;
   if (address === null) {
-    const connection = await withGroupOf('state', await connectionOf(choice));
-    const client = await connect({ ...connection, state: transactionState });
-    return { store: replicatedTransactions(client.state), close: () => client.close() };
+    const store =
+      (await partOnServer('transactions', choice)) ??
+      (await partOnMembers('transactions', choice, await connectionOf(choice), connectAlone));
+    return { store, close: () => store[Symbol.asyncDispose]() };
   }
   const { database, close } = await openDatabase(address);
   try {

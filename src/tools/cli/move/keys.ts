@@ -1,0 +1,91 @@
+import { QuorateError } from '../../../base/core/errors.js';
+import { systemLabel } from '../../../base/core/system.js';
+import { engineOf } from '../../../services/coordination/create-store.js';
+import type { Entry } from '../../../services/coordination/entry.js';
+import { counterIn, skipAfterRestore } from '../../../services/coordination/recipes/id-blocks.js';
+import type { CoordinationStore as Store } from '../../../services/coordination/store.js';
+import { Remarks, sameEngine, tokensGoBack, type MoveReport } from './report.js';
+
+const OWNED = 'held by a session, so not copied; stop the owner before you use the new store';
+const CHANGED = 'changed during the copy; stop all writers, and copy again';
+const DIFFERS = 'the new store keeps its own value; to replace that, delete the key there and copy again';
+const RAISED = 'the new store had a lower counter; if it has issued ids already, check them for duplicates';
+const SKIPPED = 'the counter jumps over the ids that a restore may have lost';
+
+/**
+ * Copies the keys that belong to no session, in the order in which they were written. It never overwrites a value,
+ * except to raise a counter of `IdBlocks`, so a repeat is harmless.
+ *
+ * @param unsafe - accepts a target whose tokens are lower
+ */
+export async function copyKeys(from: Store, to: Store, unsafe: boolean): Promise<MoveReport> {
+  const left = new Remarks();
+  const notes = new Remarks();
+  const earlier = revisionsOf((await from.list('')).entries);
+  const { entries, revision, owned } = await listUnowned(from);
+  for (const key of owned) notes.add(OWNED, key);
+  await prepareTarget(from, to, revision, unsafe);
+  // A key that was written after the first listing may have a session that `owned` does not show.
+  const lasting = entries.filter((entry) => earlier.get(entry.key) === entry.revision);
+  const existing = new Map((await to.list('')).entries.map((entry) => [entry.key, entry]));
+  let copied = 0;
+  for (const entry of lasting.sort((a, b) => Number(a.revision - b.revision))) {
+    const there = existing.get(entry.key);
+    const value = valueToWrite(entry, there, skipAfterRestore(from, revision, entry), { left, notes });
+    if (value === null) continue;
+    await to.put(entry.key, value, { ifRevision: there?.revision ?? 0n });
+    copied++;
+  }
+  const before = revisionsOf(lasting);
+  const after = revisionsOf((await listUnowned(from)).entries);
+  for (const key of new Set([...before.keys(), ...after.keys()]))
+    if (before.get(key) !== after.get(key)) left.add(CHANGED, key);
+  const keys = lasting.length;
+  return { counts: { copied, keys }, summary: `copied ${copied} of ${keys} keys`, left, notes };
+}
+
+function revisionsOf(entries: readonly Entry[]): Map<string, bigint> {
+  return new Map(entries.map(({ key, revision }) => [key, revision]));
+}
+
+async function listUnowned(store: Store): Promise<{ entries: Entry[]; revision: bigint; owned: Set<string> }> {
+  const sessionKeys = await engineOf(store)?.sessionKeys?.();
+  if (sessionKeys === undefined) {
+    const message = `kv copy reads from members, databases and Redis, but not from ${store.engine}; use kv list and kv put`;
+    throw new QuorateError('not-supported', message);
+  }
+  const owned = new Set(sessionKeys);
+  const { entries, revision } = await store.list('');
+  return { entries: entries.filter(({ key }) => !owned.has(key)), revision, owned };
+}
+
+/** Checks with one write that the target is another store, and that its revisions are above `revision`. */
+async function prepareTarget(from: Store, to: Store, revision: bigint, unsafe: boolean): Promise<void> {
+  await engineOf(to)?.raiseRevision?.(revision);
+  await using session = await to.openSession();
+  const probe = `quorate-copy-${systemLabel()}`;
+  const next = await to.put(probe, '', { session });
+  if ((await from.get(probe)) !== null) throw sameEngine();
+  if (next <= revision && !unsafe)
+    throw tokensGoBack(`the new store is at revision ${next}, and the old one at ${revision}`);
+}
+
+/** `null` if the target keeps what it has. */
+function valueToWrite(
+  entry: Entry,
+  there: Entry | undefined,
+  skip: number,
+  { left, notes }: Pick<MoveReport, 'left' | 'notes'>,
+): string | Uint8Array | null {
+  const counter = counterIn(entry);
+  const counterThere = there === undefined ? -1 : counterIn(there);
+  if (counter === null || counterThere === null) {
+    if (there === undefined) return entry.bytes;
+    if (Buffer.compare(entry.bytes, there.bytes) !== 0) left.add(DIFFERS, entry.key);
+    return null;
+  }
+  if (counterThere >= counter + skip) return null;
+  if (there !== undefined) notes.add(RAISED, entry.key);
+  if (skip > 0) notes.add(SKIPPED, entry.key);
+  return String(counter + skip);
+}

@@ -1,0 +1,78 @@
+import { expect, onTestFinished, vi } from 'vitest';
+import { openApp, type App } from '../../../src/entries/app.js';
+import { IdBlocks, Mutex } from '../../../src/entries/coordination.js';
+import { temporaryDirectory } from '../../io/storage/temporary-place.js';
+import { freePorts } from '../../process/free-ports.js';
+import { quorate } from './in-process.js';
+
+/** Runs a command line with `QUORATE_URL`. */
+export function runAt(url: string, line: string): ReturnType<typeof quorate> {
+  vi.stubEnv('QUORATE_URL', url);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  return quorate(...line.split(' '));
+}
+
+export async function memberUrl(): Promise<string> {
+  const [port] = await freePorts(1);
+  return `quorate://a=127.0.0.1:${port}?cluster=shop&secret=0123456789abcdefghij`;
+}
+
+async function openAt(url: string): Promise<App> {
+  return openApp(url, { id: 'a', directory: await temporaryDirectory(), pollMs: 10, log: () => {} });
+}
+
+/** An id, and the tokens of a lock, a job and a partition. */
+async function drawNumbers({ store, jobs, streams }: App): Promise<bigint[]> {
+  const unsafe = { unsafe: true };
+  const queue = jobs.queue<number, number>('fenced');
+  const { id } = await queue.add(1, { key: 'ann' });
+  await using _worker = queue.work(({ token }) => token);
+  const sales = streams.stream('sales', { partitions: 1 });
+  await sales.append({ data: 1 });
+  let ofPartition = 0n;
+  await using consumer = sales.consume('mail', (_, { token }) => void (ofPartition = token));
+  await consumer.group.untilCaughtUp();
+  return [
+    BigInt(await new IdBlocks(store, 'orders', unsafe).next()),
+    await new Mutex(store, 'books', unsafe).run(({ token }) => token),
+    BigInt(await queue.result(id)),
+    ofPartition,
+  ];
+}
+
+/** Uses the app at one URL, moves it to another, and checks what arrives. */
+export async function expectMove(fromUrl: string, toUrl: string): Promise<void> {
+  await using to = await openAt(toUrl); // first, so that a store in PostgreSQL has an early revision
+  await using from = await openAt(fromUrl);
+  await from.jobs.engine.raiseTokens?.(1e15);
+  const before = await drawNumbers(from);
+  await from.store.put('held by one', '', { session: await from.store.openSession() });
+  await from.store.put('bytes', Uint8Array.of(255, 0));
+  const mail = from.jobs.queue('mail');
+  await mail.addMany([...'cab'].map((id) => ({ id, input: { id }, key: 'ann', priority: 5, delayMs: 3_600_000 })));
+  const jobs = (await mail.list('waiting')).jobs.map(({ addedAt: _, ...job }) => job);
+  await from.jobs.queue('albums').add(1, { children: [from.jobs.queue('images').child(1)] });
+
+  const moved = await runAt(fromUrl, `jobs move --to ${toUrl}`);
+  expect(moved).toMatchObject({
+    code: 1,
+    error: '',
+    out: expect.stringMatching(/images: moved 0.*\nLEFT .*parent.*\nmail: moved 3/),
+  });
+  expect(await runAt(fromUrl, `jobs move mail --to ${toUrl}`)).toMatchObject({ code: 0, error: '' });
+  expect(await runAt(fromUrl, `kv copy --to ${toUrl}`)).toMatchObject({
+    code: 0,
+    error: '',
+    out: expect.stringContaining('NOTE held by one:'),
+  });
+
+  expect((await to.jobs.queue('mail').list('waiting')).jobs).toMatchObject(jobs);
+  // On Redis, consumer groups share the store. Their keys name the id of a stream, so copies have no effect.
+  const entries = (await to.store.list('')).entries.filter(({ key }) => !key.includes('stream'));
+  expect([entries.map(({ key }) => key), entries[0]!.bytes]).toEqual([['bytes', 'ids/orders'], Uint8Array.of(255, 0)]);
+  await to.jobs.engine.raiseTokens!(5); // must not lower them
+  const after = await drawNumbers(to);
+  for (const [at, number] of after.entries()) expect(number).toBeGreaterThan(before[at]!);
+  expect(after[2]).toBeGreaterThan(1e15); // as high as after a restore
+  expect((await drawNumbers(to))[2]).toBeGreaterThan(after[2]!);
+}

@@ -1,0 +1,81 @@
+import { readdir, writeFile } from 'node:fs/promises';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { openApp } from '../../../src/entries/app.js';
+import { placeOf } from '../../../src/tools/cli/engines.js';
+import { findGroup } from '../../../src/tools/cli/store/groups.js';
+import { parseTransactionCommand } from '../../../src/tools/cli/transactions/arguments.js';
+import { temporaryDirectory } from '../../io/storage/temporary-place.js';
+import { freePorts } from '../../process/free-ports.js';
+import { expectMove, memberUrl, runAt } from './app-cases.js';
+import { hangUpOfLast } from './in-process.js';
+
+it('starts a member of an app, and reaches all its parts by QUORATE_URL', async () => {
+  const url = await memberUrl();
+  const folder = await temporaryDirectory();
+  const member = runAt(url, `cluster start --id a --directory ${folder}/a --http-port 0`);
+  await using client = await openApp(url, { log: () => {} });
+  await client.streams.stream('sales').append({ data: 'sold' });
+  const hangUp = hangUpOfLast();
+  for (const [line, printed] of [
+    ['cluster status', 'leads'],
+    ['kv put greeting hello', ''],
+    ['jobs add mail 1 --id first --create', 'added first'],
+    ['stream tail sales', 'sold'],
+    ['transactions', 'no '],
+    [`cluster backup ${folder}/backup`, 'shop-2'],
+    [`journal restore ${folder}/backup ${folder}/new --as-new-cluster new`, url.replace(/shop.*/, 'new\n')],
+  ] as const)
+    expect(await runAt(url, line)).toEqual({ code: 0, error: '', out: expect.stringContaining(printed) });
+  expect((await client.store.get('greeting'))?.text).toBe('hello');
+  await writeFile(`${folder}/secret`, url.replace(/.*=/, ''));
+  const flags = `--member ${/a=[^?]+/.exec(url)![0]} --cluster shop --secret-file ${folder}/secret`;
+  expect((await runAt('', `kv get greeting ${flags}`)).out).toBe('hello\n');
+  await client.close();
+  hangUp();
+  expect(await member).toMatchObject({ code: 0, error: '', out: expect.stringContaining('a listens on 127.0.0.1:') });
+});
+
+it('moves an app from a member to SQLite, where a misspelt URL creates nothing', async () => {
+  const folder = await temporaryDirectory();
+  const url = `sqlite:${folder}/shop.db`;
+  expect([(await runAt(url, 'kv list')).code, await readdir(folder)]).toEqual([2, []]);
+  await expectMove(await memberUrl(), url);
+  expect((await runAt(`${url}?prefix=typo`, 'jobs')).error).toContain('no table typo_jobs_jobs');
+  expect((await runAt(url, `kv copy --to ${url}?prefix=next`)).out).toBe('copied 2 of 2 keys\n');
+  expect((await runAt(url, `jobs move typo --to ${url}?prefix=next`)).error).toContain('no queue typo');
+});
+
+it('expects an app while no member in its URL answers', async () => {
+  const [port] = await freePorts(1);
+  const app = { name: 'QUORATE_URL', url: '' } as const;
+  expect(await findGroup({ members: { a: `127.0.0.1:${port}` } }, 'jobs', { app })).toMatchObject({
+    group: 'quorate-app',
+  });
+});
+
+it.each([
+  ['memory:', 'kv list', 'no other process can reach'],
+  ['shop', 'jobs', 'QUORATE_URL must be like'],
+  ['sqlite:shop.db', 'cluster status', 'QUORATE_URL names sqlite'],
+  ['memory:', 'jobs move', '--to must give'],
+  ['memory:', 'kv copy ids/ --to memory:', 'copies all keys'],
+  ['memory:', 'kv list --unsafe', 'only for kv copy'],
+  ['memory:', 'transactions --table t', 'add ?prefix='],
+])('with QUORATE_URL=%s, refuses %s', async (url, line, reason) => {
+  expect(await runAt(url, line)).toMatchObject({ code: 2, error: expect.stringContaining(reason) });
+});
+
+it('prefers options to QUORATE_URL, and the variables of single parts with a warning', () => {
+  const warning = vi.spyOn(process, 'emitWarning').mockReturnValue();
+  onTestFinished(() => warning.mockRestore());
+  const app = { QUORATE_URL: 'memory:' };
+  for (const values of [{ store: 'x' }, { database: 'x' }, { member: ['a=x'] }])
+    expect(placeOf(values, app)).not.toHaveProperty('app');
+  expect(parseTransactionCommand(['transactions', '--database', 'x'], app)).not.toHaveProperty('at.app');
+  expect(warning).not.toHaveBeenCalled();
+  for (const name of ['QUORATE_STORE', 'QUORATE_DATABASE', 'QUORATE_MEMBERS']) {
+    expect(placeOf({}, { ...app, [name]: 'a=x' })).not.toHaveProperty('app');
+    expect(String(warning.mock.lastCall?.[0])).toContain(name);
+  }
+  expect(parseTransactionCommand(['transactions'], { ...app, QUORATE_DATABASE: 'x' })).not.toHaveProperty('at.app');
+});

@@ -1,0 +1,163 @@
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { memoryJobs } from '../../../src/entries/jobs/embedded.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { createStore } from '../../../src/services/coordination/create-store.js';
+import { MemoryEngine } from '../../../src/services/coordination/memory-engine.js';
+import type { CoordinationStore } from '../../../src/services/coordination/store.js';
+import type { Queue } from '../../../src/services/jobs/queue.js';
+import { moveJobs } from '../../../src/tools/cli/move/jobs.js';
+import { copyKeys } from '../../../src/tools/cli/move/keys.js';
+import { Remarks, tellReport } from '../../../src/tools/cli/move/report.js';
+
+/** Each remark as its names and the first words of its reason. */
+const brief = (remarks: Remarks) =>
+  remarks.list().map(({ names, reason }) => `${names.join()} ${reason.split(/[;,]/)[0]}`);
+
+describe('jobs move', () => {
+  function engines() {
+    const from = memoryJobs();
+    const to = memoryJobs();
+    onTestFinished(async () => void (await Promise.all([from.close(), to.close()])));
+    const move = async ({ target = to, unsafe = true, signal = new AbortController().signal } = {}) =>
+      (await moveJobs(from.engine, target.engine, ['mail'], { unsafe, signal }).next()).value!;
+    const claim = (id: string) =>
+      from.engine.claim('mail', { id, isRepeat: false, maxJobs: 9, ttlMs: 60_000, limits: {} });
+    return { from, to, old: from.queue('mail'), fresh: to.queue('mail'), move, claim };
+  }
+  const waiting = async (queue: Queue) => (await queue.list('waiting')).jobs.map(({ id }) => id).join('');
+  const jobsOf = (ids: string, key?: string) => [...ids].map((id) => ({ id, input: id, key }));
+
+  it('keeps the order of a key over pages, and finishes a move that broke off', async () => {
+    const { from, old, fresh, move } = engines();
+    await old.addMany(jobsOf('ecadb', 'ann'));
+    const list = from.engine.list.bind(from.engine);
+    vi.spyOn(from.engine, 'list').mockImplementation((queue, page) => list(queue, { ...page, limit: 2 }));
+    vi.spyOn(from.engine, 'remove').mockRejectedValueOnce(new Error('broken'));
+    await expect(move()).rejects.toThrow('broken');
+    expect((await move()).counts).toEqual({ queue: 'mail', moved: 5, schedules: 0 });
+    expect(await waiting(fresh)).toBe('ecadb');
+    expect(await old.counts()).toMatchObject({ waiting: 0, isPaused: false });
+    expect((await fresh.counts()).isPaused).toBe(false);
+  });
+
+  it('names what must stay, and keeps the jobs of a key together', async () => {
+    const { from, old, fresh, move, claim } = engines();
+    await old.addMany([...jobsOf('ab', 'ann'), ...jobsOf('cd')]);
+    await claim('first');
+    await from.engine.settle('mail', [
+      { id: 'c', claim: 'first', type: 'retry', delayMs: 60_000 },
+      { id: 'd', claim: 'first', type: 'dead' },
+    ]);
+    await old.addMany([...jobsOf('e', 'bob'), ...jobsOf('ghi')]);
+    await old.add(1, { id: 'f', key: 'bob', children: [from.queue('other').child(1)] });
+    await fresh.addMany([{ id: 'g', input: 'other' }, ...jobsOf('h', 'other')]);
+    const { left, counts } = await move();
+    expect(brief(left)).toEqual([
+      'a,c has started',
+      'g,h the new engine has another job with this id',
+      'f has a parent or children',
+      'b,e has the key of a job that stays',
+      'd is dead',
+    ]);
+    expect([counts['moved'], await waiting(old)]).toEqual([1, 'cghbef']);
+  });
+
+  it('lets no worker start a copied job, and names a job that comes late', async () => {
+    const { to, old, move, claim } = engines();
+    await old.addMany(jobsOf('abc'));
+    vi.spyOn(to.engine, 'states').mockImplementationOnce(async () => {
+      expect((await claim('meanwhile')).jobs).toEqual([]);
+      await old.addMany(jobsOf('d'));
+      return [null, null, null];
+    });
+    expect(brief((await move()).left)).toEqual(['d changed during the move']);
+  });
+
+  it('carries over a pause and schedules, but keeps a schedule of the new engine', async () => {
+    const { to, old, fresh, move } = engines();
+    for (const name of 'abc') await old.schedule(name, { everyMs: 3_600_000, runBy: 'workers' });
+    await (await fresh.schedule('c', { everyMs: 7_200_000 })).close();
+    await old.pause();
+    const expected = [...(await old.schedules({ limit: 2 })), ...(await fresh.schedules())];
+    expect(brief((await move()).notes)).toEqual(['mail was paused', 'c the new engine has this schedule already']);
+    expect([await old.schedules(), await fresh.schedules()]).toEqual([[], expected]);
+    expect((await to.engine.dueSchedules!('mail', 0)).nextAt).toBe(expected[0]!.next);
+    expect([await old.counts(), await fresh.counts()]).toMatchObject([{ isPaused: true }, { isPaused: true }]);
+  });
+
+  it('moves nothing to the same engine, to one with lower tokens, or after a signal', async () => {
+    const { from, old, fresh, move } = engines();
+    await old.addMany(jobsOf('abc'));
+    await expect(move({ target: from })).rejects.toThrow('names the engine that has the data');
+    await expect(move({ unsafe: false })).rejects.toThrow('tokens would go back');
+    await expect(move({ signal: AbortSignal.abort() })).rejects.toMatchObject({ code: 'cancelled' });
+    expect([await waiting(old), await waiting(fresh)]).toEqual(['abc', '']);
+  });
+});
+
+describe('kv copy', () => {
+  async function storeWith(values: Record<string, string>, more: object = {}) {
+    const engine = Object.assign(new MemoryEngine(new VirtualClock()), { sessionKeys: async () => [] }, more);
+    const store = createStore(engine);
+    for (const [key, value] of Object.entries(values)) await store.put(key, value);
+    return store;
+  }
+  const contents = async (store: CoordinationStore) =>
+    [...(await store.list('')).entries]
+      .sort((a, b) => Number(a.revision - b.revision))
+      .map(({ key, text }) => `${key}=${text}`)
+      .join(' ');
+
+  it('copies in the order of the writes, and changes a value only to raise a counter', async () => {
+    const from = await storeWith({ z: '1', a: '2', m: '3', n: '4', 'ids/a': '10', 'ids/b': '10', 'ids/c': '10' });
+    const to = await storeWith({ m: '3', n: '1', 'ids/a': '9', 'ids/b': '10', 'ids/c': '11' });
+    const { counts, left, notes } = await copyKeys(from, to, true);
+    expect(await contents(to)).toBe('m=3 n=1 ids/b=10 ids/c=11 z=1 a=2 ids/a=10');
+    expect(counts).toEqual({ copied: 3, keys: 7 });
+    expect([brief(left), brief(notes)]).toEqual([
+      ['n the new store keeps its own value'],
+      ['ids/a the new store had a lower counter'],
+    ]);
+  });
+
+  it('names the keys that change meanwhile, and copies none that may have a session', async () => {
+    const sessionKeys = vi.fn();
+    const from = await storeWith({ a: '1', b: '1', c: '1' }, { sessionKeys });
+    sessionKeys.mockImplementationOnce(() => from.put('new', '1').then(() => []));
+    sessionKeys.mockImplementationOnce(() => Promise.all([from.put('a', '2'), from.delete('b')]).then(() => []));
+    const to = await storeWith({});
+    expect(brief((await copyKeys(from, to, true)).left)).toEqual(['a,b,new changed during the copy']);
+    expect(await to.get('new')).toBeNull();
+  });
+
+  it.each([
+    ['quorate', 10n ** 13n + 1n, 1e13 + 7],
+    ['quorate', 10n ** 13n - 1n, 7],
+    ['sqlite', 10n ** 13n + 1n, 7],
+  ])('skips the ids that a restore may have lost: %s at revision %s', async (name, revision, expected) => {
+    const from = await storeWith({ 'ids/a': '7' }, { name });
+    const { entries } = await from.list('');
+    vi.spyOn(from, 'list').mockResolvedValue({ entries, revision });
+    const to = await storeWith({});
+    await copyKeys(from, to, true);
+    expect(await contents(to)).toBe(`ids/a=${expected}`);
+  });
+
+  it('refuses the same store, lower tokens, and an engine that cannot tell the keys of sessions', async () => {
+    const from = await storeWith({ a: '1', b: '1' });
+    await expect(copyKeys(from, await storeWith({ x: '' }), false)).rejects.toThrow('tokens would go back');
+    await copyKeys(from, await storeWith({ x: '', y: '' }), false);
+    await expect(copyKeys(from, from, true)).rejects.toThrow('names the engine that has the data');
+    await expect(copyKeys(await storeWith({}, { sessionKeys: undefined }), from, true)).rejects.toThrow(
+      'not from memory',
+    );
+  });
+});
+
+it('a report names 20 of what is left, and counts the rest', () => {
+  const report = { counts: {}, summary: 'moved', left: new Remarks(), notes: new Remarks() };
+  for (let n = 1; n <= 23; n++) report.left.add('is dead', String(n));
+  const out = vi.fn();
+  expect(tellReport(report, false, { out, error: out })).toBe(1);
+  expect(out.mock.calls.join()).toMatch(/^moved\nLEFT 1, 2, .*, 20 and 3 more: is dead\n$/);
+});
