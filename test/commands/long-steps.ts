@@ -27,6 +27,7 @@ const SOAKS = [
   ...ENGINES.map((engine) => ({ folder: 'replication/state', args: ['--workload', 'state', '--engine', engine] })),
   { folder: 'services/coordination/embedded', args: ['--workload', 'store'] },
   { folder: 'replication/merge', args: ['--workload', 'merge'] },
+  { folder: 'services/app', args: ['--workload', 'shop'] },
 ];
 
 /**

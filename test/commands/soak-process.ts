@@ -1,4 +1,5 @@
 /* A member or a client of a soak. It ends with the process that has started it, and with any error that it does not expect. */
+import { dirname } from 'node:path';
 import { seededRandom, streamOf } from '../../src/base/core/random.js';
 import { pause } from '../../src/base/waiting/index.js';
 import { systemClock } from '../../src/entries/core.js';
@@ -30,6 +31,8 @@ const workload = await WORKLOADS[setup.workload]({
   cluster,
   members,
   parts,
+  directory: home?.directory,
+  folder: dirname(setup.diary),
   diary,
   random,
   unique,

@@ -1,13 +1,18 @@
+import { once } from 'node:events';
+import { createServer, get, type ServerResponse } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import Sqlite from 'libsql';
 import { afterAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { memoryStore } from 'quorate/coordination';
 import { ClosedError, pause } from 'quorate/core';
+import { GracefulServer } from 'quorate/http/node';
 import { openSchedule } from 'quorate/jobs';
 import { memoryJobs } from 'quorate/jobs/embedded';
 import { counter, defineState, openClient, openReplica } from 'quorate/state';
 import { MemoryJournal } from 'quorate/storage/memory';
 import { memoryStreams } from 'quorate/stream';
 import { VirtualClock } from 'quorate/testing';
-import { MemoryTransactionStore, openCoordinator, saga } from 'quorate/transaction';
+import { MemoryTransactionStore, openCoordinator, Outbox, saga, sqliteDatabase } from 'quorate/transaction';
 import { MemoryNetwork } from 'quorate/transport/memory';
 import { FinalError, verdictOf } from '../../src/base/waiting/verdict.js';
 import { addWork, afterOtherWork, resetWork, setStopping } from '../../src/base/waiting/work.js';
@@ -140,6 +145,39 @@ it('an engine waits for a job that its own last handler has added', async () => 
   setStopping(() => true);
   await endsWithin(6000, parts.streams.close());
   expect(worker.status().done).toBe(1);
+});
+
+it('a store stays open for a request of a server that was registered before it', async () => {
+  const server = createServer().listen(0, '127.0.0.1');
+  const web = new GracefulServer(server, { stopOnSignals: true });
+  const store = memoryStore();
+  await once(server, 'listening');
+  get(`http://127.0.0.1:${(server.address() as AddressInfo).port}`, (answer) => answer.resume());
+  const [, response] = (await once(server, 'request')) as [unknown, ServerResponse];
+  setStopping(() => true);
+  const closing = store.close();
+  await store.put('key', 'value');
+  response.end();
+  await closing;
+  expect(web.status().state).toBe('closed');
+});
+
+it('a store stays open until a busy relay has sent its messages', async () => {
+  const database = sqliteDatabase(new Sqlite(':memory:'));
+  const outbox = new Outbox(database);
+  await outbox.createTable();
+  for (const body of [1, 2, 3]) await database.transaction((query) => outbox.add(query, { key: 'ann', body }));
+  const store = memoryStore();
+  const sent = vi.fn();
+  setStopping(() => true);
+  await new Promise((resolve) => {
+    const relay = outbox.relay(async () => {
+      resolve(store.close());
+      await store.put('key', 'value').then(sent);
+    });
+    onTestFinished(() => relay.close());
+  });
+  expect(sent).toHaveBeenCalledTimes(3);
 });
 
 it('requests end before handlers drain, and background work after that', async () => {

@@ -57,8 +57,8 @@ function* checksOf(files) {
 
 const isWanted = ({ name }) => positionals.length === 0 || positionals.some((text) => name.includes(text));
 
-function wanted(list) {
-  return Object.entries(RELEASES)
+function wanted(list, releases = RELEASES) {
+  return Object.entries(releases)
     .reverse()
     .flatMap(([release, files]) =>
       Array.from(list(files, release), ([name, run]) => ({ name: `${release}/${name}`, release, run })),
@@ -68,7 +68,11 @@ function wanted(list) {
 
 const withReleases = wanted(checksWith);
 const api = { name: 'api', run: (node) => node(here('compare-api.mjs'), next, CHECKOUT) };
-const checks = [...[api].filter(isWanted), ...withReleases, ...wanted(checksOf)];
+const checks = [
+  ...[api].filter(isWanted),
+  ...withReleases,
+  ...wanted(checksOf, { ...RELEASES, next: { parts: 'data-next' } }),
+];
 if (checks.length === 0) wrong(`no check has such a name; some need TEST_BUDGET=thorough\n${USAGE}`);
 try {
   installNext(next, tarball);

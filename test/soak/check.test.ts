@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { contentsOfBooks } from './books.js';
 import { anomaliesOf } from './check.js';
 import type { Contents, Input, Operation, SoakHistory } from './history.js';
 
@@ -52,4 +53,17 @@ describe('the check of a soak', () => {
   ])('finds %s', (_, falsified, kind) => {
     expect(anomaliesOf({ ...honest, ...falsified }).map((text) => text.split(':')[0])).toEqual([kind]);
   });
+});
+
+const SALE = { order: 'o1', user: 'ann' };
+const CHARGE = { order: 'o1', key: 'k1' };
+
+it.each([
+  [[], {}],
+  [['o1 with 1, 2, 1 records, charges and mails'], { charges: [CHARGE, { ...CHARGE, key: 'k2' }] }],
+  [['o1 with 1, 1, 0 records, charges and mails'], { mails: [] }],
+  [['o1 with 2, 1, 1 records, charges and mails', '1 reservations for 2 records'], { sales: [SALE, SALE] }],
+])('the books of the shop show the disagreements %j', (keys, change) => {
+  const books = { stock: 4, sold: 1, sales: [SALE], charges: [CHARGE, CHARGE], mails: ['o1', 'o1'], ...change };
+  expect(Object.keys(contentsOfBooks(books))).toEqual(['ann', ...keys, 'deliveries']);
 });

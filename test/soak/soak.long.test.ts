@@ -23,6 +23,7 @@ it.each([
   ['store', 'paxos'],
   ['state', 'zab'],
   ['merge', 'raft'],
+  ['shop', 'raft'],
 ])(
   'a soak of %s passes and leaves no files, and its history fails once the data is taken away',
   async (workload, engine) => {

@@ -11,6 +11,8 @@ import { defineState, map, openReplicaOn, type NodeParts, type ReplicaNode } fro
 import { connect } from '../../src/entries/state/node.js';
 import { ZabNode } from '../../src/entries/zab.js';
 import { now, type Contents, type Diary } from './history.js';
+import { CALL_TIMEOUT_MS, QUIET, TTL_MS, TUNING, withoutAddresses } from './settings.js';
+import { openShop } from './shop.js';
 
 export const ENGINES = ['raft', 'paxos', 'zab'] as const;
 
@@ -22,6 +24,10 @@ export interface Bench {
   readonly members: Readonly<Record<string, string>>;
   /** What a member has; `null` in a client. */
   readonly parts: { readonly transport: Transport; readonly journal: Journal } | null;
+  /** The directory of a member's journal. */
+  readonly directory: string | undefined;
+  /** A folder that all processes share. */
+  readonly folder: string;
   readonly diary: Diary;
   readonly random: () => number;
   /** A text that no process has had before. */
@@ -39,19 +45,6 @@ export interface Workload {
   /** Of a member of a replicated log. */
   readonly status?: () => ReturnType<ReplicaNode['status']>;
 }
-
-/** Errors in the background are the rule here. */
-const QUIET = { onError: () => {} };
-
-/** Shorter than some faults, so that calls end with an unknown outcome, and sessions are lost. */
-const [CALL_TIMEOUT_MS, TTL_MS] = [2000, 2000];
-
-/** Snapshots are made often, and members that were away need them. */
-const TUNING = { electionTimeoutMs: 500, snapshotEveryEntries: 500, trailingEntries: 50, maxTrailingEntries: 200 };
-
-/** The log gets no addresses: each process has its own, which lead to its relays. */
-const withoutAddresses = ({ members }: Bench): Record<string, null> =>
-  Object.fromEntries(Object.keys(members).map((id) => [id, null]));
 
 function nodeOf(bench: Bench): (parts: NodeParts) => Promise<ReplicaNode> {
   const options = { ...TUNING, members: withoutAddresses(bench) };
@@ -173,4 +166,4 @@ async function openMerge(bench: Bench): Promise<Workload> {
   };
 }
 
-export const WORKLOADS = { state: openState, store: openStore, merge: openMerge };
+export const WORKLOADS = { state: openState, store: openStore, merge: openMerge, shop: openShop };
