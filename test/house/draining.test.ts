@@ -124,6 +124,19 @@ it.each([[['step']], [['job', 'record', 'step']]] as const)(
   },
 );
 
+it('a step that ignores its signal delays only the first engine, by 9 s', async () => {
+  const { clock, parts, handle, begin, endsWithin } = openParts();
+  handle.mockImplementation(() => pause(clock, 15_000));
+  await endsWithin(100, begin.step());
+  setStopping(() => true);
+  expect(
+    await endsWithin(
+      9100,
+      parts.store.close().then(() => parts.jobs.close()),
+    ),
+  ).toBe(true);
+});
+
 it('a signal leaves an idle worker to later stop functions', async () => {
   const { clock, parts, worker, handle, begin, endsWithin } = openParts();
   handle.mockImplementation(() => pause(clock, 3000));

@@ -4,6 +4,9 @@ import { waitAtMost } from './limit.js';
 /** How long background work gets to finish, in milliseconds. */
 const DRAIN_MS = 8000;
 
+/** How long it then gets to close. Code that ignores its signal must not keep an engine open. */
+const CLOSE_MS = 1000;
+
 /** A part with the label values of its metrics. */
 export interface Measured {
   readonly part: object;
@@ -48,16 +51,17 @@ export async function drainTogether(works: readonly Work[]): Promise<void> {
   await Promise.all([handlersEnded, drain('background', handlersEnded)]);
 }
 
-/** For background work: calls `finish` after the handlers, and says whether it ended within 8 s from now. */
-export async function finishesInTime(
+/** Calls `finish` after the handlers, and `close` if that has not ended 8 s from now. */
+export async function drainBackground(
   clock: Clock,
   handlersEnded: Promise<unknown> | undefined,
-  finish: () => Promise<unknown>,
-): Promise<boolean> {
+  { finish, close }: Record<'finish' | 'close', () => Promise<void>>,
+): Promise<void> {
   const deadline = clock.now() + DRAIN_MS;
   await handlersEnded;
   const finished = finish().then(() => true);
-  return (await waitAtMost({ clock, timeoutMs: Math.max(deadline - clock.now(), 0) }, finished)) ?? false;
+  const hasFinished = await waitAtMost({ clock, timeoutMs: Math.max(deadline - clock.now(), 0) }, finished);
+  if (hasFinished === undefined) await waitAtMost({ clock, timeoutMs: CLOSE_MS }, close());
 }
 
 /** The work that runs on one of `owners`. */

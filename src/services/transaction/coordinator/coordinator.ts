@@ -2,7 +2,7 @@ import { ClosedError, InvalidOptionError, QuorateError } from '../../../base/cor
 import { checkOptionKeys } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { backOffMs, checkSignal, holdProcess, waitAtMost, WakeablePause } from '../../../base/waiting/index.js';
-import { addWork, afterOtherWork, finishesInTime } from '../../../base/waiting/work.js';
+import { addWork, afterOtherWork, drainBackground } from '../../../base/waiting/work.js';
 import { overdueNamesByCount } from '../store/fallbacks.js';
 import {
   isLocal,
@@ -97,7 +97,7 @@ export class Coordinator implements AsyncDisposable {
     this.#owner = Array.from({ length: 4 }, () => Math.floor(random() * 2 ** 32).toString(36)).join('-');
     this.#waiters = new Waiters(maxWaiting);
     this.#pause = new WakeablePause(clock);
-    const isBusy = (): boolean => this.#runs.size + this.#beginnings.size > 0;
+    const isBusy = (): boolean => !this.#isClosing && this.#runs.size + this.#beginnings.size > 0;
     const release = addWork({ kind: 'background', owner: this, isBusy, drain: (ended) => this.#drain(ended) });
     this.#work = this.#lookForWork().finally(release);
   }
@@ -276,7 +276,7 @@ export class Coordinator implements AsyncDisposable {
       while (this.#runs.size + this.#beginnings.size > 0)
         await Promise.all([...this.#beginnings.values(), ...Array.from(this.#runs.values(), ({ ended }) => ended)]);
     };
-    if (!(await finishesInTime(this.#options.clock, handlersEnded, finish))) await this.#close();
+    await drainBackground(this.#options.clock, handlersEnded, { finish, close: () => this.#close() });
   }
 
   async #close(): Promise<void> {

@@ -5,7 +5,7 @@ import { reporter, warn, type Report, type ReportOptions } from '../../../base/c
 import { backOffMs, holdProcess, pauseInBackground, waitAtMost, WakeablePause } from '../../../base/waiting/index.js';
 import { Batch } from '../../../base/waiting/batch.js';
 import { Attempt, Runner } from '../../../base/waiting/runner.js';
-import { addWork, finishesInTime } from '../../../base/waiting/work.js';
+import { addWork, drainBackground } from '../../../base/waiting/work.js';
 import { Lanes, type Group } from './lanes.js';
 import type { MessageTable, StoredMessage } from './message-table.js';
 import { randomId } from './message.js';
@@ -122,7 +122,7 @@ export class Relay implements AsyncDisposable {
       objection: (relays, hasJoined) => work.rivals?.objection(relays, hasJoined),
     });
     this.#finished = new Batch(BATCH_SIZE, (messages) => this.#write(() => work.finish(messages)));
-    const isBusy = (): boolean => this.#groups.size > 0;
+    const isBusy = (): boolean => !this.#closing.signal.aborted && this.#groups.size > 0;
     this.#end = this.#run().finally(addWork({ kind: 'background', isBusy, drain: (ended) => this.#drain(ended) }));
   }
 
@@ -151,7 +151,7 @@ export class Relay implements AsyncDisposable {
 
   /** Also sends what the last handlers have written. Closes only if that takes too long. */
   async #drain(handlersEnded?: Promise<unknown>): Promise<void> {
-    if (!(await finishesInTime(this.#clock, handlersEnded, () => this.idle()))) await this.close();
+    await drainBackground(this.#clock, handlersEnded, { finish: () => this.idle(), close: () => this.close() });
   }
 
   async #run(): Promise<void> {
