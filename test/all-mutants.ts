@@ -10,6 +10,7 @@ import { configMutants } from './base/config/mutants.js';
 import { etcdMutants } from './services/coordination/etcd-server/mutants.js';
 import { coordinationMutants } from './services/coordination/mutants.js';
 import { redisJobsMutants } from './services/jobs/redis/mutants.js';
+import { appMutants } from './services/app/mutants.js';
 import { embeddedAppMutants } from './services/app/embedded/mutants.js';
 import { embeddedStreamMutants } from './services/stream/embedded/mutants.js';
 import { kafkaStreamMutants } from './services/stream/kafka/mutants.js';
@@ -98,6 +99,7 @@ export const allMutants: Readonly<Record<string, readonly Mutant[]>> = {
   jobs: jobsMutants,
   stream: streamMutants,
   'stream-embedded': embeddedStreamMutants,
+  app: appMutants,
   'app-embedded': embeddedAppMutants,
   'stream-events': eventMutants,
   'jobs-redis': redisJobsMutants,

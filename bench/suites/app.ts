@@ -16,7 +16,7 @@ import { connectPostgresStreams } from 'quorate/stream/sql';
 import { openCoordinator, replicatedTransactions, saga, TransactionTable, transactionState } from 'quorate/transaction';
 import { isInstalled } from '../../test/engines/installed.js';
 import { postgresUrl, startPostgres } from '../../test/engines/postgres.js';
-import type { Case, Suite } from '../harness.js';
+import type { Case, Suite, TimedCase } from '../harness.js';
 import { freePort } from '../ports.js';
 
 /*
@@ -25,6 +25,8 @@ import { freePort } from '../ports.js';
  */
 
 const CALLERS = 64;
+/** Both sides share most code, so the first to run would pay for compiling it. */
+const WARM_UP_CALLS = 3000;
 const IDLE_MS = 10_000;
 
 const state = defineState({ count: counter() }, { add: ({ count }) => count.add(1) });
@@ -46,7 +48,7 @@ function callsOf({ store, jobs, streams, sagas, state }: Parts): Record<string, 
   };
 }
 
-function caseOf(name: string, call: Call): Case {
+function caseOf(name: string, call: Call): TimedCase {
   let next = 0;
   const run = async (iterations: number): Promise<void> => {
     const caller = async (): Promise<void> => {
@@ -57,12 +59,18 @@ function caseOf(name: string, call: Call): Case {
   return { name, unit: 'ops/s', run };
 }
 
-function compare(title: string, app: App<typeof state>, own: Parts, closeOthers: () => Promise<unknown>): Case[] {
+async function compare(
+  title: string,
+  app: App<typeof state>,
+  own: Parts,
+  closeOthers: () => Promise<unknown>,
+): Promise<Case[]> {
   const ownCalls = callsOf(own);
   const cases = Object.entries(callsOf(app)).flatMap(([name, call]) => [
     caseOf(`${title}, ${name}`, call),
     { ...caseOf(`${title}, ${name}`, ownCalls[name]!), peer: 'its own opener' },
   ]);
+  for (const one of cases) await one.run(WARM_UP_CALLS);
   cases.at(-1)!.close = async () => {
     for (const part of [app, own.sagas, own.jobs, own.streams, own.store]) await part.close();
     await closeOthers();
@@ -101,7 +109,7 @@ async function embedded(): Promise<Case[]> {
     sagas: openCoordinator({ store: replicatedTransactions(ofSagas.state), transactions: sagas }),
   };
   const close = () => Promise.all([ofState.close(), ofSagas.close()]).then(() => rmSync(folder, { recursive: true }));
-  return [idle, ...compare('one member', app, own, close)];
+  return [idle, ...(await compare('one member', app, own, close))];
 }
 
 async function onPostgres(): Promise<Case[]> {

@@ -76,6 +76,6 @@ export interface AppEngine<State extends AnyState = AnyState> extends Pick<
   readonly state?: App<State>['state'] | undefined;
   /** Missing on Redis. */
   readonly transactions?: TransactionStore;
-  /** Closes what the parts share. Called after jobs, streams and the store have closed. */
+  /** Closes all parts, and then what they share. */
   close(): Promise<void>;
 }

@@ -86,14 +86,5 @@ function limiterOf(
 
 async function close({ engine, coordinator }: AppParts): Promise<void> {
   await drainApp({ ...engine, sagas: coordinator });
-  await closeEngine(engine);
-}
-
-/** Closes the parts of an engine, and then what they share. */
-export async function closeEngine(engine: Pick<AppEngine, 'jobs' | 'streams' | 'store' | 'close'>): Promise<void> {
-  try {
-    await Promise.all([engine.jobs.close(), engine.streams.close()]).finally(() => engine.store.close());
-  } finally {
-    await engine.close();
-  }
+  await engine.close();
 }

@@ -13,16 +13,20 @@ import { memoryJobs } from '../jobs/embedded/memory.js';
 import { memoryStreams } from '../stream/memory.js';
 import { MemoryTransactionStore } from '../transaction/store/memory.js';
 import { COMMON_KEYS, type AppEngine } from './app.js';
+import { closerOf } from './closer.js';
 
 /** All parts in memory, for an app without a state: they need no log. */
 export function memoryEngine(options: LinkOptions): AppEngine {
-  return {
+  const parts = {
     jobs: memoryJobs(pickOptions(options, `${LINK_KEYS} maxBytes`)),
     store: memoryStore(pickOptions(options, COMMON_KEYS)),
     streams: memoryStreams(pickOptions(options, LINK_KEYS)),
+  };
+  return {
+    ...parts,
     transactions: new MemoryTransactionStore(pickOptions(options, 'clock')),
     rateLimiter: (name, rule) => new MemoryRateLimiter({ ...rule, name }),
-    close: async () => {},
+    close: closerOf(parts),
   };
 }
 

@@ -4,17 +4,18 @@ import { checkNumber, checkOptionKeys } from '../../base/core/options.js';
 import { reasonOf } from '../../base/core/reason.js';
 import { checkClock } from '../../base/core/system.js';
 import { checkSignal, retryTemporary, withLimit } from '../../base/waiting/index.js';
+import { READY_TIMEOUT_MS, type ReadyOptions } from '../../replication/log/ready.js';
 import type { CoordinationStore } from '../coordination/store.js';
 import { BACK_OFF } from '../engine-client/link.js';
-import type { App, AppSettings } from './app.js';
+import type { AppSettings } from './app.js';
 
 /** `ready` of an app that is not a member: reads a key until the engine answers. */
 export async function untilAnswer(
   store: CoordinationStore,
   settings: AppSettings,
-  options: Parameters<App['ready']>[0] = {},
+  options: ReadyOptions = {},
 ): Promise<void> {
-  const { timeoutMs = 30_000, signal: given } = checkOptionKeys('ready', options, 'timeoutMs signal');
+  const { timeoutMs = READY_TIMEOUT_MS, signal: given } = checkOptionKeys('ready', options, 'timeoutMs signal');
   checkNumber('timeoutMs', timeoutMs, { min: 0, max: Infinity, integer: false });
   const clock = checkClock(settings.clock);
   let cause: unknown;

@@ -1,6 +1,6 @@
 /** How a command reaches one part of an app. */
 import type { AppEngine } from '../../services/app/app.js';
-import { closeEngine, noSagas } from '../../services/app/create-app.js';
+import { noSagas } from '../../services/app/create-app.js';
 import { GROUP } from '../../services/app/embedded/state.js';
 import { openPool } from '../../services/app/node/databases.js';
 import { connectAppMembers } from '../../services/app/node/member.js';
@@ -73,5 +73,5 @@ export async function partOnMembers<Name extends PartName, Options extends Conne
 }
 
 function partOf<Name extends PartName>(engine: AppEngine, name: Name): OpenPart<Name> {
-  return Object.assign(engine[name]!, { [Symbol.asyncDispose]: () => closeEngine(engine) });
+  return Object.assign(engine[name]!, { [Symbol.asyncDispose]: () => engine.close() });
 }

@@ -10,7 +10,7 @@ import { postgresDatabase } from '../../../src/io/sql/drivers.js';
 import { endStatement } from '../../../src/io/sql/end-statement.js';
 import { Loan } from '../../../src/io/sql/loan.js';
 import { ofPool } from '../../../src/io/sql/pools.js';
-import { forCall } from '../../../src/io/sql/share.js';
+import { besideEngines, forCall } from '../../../src/io/sql/share.js';
 
 /** A mock of a pool of `pg`. Statements wait until the test answers them. */
 function setUp(max: number) {
@@ -70,6 +70,17 @@ it.each([
   for (const name of 'abcdefghijXY') call(name);
   expect(await after(1)).toBe(names);
   expect(new Set([...running.values()].map(({ tag }) => tag)).size).toBe(names.length);
+});
+
+it('a share beside the engines neither waits for their connections nor takes them', async () => {
+  const { pool, call, after } = setUp(5);
+  for (const name of 'abcd') call(name);
+  await after(1);
+  const beside = besideEngines(postgresDatabase(pool, { clock: new VirtualClock() }), 2);
+  for (const name of 'pqr') void beside.connection((query) => query(`${name} 1`));
+  await after(1);
+  call('X');
+  expect(await after(1)).toBe('abcpqX');
 });
 
 it('serves renewals first, then the others in order, except those that have left', async () => {

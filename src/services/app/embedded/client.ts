@@ -1,7 +1,4 @@
 import { pickOptions } from '../../../base/core/options.js';
-import { checkClock } from '../../../base/core/system.js';
-import { withLimit } from '../../../base/waiting/index.js';
-import { READY_TIMEOUT_MS, type ReadyOptions } from '../../../replication/log/ready.js';
 import {
   CLIENT_KEYS,
   openClient,
@@ -15,7 +12,9 @@ import { storeOf, type StoreClient } from '../../coordination/embedded/client.js
 import { storeState } from '../../coordination/embedded/state.js';
 import type { ClientJobs } from '../../jobs/embedded/replica.js';
 import { clientStreams, type ClientStreams } from '../../stream/embedded/replica.js';
-import { closerOf, partsOfState, type EmbeddedParts, type OfApp } from './parts.js';
+import { closerOf } from '../closer.js';
+import { untilAnswer } from '../ready.js';
+import { partsOfState, type EmbeddedParts, type OfApp } from './parts.js';
 import { appState, GROUP, STORE_GROUP, STREAMS_GROUP } from './state.js';
 
 /** The parts of an application whose members are other processes. */
@@ -47,17 +46,13 @@ export function openAppClient<State extends AnyState, More extends object = obje
       openClient({ ...known, group, state: storeState });
     const store = Object.assign(storeOf(clientOf(STORE_GROUP), options), operator);
     const streams = clientStreams(clientOf(STREAMS_GROUP), operator, options);
-    const ready = async ({ signal, timeoutMs = READY_TIMEOUT_MS }: ReadyOptions = {}): Promise<void> => {
-      const limit = { clock: checkClock(options.clock), signal, timeoutMs, what: 'the cluster' };
-      await withLimit(limit, (either) => cluster.clusterStatus({ signal: either }));
-    };
     return {
       ...parts,
       store,
       jobs,
       streams,
       cluster,
-      ready,
+      ready: (given) => untilAnswer(store, options, given),
       close: closerOf({ jobs, streams, store }, () => cluster.close()),
     };
   } catch (error) {

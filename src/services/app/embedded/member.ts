@@ -18,7 +18,8 @@ import type { CoordinationStore } from '../../coordination/store.js';
 import { operated } from '../../engine-client/member.js';
 import type { MemberJobs } from '../../jobs/embedded/replica.js';
 import { Records, type MemberStreams, type Platform, type StreamsLimits } from '../../stream/embedded/replica.js';
-import { closerOf, partsOfState, type AppLimits, type EmbeddedParts, type OfApp } from './parts.js';
+import { closerOf } from '../closer.js';
+import { partsOfState, type AppLimits, type EmbeddedParts, type OfApp } from './parts.js';
 import { appState, GROUP, sharesOf, STORE_GROUP, STREAMS_GROUP } from './state.js';
 
 /** What a member takes beyond the options of a replica. */

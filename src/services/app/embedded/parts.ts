@@ -70,16 +70,3 @@ export function partsOfState<State extends AnyState>(
       new EmbeddedRateLimiter((signal) => limits.with({ signal }), { ...shared, ...checkOptions('rule', rule), name }),
   };
 }
-
-/** Makes {@link EmbeddedParts.close}. The store closes after the handlers have ended, since they may hold locks. */
-export function closerOf(
-  { jobs, streams, store }: Pick<EmbeddedParts, 'jobs' | 'streams' | 'store'>,
-  closeHost: () => Promise<void>,
-): () => Promise<void> {
-  let closing: Promise<unknown> | undefined;
-  return async () => {
-    await (closing ??= Promise.all([jobs.close(), streams.close()])
-      .finally(() => store.close())
-      .finally(closeHost));
-  };
-}

@@ -3,7 +3,7 @@ import { checkOptions, checkProtectedKeys } from '../../../base/core/options.js'
 import type { AnyState } from '../../../replication/state/define.js';
 import { stopping } from '../../engine-client/node/stopping.js';
 import type { App, AppEngine } from '../app.js';
-import { closeEngine, createApp, noSagas } from '../create-app.js';
+import { createApp, noSagas } from '../create-app.js';
 import { APP_KEYS, type AppOptions } from './options.js';
 import { readAppUrl, type AppPlace, type ServerPlace } from './place.js';
 
@@ -31,7 +31,7 @@ export async function openApp<State extends AnyState = AnyState>(
     const state = options.state && engine.state;
     return stopping(createApp({ ...engine, state } as unknown as AppEngine<State>, options), options);
   } catch (error) {
-    await closeEngine(engine);
+    await engine.close();
     throw error;
   }
 }

@@ -8,6 +8,7 @@ import { LINK_KEYS, type Part } from '../../engine-client/link.js';
 import { connectRedisJobs } from '../../jobs/redis/connect.js';
 import { connectRedisStreams } from '../../stream/redis/connect.js';
 import { COMMON_KEYS, type AppEngine } from '../app.js';
+import { closerOf } from '../closer.js';
 import type { AppOptions } from './options.js';
 import type { ServerPlace } from './place.js';
 
@@ -28,7 +29,8 @@ export async function openRedis(place: ServerPlace, options: AppOptions): Promis
     opened.push(store);
     const jobs = await connectRedisJobs(link);
     opened.push(jobs);
-    return { store, jobs, streams: await connectRedisStreams(link), ...limits };
+    const parts = { store, jobs, streams: await connectRedisStreams(link) };
+    return { ...parts, rateLimiter: limits.rateLimiter, close: closerOf(parts, () => limits.close()) };
   } catch (error) {
     await Promise.all(opened.map((part) => part.close()));
     throw error;

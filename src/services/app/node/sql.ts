@@ -15,6 +15,7 @@ import { SqlJobs } from '../../jobs/sql/sql-jobs.js';
 import { SqlStreams } from '../../stream/sql/sql-streams.js';
 import { TransactionTable } from '../../transaction/store/table.js';
 import { COMMON_KEYS, type AppEngine } from '../app.js';
+import { closerOf } from '../closer.js';
 import { openPool } from './databases.js';
 import type { AppOptions } from './options.js';
 import { tablesOf, type ServerPlace } from './place.js';
@@ -44,7 +45,7 @@ export async function openSql(place: ServerPlace, options: AppOptions): Promise<
     });
     const rateLimiter: AppEngine['rateLimiter'] = (name, rule) =>
       new SqlRateLimiter({ ...rule, name, database, table: tables.limits });
-    return { store, jobs, streams, transactions, rateLimiter, close };
+    return { store, jobs, streams, transactions, rateLimiter, close: closerOf({ store, jobs, streams }, close) };
   } catch (error) {
     await close();
     throw error;

@@ -1,0 +1,14 @@
+import type { AppEngine } from './app.js';
+
+/** Makes `close` of an engine. The store closes after the handlers have ended, since they may hold locks. */
+export function closerOf(
+  { jobs, streams, store }: Pick<AppEngine, 'jobs' | 'streams' | 'store'>,
+  closeShared?: () => Promise<void>,
+): () => Promise<void> {
+  let closing: Promise<unknown> | undefined;
+  return async () => {
+    await (closing ??= Promise.all([jobs.close(), streams.close()])
+      .finally(() => store.close())
+      .finally(closeShared));
+  };
+}
