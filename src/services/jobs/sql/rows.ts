@@ -73,7 +73,7 @@ export function fitting<Item extends { readonly bytes: number }>(items: readonly
 }
 
 export const JOB = raw(`seq, path, job_key, priority, input, meta, stage, attempts, token, children, added_at, run_at,
-  finished_at, progress, checkpoint, outcome, parent`);
+  parent, finished_at, progress, checkpoint, outcome`);
 
 export function jobOf(queue: string, row: Row): StoredJob {
   const outcome = textOrNull(row['outcome']);
