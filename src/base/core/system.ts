@@ -10,7 +10,8 @@ import { encoder } from './utf8.js';
 export const systemClock: Clock = {
   now: () => performance.now(),
   after(ms, callback) {
-    const timer: unknown = setTimeout(callback, Math.min(Math.max(ms, 0), 0x7fff_ffff));
+    // Platforms drop fractions. The timer would fire early, and a caller with a deadline would need a second one.
+    const timer: unknown = setTimeout(callback, Math.min(Math.max(Math.ceil(ms), 0), 0x7fff_ffff));
     if (typeof timer === 'object' && timer !== null && 'unref' in timer) (timer as { unref(): void }).unref();
     return () => clearTimeout(timer as ReturnType<typeof setTimeout>);
   },

@@ -35,7 +35,8 @@ export abstract class LeaderLogMachine<Message, Command, Output, State extends L
   /** The next deadline. */
   get wakeAt(): number {
     const { state, protocol } = this.#server;
-    const { election, heartbeat, quorum, introduction, transfer } = state.timers;
+    const { election, quorum, introduction, transfer } = state.timers;
+    const heartbeat = state.peers.length === 0 ? Infinity : state.timers.heartbeat; // nobody would get it
     return Math.min(election, heartbeat, quorum, introduction, transfer, protocol.wakeAt?.(this.#server) ?? Infinity);
   }
 

@@ -90,7 +90,8 @@ export class Dispatcher {
       displaced: () => (this.#deputyUntil = -Infinity), // until the leader asks again
       tooSlow: (ms, wasMigration, run) => this.#tooSlow(ms, wasMigration, run),
     });
-    this.#stopLooking = every(clock, LOOK_EVERY_MS, async () => this.look());
+    const needsPrimary = machine.contents.store.canRedo;
+    this.#stopLooking = needsPrimary ? every(clock, LOOK_EVERY_MS, async () => this.look()) : () => {};
   }
 
   /** Whether another member leads. */

@@ -13,7 +13,6 @@ import { storeState } from '../../coordination/embedded/state.js';
 import type { ClientJobs } from '../../jobs/embedded/replica.js';
 import { clientStreams, type ClientStreams } from '../../stream/embedded/replica.js';
 import { closerOf } from '../closer.js';
-import { untilAnswer } from '../ready.js';
 import { partsOfState, type EmbeddedParts, type OfApp } from './parts.js';
 import { appState, GROUP, STORE_GROUP, STREAMS_GROUP } from './state.js';
 
@@ -52,7 +51,6 @@ export function openAppClient<State extends AnyState, More extends object = obje
       jobs,
       streams,
       cluster,
-      ready: (given) => untilAnswer(store, options, given),
       close: closerOf({ jobs, streams, store }, () => cluster.close()),
     };
   } catch (error) {

@@ -160,7 +160,7 @@ class Replicas<State extends AnyState> {
       { member },
     );
     const close = closerOf({ jobs, streams, store }, () => this.#stop().finally(() => this.#records.close()));
-    return { ...parts, store, jobs, streams, member: host, ready: (options) => host.ready(options), close };
+    return { ...parts, store, jobs, streams, member: host, close };
   }
 
   /** Closing this store ends only its own sessions: the member goes on serving the other processes. */

@@ -1,6 +1,5 @@
 import { checkOptions, pickOptions } from '../../../base/core/options.js';
 import { checkClock } from '../../../base/core/system.js';
-import type { ReadyOptions } from '../../../replication/log/ready.js';
 import type { WithParts, WithRoom } from '../../../replication/state/client.js';
 import type { AnyState, Calls } from '../../../replication/state/define.js';
 import type {
@@ -44,8 +43,6 @@ export interface EmbeddedParts<State extends AnyState = AnyState> {
   /** The store of sagas. */
   readonly transactions: TransactionStore;
   readonly rateLimiter: (name: string, options: SharedRateLimiterOptions) => SharedRateLimiter;
-  /** Resolves when the cluster works. */
-  readonly ready: (options?: ReadyOptions) => Promise<void>;
   /** Closes all parts, and then the member or the client. */
   readonly close: () => Promise<void>;
 }

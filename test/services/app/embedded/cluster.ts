@@ -49,7 +49,7 @@ export class Cluster {
   /** Starts all members, and returns the first, which then leads. */
   async startAll<State extends AnyState>(options: Partial<AppReplicaOptions<State>> = {}): Promise<AppMember<State>> {
     const [first] = await Promise.all(this.#ids.map((id) => this.start(id, options)));
-    await first!.ready();
+    await first!.member.ready();
     await first!.member.transferLeadership(this.#ids[0]);
     return first!;
   }

@@ -74,7 +74,9 @@ it('refuses the directory of another opener, which refuses that of an applicatio
   await writeToAll(app, 'one');
   await app.close();
   for (const [name, open] of Object.entries({ openState, openStore, openJobs, openStreams })) {
-    await (await open(at(name))).close();
+    const other = await open(at(name));
+    await ('member' in other ? other.member : other).ready();
+    await other.close();
     const before = [name, 'app'].flatMap(contentsOf);
     await expect(openAppMember(at(name))).rejects.toMatchObject(refusal);
     await expect(open(at('app'))).rejects.toMatchObject(refusal);

@@ -1,8 +1,9 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { Mutex } from '../../../../src/entries/coordination.js';
 import { counter, defineState, map } from '../../../../src/entries/state.js';
 import { openCoordinator, saga } from '../../../../src/entries/transaction.js';
 import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
+import { Gate } from '../../../../src/replication/state/stateful-set/gate.js';
 import { Store } from '../../../../src/replication/state/store.js';
 import '../../../../src/services/app/embedded/add-job-type.js';
 import { openAppClient } from '../../../../src/services/app/embedded/client.js';
@@ -54,14 +55,13 @@ describe('a member of an application', () => {
     inCluster('abc', async (cluster) => {
       const a = await cluster.startAll({ state: shop, trailingEntries: 0, maxTrailingEntries: 0 });
       const client = cluster.client();
-      await client.ready();
       await cluster.stop('c');
       await Promise.all([writeToAll(a, 'one'), writeToAll(client, 'two'), a.state.add('x', [])]);
       await a.member.node.snapshot();
       await writeToAll(a, 'three');
       for (const id of ['c', 'a']) {
         const app = await cluster.start(id, { state: shop });
-        await app.ready();
+        await app.member.ready();
         expect(await countAll(app)).toEqual([3, 3, 3, 3, 3]);
         expect(await app.state.get('x')).toBe('open');
         expect(app.member.status().snapshotIndex).toBeGreaterThan(0);
@@ -139,6 +139,25 @@ describe('a member of an application', () => {
     }),
   );
 
+  it(
+    'sets few timers while it is alone and idle',
+    inCluster('a', async (cluster) => {
+      await cluster.startAll();
+      await cluster.pass(3000);
+      const after = vi.spyOn(cluster.clock, 'after');
+      await cluster.pass(10_000);
+      expect(after.mock.calls.length).toBeLessThan(80);
+    }),
+  );
+
+  it(
+    'serves the store outside the gate of a pod',
+    inCluster('a', async (cluster) => {
+      await cluster.start('a', { transport: new Gate(cluster.network.transport('a')) });
+      expect(await cluster.client().store.get('k')).toBeNull();
+    }),
+  );
+
   it.each([{ pollMs: -1 }, { electionTimeoutMs: -1 }])('frees its channels after a start with %o', (wrong) =>
     inCluster('a', async (cluster) => {
       const place = { transport: cluster.network.transport('x'), members: { x: null } };
@@ -198,7 +217,7 @@ describe('a release of the state of an application', () => {
     inCluster('a', async (cluster) => {
       await (await cluster.startAll({ state: release(2) })).state.add();
       const a = await cluster.start('a', { state: release(3, true) });
-      for (const call of [a.ready, a.state.add, a.state.get])
+      for (const call of [() => a.member.ready(), a.state.add, a.state.get])
         await expect(call()).rejects.toMatchObject({ code: 'migration-failed' });
       await new Mutex(a.store, 'books').run(() => writeToAll(a, 'one'));
       expect(await countAll(cluster.client())).toEqual([1, 1, 1, 1, 1]);
@@ -240,11 +259,11 @@ describe('a release of the state of an application', () => {
       await writeToAll(a, 'one');
       const c = await cluster.start('c', { state: release(2) });
       expect(await c.state.add()).toBe(1);
-      await (await cluster.start('c', { state: release(3) })).ready();
+      await (await cluster.start('c', { state: release(3) })).member.ready();
       await cluster.pass(3000);
       expect(await cluster.client(release(3)).state.get()).toBe(101);
       await cluster.stop('c');
-      await a.ready();
+      await a.member.ready();
       await writeToAll(a, 'two');
       expect(await countAll(a)).toEqual([2, 2, 2, 2, 2]);
       expect(cluster.errors).toEqual([]);
