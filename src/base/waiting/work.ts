@@ -32,6 +32,7 @@ let isInStopFunction: (() => boolean) | undefined;
 
 /** Registers work until the returned function is called. The part must keep that function, which holds the work. */
 export function addWork(work: Work): Cancel {
+  // eslint-disable-next-line no-restricted-globals -- only work that can never run again is collected
   const reference = new WeakRef(work);
   open.add(reference);
   return Object.assign(() => void open.delete(reference), { work });
