@@ -16,7 +16,7 @@ const nodeFiles = [
   'src/traffic/rpc/grpc/**/*.ts',
   'src/services/coordination/{etcd-server/**/*,zookeeper/**/*,nats/dial}.ts',
   'src/services/transaction/rabbitmq/publisher.ts',
-  'src/tools/{cli,supervisor/run,supervisor/agent}/**/*.ts',
+  'src/tools/{cli,supervisor/run,supervisor/agent,testing/app}/**/*.ts',
   'src/tools/{supervisor/notify,inspect/page/files}.ts',
 ];
 /** Named `node` for a member of a cluster, not for Node.js. */

@@ -18,7 +18,7 @@ const SECTIONS = {
   Transactions: 'transactions databases orms outbox engines/rabbitmq commit',
   'Reach consensus': 'raft paxos registers zab primary-backup quorum sessions',
   'Send and store bytes': 'transport requests codec storage host',
-  'Test your system': 'testing explorer linearizability conformance',
+  'Test your system': 'app-testing testing explorer linearizability conformance',
   Operate: 'production operations outgrowing inspect metrics stateful-set supervisor config errors',
   Recover: `disasters/index disasters/lost-disk disasters/lost-majority disasters/restore disasters/full-disk
     disasters/old-copy disasters/new-addresses disasters/other-cluster disasters/wrong-clock`,

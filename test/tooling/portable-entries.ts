@@ -14,6 +14,7 @@ const needNode = [
   'quorate/jobs/node',
   'quorate/stream/node',
   'quorate/state/node',
+  'quorate/app/testing',
   'quorate/membership/node',
   'quorate/transaction/rabbitmq',
   'quorate/transport/tcp',

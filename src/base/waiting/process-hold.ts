@@ -1,5 +1,6 @@
 import type { Cancel, Clock } from '../core/clock.js';
 import { systemClock } from '../core/system.js';
+import type { SimulatedClock } from './simulated.js';
 
 /** A timer of Node.js. That of a browser is a number, and has neither method. */
 interface Timer {
@@ -20,6 +21,8 @@ let holds = 0;
  * virtual one.
  */
 export function holdProcess(clock: Clock): Cancel {
+  const simulated: SimulatedClock = clock;
+  if (simulated.hold !== undefined) return simulated.hold();
   if (clock.after !== systemClock.after) return () => {};
   timer ??= setInterval(() => {}, RARELY_MS) as Timer;
   if (holds++ === 0) timer.ref?.();

@@ -1,5 +1,6 @@
 import { JUMP_MS, SteadyWall } from '../../base/clock/steady.js';
 import type { Clock } from '../../base/core/clock.js';
+import { withLeaps } from '../../base/waiting/index.js';
 
 /** How fast the time of a log runs while it is ahead of the clocks, so that they catch up. */
 const SLOWED = 0.99;
@@ -17,9 +18,9 @@ export class StateClock {
   #logOffset = -Infinity;
 
   constructor(clock: Clock) {
-    this.#clock = clock;
-    this.#own = new SteadyWall(clock);
-    this.#offset = this.#own.read() - clock.now();
+    this.#clock = withLeaps(clock);
+    this.#own = new SteadyWall(this.#clock);
+    this.#offset = this.#own.read() - this.#clock.now();
   }
 
   /** The time for a command or a query: whole milliseconds since the Unix epoch. */

@@ -2,7 +2,14 @@ import { ClosedError, isQuorateError, QuorateError } from '../../base/core/error
 import { Histogram, type HistogramStatus } from '../../base/core/histogram.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { onErrorIn, reporter, type LogOptions, type Report } from '../../base/core/report.js';
-import { holdProcess, pauseInBackground, retryForever, soon, WakeablePause } from '../../base/waiting/index.js';
+import {
+  expectWork,
+  holdProcess,
+  pauseInBackground,
+  retryForever,
+  soon,
+  WakeablePause,
+} from '../../base/waiting/index.js';
 import { drain, Runner } from '../../base/waiting/runner.js';
 import { verdictOf } from '../../base/waiting/verdict.js';
 import { addWork } from '../../base/waiting/work.js';
@@ -202,7 +209,7 @@ export class Worker implements AsyncDisposable {
       if (!this.#leases.canExchange) await new Promise<void>((resolve) => soon(clock, resolve));
       if (signal.aborted) return;
       const waitMs = this.#room() > 0 ? await this.#claim() : Infinity;
-      if (waitMs > 0) await this.#pause.wait(Math.min(waitMs, pollMs), signal);
+      if (waitMs > 0) await this.#pause.wait(expectWork(clock, waitMs, pollMs), signal);
     }
   }
 

@@ -3,6 +3,27 @@ import type { Mutant } from '../../mutants.js';
 /** Bugs that the tools for tests have had, or might. Each must be found by its suite. */
 export const testingMutants: readonly Mutant[] = [
   {
+    name: 'a crashed process still gets callbacks',
+    suite: 'test/tools/testing/app/processes.test.ts',
+    file: 'tools/testing/app/process.ts',
+    find: 'if (this.#isAlive) this.enter(callback);',
+    replace: 'this.enter(callback);',
+  },
+  {
+    name: 'a leap passes work that is due',
+    suite: 'test/tools/testing/app/idle-time.test.ts',
+    file: 'tools/testing/state/timeline.ts',
+    find: 'this.#now <= this.#busyUntil',
+    replace: 'false',
+  },
+  {
+    name: 'a sync of one record file saves all',
+    suite: 'test/tools/testing/app/processes.test.ts',
+    file: 'tools/testing/app/files.ts',
+    find: 'names.includes(name)',
+    replace: 'true',
+  },
+  {
     name: 'a virtual clock moves by what is no number',
     suite: 'test/tools/testing/virtual-clock.test.ts',
     file: 'tools/testing/virtual-clock.ts',

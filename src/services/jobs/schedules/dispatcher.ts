@@ -3,7 +3,7 @@ import { isTemporary } from '../../../base/core/error-meaning.js';
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
-import { backOffMs, pauseInBackground, WakeablePause } from '../../../base/waiting/index.js';
+import { backOffMs, expectWork, pauseInBackground, WakeablePause } from '../../../base/waiting/index.js';
 import { BACK_OFF } from '../../engine-client/link.js';
 import { MAX_BATCH, type StoredSchedule } from '../engine.js';
 import type { Link } from '../link.js';
@@ -59,7 +59,7 @@ export class ScheduleDispatcher {
       try {
         const waitMs = await this.#dispatch();
         failures = 0;
-        await pause.wait(Math.min(waitMs, 4 * pollMs, LOOK_MS), this.#signal);
+        await pause.wait(expectWork(clock, waitMs, Math.min(4 * pollMs, LOOK_MS)), this.#signal);
       } catch (error) {
         this.#fail(error, ++failures === LASTING_FAILURES);
         const isPassing = isTemporary(error) || isQuorateError(error, 'queue-full');

@@ -1,7 +1,7 @@
 import type { Clock } from '../../../base/core/clock.js';
 import { ClosedError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import type { Report } from '../../../base/core/report.js';
-import { backOffMs, holdProcess, WakeablePause } from '../../../base/waiting/index.js';
+import { backOffMs, expectWork, holdProcess, WakeablePause } from '../../../base/waiting/index.js';
 import { BACK_OFF } from '../../engine-client/link.js';
 import { advance, lossesOf, type Step } from './plan.js';
 import { GRACE_MS, readRecord, type Open, type ScheduleRecord } from './record.js';
@@ -81,12 +81,12 @@ export class ScheduleLoop {
   }
 
   async #run(): Promise<void> {
-    const { random, report } = this.#options;
+    const { clock, random, report } = this.#options;
     const { signal } = this.#closed;
     for (let failures = 0; !signal.aborted;) {
       let waitMs: number;
       try {
-        waitMs = Math.min(await this.#look(signal), LOOK_MS * (1 - random() / 4));
+        waitMs = expectWork(clock, await this.#look(signal), LOOK_MS * (1 - random() / 4));
         failures = 0;
       } catch (error) {
         if (signal.aborted || isQuorateError(error, 'closed')) return void this.close();

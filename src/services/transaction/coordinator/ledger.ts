@@ -1,4 +1,4 @@
-import { retryTemporary } from '../../../base/waiting/index.js';
+import { expectWork, retryTemporary } from '../../../base/waiting/index.js';
 import { fullReasonOf } from '../../../io/sql/errors.js';
 import type { Query } from '../../../io/sql/query.js';
 import { jointWorks, type JointWork } from '../branch.js';
@@ -151,10 +151,11 @@ export class Ledger {
    * @throws ClaimLost
    */
   async giveBack(change: Release, events: readonly string[]): Promise<number> {
-    const { store } = this.#settings;
+    const { store, clock, pollMs } = this.#settings;
     const { id, token } = this;
     const wakeOn = [...events, `${RETRY}${token}`];
     const dueInMs = Math.min(change.dueInMs, MAX_DUE_MS);
+    expectWork(clock, dueInMs, pollMs);
     if (events.length > 0) {
       const suspend: Send = (whole) =>
         store.suspend?.(id, token, whole, wakeOn) ?? suspendByUpdates(store, id, token, whole, wakeOn);

@@ -3,8 +3,7 @@ import type { NodeId } from '../../../base/core/node-id.js';
 import { checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { pauseInBackground } from '../../../base/waiting/index.js';
 import type { AnyState } from '../../../replication/state/define.js';
-import type { MemberProcess } from './member-process.js';
-import type { Members } from './members.js';
+import type { Member, Members } from './members.js';
 import { checkDisturbances, type Disturbances } from './network.js';
 import type { World } from './world.js';
 
@@ -46,15 +45,21 @@ const DISTURBANCES: Disturbances = { loss: 0.01, duplication: 0.01, maxDelayMs: 
 /** The longest time before the first fault, of a fault, and between two, in election timeouts. */
 const [FIRST, FAULT, CALM] = [0.1, 3, 3];
 
+/** The share of faults that are freezes, where members can freeze. */
+const FREEZES = 0.2;
+
 /** Strikes a cluster with one random fault after the other. Each ends soon, so that calls can succeed within their time limit. */
 export class RandomFaults {
   readonly #world: World;
   readonly #members: Members;
   readonly #random: () => number;
+  readonly #longestMs: number | undefined;
   /** Those of the workload that runs; `null` if none does. */
   #options: FaultOptions | null = null;
 
-  constructor(world: World, members: Members) {
+  /** @param longestMs - lets a few faults last up to this long, so that leases run out */
+  constructor(world: World, members: Members, longestMs?: number) {
+    this.#longestMs = longestMs;
     this.#world = world;
     this.#members = members;
     this.#random = world.random('faults');
@@ -91,24 +96,35 @@ export class RandomFaults {
   }
 
   async #strikeUntil(signal: AbortSignal): Promise<void> {
-    const { timeline, settings } = this.#world;
-    const goesOnAfter = async (elections: number): Promise<boolean> => {
-      const ms = Math.ceil(this.#random() * elections * settings.electionTimeoutMs);
+    const { timeline } = this.#world;
+    const goesOnAfter = async (ms: number): Promise<boolean> => {
       await pauseInBackground(timeline.clock, ms, signal);
       timeline.noteActivity();
       return !signal.aborted && !this.#members.isClosed;
     };
-    for (let calm = FIRST; await goesOnAfter(calm); calm = CALM) {
-      await this.#strike();
-      if (await goesOnAfter(FAULT)) await this.#undo();
+    for (let calm = FIRST; await goesOnAfter(this.#upTo(calm)); calm = CALM) {
+      if ((await this.#strike()) && (await goesOnAfter(this.#faultMs()))) await this.#undo();
     }
   }
 
-  async #strike(): Promise<void> {
+  #upTo(elections: number): number {
+    return Math.ceil(this.#random() * elections * this.#world.settings.electionTimeoutMs);
+  }
+
+  #faultMs(): number {
+    return this.#longestMs === undefined ? this.#upTo(FAULT) : Math.ceil(this.#random() ** 3 * this.#longestMs);
+  }
+
+  /** Returns `false` if the fault has ended by itself. */
+  async #strike(): Promise<boolean> {
     const { network } = this.#world;
     const { all, running, leader } = this.#members;
     const victim = (this.#random() < 0.5 ? leader : undefined) ?? running[Math.floor(this.#random() * running.length)];
-    if (victim === undefined) return;
+    if (victim === undefined) return true;
+    if (victim.freeze !== undefined && this.#random() < FREEZES) {
+      await victim.freeze(this.#faultMs());
+      return false;
+    }
     const draw = this.#random();
     if (draw < 0.5) {
       const victims = draw < 0.1 ? running : [victim];
@@ -126,6 +142,7 @@ export class RandomFaults {
       this.#note('partition', side);
       network.partition([side, others.filter((member) => !side.includes(member))].map(idsOf));
     }
+    return true;
   }
 
   async #undo(): Promise<void> {
@@ -147,11 +164,11 @@ export class RandomFaults {
     await this.#members.catchUp();
   }
 
-  #note(type: Fault['type'], members: readonly MemberProcess[]): void {
+  #note(type: Fault['type'], members: readonly Member[]): void {
     this.#options?.onFault?.({ atMs: this.#world.timeline.clock.now(), type, members: idsOf(members) });
   }
 }
 
-function idsOf(members: readonly MemberProcess[]): NodeId[] {
+function idsOf(members: readonly Member[]): NodeId[] {
   return members.map(({ id }) => id);
 }

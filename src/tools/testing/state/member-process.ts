@@ -10,6 +10,7 @@ import type { AnyState } from '../../../replication/state/define.js';
 import type { CollectionMachine } from '../../../replication/state/machine.js';
 import { openReplicaOn, type NodeParts, type Replica, type ReplicaNode } from '../../../replication/state/replica.js';
 import { SlowJournal } from './disk.js';
+import type { Member } from './members.js';
 import { checkDefinition } from './options.js';
 import type { World } from './world.js';
 
@@ -23,7 +24,7 @@ interface Run {
 }
 
 /** A member across its crashes and restarts: its disk, its wall clock, and the replica that runs now. */
-export class MemberProcess {
+export class MemberProcess implements Member {
   readonly id: NodeId;
   /** The program that it runs, or ran last. */
   definition: AnyState;

@@ -2,7 +2,7 @@ import { ClosedError, InvalidOptionError, QuorateError } from '../../../base/cor
 import type { NodeId } from '../../../base/core/node-id.js';
 import { pause } from '../../../base/waiting/index.js';
 import type { AnyState } from '../../../replication/state/define.js';
-import { MemberProcess } from './member-process.js';
+import type { Replica, ReplicaNode } from '../../../replication/state/replica.js';
 import type { World } from './world.js';
 
 /**
@@ -14,20 +14,36 @@ const ANNOUNCE_MS = 2000;
 /** How many election timeouts the search for a leader takes at most, and how often it looks in each. */
 const [ELECTIONS, LOOKS] = [30, 100];
 
+/** A member of a test, across its crashes and restarts. */
+export interface Member {
+  readonly id: NodeId;
+  readonly definition: AnyState;
+  clockOffsetMs: number;
+  readonly isRunning: boolean;
+  readonly isDown: boolean;
+  readonly replica: Pick<Replica<AnyState, ReplicaNode>, 'node' | 'ready'>;
+  start(definition: AnyState): Promise<void>;
+  crash(): Promise<void>;
+  stop(): Promise<void>;
+  /** Only the members of an app can freeze. */
+  readonly isFrozen?: boolean;
+  freeze?(ms: number): Promise<void>;
+}
+
 /** The members of a test. The promises here do not move the clock. */
-export class Members {
-  readonly all: readonly MemberProcess[];
+export class Members<Process extends Member = Member> {
+  readonly all: readonly Process[];
   readonly #world: World;
   /** Starts and stops that are under way. */
   readonly #changes = new Set<Promise<unknown>>();
   #isClosed = false;
 
-  constructor(world: World, definition: AnyState) {
+  constructor(world: World, create: (id: NodeId) => Process) {
     this.#world = world;
-    this.all = world.settings.ids.map((id) => new MemberProcess(id, definition, world));
+    this.all = world.settings.ids.map(create);
   }
 
-  get running(): MemberProcess[] {
+  get running(): Process[] {
     return this.all.filter(({ isRunning }) => isRunning);
   }
 
@@ -36,7 +52,7 @@ export class Members {
   }
 
   /** The member that a majority follows and reaches now. */
-  get leader(): MemberProcess | undefined {
+  get leader(): Process | undefined {
     return this.running.find((member) => {
       const followers = this.#reachedBy(member).filter(({ replica }) => replica.node.status().leader === member.id);
       return followers.includes(member) && this.#isMajority(followers);
@@ -49,7 +65,7 @@ export class Members {
   }
 
   /** @throws InvalidOptionError for an unknown id */
-  get(id: NodeId): MemberProcess {
+  get(id: NodeId): Process {
     this.checkOpen();
     const member = this.all.find((one) => one.id === id);
     if (member !== undefined) return member;
@@ -67,30 +83,30 @@ export class Members {
     }
   }
 
-  async start(member: MemberProcess, definition: AnyState): Promise<void> {
+  async start(member: Process, definition: AnyState): Promise<void> {
     this.checkOpen();
     await this.#track(member.start(definition));
   }
 
-  stop(member: MemberProcess): Promise<void> {
+  stop(member: Process): Promise<void> {
     return this.#track(member.stop());
   }
 
   /** Starts a member, and waits until it works if it reaches a majority. */
-  async restart(member: MemberProcess, definition: AnyState): Promise<void> {
+  async restart(member: Process, definition: AnyState): Promise<void> {
     await this.start(member, definition);
     await this.settleStart([member]);
   }
 
   /** Waits until members that were started have caught up, and the commands of their programs can be called. */
-  async settleStart(members: readonly MemberProcess[]): Promise<void> {
+  async settleStart(members: readonly Process[]): Promise<void> {
     if (!members.some((member) => this.#reachesMajority(member))) return;
     await this.catchUp(members);
     await pause(this.#world.timeline.clock, ANNOUNCE_MS);
   }
 
   /** Waits until those members that reach a majority have applied all that was acknowledged. */
-  async catchUp(members: readonly MemberProcess[] = this.all): Promise<void> {
+  async catchUp(members: readonly Process[] = this.all): Promise<void> {
     const timeoutMs = ELECTIONS * Math.max(this.#world.settings.electionTimeoutMs, 1000);
     for (const member of members) if (this.#reachesMajority(member)) await member.replica.ready({ timeoutMs });
   }
@@ -120,15 +136,16 @@ export class Members {
     return change.finally(() => this.#changes.delete(change));
   }
 
-  #reachesMajority(member: MemberProcess): boolean {
+  #reachesMajority(member: Process): boolean {
     return member.isRunning && this.#isMajority(this.#reachedBy(member));
   }
 
-  #reachedBy(member: MemberProcess): MemberProcess[] {
-    return this.running.filter(({ id }) => this.#world.network.links(member.id, id));
+  #reachedBy(member: Process): Process[] {
+    if (member.isFrozen === true) return [];
+    return this.running.filter(({ id, isFrozen }) => isFrozen !== true && this.#world.network.links(member.id, id));
   }
 
-  #isMajority(members: readonly MemberProcess[]): boolean {
+  #isMajority(members: readonly Process[]): boolean {
     return 2 * members.length > this.all.length;
   }
 }

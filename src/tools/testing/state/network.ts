@@ -11,7 +11,7 @@ export interface Disturbances {
   readonly loss?: number;
   /** The share of messages that arrive twice, from 0 to 1. */
   readonly duplication?: number;
-  /** Each message takes a random time up to this, in milliseconds. So messages overtake each other. */
+  /** Each message takes a random time up to this, in milliseconds. In a test cluster, messages then overtake each other. */
   readonly maxDelayMs?: number;
   /** Each write to a journal takes a random time up to this, in milliseconds. A crash loses the writes under way. */
   readonly maxWriteMs?: number;
@@ -41,8 +41,12 @@ export class FaultyNetwork {
   readonly #isolated = new Set<NodeId>();
   /** The side of each node in the partition. Nodes without a side reach all others. */
   #sides: ReadonlyMap<NodeId, number> = new Map();
+  readonly #isLikeTcp: boolean;
+  #clients = 0;
 
-  constructor(members: readonly NodeId[], clock: Clock, random: () => number) {
+  /** @param isLikeTcp - whether messages keep their order, and take at least a millisecond */
+  constructor(members: readonly NodeId[], clock: Clock, random: () => number, isLikeTcp = false) {
+    this.#isLikeTcp = isLikeTcp;
     this.#ids = new Set(members);
     this.#clock = clock;
     this.#random = random;
@@ -51,6 +55,12 @@ export class FaultyNetwork {
   /** The ids of all members and clients. */
   get ids(): NodeId[] {
     return [...this.#ids];
+  }
+
+  newClientId(): NodeId {
+    let id = `client-${++this.#clients}`;
+    while (this.#ids.has(id)) id += '-1'; // a member has this name
+    return id;
   }
 
   /** Opens the transport of a member or a client. */
@@ -108,11 +118,14 @@ export class FaultyNetwork {
   #disturbed(channel: Channel, reaches: (from: NodeId) => boolean): Channel {
     const listen = (listener: ChannelListener): (() => void) => {
       let isListening = true;
+      const lines = new Map<NodeId, unknown[]>();
       const stop = channel.listen({
-        message: (from, message) =>
-          this.#deliver(() => {
+        message: (from, sent) => {
+          if (!lines.has(from)) lines.set(from, []);
+          this.#deliver(sent, this.#isLikeTcp ? lines.get(from)! : [], (message) => {
             if (isListening && reaches(from)) listener.message(from, message);
-          }),
+          });
+        },
         peer: (id, up) => listener.peer?.(id, up),
       });
       return () => {
@@ -122,17 +135,21 @@ export class FaultyNetwork {
     };
     return {
       name: channel.name,
-      supports: { ...channel.supports, ordered: false },
+      supports: { ...channel.supports, ordered: this.#isLikeTcp },
       send: (to, message) => channel.send(to, message),
       trySend: (to, message) => trySend(channel, to, message),
       listen,
     };
   }
 
-  #deliver(arrive: () => void): void {
-    const { loss, duplication, maxDelayMs } = this.disturbances;
+  /** @param line - the messages under way that this one must not overtake */
+  #deliver(message: unknown, line: unknown[], receive: (message: unknown) => void): void {
+    const { loss, duplication } = this.disturbances;
+    const maxDelayMs = Math.max(this.disturbances.maxDelayMs, this.#isLikeTcp ? 1 : 0);
+    const arrive = (): void => receive(line.shift());
     if (this.#random() < loss) return;
     for (let copies = this.#random() < duplication ? 2 : 1; copies > 0; copies--) {
+      line.push(message);
       if (maxDelayMs === 0) arrive();
       else this.#clock.after(Math.ceil(this.#random() * maxDelayMs), arrive);
     }

@@ -4,6 +4,7 @@ import { checkList, checkNumber } from '../../../base/core/options.js';
 import type { AnyState } from '../../../replication/state/define.js';
 import { RandomFaults } from './faults.js';
 import { memberHandle, openTestClient, type TestClient } from './handles.js';
+import { MemberProcess } from './member-process.js';
 import { Members } from './members.js';
 import { checkDisturbances } from './network.js';
 import { checkDefinition, checkSettings, type TestClusterOptions } from './options.js';
@@ -24,16 +25,16 @@ export async function openTestCluster<State extends AnyState>(
 ): Promise<TestCluster<State>> {
   const world = new World(checkSettings('openTestCluster', options));
   const { driver, network } = world;
-  const members = new Members(world, checkDefinition(definition));
+  checkDefinition(definition);
+  const members = new Members(world, (id) => new MemberProcess(id, definition, world));
   const faults = new RandomFaults(world, members);
   await driver.call(members.open());
 
   const clients: Pick<TestClient, 'close'>[] = [];
   const client = <Own extends AnyState>(own = definition as AnyState as Own): TestClient<Own> => {
     members.checkOpen();
-    let id = `client-${clients.length + 1}`;
-    while (network.ids.includes(id)) id += '-1'; // a member has this name
-    const opened = openTestClient(world, id, checkDefinition(own));
+    checkDefinition(own);
+    const opened = openTestClient(world, network.newClientId(), own);
     clients.push(opened);
     return opened;
   };
@@ -45,7 +46,7 @@ export async function openTestCluster<State extends AnyState>(
   const first = client<State>();
   return {
     ...timeOf(world),
-    ...networkControls(world, members),
+    ...faultControls(world, members),
     ids: world.settings.ids,
     state: first.state,
     with: (settings) => first.with(settings),
@@ -61,23 +62,21 @@ export async function openTestCluster<State extends AnyState>(
       await driver.call(members.restart(member, next ?? member.definition));
       return memberHandle(world, member);
     },
-    setClockOffset(id, ms) {
-      members.get(id).clockOffsetMs = checkNumber('ms', ms, { min: -world.settings.wallMs, max: 2 ** 46 });
-      world.timeline.noteActivity();
-    },
     withFaults: (workload, given = {}) => faults.during(workload, given),
     close,
     [Symbol.asyncDispose]: close,
   };
 }
 
-function networkControls(
-  { network, timeline, settings }: World,
+/** The calls of a test that change its network and its clocks. */
+export function faultControls(
+  world: World,
   members: Members,
-): Pick<TestCluster, 'partition' | 'isolate' | 'disturb' | 'heal'> {
-  const begin = (): void => {
+): Pick<TestCluster, 'partition' | 'isolate' | 'disturb' | 'heal' | 'setClockOffset'> {
+  const { network, settings } = world;
+  const begin = (...event: unknown[]): void => {
     members.checkOpen();
-    timeline.noteActivity();
+    world.note(event.join(' '));
   };
   const known = (id: NodeId): NodeId => {
     if (network.ids.includes(id)) return id;
@@ -85,7 +84,7 @@ function networkControls(
   };
   return {
     partition(...given) {
-      begin();
+      begin('partition', ...given);
       const groups = given.map((group) => checkList('a group', group, 'ids').map(known));
       const named = groups.flat();
       if (named.length === 0) throw new InvalidOptionError('groups', given, "lists of ids, such as ['a'], ['b', 'c']");
@@ -94,15 +93,19 @@ function networkControls(
       network.partition([...groups, settings.ids.filter((id) => !named.includes(id))]);
     },
     isolate(id) {
-      begin();
+      begin('isolate', id);
       network.isolate(known(id));
     },
     disturb(disturbances) {
-      begin();
+      begin('disturb');
       network.disturbances = checkDisturbances(disturbances);
     },
+    setClockOffset(id, ms) {
+      begin('setClockOffset', id, ms);
+      members.get(id).clockOffsetMs = checkNumber('ms', ms, { min: -settings.wallMs, max: 2 ** 46 });
+    },
     heal() {
-      begin();
+      begin('heal');
       network.reconnect();
       network.disturbances = checkDisturbances({});
     },

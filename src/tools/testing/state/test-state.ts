@@ -2,6 +2,7 @@ import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkOptions } from '../../../base/core/options.js';
 import type { AnyState } from '../../../replication/state/define.js';
 import { memberHandle, type TestMember } from './handles.js';
+import { MemberProcess } from './member-process.js';
 import { Members } from './members.js';
 import { checkDefinition, checkSettings, type TestClusterOptions, type TestStateOptions } from './options.js';
 import { timeOf, type TestTime } from './test-time.js';
@@ -38,7 +39,8 @@ export async function openTestState<State extends AnyState>(
   if (given !== undefined) throw new InvalidOptionError('members', given, 'left out; use openTestCluster instead');
   const world = new World(checkSettings('openTestState', { ...options, members: 1 }));
   const { driver } = world;
-  const members = new Members(world, checkDefinition(definition));
+  checkDefinition(definition);
+  const members = new Members(world, (id) => new MemberProcess(id, definition, world));
   const member = members.all[0]!;
   await driver.call(members.open());
 

@@ -87,7 +87,7 @@ export class TimeDriver {
   /** Rejects what still waits. */
   close(): void {
     this.#isClosed = true;
-    this.#rejectAll(new ClosedError('the test cluster'));
+    this.rejectAll(new ClosedError('the test cluster'));
   }
 
   #wait<Value>(
@@ -123,7 +123,7 @@ export class TimeDriver {
       try {
         this.#step();
       } catch (error) {
-        this.#rejectAll(error);
+        this.rejectAll(error);
       }
     }
     port1.close();
@@ -141,7 +141,8 @@ export class TimeDriver {
     if (isAdvancing) for (const wait of waits) if (wait.kind === 'run') wait.until += clock.now() - before;
   }
 
-  #rejectAll(error: unknown): void {
+  /** Ends all waits with an error. */
+  rejectAll(error: unknown): void {
     this.#delivery = null;
     for (const { reject } of this.#waits) reject(error);
   }

@@ -1,5 +1,6 @@
 import { EventQueue } from '../../../base/collections/event-queue.js';
 import type { Cancel, Clock } from '../../../base/core/clock.js';
+import type { SimulatedClock } from '../../../base/waiting/simulated.js';
 import { checkDelay } from '../simulation/settings.js';
 
 interface Timer {
@@ -20,6 +21,7 @@ const LEAP_SHARE = 1 / 16;
  *
  * - Protocol timers (nodes, network, disks) stand still in a leap, as if all machines were suspended.
  * - Upkeep timers (short ones that members and clients arm while the cluster is idle) fire late, at the end of the leap.
+ * - The short timers of an app stand still too, so that no lease runs out. A leap ends well before its work is due.
  * - All other timers are exact: a leap ends before them.
  */
 export class Timeline {
@@ -28,6 +30,8 @@ export class Timeline {
   #leaptMs = 0;
   #activeAt = 0;
   #landedAt = 0;
+  /** There is no leap before this time. */
+  #busyUntil = 0;
   readonly #wallMs: number;
   readonly #electionTimeoutMs: number;
   readonly #exact = new EventQueue<Timer>();
@@ -61,6 +65,29 @@ export class Timeline {
     after: (ms, callback) => arm(this.#protocol, this.#now - this.#leaptMs, ms, callback),
   };
 
+  /** For the code of a simulated app. No leap follows a timer at once, so that the calls which it makes arrive on time. */
+  readonly programClock: Clock = {
+    ...this.clock,
+    after: (ms, callback) =>
+      this.clock.after(ms, () => {
+        this.#stayBusy(this.#electionTimeoutMs);
+        callback();
+      }),
+  };
+
+  /** For all parts of an app. */
+  readonly appClock: SimulatedClock = {
+    ...this.protocolClock,
+    after: (ms, callback) => {
+      if (ms <= UPKEEP_MS) return this.protocolClock.after(ms, callback);
+      const cancels = [this.#runUpTo(ms, UPKEEP_MS), this.programClock.after(ms, callback)]; // a renewal may still cancel it
+      return () => cancels.forEach((cancel) => cancel());
+    },
+    expectWork: (dueInMs, pollMs) => {
+      if (dueInMs < Infinity) this.#runUpTo(dueInMs + pollMs, 2 * pollMs);
+    },
+  };
+
   constructor(wallMs: number, electionTimeoutMs: number) {
     this.#wallMs = wallMs;
     this.#electionTimeoutMs = electionTimeoutMs;
@@ -69,6 +96,21 @@ export class Timeline {
   /** Something other than upkeep has happened: the next seconds run in full. */
   noteActivity(): void {
     this.#activeAt = this.#now;
+  }
+
+  /** An app has worked: the next minute runs in full, so that the short timers of that work are exact. */
+  noteWork(): void {
+    this.noteActivity();
+    this.#stayBusy(UPKEEP_MS);
+  }
+
+  #stayBusy(ms: number): void {
+    this.#busyUntil = Math.max(this.#busyUntil, this.#now + ms);
+  }
+
+  /** Runs the last `lastMs` of the next `ms` in full. */
+  #runUpTo(ms: number, lastMs: number): Cancel {
+    return this.clock.after(Math.max(ms - lastMs, 0), () => this.#stayBusy(Math.min(ms, lastMs)));
   }
 
   /** Fires the next timer that is due by `limit`. If there is none, moves to `limit` and returns `false`. */
@@ -91,7 +133,7 @@ export class Timeline {
   /** Leaves an election timeout after each leap, in which late upkeep can finish. */
   #leap(limit: number): void {
     const gapMs = this.#electionTimeoutMs;
-    if (!this.#isIdle || this.#now - this.#landedAt < gapMs) return;
+    if (!this.#isIdle || this.#now <= this.#busyUntil || this.#now - this.#landedAt < gapMs) return;
     const longestMs = Math.max(UPKEEP_MS, (this.#now - this.#activeAt) * LEAP_SHARE);
     const end = Math.min(this.#now + longestMs, nextAt(this.#exact) - gapMs, limit - gapMs);
     const ms = Math.floor(end - this.#now); // whole, so that the protocol's time has no new rounding errors

@@ -11,11 +11,17 @@ export class World {
   readonly driver: TimeDriver;
   readonly network: FaultyNetwork;
 
-  constructor(settings: Settings) {
+  /** @param isLikeTcp - see {@link FaultyNetwork} */
+  constructor(settings: Settings, isLikeTcp = false) {
     this.settings = settings;
     this.timeline = new Timeline(settings.wallMs, settings.electionTimeoutMs);
     this.driver = new TimeDriver(this.timeline);
-    this.network = new FaultyNetwork(settings.ids, this.timeline.protocolClock, this.random('network'));
+    this.network = new FaultyNetwork(settings.ids, this.timeline.protocolClock, this.random('network'), isLikeTcp);
+  }
+
+  /** Something has happened, so the time after it is not idle. */
+  note(_event: string): void {
+    this.timeline.noteActivity();
   }
 
   /** A seeded generator for one purpose, so that draws for one do not shift those for another. */

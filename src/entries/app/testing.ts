@@ -1,0 +1,14 @@
+/**
+ * Runs a whole application in simulated processes, with virtual time, crashes and cuts. A seed repeats the run. Needs
+ * Node.js.
+ *
+ * @module app/testing
+ */
+export { openTestApp } from '../../tools/testing/app/open.js';
+export type {
+  AppFaultOptions,
+  TestApp,
+  TestAppOptions,
+  TestHost,
+  TestProgram,
+} from '../../tools/testing/app/test-app.js';

@@ -1,0 +1,35 @@
+import type { NodeId } from '../../../base/core/node-id.js';
+import { pickOptions } from '../../../base/core/options.js';
+import type { AnyState } from '../../../replication/state/define.js';
+import type { App, AppEngine, AppSettings } from '../../../services/app/app.js';
+import { createApp } from '../../../services/app/create-app.js';
+import { openAppClient } from '../../../services/app/embedded/client.js';
+import type { SimulatedProcess } from './process.js';
+import type { TestAppOptions, TestHost } from './test-app.js';
+import type { AppWorld } from './world.js';
+
+/** The options of a test app that both members and clients take. */
+export const SHARED_KEYS = 'callTimeoutMs maxWatches pollMs coordinator log';
+
+/** The options that tie an app and its engine to a simulated process. */
+export function settingsOf(owner: SimulatedProcess, id: NodeId): AppSettings {
+  const { world, appClock: clock, random } = owner;
+  const options: TestAppOptions = world.settings.options;
+  return { ...pickOptions(options, SHARED_KEYS), clock, random, onError: world.reporterOf(id) };
+}
+
+/** As `createApp`. Rate limiters remember refusals by `now`, so their clock must count skipped time. */
+export function appOn(owner: SimulatedProcess, engine: AppEngine, settings: AppSettings): App {
+  const clock = { ...owner.clock, hold: () => owner.world.hold() };
+  return createApp({ ...engine, rateLimiter: (name, rule) => engine.rateLimiter(name, { ...rule, clock }) }, settings);
+}
+
+/** Opens a client in the process of the test. */
+export function openTestClient(world: AppWorld, state: AnyState): App & TestHost {
+  const { test, network } = world;
+  const id = network.newClientId();
+  const transport = test.transport(id);
+  const settings = settingsOf(test, id);
+  const engine = openAppClient({ ...settings, transport, members: world.settings.ids, state });
+  return Object.assign(appOn(test, engine, settings), { id, transport });
+}

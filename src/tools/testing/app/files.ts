@@ -1,0 +1,47 @@
+import { memorySegmentFiles, type SegmentFiles } from '../../../services/stream/embedded/files.js';
+
+/** A write that is not durable yet, and the bytes that it replaced. */
+interface Write {
+  readonly name: string;
+  readonly position: number;
+  readonly length: number;
+  readonly before: Uint8Array;
+}
+
+/** Record files in memory that a power cut can tear. */
+export interface TearingFiles extends SegmentFiles {
+  /** Undoes a random end of each write that was not synced. */
+  tear(): Promise<void>;
+}
+
+/** @param delay - waits as long as a sync takes */
+export function tearingFiles(random: () => number, delay: () => Promise<void>): TearingFiles {
+  const files = memorySegmentFiles();
+  const unsynced = new Set<Write>();
+  return {
+    ...files,
+    async write(name, position, bytes) {
+      const { length } = bytes;
+      const [before] = await Promise.all([files.read(name, position, length), files.write(name, position, bytes)]);
+      unsynced.add({ name, position, length, before });
+    },
+    async sync(names) {
+      const covered = [...unsynced].filter(({ name }) => names.includes(name));
+      await delay();
+      for (const write of covered) unsynced.delete(write);
+    },
+    async tear() {
+      for (const { name, position, length, before } of [...unsynced].reverse()) {
+        const size = (await files.list()).get(name) ?? 0;
+        const from = position + Math.floor(random() * (length + 1));
+        const to = Math.min(position + length, size);
+        if (from >= to) continue;
+        const old = new Uint8Array(length);
+        old.set(before);
+        if (to === size && before.length === 0) await files.truncate(name, from);
+        else await files.write(name, from, old.subarray(from - position, to - position));
+      }
+      unsynced.clear();
+    },
+  };
+}

@@ -1,0 +1,122 @@
+/* eslint-disable no-restricted-syntax -- this file replaces the timers and Math.random */
+import nodeCrypto from 'node:crypto';
+import { syncBuiltinESMExports } from 'node:module';
+import timers from 'node:timers';
+import promises from 'node:timers/promises';
+import type { Cancel } from '../../../base/core/clock.js';
+import { systemClock } from '../../../base/core/system.js';
+import { processes, type SimulatedProcess } from './process.js';
+import { detectRealIo } from './real-io.js';
+import { Replacements } from './replace.js';
+import { delayOf, IMMEDIATE_MS, sleep, ticks, timeoutSignal, VirtualTimer, type SleepOptions } from './timers.js';
+import type { AppWorld } from './world.js';
+
+type PlatformFunction = (...args: unknown[]) => unknown;
+
+/** The open worlds. Code outside of all simulated processes is the test of the last one. */
+const worlds: AppWorld[] = [];
+const replacements = new Replacements();
+
+const current = (): SimulatedProcess | undefined => processes.getStore() ?? worlds.at(-1)?.test;
+
+/** Gives the platform's timers, clocks and randomness to a world, until the returned function is called. */
+export function simulateGlobals(world: AppWorld): Cancel {
+  if (worlds.push(world) === 1) {
+    replaceTimers();
+    replaceClocks();
+    replaceRandomness();
+    detectRealIo(replacements);
+    syncBuiltinESMExports();
+  }
+  return () => {
+    worlds.splice(worlds.indexOf(world), 1);
+    if (worlds.length > 0) return;
+    replacements.undo();
+    syncBuiltinESMExports();
+    processes.disable();
+  };
+}
+
+/** Replaces a function. Code that keeps the replacement gets the real function again after the test. */
+function replace<Args extends unknown[]>(
+  object: object,
+  name: string,
+  simulated: (owner: SimulatedProcess, ...args: Args) => unknown,
+): void {
+  const apply = (real: PlatformFunction, _: unknown, args: Args): unknown => {
+    const owner = current();
+    return owner === undefined ? real.apply(object, args) : simulated(owner, ...args);
+  };
+  replacements.set(object, name, new Proxy(Reflect.get(object, name) as PlatformFunction, { apply }));
+}
+
+function replaceTimers(): void {
+  for (const object of [globalThis, timers]) {
+    for (const name of ['setTimeout', 'setInterval'])
+      replace(object, name, (owner, callback: () => void, ms, ...args: unknown[]) => {
+        return new VirtualTimer(owner, delayOf(ms), callback, args, name === 'setInterval');
+      });
+    replace(object, 'setImmediate', (owner, callback: () => void, ...args: unknown[]) => {
+      return new VirtualTimer(owner, IMMEDIATE_MS, callback, args);
+    });
+    for (const name of ['clearTimeout', 'clearInterval', 'clearImmediate'] as const) {
+      const clear = object[name] as PlatformFunction;
+      replace(object, name, (_, handle) => void (VirtualTimer.of(handle)?.close() ?? clear(handle)));
+    }
+  }
+  type Rest = [value?: unknown, options?: SleepOptions];
+  replace(promises, 'setTimeout', (owner, ms, ...rest: Rest) => sleep(owner, delayOf(ms), ...rest));
+  replace(promises, 'setInterval', (owner, ms, ...rest: Rest) => ticks(owner, delayOf(ms), ...rest));
+  replace(promises, 'setImmediate', (owner, ...rest: Rest) => sleep(owner, IMMEDIATE_MS, ...rest));
+  replace(promises.scheduler, 'wait', (owner, ms, more?: SleepOptions) => sleep(owner, delayOf(ms), undefined, more));
+  replace(promises.scheduler, 'yield', (owner) => sleep(owner, IMMEDIATE_MS));
+  replace(AbortSignal, 'timeout', timeoutSignal);
+  // A crashed process never releases its holds, so they must not keep the real process alive.
+  replacements.set(systemClock, 'hold', () => current()!.world.hold());
+}
+
+function replaceClocks(): void {
+  const nanoseconds = ({ clock }: SimulatedProcess): bigint => BigInt(Math.round(clock.now() * 1e6));
+  replace(performance, 'now', ({ clock }) => clock.now());
+  replace(process, 'uptime', ({ clock }) => clock.now() / 1000);
+  replace(process.hrtime, 'bigint', nanoseconds);
+  replace(process, 'hrtime', (owner, [seconds, rest]: [number, number] = [0, 0]) => {
+    const passed = nanoseconds(owner) - BigInt(seconds) * 1_000_000_000n - BigInt(rest);
+    return [Number(passed / 1_000_000_000n), Number(passed % 1_000_000_000n)];
+  });
+  replace(Date, 'now', ({ clock }) => clock.wall());
+  const date = new Proxy(Date, {
+    construct: (real, args, target) => Reflect.construct(real, args.length > 0 ? args : [real.now()], target) as Date,
+    apply: (Real) => new Real(Real.now()).toString(),
+  });
+  replacements.set(globalThis, 'Date', date);
+}
+
+function replaceRandomness(): void {
+  replace(Math, 'random', ({ random }) => random());
+  replace(crypto, 'getRandomValues', fill);
+  for (const object of [crypto, nodeCrypto]) replace(object, 'randomUUID', uuid);
+  replace(nodeCrypto, 'randomBytes', (owner, size: number, callback?: unknown) => {
+    return answer(owner, fill(owner, Buffer.alloc(size)), callback);
+  });
+  replace(nodeCrypto, 'randomInt', (owner, ...args) => {
+    const [max, min = 0] = args.filter((arg) => typeof arg === 'number').reverse();
+    return answer(owner, min + Math.floor(owner.random() * (max! - min)), args.at(-1));
+  });
+}
+
+/** Returns a value, or passes it to the callback if there is one. */
+function answer(owner: SimulatedProcess, value: unknown, callback: unknown): unknown {
+  if (typeof callback !== 'function') return value;
+  return void new VirtualTimer(owner, IMMEDIATE_MS, callback as () => void, [null, value]);
+}
+
+function fill({ random }: SimulatedProcess, view: ArrayBufferView): ArrayBufferView {
+  const bytes = new Uint8Array(view.buffer, view.byteOffset, view.byteLength);
+  for (let at = 0; at < bytes.length; at++) bytes[at] = random() * 256;
+  return view;
+}
+
+function uuid({ random }: SimulatedProcess): string {
+  return 'xxxxxxxx-xxxx-4xxx-axxx-xxxxxxxxxxxx'.replaceAll('x', () => Math.floor(random() * 16).toString(16));
+}

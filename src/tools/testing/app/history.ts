@@ -1,0 +1,46 @@
+import { messagePackCodec } from '../../../base/codec/messagepack.js';
+import type { Clock } from '../../../base/core/clock.js';
+import { crc32 } from '../../../base/core/crc32.js';
+
+/** How many events are kept, and how many of them an error shows. */
+const MAX_KEPT = 1000;
+const MAX_SHOWN = 30;
+
+/** What happened in a test: the last events for people, and a hash of all events and messages. */
+export class History {
+  readonly #seed: number;
+  readonly #clock: Clock;
+  readonly #codec = messagePackCodec();
+  readonly #lines: string[] = [];
+  readonly #explained = new WeakSet<Error>();
+  #hash = 0;
+
+  constructor(seed: number, clock: Clock) {
+    this.#seed = seed;
+    this.#clock = clock;
+  }
+
+  add(event: string): void {
+    this.addMessage(event, null);
+    if (this.#lines.push(`${(this.#clock.now() / 1000).toFixed(3)} s ${event}`) > MAX_KEPT) this.#lines.shift();
+  }
+
+  addMessage(route: string, message: unknown): void {
+    this.#hash = crc32(this.#codec.encode([this.#clock.now(), route, message]), this.#hash);
+  }
+
+  format(events = MAX_KEPT): string {
+    return [`seed ${this.#seed}, hash ${this.#hash.toString(16)}`, ...this.#lines.slice(-events)].join('\n  ');
+  }
+
+  /** Adds the seed and the last events to an error. It stays the same object, so test runners still show their diff. */
+  explain(error: unknown): unknown {
+    if (!(error instanceof Error) || this.#explained.has(error)) return error;
+    this.#explained.add(error);
+    const message = `${error.message}\nin the simulation with ${this.format(MAX_SHOWN)}`;
+    const stack = error.stack?.replace(error.message, () => message);
+    for (const [name, value] of Object.entries({ message, stack }))
+      Reflect.defineProperty(error, name, { value, writable: true, configurable: true });
+    return error;
+  }
+}

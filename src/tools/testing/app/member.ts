@@ -1,0 +1,199 @@
+import { isTemporary } from '../../../base/core/error-meaning.js';
+import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
+import type { NodeId } from '../../../base/core/node-id.js';
+import { checkFunction, checkNumber, checkOptions, pickOptions } from '../../../base/core/options.js';
+import { reasonOf } from '../../../base/core/reason.js';
+import type { Transport } from '../../../base/core/transport.js';
+import { deferred, pauseInBackground, unlessAborted, waitAtMost, type Deferred } from '../../../base/waiting/index.js';
+import { MemoryStore } from '../../../io/storage/memory.js';
+import { RAFT_TUNING_KEYS } from '../../../replication/raft/node-options.js';
+import type { AnyState } from '../../../replication/state/define.js';
+import type { App } from '../../../services/app/app.js';
+import { openAppReplica } from '../../../services/app/embedded/member.js';
+import { SlowJournal } from '../state/disk.js';
+import type { Member } from '../state/members.js';
+import { checkDefinition } from '../state/options.js';
+import { appOn, settingsOf } from './apps.js';
+import { tearingFiles, type TearingFiles } from './files.js';
+import { SimulatedProcess } from './process.js';
+import type { TestAppOptions, TestHost, TestProgram } from './test-app.js';
+import type { AppWorld } from './world.js';
+
+/** The options of a test app that only members take. */
+export const MEMBER_KEYS = `${RAFT_TUNING_KEYS} maxBytes maxKeys segmentBytes onWarning` as const;
+
+/** How long a program may take to start, and the pause before it starts again after a failure, in milliseconds. */
+const START_MS = 120_000;
+const RESTART_MS = 1000;
+
+/** One run of a member's program. */
+interface Run {
+  readonly owner: SimulatedProcess;
+  readonly transport: Transport;
+  readonly journal: SlowJournal;
+  readonly ended: AbortController;
+  /** Gets the result of the program's `start`. */
+  readonly started: Deferred<unknown>;
+  /** `null` while it opens or stops. */
+  app: App | null;
+}
+
+/** A member of a simulated app across its crashes and restarts: its disk, its wall clock, and the process that runs now. */
+export class SimulatedMember implements Member {
+  readonly id: NodeId;
+  definition: AnyState;
+  clockOffsetMs = 0;
+  readonly #world: AppWorld;
+  readonly #program: (host: TestHost) => TestProgram;
+  readonly #random: () => number;
+  readonly #store = new MemoryStore();
+  readonly #files: TearingFiles;
+  #run: Run | null = null;
+
+  constructor(id: NodeId, definition: AnyState, world: AppWorld, program: (host: TestHost) => TestProgram) {
+    this.id = id;
+    this.definition = definition;
+    this.#world = world;
+    this.#program = program;
+    this.#random = world.random(`member ${id}`);
+    this.#files = tearingFiles(this.#random, () => pauseInBackground(this.#run!.owner.clock, this.#beginWrite()));
+  }
+
+  get isRunning(): boolean {
+    return this.#run !== null && this.#run.app !== null;
+  }
+
+  get isDown(): boolean {
+    return this.#run === null;
+  }
+
+  get isFrozen(): boolean {
+    return this.#run?.owner.isFrozen === true;
+  }
+
+  get replica(): Member['replica'] {
+    return { node: this.#running.app!.member!.node, ready: () => this.#ready() };
+  }
+
+  /** Opens the app on what the disk has. The program starts in the background, since it may need the other members. */
+  async start(definition: AnyState, started = deferred<unknown>()): Promise<void> {
+    checkDefinition(definition);
+    if (!this.isDown) throw new InvalidOptionError('id', this.id, 'a member that is down; crash or stop it first');
+    const owner = new SimulatedProcess(this.id, this.#world, this.#random, () => this.clockOffsetMs);
+    const journal = new SlowJournal(this.#store, this.#world.timeline.protocolClock, () => this.#beginWrite());
+    const transport = owner.transport(this.id);
+    const run: Run = (this.#run = { owner, transport, journal, started, ended: new AbortController(), app: null });
+    this.#world.note(`${this.id} starts`);
+    try {
+      await this.#files.tear();
+      await owner.enter(() => this.#open(run, definition));
+      this.definition = definition;
+    } catch (error) {
+      await this.#end(run, 'cannot start');
+      throw error;
+    }
+  }
+
+  /** Runs `work` in the process, once its program has started. */
+  async run<Value>(work: (app: App, started: unknown) => Value | PromiseLike<Value>): Promise<Value> {
+    const { owner, app, started, ended } = this.#running;
+    const inProcess = async (): Promise<Value> => {
+      const result = await started.promise;
+      await pauseInBackground(owner.clock, 1); // a frozen or dead process takes no request
+      return work(app!, result);
+    };
+    return unlessAborted(owner.enter(inProcess), ended.signal);
+  }
+
+  async crash(): Promise<void> {
+    await this.#end(this.#running, 'crashes');
+  }
+
+  async stop(): Promise<void> {
+    const run = this.#running;
+    const app = run.app!;
+    run.app = null;
+    this.#world.note(`${this.id} stops`);
+    try {
+      await run.owner.enter(() => app.close());
+      await run.journal.close();
+    } finally {
+      await this.#end(run, 'has stopped');
+    }
+  }
+
+  async freeze(ms: number): Promise<void> {
+    checkNumber('ms', ms, { min: 0, integer: false });
+    const thaw = this.#running.owner.freeze();
+    this.#world.note(`${this.id} freezes for ${ms} ms`);
+    await pauseInBackground(this.#world.timeline.clock, ms);
+    this.#world.timeline.noteWork();
+    thaw();
+  }
+
+  get #running(): Run {
+    if (this.isRunning) return this.#run!;
+    throw new QuorateError('closed', `member ${this.id} is not running; await its restart first`);
+  }
+
+  /** Returns how long the write takes. An idle app writes nothing, so each write shows work. */
+  #beginWrite(): number {
+    const { timeline, network } = this.#world;
+    timeline.noteWork();
+    return Math.max(Math.ceil(this.#random() * network.disturbances.maxWriteMs), 1);
+  }
+
+  async #open(run: Run, state: AnyState): Promise<void> {
+    const { id } = this;
+    const { owner, transport } = run;
+    const options: TestAppOptions = this.#world.settings.options;
+    const host = { id, transport };
+    const program = checkOptions('the result of program', this.#program(host), 'an object with start');
+    checkFunction('start of the program', program.start);
+    const settings = settingsOf(owner, id);
+    const engine = await openAppReplica({
+      ...pickOptions(options, MEMBER_KEYS),
+      ...settings,
+      state,
+      transport,
+      journal: owner.device(run.journal),
+      files: owner.device(this.#files),
+      members: Object.fromEntries(this.#world.settings.ids.map((member) => [member, null])),
+      seed: Math.floor(this.#random() * 2 ** 32),
+    });
+    const { node } = engine.member;
+    node.on('leader', () => void (node.status().leader === id && this.#world.note(`${id} leads`)));
+    const app = (run.app = appOn(owner, engine, { ...settings, sagas: program.sagas ?? options.sagas }));
+    this.#supervise(run, () => program.start(app, host)).catch((error: unknown) => this.#world.fail(id, error));
+  }
+
+  async #supervise(run: Run, start: () => unknown): Promise<void> {
+    try {
+      run.started.resolve(await start());
+    } catch (error) {
+      if (run.app !== null && !isTemporary(error)) throw error;
+      await pauseInBackground(run.owner.clock, RESTART_MS);
+      if (run.app === null) return; // it was stopped while it started
+      await this.#end(run, `exits: ${reasonOf(error)}`);
+      await this.start(this.definition, run.started);
+    }
+  }
+
+  async #ready(): Promise<void> {
+    const started = this.#running.started.promise.then(() => true);
+    if (await waitAtMost({ clock: this.#world.timeline.clock, timeoutMs: START_MS }, started))
+      return this.run((app) => app.ready());
+    const remedy = 'it must return once it has started its work, so do not await an endless loop in it';
+    throw new QuorateError('timeout', `the program of ${this.id} has not started within ${START_MS} ms; ${remedy}`);
+  }
+
+  #end({ owner, journal, ended, transport }: Run, event: string): Promise<void> {
+    this.#run = null;
+    this.#world.note(`${this.id} ${event}`);
+    owner.kill();
+    journal.crash();
+    const message = `member ${this.id} ended during the call; try again on a member that is running`;
+    ended.abort(new QuorateError('closed', message, { outcome: 'unknown' }));
+    return transport.close();
+  }
+}

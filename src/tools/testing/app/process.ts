@@ -1,0 +1,145 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
+import type { Cancel, Clock } from '../../../base/core/clock.js';
+import type { NodeId } from '../../../base/core/node-id.js';
+import type { Channel, Transport } from '../../../base/core/transport.js';
+import type { SimulatedClock } from '../../../base/waiting/simulated.js';
+import type { AppWorld } from './world.js';
+
+/** Says which simulated process the running code belongs to. */
+export const processes = new AsyncLocalStorage<SimulatedProcess>();
+
+/**
+ * One run of a program. Its timers, messages and disk operations all end in {@link call}. So a crash means that no
+ * callback comes again, and a freeze that all come later.
+ */
+export class SimulatedProcess {
+  readonly id: NodeId;
+  readonly world: AppWorld;
+  readonly random: () => number;
+  /** The clock behind the global timers and `Date`. */
+  readonly clock: Clock;
+  /** The clock of the app's parts. */
+  readonly appClock: SimulatedClock;
+  #isAlive = true;
+  #freezes = 0;
+  readonly #heldBack: (() => void)[] = [];
+
+  /** @param offsetMs - how far its wall clock is ahead */
+  constructor(id: NodeId, world: AppWorld, random: () => number, offsetMs = (): number => 0) {
+    const { programClock: clock, appClock } = world.timeline;
+    const wall = (): number => clock.wall() + offsetMs();
+    this.id = id;
+    this.world = world;
+    this.random = random;
+    this.clock = { ...clock, wall, after: (ms, callback) => this.#after(clock, ms, callback) };
+    this.appClock = {
+      ...appClock,
+      wall,
+      now: () => {
+        world.noteUse(this);
+        return appClock.now();
+      },
+      after: (ms, callback) => this.#after(appClock, ms, callback),
+      withLeaps: this.clock,
+      hold: () => world.hold(),
+    };
+  }
+
+  get isAlive(): boolean {
+    return this.#isAlive;
+  }
+
+  get isFrozen(): boolean {
+    return this.#freezes > 0;
+  }
+
+  /** Runs `work` at once. What it starts belongs to this process. */
+  enter<Result>(work: () => Result): Result {
+    return processes.run(this, work);
+  }
+
+  /** Runs a callback when the process can. An uncaught error fails the test. */
+  call(callback: () => void): void {
+    if (this.isFrozen || this.#heldBack.length > 0) this.#heldBack.push(callback);
+    else this.#callNow(callback);
+  }
+
+  kill(): void {
+    this.#isAlive = false;
+  }
+
+  /** Holds back all callbacks until the returned function is called. */
+  freeze(): () => void {
+    this.#freezes++;
+    return () => {
+      this.#freezes--;
+      this.#catchUp();
+    };
+  }
+
+  /** Wraps a journal or files. A dead process can start no call on them, and gets no result. */
+  device<Device extends object>(device: Device): Device {
+    const forward = (method: () => unknown, args: unknown[]): unknown => {
+      if (!this.#isAlive) return new Promise(() => {});
+      const result: unknown = Reflect.apply(method, device, args);
+      if (!(result instanceof Promise)) return result;
+      return result.finally(() => new Promise<void>((resolve) => this.call(resolve)));
+    };
+    return new Proxy(device, {
+      get(_, name) {
+        const value: unknown = Reflect.get(device, name);
+        return typeof value === 'function' ? (...args: unknown[]) => forward(value as () => unknown, args) : value;
+      },
+    });
+  }
+
+  /** Opens a transport on the simulated network. */
+  transport(id: NodeId): Transport {
+    const transport = this.world.network.transport(id);
+    return { ...transport, channel: (name, options) => this.#channel(id, transport.channel(name, options)) };
+  }
+
+  #channel(id: NodeId, channel: Channel): Channel {
+    return {
+      ...channel,
+      listen: (listener) => {
+        let isListening = true;
+        const stop = channel.listen({
+          message: (from, message) => {
+            this.world.history.addMessage(`${from} ${id} ${channel.name}`, message);
+            this.call(() => isListening && listener.message(from, message));
+          },
+          peer: (peer, isUp) => this.call(() => isListening && listener.peer?.(peer, isUp)),
+        });
+        return () => {
+          isListening = false;
+          stop();
+        };
+      },
+    };
+  }
+
+  #after(clock: Clock, ms: number, callback: () => void): Cancel {
+    let isSet = true;
+    const cancel = clock.after(ms, () => this.call(() => isSet && callback()));
+    return () => {
+      isSet = false;
+      cancel();
+    };
+  }
+
+  /** One callback in each turn, so that promises settle between them. */
+  #catchUp(): void {
+    if (this.isFrozen || this.#heldBack.length === 0) return;
+    this.#callNow(this.#heldBack.shift()!);
+    this.world.timeline.clock.after(0, () => this.#catchUp());
+  }
+
+  #callNow(callback: () => void): void {
+    try {
+      if (this.#isAlive) this.enter(callback);
+    } catch (error) {
+      this.world.fail(this.id, error);
+    }
+  }
+}

@@ -1,0 +1,65 @@
+import { createHook } from 'node:async_hooks';
+import { Socket } from 'node:net';
+import { QuorateError } from '../../../base/core/errors.js';
+import { processes } from './process.js';
+import type { Replacements } from './replace.js';
+
+const FAKE = 'pass a fake to your code instead';
+
+/** The resources of Node.js that take real time, each with its name and remedy. */
+const RESOURCES: readonly (readonly [type: RegExp, name: string, remedy: string])[] = [
+  [/^(FSREQ|FSEVENT|STATWATCHER)/, 'the file system', 'read files and import modules before openTestApp'],
+  [/^(TCP|UDP|PIPECONNECT|PIPESERVER)/, 'a socket', FAKE],
+  [/^(GETADDRINFO|GETNAMEINFO|QUERYWRAP)/, 'DNS', FAKE],
+  [/^(PROCESSWRAP|WORKER)$/, 'a child process or a thread', FAKE],
+  [/^(Timeout|Immediate)$/, 'a real timer', 'call the global timer, not a copy from before openTestApp'],
+];
+
+/** Fails the test when a simulated process waits for something real: the virtual clock would run on meanwhile. */
+export function detectRealIo(replacements: Replacements): void {
+  const hook = createHook({
+    init: (_id, type, _trigger, resource) => void (type === 'PROMISE' || type === 'Microtask' || look(type, resource)),
+  });
+  hook.enable();
+  replacements.onUndo(() => hook.disable());
+
+  // A connection from before the test, such as one of a pool, makes no new resource.
+  const write = new Proxy(Reflect.get(Socket.prototype, 'write'), {
+    apply(real, socket: Socket, args): unknown {
+      if (socket.remotePort !== undefined) fail(errorOf('a socket', FAKE));
+      return Reflect.apply(real, socket, args);
+    },
+  });
+  replacements.set(Socket.prototype, 'write', write);
+
+  const realFetch = globalThis.fetch;
+  if (!/undici/i.test(String(realFetch))) return; // the test has put a fake there
+  replacements.set(globalThis, 'fetch', async (...args: Parameters<typeof fetch>) => {
+    if (processes.getStore() === undefined) return realFetch(...args);
+    throw fail(errorOf('fetch', FAKE));
+  });
+}
+
+function look(type: string, resource: { readonly ondone?: unknown; readonly cb?: unknown }): void {
+  const found = RESOURCES.find(([pattern]) => pattern.test(type));
+  if (found !== undefined) fail(errorOf(found[1], found[2]));
+  if (!/REQUEST$|^ZLIB$/.test(type)) return;
+  // Synchronous calls make these resources too, but give them no callback.
+  const error = errorOf('the thread pool', 'call the synchronous function of node:crypto or node:zlib');
+  queueMicrotask(() => void ((resource.ondone ?? resource.cb) && fail(error)));
+}
+
+function errorOf(name: string, remedy: string): QuorateError {
+  const { stackTraceLimit } = Error;
+  Error.stackTraceLimit = 30; // the program's line comes after many of Node.js
+  const found = `${processes.getStore()?.id} uses real I/O (${name}), which a seed cannot repeat`;
+  const error = new QuorateError('not-deterministic', `${found}; ${remedy}`);
+  Error.stackTraceLimit = stackTraceLimit;
+  return error;
+}
+
+function fail(error: QuorateError): QuorateError {
+  const owner = processes.getStore();
+  owner?.world.fail(owner.id, error);
+  return error;
+}

@@ -1,0 +1,18 @@
+/** Replaces properties of the platform, and can put all of them back. */
+export class Replacements {
+  readonly #undo: (() => unknown)[] = [];
+
+  set(object: object, name: string, value: unknown): void {
+    const before = Object.getOwnPropertyDescriptor(object, name);
+    Object.defineProperty(object, name, { value, writable: true, configurable: true });
+    this.onUndo(() => (before ? Object.defineProperty(object, name, before) : Reflect.deleteProperty(object, name)));
+  }
+
+  onUndo(undo: () => unknown): void {
+    this.#undo.unshift(undo);
+  }
+
+  undo(): void {
+    for (const undo of this.#undo.splice(0)) undo();
+  }
+}

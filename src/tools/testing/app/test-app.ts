@@ -1,0 +1,96 @@
+import type { NodeId } from '../../../base/core/node-id.js';
+import type { Transport } from '../../../base/core/transport.js';
+import type { AnyState } from '../../../replication/state/define.js';
+import type { App, AppSettings } from '../../../services/app/app.js';
+import type { MemberSettings } from '../../../services/app/embedded/member.js';
+import type { FaultOptions } from '../state/faults.js';
+import type { Disturbances } from '../state/network.js';
+import type { TestClusterOptions } from '../state/options.js';
+import type { TestCluster } from '../state/test-cluster.js';
+import type { TestTime } from '../state/test-time.js';
+
+/** A member or a client on the simulated network. */
+export interface TestHost {
+  readonly id: NodeId;
+  /** For your own messages, such as RPC. It has the same faults as the app. */
+  readonly transport: Transport;
+}
+
+/** What one simulated process runs. */
+export interface TestProgram<State extends AnyState = AnyState, Result = unknown> extends Pick<AppSettings, 'sagas'> {
+  /**
+   * Starts workers, consumers and servers, and returns. If it rejects with a temporary error, such as a timeout, the
+   * process restarts. Any other error fails the test.
+   */
+  readonly start: (app: App<State>, host: TestHost) => Result | PromiseLike<Result>;
+}
+
+/** Options of {@link openTestApp}. Those of a member, such as `snapshotEveryEntries`, are passed to each member. */
+export interface TestAppOptions<State extends AnyState = AnyState, Result = unknown>
+  extends
+    Omit<TestClusterOptions, 'openNode' | 'replicate'>,
+    Pick<AppSettings, 'sagas' | 'coordinator'>,
+    Omit<MemberSettings, 'onWarning' | 'revertTo'> {
+  /** What `defineState` returned. @defaultValue none */
+  readonly state?: State;
+  /** How often idle workers and consumers look for work, in milliseconds. @defaultValue that of `openApp` */
+  readonly pollMs?: number;
+  /**
+   * Makes the program at each start of a process. Use it instead of `main` if sagas call the app: each process then has
+   * sagas of its own.
+   *
+   * @defaultValue `main`, with the option `sagas`
+   */
+  readonly program?: (host: TestHost) => TestProgram<State, Result>;
+}
+
+/** Options of `withFaults` of a {@link TestApp}. */
+export interface AppFaultOptions extends Pick<FaultOptions, 'definitionFor'> {
+  /** How unreliable the network and the disks are. @defaultValue `{ maxDelayMs: 10, maxWriteMs: 10 }` */
+  readonly disturbances?: Disturbances;
+  /** How long the workload may take in virtual milliseconds, apart from its calls of `advance`. @defaultValue 30 minutes */
+  readonly timeoutMs?: number;
+}
+
+/** An application in several simulated processes. Made by {@link openTestApp}. */
+export interface TestApp<State extends AnyState = AnyState, Result = unknown>
+  extends
+    TestTime,
+    AsyncDisposable,
+    Pick<TestCluster, 'ids' | 'leader' | 'partition' | 'isolate' | 'disturb' | 'heal' | 'setClockOffset'> {
+  /** The seed, a hash of all messages and their times, and the last 1,000 events. Equal runs have equal traces. */
+  readonly trace: string;
+  /** Opens an app that is a client of the members. It never crashes, runs no sagas, and closes with the test. */
+  client(): App<State> & TestHost;
+  /**
+   * Runs `work` in the process of a member, as if a request had arrived there.
+   *
+   * @param work - gets the member's app, and the result of its `main` or `start`
+   * @throws QuorateError with code `closed` if the member is down, or ends before `work` does
+   */
+  runOn<Value>(id: NodeId, work: (app: App<State>, started: Result) => Value | PromiseLike<Value>): Promise<Value>;
+  /** Ends a process as a power cut would: no `finally` block runs, and writes that are not durable are lost. */
+  crash(id: NodeId): Promise<void>;
+  /** Ends a process after `app.close()`, as a deploy would. */
+  stop(id: NodeId): Promise<void>;
+  /**
+   * Starts a process that is down, on its old disk. If it reaches a majority, waits until its program has started.
+   *
+   * @param state - the next release of the state. Default: the one that it ran last
+   */
+  restart(id: NodeId, state?: AnyState): Promise<void>;
+  /** Pauses a process for `ms` milliseconds, as a long garbage collection would. Resolves when it runs again. */
+  freeze(id: NodeId, ms: number): Promise<void>;
+  /**
+   * Runs a workload while seeded faults crash, stop, freeze and cut off members. Then repairs the cluster.
+   *
+   * @throws the first failure of the workload or of a process, with the seed and the last events in its message
+   */
+  withFaults<Value>(workload: () => Value | PromiseLike<Value>, options?: AppFaultOptions): Promise<Value>;
+  /**
+   * Ends all processes, and restores the real timers, clocks and randomness. Closing twice is harmless.
+   *
+   * @throws a failure of a process that no other call has thrown
+   */
+  close(): Promise<void>;
+}

@@ -1,0 +1,139 @@
+import { AsyncResource } from 'node:async_hooks';
+import type { Cancel } from '../../../base/core/clock.js';
+import { checkFunction } from '../../../base/core/options.js';
+import { onAbort } from '../../../base/waiting/index.js';
+import type { SimulatedProcess } from './process.js';
+
+/** An immediate takes a little time, so that a loop of them does not stop the clock. */
+export const IMMEDIATE_MS = 1 / 64;
+
+/** The delay as Node.js takes it: one that is out of range counts as 1 ms. */
+export function delayOf(given: unknown): number {
+  const ms = Math.trunc(Number(given));
+  return ms >= 1 && ms < 2 ** 31 ? ms : 1;
+}
+
+/** The timers that were turned into numbers, as `clearTimeout(+timer)` needs. */
+const numbered = new Map<unknown, VirtualTimer>();
+let lastNumber = 2 ** 40; // above those of real timers
+
+/** A timeout, interval or immediate of a simulated process, with the methods that those of Node.js have. */
+export class VirtualTimer {
+  readonly #owner: SimulatedProcess;
+  readonly #ms: number;
+  readonly #fire: () => void;
+  readonly #number = ++lastNumber;
+  #cancel: Cancel | undefined;
+  #release: Cancel | undefined;
+  #hasRef = true;
+  #isClosed = false;
+
+  constructor(owner: SimulatedProcess, ms: number, callback: () => void, args: unknown[] = [], repeats = false) {
+    checkFunction('callback', callback);
+    const fire = (): void => {
+      if (repeats) this.refresh();
+      else this.#end();
+      Reflect.apply(callback, this, args);
+    };
+    this.#owner = owner;
+    this.#ms = ms;
+    this.#fire = AsyncResource.bind(fire); // keeps the program's own AsyncLocalStorage
+    this.refresh();
+  }
+
+  /** Returns the timer that an argument of `clearTimeout` means, unless it is a real one. */
+  static of(handle: unknown): VirtualTimer | undefined {
+    return handle instanceof VirtualTimer ? handle : numbered.get(handle);
+  }
+
+  refresh(): this {
+    if (this.#isClosed) return this;
+    this.#cancel?.();
+    this.#cancel = this.#owner.clock.after(this.#ms, this.#fire);
+    return this.#setRef(this.#hasRef);
+  }
+
+  ref(): this {
+    return this.#setRef(true);
+  }
+
+  unref(): this {
+    return this.#setRef(false);
+  }
+
+  hasRef(): boolean {
+    return this.#hasRef;
+  }
+
+  close(): this {
+    this.#isClosed = true;
+    return this.#end();
+  }
+
+  [Symbol.dispose](): void {
+    this.close();
+  }
+
+  [Symbol.toPrimitive](): number {
+    numbered.set(this.#number, this);
+    return this.#number;
+  }
+
+  #end(): this {
+    numbered.delete(this.#number);
+    this.#cancel?.();
+    this.#cancel = undefined;
+    return this.#setRef(this.#hasRef);
+  }
+
+  #setRef(hasRef: boolean): this {
+    this.#hasRef = hasRef;
+    this.#release?.();
+    this.#release = hasRef && this.#cancel !== undefined ? this.#owner.world.hold() : undefined;
+    return this;
+  }
+}
+
+/** The options of `node:timers/promises`. */
+export interface SleepOptions {
+  readonly signal?: AbortSignal;
+  readonly ref?: boolean;
+}
+
+/** `setTimeout` of `node:timers/promises`. */
+export function sleep(owner: SimulatedProcess, ms: number, value?: unknown, options?: SleepOptions): Promise<unknown> {
+  const { signal, ref = true } = options ?? {};
+  return new Promise((resolve, reject) => {
+    const timer = new VirtualTimer(owner, ms, () => {
+      unwatch?.();
+      resolve(value);
+    });
+    const abort = (): void => {
+      timer.close();
+      const error = new Error('The operation was aborted', { cause: signal!.reason });
+      reject(Object.assign(error, { name: 'AbortError', code: 'ABORT_ERR' }));
+    };
+    const unwatch = signal && onAbort(signal, abort);
+    if (!ref) timer.unref();
+    if (signal?.aborted === true) abort();
+  });
+}
+
+/** `setInterval` of `node:timers/promises`. */
+export async function* ticks(
+  owner: SimulatedProcess,
+  ms: number,
+  value?: unknown,
+  options?: SleepOptions,
+): AsyncGenerator<unknown> {
+  const { clock } = owner;
+  for (let at = clock.now() + ms; ; at += ms) yield await sleep(owner, Math.max(at - clock.now(), 0), value, options);
+}
+
+/** `AbortSignal.timeout`. */
+export function timeoutSignal(owner: SimulatedProcess, ms: number): AbortSignal {
+  const controller = new AbortController();
+  const abort = (): void => controller.abort(new DOMException('The operation timed out', 'TimeoutError'));
+  new VirtualTimer(owner, delayOf(ms), abort).unref();
+  return controller.signal;
+}

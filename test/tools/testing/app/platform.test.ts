@@ -1,0 +1,89 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { pbkdf2, pbkdf2Sync } from 'node:crypto';
+import { once } from 'node:events';
+import { stat } from 'node:fs/promises';
+import { connect, createServer, type AddressInfo } from 'node:net';
+// eslint-disable-next-line no-restricted-imports -- they are virtual here
+import { scheduler, setImmediate as turn, setInterval as every, setTimeout as delay } from 'node:timers/promises';
+import { promisify } from 'node:util';
+import { gzip, gzipSync } from 'node:zlib';
+import { openTestApp } from 'quorate/app/testing';
+import { expect, it, onTestFinished } from 'vitest';
+
+const one = { members: 1 };
+
+it('all timers and clocks of the platform are virtual', async () => {
+  await using world = await openTestApp(one);
+  const waits = [
+    () => delay(300),
+    () => scheduler.wait(300),
+    () => promisify(globalThis.setTimeout)(300),
+    () => once(AbortSignal.timeout(300), 'abort'),
+    () => expect(delay(900, 0, { signal: AbortSignal.timeout(300) })).rejects.toMatchObject({ name: 'AbortError' }),
+    async (count = 0) => {
+      for await (const _ of every(100)) if (++count === 3) break;
+    },
+    async (count = 0) => {
+      const timer = globalThis.setInterval(() => ++count === 3 && clearInterval(+timer), 50);
+      await delay(300);
+      expect(count).toBe(3);
+    },
+  ];
+  const read = () => [Date.now(), +new Date(), performance.now(), Number(process.hrtime.bigint()) / 1e6];
+  await world.runOn('a', async () => {
+    for (const wait of waits) {
+      const before = read();
+      await wait();
+      expect(read().map((time, at) => Math.round(time - before[at]!))).toEqual([300, 300, 300, 300]);
+    }
+    for (const end = Date.now() + 1; Date.now() < end;) await turn();
+  });
+  world.setClockOffset('a', 5000);
+  expect((await world.runOn('a', () => Date.now())) - Date.now()).toBe(5000);
+});
+
+it('a timer keeps the context of the program, and the globals return when the last test app closes', async () => {
+  const globals = () => [Date, Date.now, Math.random, performance.now, delay, fetch, globalThis.setTimeout];
+  const real = globals();
+  const first = await openTestApp(one);
+  await (await openTestApp(one)).close();
+  expect(new Date().toISOString()).toMatch(/^2025-01-01/);
+  const own = new AsyncLocalStorage();
+  expect(await own.run(7, () => new Promise((resolve) => setImmediate(() => resolve(own.getStore()))))).toBe(7);
+  own.disable();
+  await first.close();
+  expect(globals()).toEqual(real);
+});
+
+const { setTimeout: realTimer } = globalThis;
+
+it.each<[string, () => unknown]>([
+  ['the file system', () => stat('.')],
+  ['fetch', () => fetch('data:,').catch(() => {})],
+  ['a real timer', () => realTimer(() => {})],
+  ['the thread pool', () => promisify(pbkdf2)('a', 'b', 1, 8, 'sha1')],
+  ['the thread pool', () => promisify(gzip)('a')],
+])('names real I/O: %s', async (name, main) => {
+  await expect(openTestApp(one, main)).rejects.toMatchObject({
+    code: 'not-deterministic',
+    message: expect.stringContaining(`a uses real I/O (${name})`),
+    stack: expect.stringContaining('platform.test'),
+  });
+});
+
+it('names a connection from before the test', async () => {
+  const server = createServer((peer) => peer.resume()).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const socket = connect((server.address() as AddressInfo).port, '127.0.0.1');
+  onTestFinished(() => void socket.end(() => server.close()));
+  await once(socket, 'connect');
+  await expect(openTestApp(one, () => socket.write('x'))).rejects.toThrow('real I/O (a socket)');
+});
+
+it('allows synchronous work, and I/O of the test while the clock stands', async () => {
+  await using world = await openTestApp(one, () => gzipSync(pbkdf2Sync('a', 'b', 1, 8, 'sha1')));
+  await world.client().store.put('key', 'value');
+  const before = Date.now();
+  await stat('.');
+  expect(Date.now()).toBe(before);
+});

@@ -1,0 +1,71 @@
+import assert from 'node:assert/strict';
+import { openTestApp, type TestHost } from 'quorate/app/testing';
+import { rpcClient, rpcServer } from 'quorate/rpc';
+import { api, createShop, shopState } from '../../../../examples/shop/shop.js';
+
+const STOCK = 1000;
+
+/** Waits by the global timer, as a user's program does. */
+export const sleep = (ms: number) => new Promise<void>((resolve) => globalThis.setTimeout(resolve, ms));
+
+export interface ShopRun {
+  readonly seed: number;
+  /** For how long customers order under faults. */
+  readonly ms: number;
+  /** The idempotency key that the bank gets for the key of a step. */
+  readonly keyOf?: (key: string) => string;
+}
+
+/** Runs the shop under faults, checks that its books agree, and returns the trace. */
+export async function runShop({ seed, ms, keyOf = (key) => key }: ShopRun): Promise<string> {
+  const charges = new Map<string, string>();
+  const mailed = new Set<string>();
+  const confirmed: string[] = [];
+  const program = ({ transport }: TestHost) => {
+    const { sagas, start } = createShop({
+      async charge(key, user, order) {
+        if (user !== 'broke') charges.set(keyOf(key), order);
+        await sleep(Math.random() * 300);
+        return user !== 'broke';
+      },
+      mail: (order) => sleep(Math.random() * 300).then(() => void mailed.add(order)),
+      reportEveryMs: 10_000,
+    });
+    const serve = async (app: Parameters<typeof start>[0]) =>
+      rpcServer({ services: [await start(app)], onError() {} }).listen(transport);
+    return { sagas, start: serve };
+  };
+  await using world = await openTestApp({ seed, state: shopState, program, snapshotEveryEntries: 200, onError() {} });
+  const app = world.client();
+  const shop = rpcClient({ transport: app.transport, servers: world.ids }).service(api);
+  await shop.restock(STOCK);
+  const end = Date.now() + ms;
+  const customer = async (user: string) => {
+    for (; Date.now() < end; await sleep(Math.random() * 2000))
+      await shop.order({ user }).then(
+        (order) => confirmed.push(order),
+        () => {},
+      );
+  };
+  await world.withFaults(() => Promise.all(['ann', 'bob', 'cy', 'broke'].map(customer)));
+
+  await world.run(async () => {
+    const isDone = async () =>
+      (await app.sagas.operator.list()).length === 0 && [...charges.values()].every((order) => mailed.has(order));
+    for (let seconds = 0; seconds < 180 && !(await isDone()); seconds++) await sleep(1000);
+    const charged = [...charges.values()].sort();
+    const recorded: string[] = [];
+    for await (const { data } of app.streams.stream<{ order: string }>('sales').read()) recorded.push(data.order);
+    assert.equal(charged.length, new Set(charged).size, 'an order was charged twice');
+    assert.equal(confirmed.length, new Set(confirmed).size, 'a number was given twice');
+    assert.ok(
+      confirmed.every((order) => charged.includes(order)),
+      'a confirmed order was not charged',
+    );
+    assert.deepEqual(await app.sagas.operator.list(), []);
+    assert.deepEqual({ ...(await shop.summary()) }, { stock: STOCK - charged.length, sold: charged.length });
+    assert.deepEqual(recorded.sort(), charged);
+    assert.deepEqual([...mailed].sort(), charged);
+  });
+  return world.trace;
+}
