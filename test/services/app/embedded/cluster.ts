@@ -19,8 +19,8 @@ export class Cluster {
   readonly network = new MemoryNetwork({ clock: this.clock });
   readonly errors: unknown[] = [];
   readonly #ids: readonly string[];
-  readonly #running = new Map<string, AppMember>();
-  readonly #clients: AppClient[] = [];
+  readonly #running = new Map<string, Pick<AppMember, 'close' | 'store'>>();
+  readonly #clients: Pick<AppClient, 'close'>[] = [];
   readonly #disks = new Map<string, Pick<AppReplicaOptions, 'journal' | 'files'>>();
   readonly #common = { clock: this.clock, onError: (error: unknown) => void this.errors.push(error) };
 
@@ -42,7 +42,7 @@ export class Cluster {
       seed: id.charCodeAt(0),
     };
     const app = await openAppReplica<State>({ ...this.#common, ...own, members, ...options });
-    this.#running.set(id, app as AppMember);
+    this.#running.set(id, app);
     return app;
   }
 
@@ -56,13 +56,13 @@ export class Cluster {
 
   async stop(id: string): Promise<void> {
     await this.#running.get(id)?.close();
-    await this.#running.get(id)?.member.transport.close();
+    await this.#running.get(id)?.store.transport.close();
   }
 
   client<State extends AnyState>(state?: State): AppClient<State> {
     const transport = this.network.transport(`client-${this.#clients.length}`);
     const client = openAppClient<State>({ ...this.#common, transport, members: this.#ids, state });
-    this.#clients.push(client as AppClient);
+    this.#clients.push(client);
     return client;
   }
 
