@@ -26,7 +26,7 @@ export type {
 } from '../traffic/rpc/contract.js';
 export { implement } from '../traffic/rpc/routes.js';
 export type { Handlers, Implementation, MethodHandler, StreamHandler } from '../traffic/rpc/routes.js';
-export { answerMetadata } from '../traffic/rpc/answer-metadata.js';
+export { answerMetadata, sendHeaders } from '../traffic/rpc/answer-metadata.js';
 export type { AnswerMetadata, Metadata } from '../traffic/rpc/metadata.js';
 export type { Call, CommonMiddleware, Handler, Middleware } from '../traffic/rpc/middleware.js';
 export { authentication, type Authentication } from '../traffic/rpc/middleware/authentication.js';

@@ -4,6 +4,7 @@ import { memoryJobs } from '../../src/entries/jobs/embedded.js';
 import { Aggregate, upcasting, type StreamEngine } from '../../src/entries/stream.js';
 import { away, never } from '../services/jobs/world.js';
 import { World } from '../services/stream/world.js';
+import { LARGE, MemoryCalls } from '../traffic/rpc/grpc/memory-calls.js';
 
 /** Opens a part in which `bad` is in trouble. Returns a function that does some work for `bad` or for `good`. */
 type Trouble = (world: World, done: (name: string) => unknown) => (name: string) => Promise<unknown>;
@@ -19,6 +20,19 @@ const appends =
       all.some(({ partition }) => partition === 1) ? trouble(info, all) : world.engine.append(info, all);
     const stream = world.open({ append, partitionOf }).stream('s', { partitions: 2 });
     return (key) => stream.append({ key, data: 1 }).then(() => done(key));
+  };
+
+/** The connection `bad` opens more stalled calls than the server has room for. */
+const grpcCalls =
+  (stall: (calls: MemoryCalls) => unknown): Trouble =>
+  (world, done) => {
+    const calls = new MemoryCalls(world.clock);
+    return async (name) => {
+      if (name === 'bad') return Array.from({ length: 8 }, () => stall(calls));
+      const call = calls.open('get', name).sendAll(1, LARGE).readAll();
+      await world.sleep(500);
+      return call.status === '0' && done(name);
+    };
   };
 
 const troubles: Record<string, Trouble> = {
@@ -70,6 +84,9 @@ const troubles: Record<string, Trouble> = {
       done(key);
     };
   },
+  'gRPC: answers that are not read': grpcCalls((calls) => calls.open('get', 'bad').sendAll(LARGE)),
+  'gRPC: streams that are not read': grpcCalls((calls) => calls.open('watch', 'bad').sendAll(LARGE)),
+  'gRPC: uploads that stop': grpcCalls((calls) => calls.open('get', 'bad').sendPart(10)),
   'jobs: a key whose handler fails'(world, done) {
     const jobs = memoryJobs({ clock: world.clock, onError: () => {} });
     onTestFinished(() => world.end(jobs.close(), 5000));

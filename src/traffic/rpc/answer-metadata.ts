@@ -8,3 +8,13 @@ import type { AnswerMetadata } from './metadata.js';
 export function answerMetadata(context: CallContext): AnswerMetadata {
   return (context instanceof ServedCall ? context.answerMetadata : undefined) ?? { headers: {}, trailers: {} };
 }
+
+/**
+ * Sends the response headers of a streaming call at once, without waiting for the first item. Headers that are set
+ * afterwards are not sent. Has an effect only over gRPC and Connect.
+ *
+ * @throws RequestError with code `internal` if a header is not valid
+ */
+export function sendHeaders(context: CallContext): void {
+  if (context instanceof ServedCall) context.streams?.sendHeaders?.();
+}

@@ -29,6 +29,8 @@ export interface ServedStreams extends AsyncIterable<unknown> {
   readonly sent: number;
   /** Allows the caller to start sending items. */
   accept(): void;
+  /** Sends the response headers, if the protocol has any. */
+  sendHeaders?(): void;
   /**
    * Sends all items of an iterable. If sending stops early and the iterator throws while it is being closed, `report`
    * is called with that error.
@@ -52,11 +54,13 @@ export interface ArrivedCall {
   readonly streams?: ServedStreams;
   /** Where handlers put response metadata, if the protocol can send it. */
   readonly answerMetadata?: AnswerMetadata;
+  /** The error with which the protocol has ended the call. @internal */
+  readonly endedWith?: QuorateError | undefined;
 }
 
 /**
  * Writes the output of a call for its caller, and sends it if it can. The call ends only after that, so that logs,
- * metrics and spans say what the caller got.
+ * metrics and spans say what the caller got. If it returns a promise, the call ends with that.
  *
  * @throws QuorateError that the caller gets instead
  */
@@ -208,7 +212,7 @@ export class ServedCall implements CallContext, Observable {
   /** What a caller that no longer waits has got. */
   givenUp(): QuorateError {
     if (this.timeLeftMs < EARLY_MS) return this.#timeout();
-    return cancelled();
+    return this.#call.endedWith ?? cancelled();
   }
 
   observe(ended: Ended, isLog: boolean): boolean {

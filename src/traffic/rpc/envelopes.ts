@@ -11,7 +11,7 @@ export interface Envelope {
 export const COMPRESSED = 1;
 
 /** The bytes before each message. */
-export const PREFIX_BYTES = 5;
+const PREFIX_BYTES = 5;
 
 /** A message as it is sent. @param allocate - gives memory, which need not be cleared */
 export function envelope(
@@ -44,6 +44,11 @@ export class EnvelopeReader {
   constructor(maxBytes: number, remedy: string) {
     this.#maxBytes = maxBytes;
     this.#remedy = remedy;
+  }
+
+  /** The whole length of the message or prefix that is being read. */
+  get awaitedBytes(): number {
+    return this.#awaited;
   }
 
   /**

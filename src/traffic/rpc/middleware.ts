@@ -31,6 +31,18 @@ export function compose<Context extends Call>(
   return middleware.reduceRight((next, around) => around(next), handler);
 }
 
+const RECORDS = /* @__PURE__ */ Symbol.for('quorate.rpc.records');
+
+/** Marks middleware that only records calls and never reads their input. Servers also give it the calls that they refuse. */
+export function recorder(middleware: CommonMiddleware): CommonMiddleware {
+  return Object.assign(middleware, { [RECORDS]: true });
+}
+
+/** Whether middleware was marked by {@link recorder}. */
+export function isRecorder(middleware: object): boolean {
+  return RECORDS in middleware;
+}
+
 /**
  * How a call ended.
  *

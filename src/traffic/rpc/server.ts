@@ -1,8 +1,9 @@
+import { tell } from '../../base/core/call-listener.js';
 import type { Clock } from '../../base/core/clock.js';
-import { ClosedError, type QuorateError } from '../../base/core/errors.js';
+import { ClosedError, MalformedError, type QuorateError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import { checkList, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import { onErrorIn, reporter, type LogOptions, type Report } from '../../base/core/report.js';
+import { onErrorIn, reporter, warn, type LogOptions, type Report } from '../../base/core/report.js';
 import { checkClock } from '../../base/core/system.js';
 import type { Transport } from '../../base/core/transport.js';
 import { deferred, waitAtMost, type Deferred } from '../../base/waiting/index.js';
@@ -14,8 +15,9 @@ import { checkCodecs, decodeValue, encodeOutput, unsupported, type CallCodec, ty
 import { streamsOutput } from './contract.js';
 import { Endpoint, LEAVING } from './endpoint.js';
 import { errorForCaller } from './errors.js';
-import type { Middleware } from './middleware.js';
+import { compose, isRecorder, type Middleware } from './middleware.js';
 import { routesOf, type Implementation, type Route } from './routes.js';
+import type { Link } from './streams/link.js';
 import { parseCall, type ParsedCall } from './wire.js';
 
 /** What {@link rpcServer} takes. */
@@ -74,6 +76,18 @@ interface Notice {
 /** Above this many callers those that are gone are forgotten. */
 const MANY_CALLERS = 256;
 
+/** All unknown methods are recorded under one name, so that callers cannot add labels to metrics. */
+const UNKNOWN = { service: 'unknown', method: 'unknown', stream: 'none' } as const;
+
+/** Refusals whose remedy may be an option of the server. */
+const WARNED_CODES = ['malformed', 'too-large', 'overloaded'];
+
+const NEVER_ABORTED = {
+  get signal(): AbortSignal {
+    return new AbortController().signal;
+  },
+};
+
 const asItIs: Deliver = (output) => output;
 
 /** A server that answers RPC calls to its services. Create one with {@link rpcServer}. */
@@ -87,6 +101,8 @@ export class RpcServer implements AsyncDisposable {
   readonly #report: Report<[CallContext]>;
   /** Whether errors become warnings of the process. */
   readonly #warns: boolean;
+  readonly #logOptions: LogOptions;
+  readonly #warned = new Set<string>();
   readonly #signals: Signals;
   /** Who has called, on each transport: a server that stops waits longer for them. */
   readonly #callers = new Map<Endpoint, Set<NodeId>>();
@@ -107,6 +123,7 @@ export class RpcServer implements AsyncDisposable {
     const named = ({ service, method }: CallContext): Record<string, string> => ({ service, method });
     this.#report = reporter<[CallContext]>(options, 'a call failed on the server', named);
     this.#warns = !onErrorIn(options) && options.log === undefined;
+    this.#logOptions = { log: options.log };
     this.middleware = checkList('middleware', options.middleware ?? [], 'functions');
     this.routes = routesOf(services, this.middleware, checkCodecs(options.codecs));
     this.#signals = new Signals(this.clock);
@@ -143,9 +160,14 @@ export class RpcServer implements AsyncDisposable {
 
   /** Like `answer`, but passes the output through `deliver`. @internal */
   answerBy(deliver: Deliver, path: string, input: unknown, call: ArrivedCall): unknown {
-    if (this.#state === 'closed')
-      throw new RequestError('draining', 'the server is shutting down; call another server');
-    const route = this.route(path);
+    const route = this.routes.get(path);
+    if (this.isClosed || route === undefined) {
+      const error = this.isClosed
+        ? new RequestError('draining', 'the server is shutting down; call another server')
+        : unknownMethod(path);
+      this.recordRefusal(path, call, error);
+      throw error;
+    }
     const context = new ServedCall(route, call, this.#signals, this.#report);
     this.#running++;
     let result: unknown;
@@ -167,7 +189,25 @@ export class RpcServer implements AsyncDisposable {
   route(path: string): Route {
     const route = this.routes.get(path);
     if (route !== undefined) return route;
-    throw new RequestError('unknown-method', `the server has no method ${path.slice(0, 128)}`);
+    throw unknownMethod(path);
+  }
+
+  /** Logs, counts and traces a call that ended before it reached the middleware. Never throws. @internal */
+  recordRefusal(path: string, { from, metadata }: Pick<ArrivedCall, 'from' | 'metadata'>, error: unknown): void {
+    const call = { from, metadata, timeoutMs: Infinity, caller: NEVER_ABORTED };
+    const context = new ServedCall(this.routes.get(path) ?? UNKNOWN, call, this.#signals, this.#report);
+    const told = errorForCaller(error, false);
+    tell(() => compose(this.middleware.filter(isRecorder), () => null)(null, context));
+    context.end(told.code, error);
+    if (WARNED_CODES.includes(told.code)) this.#warnOfRefusal(context, told);
+  }
+
+  /** Warns once for each method and code, unless middleware logs the call. */
+  #warnOfRefusal({ service, method, isLogged }: ServedCall, { code, message }: QuorateError): void {
+    const what = `the server refused a call of ${service}/${method} as ${code}`;
+    if (isLogged || this.#warned.has(what)) return;
+    this.#warned.add(what);
+    tell(() => warn(this.#logOptions, code, `${what}: ${message} (the logging middleware shows each such call)`));
   }
 
   /** @internal */
@@ -181,24 +221,31 @@ export class RpcServer implements AsyncDisposable {
     const callers = this.#callers.get(endpoint);
     if (callers?.has(caller.from) === false) this.#addCaller(callers, caller.from, endpoint);
     if (this.#state !== 'open') this.#told.get(endpoint)?.delete(caller.from);
-    if (call.type === undefined) return this.#answerCall(endpoint.deliver, call, endpoint);
-    const { stream, codecs: all } = this.route(call.path);
-    const codecs = all.get(call.type);
-    if (codecs === undefined) throw unsupported(call.type, all);
-    const input = decodeValue(codecs.input, call.input);
-    const deliver: Deliver = (output, ...more) =>
-      endpoint.deliver(streamsOutput(stream) ? output : encodeOutput(codecs.output, output), ...more);
-    return this.#answerCall(deliver, { ...call, input }, endpoint, codecs);
+    if (call.type === undefined && call.stream === undefined)
+      return this.answerBy(endpoint.deliver, call.path, call.input, call);
+    const { deliver, input, streams } = this.#open(call, endpoint);
+    if (streams === undefined) return this.answerBy(deliver, call.path, input, call);
+    return Promise.resolve()
+      .then(() => this.answerBy(deliver, call.path, input, { ...call, streams }))
+      .finally(() => endpoint.streams.close(streams));
   }
 
-  #answerCall(deliver: Deliver, call: ParsedCall, endpoint: Endpoint, codecs?: MethodCodecs): unknown {
-    const { path, input, stream } = call;
-    if (stream === undefined) return this.answerBy(deliver, path, input, call);
-    const { streams: all } = endpoint;
-    const streams = all.accept(call.from, stream, codecs);
-    return Promise.resolve()
-      .then(() => this.answerBy(deliver, path, input, { ...call, streams }))
-      .finally(() => all.close(streams));
+  /** Decodes the input of a call on a transport, and opens its streams. */
+  #open(call: ParsedCall, endpoint: Endpoint): { deliver: Deliver; input: unknown; streams: Link | undefined } {
+    const accept = (codecs?: MethodCodecs): Link | undefined =>
+      call.stream === undefined ? undefined : endpoint.streams.accept(call.from, call.stream, codecs);
+    try {
+      if (call.type === undefined) return { deliver: endpoint.deliver, input: call.input, streams: accept() };
+      const { stream, codecs: all } = this.route(call.path);
+      const codecs = all.get(call.type);
+      if (codecs === undefined) throw unsupported(call.type, all);
+      const deliver: Deliver = (output, ...more) =>
+        endpoint.deliver(streamsOutput(stream) ? output : encodeOutput(codecs.output, output), ...more);
+      return { deliver, input: decodeValue(codecs.input, call.input), streams: accept(codecs) };
+    } catch (error) {
+      this.recordRefusal(call.path, call, error);
+      throw error;
+    }
   }
 
   #addCaller(callers: Set<NodeId>, from: NodeId, endpoint: Endpoint): void {
@@ -217,6 +264,12 @@ export class RpcServer implements AsyncDisposable {
     } catch (error) {
       return this.#fail(context, error, error as QuorateError);
     }
+    if (isPromise(delivered)) {
+      return delivered.then(
+        () => this.#end(context, 'ok', undefined),
+        (error: unknown) => this.#handlerFailed(context, error),
+      );
+    }
     this.#end(context, 'ok', undefined);
     return delivered;
   }
@@ -230,6 +283,7 @@ export class RpcServer implements AsyncDisposable {
   #fail(context: ServedCall, error: unknown, told: QuorateError): never {
     this.#end(context, (context.isGivenUp ? context.givenUp() : told).code, error ?? null);
     if (told.code === 'internal' && !(this.#warns && context.isLogged)) this.#report(error, context);
+    if (context.streams !== undefined && error instanceof MalformedError) this.#warnOfRefusal(context, error);
     throw told;
   }
 
@@ -285,6 +339,10 @@ export class RpcServer implements AsyncDisposable {
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
+}
+
+function unknownMethod(path: string): RequestError {
+  return new RequestError('unknown-method', `the server has no method ${path.slice(0, 128)}`);
 }
 
 /**

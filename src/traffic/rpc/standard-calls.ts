@@ -1,6 +1,6 @@
 import type { QuorateError } from '../../base/core/errors.js';
 import { RequestError } from '../../io/requests/request.js';
-import { decodeValue, type MethodCodecs } from './codecs.js';
+import type { MethodCodecs } from './codecs.js';
 import { notEncodable } from './errors.js';
 
 /** The messages that a client of gRPC or Connect sends. */
@@ -10,11 +10,11 @@ interface Messages {
 }
 
 /** The input of a method that takes no stream. @throws RequestError with code `not-supported` unless there is one message */
-export async function onlyInput(messages: Messages, codecs: MethodCodecs): Promise<unknown> {
+export async function onlyMessage(messages: Messages): Promise<Uint8Array> {
   const bytes = await messages.next();
   if (bytes === undefined) throw wrongCount('none');
   if ((await messages.next()) !== undefined) throw wrongCount('several');
-  return decodeValue(codecs.input, bytes);
+  return bytes;
 }
 
 function wrongCount(count: string): QuorateError {

@@ -40,7 +40,7 @@ const { root } = protobuf.parse('service S {}');
 
 export default {
   'quorate/rpc': {
-    plain: `answerMetadata authentication defineService implement jsonCodec type`,
+    plain: `answerMetadata authentication defineService implement jsonCodec sendHeaders type`,
     rows: {
       callMetrics: { make: (more) => rpc.callMetrics(more) },
       idempotencyKeys: { make: (more) => rpc.idempotencyKeys(more) },

@@ -2,7 +2,7 @@ import type { Clock } from '../../../base/core/clock.js';
 import { checkOptionKeys } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { checkClock } from '../../../base/core/system.js';
-import { whenEnded, type Call, type CommonMiddleware, type Ended } from '../../../traffic/rpc/middleware.js';
+import { recorder, whenEnded, type Call, type CommonMiddleware, type Ended } from '../../../traffic/rpc/middleware.js';
 import { takeParent } from '../../../traffic/rpc/trace-context.js';
 import {
   checkOpenTelemetry,
@@ -46,29 +46,28 @@ export function callSpans(api: OpenTelemetryApi, options: CallSpansOptions): Com
     unit: 's',
     advice: { explicitBucketBoundaries: BUCKETS },
   });
-  return (next) =>
-    async (input, call): Promise<unknown> => {
-      const about = attributesOf(call);
-      takeParent(call.metadata);
-      const before = context.active();
-      const parent = side === 'server' ? propagation.extract(before, call.metadata) : before;
-      const settings = { kind: SPAN_KINDS[side], attributes: about };
-      const span = tracer.startSpan(about['rpc.method'], settings, parent);
-      const own = trace.setSpan(parent, span);
-      propagation.inject(own, call.metadata); // on a server, for its log line and for calls `within` this one
-      const start = clock.now();
-      const ended: Ended = (code, error) => {
-        const result: Attributes = { 'rpc.status_code': code, ...(error !== undefined && { 'error.type': code }) };
-        if (error !== undefined) {
-          span.setStatus({ code: ERROR, message: reasonOf(error) });
-          span.recordException?.(error instanceof Error ? error : reasonOf(error));
-        }
-        span.setAttributes(result);
-        span.end();
-        durations.record((clock.now() - start) / 1000, { ...about, ...result });
-      };
-      return await whenEnded(call, () => context.with(own, async () => next(input, call)), ended);
+  return recorder((next) => async (input, call): Promise<unknown> => {
+    const about = attributesOf(call);
+    takeParent(call.metadata);
+    const before = context.active();
+    const parent = side === 'server' ? propagation.extract(before, call.metadata) : before;
+    const settings = { kind: SPAN_KINDS[side], attributes: about };
+    const span = tracer.startSpan(about['rpc.method'], settings, parent);
+    const own = trace.setSpan(parent, span);
+    propagation.inject(own, call.metadata); // on a server, for its log line and for calls `within` this one
+    const start = clock.now();
+    const ended: Ended = (code, error) => {
+      const result: Attributes = { 'rpc.status_code': code, ...(error !== undefined && { 'error.type': code }) };
+      if (error !== undefined) {
+        span.setStatus({ code: ERROR, message: reasonOf(error) });
+        span.recordException?.(error instanceof Error ? error : reasonOf(error));
+      }
+      span.setAttributes(result);
+      span.end();
+      durations.record((clock.now() - start) / 1000, { ...about, ...result });
     };
+    return await whenEnded(call, () => context.with(own, async () => next(input, call)), ended);
+  });
 }
 
 function attributesOf({ service, method }: Call): Readonly<Record<'rpc.system.name' | 'rpc.method', string>> {

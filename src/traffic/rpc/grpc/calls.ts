@@ -1,20 +1,23 @@
 import type { IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2';
 import type { Clock } from '../../../base/core/clock.js';
 import type { QuorateError } from '../../../base/core/errors.js';
+import type { Report } from '../../../base/core/report.js';
 import { Deadlines } from '../../../base/waiting/index.js';
 import { RequestError } from '../../../io/requests/request.js';
 import { toldOf } from '../http/wire.js';
 import type { RpcServer } from '../server.js';
+import { AnswerSizes } from './answer-sizes.js';
+import { Budget } from './budget.js';
 import { parseTimeout } from './fields.js';
 import { IncomingCall, type CallSettings } from './incoming-call.js';
 
 /** The limits of a server. */
-export interface CallLimits extends Omit<CallSettings, 'hold'> {
+export interface CallLimits extends Pick<CallSettings, 'maxMessageBytes' | 'compresses'> {
   readonly maxCalls: number;
 }
 
-/** How many bytes of all calls together may wait to be read or sent, unless four of the largest message need more. */
-const MAX_HELD_BYTES = 256 << 20;
+/** The memory for large messages in each direction, unless four of the largest message need more. */
+const BUDGET_BYTES = 256 << 20;
 
 /** The open calls of a gRPC server, with their deadlines and buffered bytes. */
 export class Calls {
@@ -23,15 +26,20 @@ export class Calls {
   readonly #deadlines: Deadlines<IncomingCall>;
   readonly #settings: CallSettings;
   readonly #maxCalls: number;
-  #heldBytes = 0;
   /** Calls whose handlers have not ended. A client that cancels at once could else begin any number. */
   #running = 0;
 
-  constructor({ maxCalls, ...settings }: CallLimits, clock: Clock) {
-    const maxHeldBytes = Math.max(MAX_HELD_BYTES, 4 * settings.maxMessageBytes);
+  constructor({ maxCalls, ...settings }: CallLimits, clock: Clock, report: Report, budgetBytes = BUDGET_BYTES) {
+    const maxBytes = Math.max(budgetBytes, 4 * settings.maxMessageBytes);
     this.#clock = clock;
     this.#maxCalls = maxCalls;
-    this.#settings = { ...settings, hold: (bytes) => (this.#heldBytes += bytes) <= maxHeldBytes };
+    this.#settings = {
+      ...settings,
+      report,
+      receiving: new Budget(maxBytes, clock, (call) => call.inputStalled()),
+      sending: new Budget(maxBytes, clock, (call) => call.outputStalled()),
+      answerSizes: new AnswerSizes(),
+    };
     this.#deadlines = new Deadlines({
       clock,
       count: () => this.#open.size,
@@ -46,7 +54,7 @@ export class Calls {
 
   /** Handles the call that arrives on an HTTP/2 stream. */
   take(stream: ServerHttp2Stream, fields: IncomingHttpHeaders, from: string, server: RpcServer): void {
-    const call = new IncomingCall(stream, fields, from, this.#settings);
+    const call = new IncomingCall(stream, fields, from, server, this.#settings);
     this.#open.add(call);
     stream.on('close', () => {
       this.#open.delete(call);
@@ -61,7 +69,7 @@ export class Calls {
     const deadline = this.#clock.now() + call.timeoutMs;
     if (deadline < Infinity) this.#deadlines.add(call, deadline);
     this.#running++;
-    void call.answer(server, deadline).then(() => this.#running--);
+    void call.answer(deadline).then(() => this.#running--);
   }
 
   /** Ends all open calls, even if their handlers are still running. */

@@ -8,7 +8,7 @@ import { reasonOf } from '../../../base/core/reason.js';
 import type { Report } from '../../../base/core/report.js';
 import { onDeadline } from '../../../base/waiting/index.js';
 import type { GrpcSettings } from './client-options.js';
-import { keepAlive } from './keep-alive.js';
+import { keepAlive, TCP_KEEP_ALIVE_MS } from './keep-alive.js';
 import { CONNECTION_WINDOW, MAX_FIELDS, SESSION_MEMORY, STREAM_WINDOW } from './sessions.js';
 
 /** What the connections of a client share. */
@@ -28,9 +28,6 @@ export interface Carried {
 
 /** The highest id of a stream. */
 const MAX_STREAM_ID = 2 ** 31 - 1;
-
-/** The system checks a silent connection after so many milliseconds. It does so also after a GOAWAY, when Node.js sends no ping. */
-const TCP_KEEP_ALIVE_MS = 60_000;
 
 /** How many resets a connection may have at once, and the milliseconds after which one is forgotten: below the limits of Node.js 20. */
 const [MAX_RESETS, RESET_MS] = [900, 35];

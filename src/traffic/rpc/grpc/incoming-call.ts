@@ -1,5 +1,6 @@
 import { constants, type IncomingHttpHeaders, type OutgoingHttpHeaders, type ServerHttp2Stream } from 'node:http2';
 import { TimeoutError, type QuorateError } from '../../../base/core/errors.js';
+import type { Report } from '../../../base/core/report.js';
 import { Interruptible } from '../../../base/waiting/index.js';
 import { RequestError } from '../../../io/requests/request.js';
 import type { ArrivedCall, Deliver, ServedStreams } from '../call-context.js';
@@ -11,9 +12,11 @@ import { toldOf } from '../http/wire.js';
 import type { AnswerMetadata, Metadata } from '../metadata.js';
 import { standardCodecsOf, type Route } from '../routes.js';
 import type { RpcServer } from '../server.js';
-import { encodeAnswer, isGzip, onlyInput } from '../standard-calls.js';
+import { encodeAnswer, isGzip, onlyMessage } from '../standard-calls.js';
 import { statusOf } from '../status.js';
 import { sendEach } from '../streams/send-each.js';
+import { keyOf, type AnswerSizes } from './answer-sizes.js';
+import { SMALL_BYTES, type Budget } from './budget.js';
 import { codecTypeOf, grpcTypeOf, MAX_DETAIL_BYTES, statusFields } from './fields.js';
 import { ENCODINGS, framed, IncomingMessages, writeMessage } from './messages.js';
 
@@ -21,11 +24,10 @@ import { ENCODINGS, framed, IncomingMessages, writeMessage } from './messages.js
 export interface CallSettings {
   readonly maxMessageBytes: number;
   readonly compresses: boolean;
-  /**
-   * Adds to the count of buffered bytes; pass a negative number once they are read or sent. Returns false if the total
-   * exceeds the limit.
-   */
-  readonly hold: (bytes: number) => boolean;
+  readonly receiving: Budget<IncomingCall>;
+  readonly sending: Budget<IncomingCall>;
+  readonly answerSizes: AnswerSizes;
+  readonly report: Report;
 }
 
 const REMEDY = 'send smaller messages, or raise maxMessageBytes of the server';
@@ -40,6 +42,10 @@ export class IncomingCall implements ArrivedCall, ServedStreams {
   sent = 0;
   /** `service/method`. */
   readonly path: string;
+  readonly connection: object;
+  /** Why the call was ended without its handler. */
+  endedWith: QuorateError | undefined;
+  readonly #server: RpcServer;
   readonly #stream: ServerHttp2Stream;
   readonly #fields: IncomingHttpHeaders;
   readonly #settings: CallSettings;
@@ -52,19 +58,34 @@ export class IncomingCall implements ArrivedCall, ServedStreams {
   #streamsOutput = false;
   /** Whether the status was sent, or can no longer be. */
   #isOver = false;
-  /** Why the call was ended without its handler. */
-  #reason: QuorateError | undefined;
-  #heldBytes = 0;
+  /** The only input, until it is decoded. */
+  #message: Uint8Array | null = null;
+  /** The key of a call without streams in `answerSizes`. */
+  #key: string | undefined;
+  /** Defined while a large message is being written. */
+  #writing: Promise<void> | undefined;
 
-  constructor(stream: ServerHttp2Stream, fields: IncomingHttpHeaders, from: string, settings: CallSettings) {
+  constructor(
+    stream: ServerHttp2Stream,
+    fields: IncomingHttpHeaders,
+    from: string,
+    server: RpcServer,
+    settings: CallSettings,
+  ) {
     this.from = from;
     this.path = fields[':path']?.slice(1) ?? '';
+    this.connection = stream.session ?? stream;
+    this.#server = server;
     this.#stream = stream;
     this.#fields = fields;
     this.#settings = settings;
     this.#compresses = settings.compresses && /\bgzip\b/.test(String(fields['grpc-accept-encoding']));
-    const limits = { maxBytes: settings.maxMessageBytes, remedy: REMEDY, hold: (bytes: number) => this.#hold(bytes) };
-    this.#input = new IncomingMessages(stream, fields['grpc-encoding'], limits);
+    this.#input = new IncomingMessages(stream, fields['grpc-encoding'], {
+      maxBytes: settings.maxMessageBytes,
+      remedy: REMEDY,
+      reserve: (bytes) => this.#reserveInput(bytes),
+      moved: (bytes) => settings.receiving.moved(this, bytes),
+    });
     stream.on('aborted', () => this.#callerLeft()); // before the input seems to end
   }
 
@@ -76,18 +97,25 @@ export class IncomingCall implements ArrivedCall, ServedStreams {
   /** Aborts when the call ends without its handler. Made when it is first asked for. */
   get signal(): AbortSignal {
     this.#controller ??= new AbortController();
-    if (this.#reason !== undefined) this.#controller.abort(this.#reason);
+    if (this.endedWith !== undefined) this.#controller.abort(this.endedWith);
     return this.#controller.signal;
   }
 
-  /** Has a server answer the call. Never rejects. @param deadline - on the clock of the server */
-  async answer(server: RpcServer, deadline: number): Promise<void> {
+  /** Has the server answer the call. Never rejects. @param deadline - on the clock of the server */
+  async answer(deadline: number): Promise<void> {
+    const server = this.#server;
     try {
       const route = server.route(this.path);
       this.#codecs = codecsOf(route, this.#fields['content-type']);
       isGzip(this.#fields['grpc-encoding']?.toString()); // which checks it
-      const input = streamsInput(route.stream) ? null : await onlyInput(this.#input, this.#codecs);
+      if (!streamsInput(route.stream)) this.#message = await onlyMessage(this.#input);
+      this.#settings.receiving.release(this);
+      if (route.stream === 'none') this.#key = keyOf(this.path, this.#message!);
+      const expectedBytes = this.#expectedBytes();
+      if (expectedBytes !== undefined) await this.#settings.sending.reserve(this, expectedBytes);
       if (this.#isOver) return;
+      const input = decodeValue(this.#codecs.input, this.#message);
+      this.#message = null;
       this.timeoutMs = deadline - server.clock.now();
       if (this.timeoutMs <= 0) return this.expire();
       if (route.stream !== 'none') this.streams = this;
@@ -102,7 +130,7 @@ export class IncomingCall implements ArrivedCall, ServedStreams {
 
   /** Ends the call, whatever its handler does. */
   end(reason: QuorateError): void {
-    if (this.#isOver) return;
+    if (this.#isOver && this.#writing === undefined) return;
     this.#refuse(this.#hasBegun ? (afterEffect(reason) as QuorateError) : reason);
     this.#abort(reason);
   }
@@ -110,55 +138,111 @@ export class IncomingCall implements ArrivedCall, ServedStreams {
   /** The deadline has passed. A client that takes no more of the answer would not get a status either. */
   expire(): void {
     const outcome = this.#hasBegun ? 'unknown' : 'failed';
-    const isStuck = this.#stream.writableLength > 0;
+    const isStuck = this.#stream.writableLength > 0 || this.#writing !== undefined;
     this.end(new TimeoutError(this.path.slice(0, 128), Math.max(0, Math.round(this.timeoutMs)), { outcome }));
     if (isStuck) this.#stream.destroy(new DOMException('the deadline has passed', 'AbortError'));
+  }
+
+  /** The client does not send the rest of a large message, and other calls need its room. */
+  inputStalled(): void {
+    this.end(buffersFull('the client stopped sending a large message'));
+  }
+
+  /** The same for a message that the client does not read. No status can follow half a message, so the stream is reset. */
+  outputStalled(): void {
+    if (this.#writing === undefined) return; // the handler is slow, not the client
+    const reason = buffersFull(`a client stopped reading a large answer of ${this.path}`);
+    this.end(reason);
+    this.#stream.destroy(reason);
+    this.#settings.report(reason);
   }
 
   /** The stream has closed. */
   closed(): void {
     this.#callerLeft();
-    this.#hold(-this.#heldBytes);
+    this.#settings.receiving.release(this);
+    this.#settings.sending.release(this);
   }
 
   #callerLeft(): void {
-    if (this.#isOver) return;
+    if (this.#isOver && this.#writing === undefined) return;
+    const reason = cancelled();
     this.#isOver = true;
-    this.#abort(cancelled());
+    this.#abort(reason);
+    if (!this.#hasBegun) this.#server.recordRefusal(this.path, this, reason);
   }
 
   #abort(reason: QuorateError): void {
-    this.#reason = reason;
+    this.endedWith ??= reason;
     this.fail(reason);
     this.#controller?.abort(reason);
   }
 
-  /** What is read after the stream has closed was given back then. */
-  #hold(bytes: number): void {
-    const change = Math.max(bytes, -this.#heldBytes);
-    this.#heldBytes += change;
-    if (this.#settings.hold(change) || change <= 0) return;
-    throw new RequestError('overloaded', 'the message buffers of the server are full; try again later');
+  /** A message that waits still takes the flow-control window of its stream, so their number has a limit. */
+  #reserveInput(bytes: number): Promise<void> {
+    const { receiving } = this.#settings;
+    if (receiving.hasLongQueue(this)) throw buffersFull('too many large messages wait to be read');
+    return receiving.reserve(this, bytes);
+  }
+
+  /** The room to wait for before the handler runs: if the request is known for a large answer, or its connection is behind. */
+  #expectedBytes(): number | undefined {
+    const { sending, answerSizes } = this.#settings;
+    if (this.#key === undefined || this.#isOver) return undefined;
+    const isBehind = sending.isHeavy(this) && !sending.hasRoom(this);
+    return answerSizes.get(this.#key) ?? (isBehind ? answerSizes.last : undefined);
   }
 
   /** A client that streams both ways may wait for the headers before it sends. */
   async *[Symbol.asyncIterator](): AsyncGenerator<unknown, void> {
-    if (this.#streamsOutput && !this.#isOver && Object.keys(this.answerMetadata.headers).length > 0) this.#respond();
-    for (let bytes; (bytes = await this.#input.next()) !== undefined;) yield decodeValue(this.#codecs.input, bytes);
+    if (this.#streamsOutput && Object.keys(this.answerMetadata.headers).length > 0) this.sendHeaders();
+    for (let bytes; (bytes = await this.#input.next()) !== undefined;) {
+      this.#settings.receiving.release(this);
+      yield decodeValue(this.#codecs.input, bytes);
+    }
   }
 
   /** Nothing to do: the stream is read when its items are. */
   accept(): void {}
 
+  sendHeaders(): void {
+    if (!this.#isOver) this.#respond();
+  }
+
   async sendAll(items: AsyncIterable<unknown> | Iterable<unknown>, report?: (error: unknown) => void): Promise<void> {
     const sending = (this.#sending ??= new Interruptible());
     const send = async (item: unknown): Promise<void> => {
-      const bytes = this.#encode(item);
-      this.#respond();
-      await sending.wait(() => writeMessage(this.#stream, bytes, this.#compresses));
+      await sending.wait(() => this.#sendItem(item));
       this.sent++;
     };
     await sendEach(items, sending, send, report);
+  }
+
+  /** A large item that must wait is encoded again later: many streams may share one item, but each has its own bytes. */
+  #sendItem(item: unknown, hasWaited = false): Promise<void> {
+    const { sending } = this.#settings;
+    const bytes = this.#encode(item);
+    this.#respond();
+    if (!hasWaited && bytes.length <= SMALL_BYTES) return writeMessage(this.#stream, bytes, this.#compresses);
+    if (hasWaited || sending.hasRoom(this)) return this.#writeLarge(bytes);
+    return sending.reserve(this, bytes.length).then(() => (this.#isOver ? undefined : this.#sendItem(item, true)));
+  }
+
+  #writeLarge(bytes: Uint8Array): Promise<void> {
+    this.#settings.sending.take(this, bytes.length);
+    return (this.#writing = this.#writePieces(framed(bytes, this.#compresses)));
+  }
+
+  /** Writes piece by piece, to tell a slow client from a stalled one. May never end if the stream closes. */
+  async #writePieces(framing: Uint8Array | Promise<Uint8Array>): Promise<void> {
+    const { sending } = this.#settings;
+    const frame = await framing;
+    for (let at = 0; at < frame.length && this.#isOpen; at += SMALL_BYTES) {
+      await new Promise((resolve) => this.#stream.write(frame.subarray(at, at + SMALL_BYTES), resolve));
+      sending.moved(this, SMALL_BYTES);
+    }
+    this.#writing = undefined;
+    sending.release(this);
   }
 
   fail(reason: unknown): void {
@@ -169,9 +253,12 @@ export class IncomingCall implements ArrivedCall, ServedStreams {
   readonly #deliver: Deliver = (output, _, context) => {
     if (this.#isOver) throw context.givenUp();
     const bytes = this.#encode(output);
-    this.#succeed(framed(bytes, this.#compresses));
-    this.#heldBytes += bytes.length; // until the client has taken it
-    this.#settings.hold(bytes.length);
+    const { sending, answerSizes } = this.#settings;
+    if (this.#key !== undefined) answerSizes.set(this.#key, bytes.length);
+    if (bytes.length > SMALL_BYTES && !sending.mayOverdraw(this))
+      throw afterEffect(buffersFull(`an answer of ${bytes.length} bytes was dropped`));
+    this.#succeed(bytes);
+    return this.#writing && (this.#sending ??= new Interruptible()).wait(() => this.#writing);
   };
 
   readonly #deliverEnd: Deliver = (_, __, context) => {
@@ -183,10 +270,11 @@ export class IncomingCall implements ArrivedCall, ServedStreams {
     return encodeAnswer(this.#codecs, value, String(this.#fields['content-type']));
   }
 
-  #succeed(last: Uint8Array | Promise<Uint8Array> | undefined): void {
+  #succeed(last: Uint8Array | undefined): void {
     const trailers = checkedFields({ 'grpc-status': '0' }, this.answerMetadata.trailers);
     this.#respond();
-    this.#finish(trailers, last);
+    const isLarge = last !== undefined && last.length > SMALL_BYTES;
+    this.#finish(trailers, isLarge ? this.#writeLarge(last) : last && framed(last, this.#compresses));
   }
 
   /** Sends the header fields, unless that is past. */
@@ -202,20 +290,21 @@ export class IncomingCall implements ArrivedCall, ServedStreams {
 
   #refuse(error: QuorateError): void {
     if (this.#isOver) return;
+    if (!this.#hasBegun) this.#server.recordRefusal(this.path, this, error);
     const [headers, own] = [this.answerMetadata.headers, this.answerMetadata.trailers].map(unlessInvalid);
     const trailers = withMetadata(statusFields(statusOf(error, this.path, MAX_DETAIL_BYTES)), own!);
     if (Object.keys(headers!).length > 0) this.#respond(headers);
-    if (this.#stream.headersSent) return this.#finish(trailers, undefined);
+    if (this.#stream.headersSent) return this.#finish(trailers, this.#writing);
     this.#isOver = true;
     if (this.#isOpen) this.#stream.respond({ ...this.#head(), ...trailers }, { endStream: true });
     this.#stopInput();
   }
 
-  #finish(trailers: Record<string, string>, last: Uint8Array | Promise<Uint8Array> | undefined): void {
+  #finish(trailers: Record<string, string>, last: Uint8Array | Promise<Uint8Array> | Promise<void> | undefined): void {
     const stream = this.#stream;
     this.#isOver = true;
     if (last instanceof Promise) {
-      last.then((frame) => this.#finish(trailers, frame)).catch((error: Error) => stream.destroy(error));
+      last.then((frame) => this.#finish(trailers, frame ?? undefined)).catch((error: Error) => stream.destroy(error));
       return;
     }
     if (!this.#isOpen) return;
@@ -241,6 +330,10 @@ export class IncomingCall implements ArrivedCall, ServedStreams {
 const WITH_TRAILERS = { waitForTrailers: true, endStream: false, sendDate: false };
 
 const ENDED = new RequestError('cancelled', 'the call is over', { outcome: 'unknown' });
+
+function buffersFull(what: string): QuorateError {
+  return new RequestError('overloaded', `the message buffers of the server are full, and ${what}; try again later`);
+}
 
 /** @throws RequestError with code `unsupported-type` */
 function codecsOf(route: Route, contentType: string | undefined): MethodCodecs {

@@ -3,6 +3,9 @@ import type { Cancel, Clock } from '../../../base/core/clock.js';
 import { TimeoutError } from '../../../base/core/errors.js';
 import { onDeadline } from '../../../base/waiting/index.js';
 
+/** The system checks a silent connection after so many milliseconds. It does so also after a GOAWAY, when Node.js sends no ping. */
+export const TCP_KEEP_ALIVE_MS = 60_000;
+
 /** How a connection is checked. */
 export interface KeepAlive {
   readonly clock: Clock;

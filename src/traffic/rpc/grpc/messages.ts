@@ -3,7 +3,8 @@ import { promisify } from 'node:util';
 import { gunzip, gzip } from 'node:zlib';
 import { MalformedError } from '../../../base/core/errors.js';
 import { deferred, type Deferred } from '../../../base/waiting/index.js';
-import { COMPRESSED, envelope, EnvelopeReader, PREFIX_BYTES, tooLarge, type Envelope } from '../envelopes.js';
+import { COMPRESSED, envelope, EnvelopeReader, tooLarge, type Envelope } from '../envelopes.js';
+import { SMALL_BYTES } from './budget.js';
 
 /** The largest message that is taken by default, as in all of gRPC. */
 export const MAX_MESSAGE_BYTES = 4 << 20;
@@ -33,8 +34,10 @@ export interface MessageLimits {
   readonly maxBytes: number;
   /** What to do about a larger message, for the error. */
   readonly remedy: string;
-  /** Hears of bytes that wait to be read; negative once they are. @throws when there is no room for them */
-  readonly hold?: (bytes: number) => void;
+  /** Resolves when a large message may be read. */
+  readonly reserve?: (bytes: number) => Promise<void>;
+  /** Called with the size of each piece that arrives. */
+  readonly moved?: (bytes: number) => void;
 }
 
 /** The messages that arrive on a stream of HTTP/2. The peer is held back while they are not read. */
@@ -46,6 +49,8 @@ export class IncomingMessages {
   readonly #arrived: Envelope[] = [];
   /** How many of them were read. */
   #read = 0;
+  /** Whether room is reserved for the message that is arriving. */
+  #isReserved = false;
   #state: 'open' | 'ended' | { readonly reason: unknown } = 'open';
   #change: Deferred | undefined;
 
@@ -55,12 +60,16 @@ export class IncomingMessages {
     this.#encoding = encoding;
     this.#limits = limits;
     const reader = (this.#reader = new EnvelopeReader(limits.maxBytes, limits.remedy));
-    const add = (found: Envelope): number => this.#arrived.push(found);
+    const add = (found: Envelope): void => {
+      this.#arrived.push(found);
+      this.#isReserved = false;
+    };
     stream.on('data', (piece: Buffer) =>
       this.#step(() => {
-        limits.hold?.(piece.length);
+        limits.moved?.(piece.length);
         if (this.#arrived.length > 0) stream.pause();
         reader.push(piece, add);
+        if (this.#needsRoom) stream.pause();
       }),
     );
     stream.on('end', () => this.end());
@@ -85,12 +94,16 @@ export class IncomingMessages {
     while (this.#arrived.length === 0) {
       if (this.#state === 'ended') return undefined;
       if (this.#state !== 'open') throw this.#state.reason;
+      if (this.#needsRoom) {
+        await this.#limits.reserve!(this.#reader.awaitedBytes);
+        this.#isReserved = true;
+        continue;
+      }
       this.#stream.resume();
       await (this.#change ??= deferred()).promise;
     }
     const { flags, bytes } = this.#arrived[this.#read++]!;
     if (this.#read === this.#arrived.length) this.#arrived.length = this.#read = 0;
-    this.#limits.hold?.(-PREFIX_BYTES - bytes.length);
     return flags === 0 ? bytes : this.#decompress(flags, bytes);
   }
 
@@ -100,6 +113,10 @@ export class IncomingMessages {
     this.#state = { reason };
     this.#stream.resume();
     this.#changed();
+  }
+
+  get #needsRoom(): boolean {
+    return this.#reader.awaitedBytes > SMALL_BYTES && !this.#isReserved && this.#limits.reserve !== undefined;
   }
 
   /** Messages that came before an error are still read. */

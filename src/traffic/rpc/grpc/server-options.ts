@@ -63,6 +63,13 @@ export interface GrpcServerOptions extends ReportOptions {
    */
   readonly keepAliveTimeoutMs?: number;
   /**
+   * The age at which a connection gets a GOAWAY, in milliseconds, give or take 10%. Its open calls go on, and the client
+   * connects again for new ones. Set it behind a TCP load balancer, so that clients find new servers.
+   *
+   * @defaultValue Infinity
+   */
+  readonly maxConnectionAgeMs?: number;
+  /**
    * How long `close` keeps accepting calls while health checks report `NOT_SERVING`, in milliseconds. Set it to the
    * time that your load balancer needs to notice.
    *
@@ -86,12 +93,13 @@ export interface ServerSettings extends CallLimits {
   readonly reflection: boolean;
   readonly keepAliveMs: number;
   readonly keepAliveTimeoutMs: number;
+  readonly maxConnectionAgeMs: number;
   readonly delayMs: number;
   readonly timeoutMs: number;
 }
 
 const KEYS =
-  'listen tls http maxMessageBytes maxCalls compression reflection keepAliveMs keepAliveTimeoutMs delayMs timeoutMs onError log';
+  'listen tls http maxMessageBytes maxCalls compression reflection keepAliveMs keepAliveTimeoutMs maxConnectionAgeMs delayMs timeoutMs onError log';
 
 /** @throws InvalidOptionError */
 export function checkServerOptions(options: GrpcServerOptions): ServerSettings {
@@ -108,6 +116,7 @@ export function checkServerOptions(options: GrpcServerOptions): ServerSettings {
     reflection: checkBoolean('reflection', options.reflection ?? true),
     keepAliveMs: checkNumber('keepAliveMs', options.keepAliveMs ?? 60_000, time),
     keepAliveTimeoutMs: checkNumber('keepAliveTimeoutMs', options.keepAliveTimeoutMs ?? 20_000, time),
+    maxConnectionAgeMs: checkNumber('maxConnectionAgeMs', options.maxConnectionAgeMs ?? Infinity, time),
     delayMs: checkNumber('delayMs', options.delayMs ?? 0, { min: 0, integer: false }),
     timeoutMs: checkNumber('timeoutMs', options.timeoutMs ?? 10_000, { ...time, min: 0 }),
   };

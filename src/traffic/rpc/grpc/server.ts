@@ -62,7 +62,7 @@ export class GrpcServer implements AsyncDisposable {
     const reporting: ReportOptions = pickOptions(options, 'onError log');
     const onRequest = fetchListener(http, reporting);
     this.#report = reporter(options, 'the gRPC server has a problem');
-    this.#calls = new Calls(this.#settings, clock);
+    this.#calls = new Calls(this.#settings, clock, this.#report);
     this.#health = new Health(servicesOf(server), () => !this.#closing && server.status().state === 'open');
     const shared = { clock, onError: this.#report };
     const reflection = settings.reflection ? reflectionServices(server.routes) : [];
@@ -72,6 +72,7 @@ export class GrpcServer implements AsyncDisposable {
     ];
     const sessions = new Sessions({
       keepAlive: { clock, intervalMs: settings.keepAliveMs, timeoutMs: settings.keepAliveTimeoutMs },
+      maxAgeMs: settings.maxConnectionAgeMs,
       onCall: (stream, fields, from) => this.#calls.take(stream, fields, from, this.#serverOf(fields[':path'])),
       onRequest,
     });

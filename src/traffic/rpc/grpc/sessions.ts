@@ -2,13 +2,16 @@ import { createServer, Http2ServerRequest, Http2ServerResponse } from 'node:http
 import type { IncomingHttpHeaders, ServerHttp2Session, ServerHttp2Stream } from 'node:http2';
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
+import { systemRandom } from '../../../base/core/system.js';
+import { after } from '../../../base/waiting/index.js';
 import { namesIn } from '../../../io/transport/tcp/certificate.js';
 import { codecTypeOf } from './fields.js';
-import { keepAlive, type KeepAlive } from './keep-alive.js';
+import { keepAlive, TCP_KEEP_ALIVE_MS, type KeepAlive } from './keep-alive.js';
 
 /** What {@link Sessions} are made with. */
 export interface SessionsOptions {
   readonly keepAlive: KeepAlive;
+  readonly maxAgeMs: number;
   /** @param from - who calls */
   readonly onCall: (stream: ServerHttp2Stream, fields: IncomingHttpHeaders, from: string) => void;
   /** Gets what is no call of gRPC. */
@@ -50,7 +53,7 @@ export class Sessions {
   /** Speaks HTTP/2 on a connection. */
   serve(socket: Socket): void {
     socket.allowHalfOpen = false; // as in servers of node:http2: a session does not notice the end of its input
-    this.#server.emit('connection', socket);
+    this.#server.emit('connection', socket.setKeepAlive(true, TCP_KEEP_ALIVE_MS));
   }
 
   /**
@@ -75,6 +78,9 @@ export class Sessions {
     });
     session.setLocalWindowSize(CONNECTION_WINDOW);
     keepAlive(session, this.#options.keepAlive);
+    const ageMs = this.#options.maxAgeMs * (0.9 + 0.2 * systemRandom()); // so that clients do not all reconnect at once
+    const cancel = after(this.#options.keepAlive.clock, ageMs, () => session.close());
+    session.once('close', cancel);
     if (this.#isDraining) session.close();
   }
 }

@@ -19,9 +19,10 @@ import type { RpcServer } from '../server.js';
 import { sendEach } from '../streams/send-each.js';
 import { bodyIsGone, bodyOf, hasLength, respond, UNBUFFERED } from './bodies.js';
 import { answerConnect } from './connect/answer.js';
+import type { ConnectSettings } from './connect/call.js';
 import { STREAM_TYPES, VERSION } from './connect/wire.js';
 import { LineReader, LINES_TYPE, LineWriter, maxItemBytesOf } from './lines.js';
-import { asRefusal, checkPrefix, pathOf, SEND_LESS } from './serving.js';
+import { asRefusal, checkPrefix, pathOf, recordRefusal, SEND_LESS } from './serving.js';
 import { answerType, hasNoValue, parseTimeout, TIMEOUT, toldOf, typeOf, writeError, writeValue } from './wire.js';
 
 /** Options of {@link httpHandler}. */
@@ -78,9 +79,8 @@ export function httpHandler(
   return async (request) => {
     try {
       const protocol = protocolOf(request, ownTypes);
-      if (protocol === 'grpc') throw new RequestError('unsupported-type', NOT_GRPC);
       if (protocol === 'connect') return await answerConnect(request, settings);
-      return await answer(server, request, prefix, maxBodyBytes);
+      return await answer(server, request, await readCall(request, protocol, settings));
     } catch (error) {
       return refuse(tell(error, request), request, challenge);
     }
@@ -99,18 +99,39 @@ function protocolOf(request: Request, ownTypes: ReadonlySet<string>): 'own' | 'c
   return type.startsWith('application/grpc') ? 'grpc' : 'own';
 }
 
-async function answer(server: RpcServer, request: Request, prefix: string, maxBodyBytes: number): Promise<Response> {
-  const path = pathOf(request, prefix);
-  if (request.method !== 'POST' && request.method !== 'PUT') {
-    throw new RequestError('method-not-allowed', 'calls must be POST requests');
+interface HttpCall {
+  readonly path: string;
+  readonly route: Route;
+  readonly timeoutMs: number;
+  readonly input: unknown;
+  readonly streams: HttpStreams | undefined;
+}
+
+async function readCall(request: Request, protocol: 'own' | 'grpc', settings: ConnectSettings): Promise<HttpCall> {
+  const { server, prefix, maxBodyBytes } = settings;
+  let path = '';
+  try {
+    if (protocol === 'grpc') throw new RequestError('unsupported-type', NOT_GRPC);
+    path = pathOf(request, prefix);
+    if (request.method !== 'POST' && request.method !== 'PUT') {
+      throw new RequestError('method-not-allowed', 'calls must be POST requests');
+    }
+    const route = server.route(path);
+    const timeoutMs = parseTimeout(request.headers.get(TIMEOUT));
+    const input = streamsInput(route.stream) ? null : await readInput(request, route, maxBodyBytes);
+    const streams = route.stream === 'none' ? undefined : streamsOf(request, route, maxBodyBytes, server.clock);
+    return { path, route, timeoutMs, input, streams };
+  } catch (error) {
+    recordRefusal(server, path, request, error);
+    throw error;
   }
-  const route = server.route(path);
+}
+
+async function answer(server: RpcServer, request: Request, read: HttpCall): Promise<Response> {
+  const { path, route, timeoutMs, input, streams } = read;
   const { codecs, stream } = route;
-  const timeoutMs = parseTimeout(request.headers.get(TIMEOUT));
-  const metadata: Metadata = Object.fromEntries(request.headers);
-  const input = streamsInput(stream) ? null : await readInput(request, route, maxBodyBytes);
   const { clock } = server;
-  const streams = stream === 'none' ? undefined : streamsOf(request, route, maxBodyBytes, clock);
+  const metadata: Metadata = Object.fromEntries(request.headers);
   const call = { from: 'http', metadata, timeoutMs, caller: request, ...(streams && { streams }) };
   if (streams !== undefined && streamsOutput(stream))
     return streams.answer(server.answer(path, input, call), timeoutMs);

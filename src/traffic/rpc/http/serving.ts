@@ -2,6 +2,8 @@ import { InvalidOptionError, type QuorateError } from '../../../base/core/errors
 import { retryAfterOf } from '../../../base/core/reason.js';
 import { RequestError } from '../../../io/requests/request.js';
 import { ERROR_FIELD, formatErrorField } from '../../http/failed-calls.js';
+import { cancelled } from '../errors.js';
+import type { RpcServer } from '../server.js';
 
 /** What to do about an input that is too large. */
 export const SEND_LESS = 'send less, or raise maxBodyBytes of httpHandler';
@@ -22,6 +24,15 @@ export function pathOf(request: Request, prefix: string): string {
     : [];
   if (more !== undefined || method === '') throw new RequestError('unknown-method', 'the path must be /service/method');
   return `${service}/${method}`;
+}
+
+/** Records a request that ended before it reached the middleware. */
+export function recordRefusal(server: RpcServer, path: string, { headers, signal }: Request, error: unknown): void {
+  server.recordRefusal(
+    path,
+    { from: 'http', metadata: Object.fromEntries(headers) },
+    signal.aborted ? cancelled() : error,
+  );
 }
 
 /** Adds the header fields that say what an error means. @param allowed - the methods of HTTP that the path takes */

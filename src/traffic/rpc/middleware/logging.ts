@@ -2,7 +2,7 @@ import type { Clock } from '../../../base/core/clock.js';
 import { checkFunction, checkOptionKeys } from '../../../base/core/options.js';
 import { isError, reasonOf } from '../../../base/core/reason.js';
 import { checkClock } from '../../../base/core/system.js';
-import { whenEnded, type CommonMiddleware } from '../middleware.js';
+import { recorder, whenEnded, type CommonMiddleware } from '../middleware.js';
 
 /** The log record of a call. All fields except `error` are plain data. */
 export interface CallRecord {
@@ -36,7 +36,7 @@ export interface LoggingOptions {
 export function logging(write: (record: CallRecord) => void, options: LoggingOptions = {}): CommonMiddleware {
   checkFunction('write', write);
   const clock = checkClock(checkOptionKeys('logging', options, 'clock').clock);
-  return (next) => (input, call) => {
+  return recorder((next) => (input, call) => {
     const start = clock.now();
     return whenEnded(
       call,
@@ -57,5 +57,5 @@ export function logging(write: (record: CallRecord) => void, options: LoggingOpt
       },
       true,
     );
-  };
+  });
 }

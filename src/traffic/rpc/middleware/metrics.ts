@@ -2,7 +2,7 @@ import type { Clock } from '../../../base/core/clock.js';
 import { DURATIONS_MS } from '../../../base/core/durations.js';
 import { checkOptionKeys } from '../../../base/core/options.js';
 import { checkClock } from '../../../base/core/system.js';
-import { whenEnded, type Call, type CommonMiddleware } from '../middleware.js';
+import { recorder, whenEnded, type Call, type CommonMiddleware } from '../middleware.js';
 
 /** The counters of {@link callMetrics} for one method. */
 export interface MethodMetrics {
@@ -85,5 +85,5 @@ export function callMetrics(options: { readonly clock?: Clock } = {}): CallMetri
   };
   const status = (): Readonly<Record<string, MethodMetrics>> =>
     Object.fromEntries(Array.from(methods, ([name, counts]) => [name, counts.snapshot()]));
-  return Object.assign(middleware, { status });
+  return Object.assign(recorder(middleware), { status });
 }

@@ -9,7 +9,7 @@ import { services } from '../guards-fixtures.js';
 it('closing ends each open call with UNAVAILABLE, and each is counted until its stream closes', () => {
   const clock = new VirtualClock();
   const server = rpcServer({ services, clock });
-  const calls = new Calls({ maxCalls: 3, maxMessageBytes: 9, compresses: false }, clock);
+  const calls = new Calls({ maxCalls: 3, maxMessageBytes: 9, compresses: false }, clock, () => {});
   const respond = vi.fn();
   const streams = [1, 2, 3].map(() => Object.assign(new PassThrough(), { respond, close() {} }));
   const fields = { ':path': '/math/echo', 'content-type': 'application/grpc+json' };

@@ -5,26 +5,30 @@ import { messagePackCodec } from 'quorate/codec';
 import { implement, rpcServer } from 'quorate/rpc';
 import { VirtualClock } from 'quorate/testing';
 import { envelope } from '../../../../src/traffic/rpc/envelopes.js';
+import { AnswerSizes } from '../../../../src/traffic/rpc/grpc/answer-sizes.js';
+import { Budget } from '../../../../src/traffic/rpc/grpc/budget.js';
 import { IncomingCall } from '../../../../src/traffic/rpc/grpc/incoming-call.js';
 import { handlers, math } from '../guards-fixtures.js';
 
 /** A call whose input has come, but not its end. */
-function setUp(maxHeldBytes = 99) {
+function setUp() {
   const clock = new VirtualClock();
-  const seen = { heldBytes: 0, timeLeftMs: -1 };
+  const seen = { timeLeftMs: -1 };
   const echo: typeof handlers.echo = (_, { timeLeftMs }) => (seen.timeLeftMs = timeLeftMs);
   const server = rpcServer({ services: [implement(math, { ...handlers, echo })], clock });
   const stream = Object.assign(new PassThrough(), { respond: vi.fn(), close: vi.fn(), end: vi.fn() });
   const fields = { ':path': '/math/echo', 'content-type': 'application/grpc+msgpack' };
-  const hold = (bytes: number): boolean => (seen.heldBytes += bytes) <= maxHeldBytes;
-  const call = new IncomingCall(stream as unknown as ServerHttp2Stream, fields, 'ann', {
+  const call = new IncomingCall(stream as unknown as ServerHttp2Stream, fields, 'ann', server, {
     maxMessageBytes: 9,
     compresses: true,
-    hold,
+    receiving: new Budget(99, clock, () => {}),
+    sending: new Budget(99, clock, () => {}),
+    answerSizes: new AnswerSizes(),
+    report() {},
   });
   stream.emit('data', envelope(0, messagePackCodec().encode(1)));
   const answer = (afterMs = 0): Promise<void> => {
-    const answered = call.answer(server, 70);
+    const answered = call.answer(70);
     clock.advance(afterMs);
     stream.emit('end');
     return answered;
@@ -40,24 +44,6 @@ describe('an incoming call', () => {
     const { seen, answer } = setUp();
     await answer(ms);
     expect(seen.timeLeftMs).toBe(timeLeftMs);
-  });
-
-  it.each([
-    ['input', 6],
-    ['output', 1],
-  ])('holds the bytes of its %s until it closes', async (part, bytes) => {
-    const { seen, call, answer } = setUp();
-    if (part === 'output') await answer();
-    expect(seen.heldBytes).toBe(bytes);
-    call.closed();
-    expect(seen.heldBytes).toBe(0);
-  });
-
-  it('is refused when the buffers are full, and gives its bytes back', async () => {
-    const { seen, call, answer } = setUp(5);
-    await answer();
-    call.closed();
-    expect(seen).toEqual({ heldBytes: 0, timeLeftMs: -1 });
   });
 
   it('is not compressed for a client that did not ask for it', async () => {

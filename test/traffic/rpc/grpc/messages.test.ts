@@ -9,21 +9,13 @@ import type { OutgoingCall } from '../../../../src/traffic/rpc/outgoing-call.js'
 describe('incoming messages', () => {
   function setUp(lengths: number[]) {
     const stream = new PassThrough();
-    const held = { bytes: 0 };
-    const limits = { maxBytes: 9, remedy: '', hold: (bytes: number) => void (held.bytes += bytes) };
+    const limits = { maxBytes: 9, remedy: '' };
     const messages = new IncomingMessages(stream as unknown as Http2Stream, undefined, limits);
     stream.pause();
     for (const length of lengths) stream.write(envelope(0, new Uint8Array(length)));
     messages.end();
-    return { held, messages };
+    return { messages };
   }
-
-  it('give back exactly the bytes that they held', async () => {
-    const { held, messages } = setUp([3, 0, 9]);
-    const left = [held.bytes];
-    while ((await messages.next()) !== undefined) left.push(held.bytes);
-    expect(left).toEqual([27, 19, 14, 0]);
-  });
 
   it('end with the error of one that is too large, after those before it', async () => {
     const { messages } = setUp([3, 10, 1]);

@@ -1,26 +1,24 @@
 import { once } from 'node:events';
 import { expect, it } from 'vitest';
-import { envelope } from '../../../../src/traffic/rpc/envelopes.js';
-import { begin, frame } from './scene.js';
+import { begin, dial, frame, send } from './scene.js';
 import { roundTrip, start } from './server-scene.js';
 
-it('refuses messages while 256 MiB of unfinished ones wait, and takes them again afterwards', async () => {
-  const { session, grpc } = await start();
-  const almost = envelope(0, new Uint8Array(4 << 20)).subarray(0, 4 << 20);
-  const left = new AbortController();
-  for (let count = 0; count < 64; count++) {
-    await new Promise((resolve) => begin(session, 's/echo', {}, AbortSignal.any([left.signal])).write(almost, resolve));
-  }
-  await expect.poll(async () => (await roundTrip(session)).error?.code).toBe('overloaded');
-  left.abort();
-  await expect.poll(() => grpc.status().calls).toBe(0);
-  expect((await roundTrip(session)).status).toBe(0);
+it('takes 300 MB of uploads at once', async () => {
+  const { session } = await start({}, () => 1);
+  const file = frame('x'.repeat(3e6));
+  const streams = Array.from({ length: 100 }, () => begin(session, 's/run'));
+  await roundTrip(session); // Node.js opens no stream while its client has much to send
+  const trailers = await Promise.all(streams.map((stream) => once(stream.end(file).resume(), 'trailers')));
+  expect(trailers.filter(([fields]) => fields['grpc-status'] === '0')).toHaveLength(100);
 });
 
-it('refuses messages while 256 MiB of answers wait for a client that does not read', async () => {
-  const [text, outputs] = ['x'.repeat(16 << 20), [] as Promise<unknown>[]];
-  const { session } = await start({}, () => text);
-  for (let count = 0; count < 16; count++) outputs.push(once(begin(session, 's/run').end(frame(1)), 'response'));
-  await Promise.all(outputs);
-  expect((await roundTrip(session)).error?.code).toBe('overloaded');
+it('serves small calls beside 256 MiB of unread answers, and large ones once those have stalled', async () => {
+  const text = 'x'.repeat(16 << 20);
+  const { session, grpc, clock } = await start({}, () => text);
+  for (let count = 0; count < 16; count++)
+    await once(begin(await dial(grpc.address), 's/run').end(frame(1)), 'response');
+  const large = send(session, 's/run', frame(1));
+  expect((await roundTrip(session)).status).toBe(0);
+  await clock.run(7000);
+  expect((await large).status).toBe(0);
 });

@@ -261,6 +261,19 @@ describe('deadlines and cancellation', () => {
 });
 
 describe('closing', () => {
+  it('sends a GOAWAY at maxConnectionAgeMs, and finishes the open call', async () => {
+    const output = deferred<number>();
+    const { session, begun, clock } = await start({ maxConnectionAgeMs: 1000 }, () => output.promise);
+    const answer = send(session, 's/run', frame(1));
+    await begun;
+    clock.advance(899);
+    expect([(await roundTrip(session)).status, session.closed]).toEqual([0, false]);
+    clock.advance(201);
+    await once(session, 'goaway');
+    output.resolve(7);
+    expect((await answer).status).toBe(0);
+  });
+
   it('names the last call that it took in a GOAWAY, and finishes that call', async () => {
     const output = deferred<number>();
     const { grpc, session, begun } = await start({}, () => output.promise);

@@ -7,7 +7,7 @@ import type { AnswerMetadata } from '../../metadata.js';
 import { standardCodecsOf, type Route } from '../../routes.js';
 import { encodeAnswer } from '../../standard-calls.js';
 import { respond } from '../bodies.js';
-import { asRefusal, pathOf } from '../serving.js';
+import { asRefusal, pathOf, recordRefusal } from '../serving.js';
 import { typeOf } from '../wire.js';
 import { ConnectCall, type ConnectSettings, type Target } from './call.js';
 import { readMessage } from './input.js';
@@ -43,6 +43,7 @@ export function answerConnect(request: Request, settings: ConnectSettings): Resp
     if (!allowed.split(', ').includes(request.method)) throw notAllowed(request.method, route);
     target = targetOf(request, path, route);
   } catch (error) {
+    recordRefusal(settings.server, path, request, error);
     const told = settings.tell(error, request);
     const [status, code] = NOT_CALLS[told.code] ?? [500, 'internal'];
     const body = json.encode({ ...connectErrorOf(told, path.slice(0, 128)), code });

@@ -7,6 +7,7 @@ import { metadataOf } from '../../header-metadata.js';
 import type { AnswerMetadata, Metadata } from '../../metadata.js';
 import type { Route } from '../../routes.js';
 import type { RpcServer } from '../../server.js';
+import { recordRefusal } from '../serving.js';
 import { parseTimeout } from '../wire.js';
 import { CONNECT_TIMEOUT } from './wire.js';
 
@@ -53,6 +54,15 @@ export class ConnectCall implements ArrivedCall {
 
   /** Reads the input, and has the server answer. Resolves with what `write` makes of the output. */
   async answer<Written>(read: () => unknown, write: (output: unknown) => Written): Promise<Written> {
+    try {
+      return await this.#answer(read, write);
+    } catch (error) {
+      if (!this.#hasBegun) recordRefusal(this.#server, this.#path, this.#request, error);
+      throw error;
+    }
+  }
+
+  async #answer<Written>(read: () => unknown, write: (output: unknown) => Written): Promise<Written> {
     const [{ clock }, { headers, signal: left }, { signal }] = [this.#server, this.#request, this.caller];
     const timeoutMs = parseTimeout(headers.get(CONNECT_TIMEOUT), CONNECT_TIMEOUT);
     const deadline = clock.now() + timeoutMs;

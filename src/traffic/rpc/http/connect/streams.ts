@@ -6,7 +6,7 @@ import { envelope } from '../../envelopes.js';
 import { cancelled } from '../../errors.js';
 import { unlessInvalid } from '../../header-metadata.js';
 import type { Metadata } from '../../metadata.js';
-import { encodeAnswer, onlyInput } from '../../standard-calls.js';
+import { encodeAnswer, onlyMessage } from '../../standard-calls.js';
 import { sendEach } from '../../streams/send-each.js';
 import { BodyWriter, UNBUFFERED } from '../bodies.js';
 import { ConnectCall, type ConnectSettings, type Target } from './call.js';
@@ -54,10 +54,10 @@ export class StreamCall implements ServedStreams {
     return this.#response.promise;
   }
 
-  #read(): unknown {
+  async #read(): Promise<unknown> {
     const { route, codecs } = this.#target;
     this.#input = new RequestMessages(this.#request, this.#settings.maxBodyBytes);
-    return streamsInput(route.stream) ? null : onlyInput(this.#input, codecs);
+    return streamsInput(route.stream) ? null : decodeValue(codecs.input, await onlyMessage(this.#input));
   }
 
   async *[Symbol.asyncIterator](): AsyncGenerator<unknown, void> {
@@ -67,6 +67,10 @@ export class StreamCall implements ServedStreams {
 
   /** Does nothing: the request body is read when the handler reads its items. */
   accept(): void {}
+
+  sendHeaders(): void {
+    this.#respond();
+  }
 
   sendAll(items: AsyncIterable<unknown> | Iterable<unknown>, report?: (error: unknown) => void): Promise<void> {
     const send = async (item: unknown): Promise<void> => {

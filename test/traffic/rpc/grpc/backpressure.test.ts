@@ -1,0 +1,176 @@
+import { beforeEach, describe, expect, it } from 'vitest';
+import { ClosedError } from '../../../../src/entries/core.js';
+import { VirtualClock } from '../../../../src/entries/testing.js';
+import { AnswerSizes } from '../../../../src/traffic/rpc/grpc/answer-sizes.js';
+import { LARGE, MemoryCalls } from './memory-calls.js';
+
+let clock: VirtualClock;
+let server: MemoryCalls;
+beforeEach(() => {
+  clock = new VirtualClock();
+  server = new MemoryCalls(clock);
+});
+
+async function pass(ms = 0): Promise<void> {
+  await clock.run(ms);
+  await new Promise((resolve) => setImmediate(resolve));
+}
+
+type Call = ReturnType<MemoryCalls['open']>;
+
+async function many(length: number, open: (index: number) => Call): Promise<Call[]> {
+  const calls = Array.from({ length }, (_, index) => open(index));
+  await pass();
+  return calls;
+}
+
+const statuses = (calls: Call[]): string => calls.map(({ status }) => status ?? '-').join('');
+const begun = (calls: Call[]): string => calls.map(({ writtenBytes }) => Math.sign(writtenBytes)).join('');
+const unfinished = (count: number) => many(count, () => server.open('get').sendPart(10));
+const unread = (count: number, connection?: string) =>
+  many(count, () => server.open('watch', connection).sendAll(LARGE));
+
+describe('requests', () => {
+  it('all pass in a burst, and hold no room while their answers wait', async () => {
+    await many(11, () => server.open('get', 'a').sendAll(1, LARGE));
+    expect(server.handled).toBe(11);
+  });
+
+  it('wait above 64 KiB, until a call leaves', async () => {
+    const [first] = await unfinished(4);
+    const calls = await many(2, (more) =>
+      server
+        .open('get')
+        .sendAll(1, 65_536 + more)
+        .readAll(),
+    );
+    expect(statuses(calls)).toBe('0-');
+    first!.destroy();
+    await pass();
+    expect([statuses(calls), server.codes]).toEqual(['00', ['ok', 'cancelled', 'ok']]);
+  });
+
+  it('need room for each item of a stream, and none in between', async () => {
+    const calls = await many(5, () => server.open('chat').send(1, LARGE).readAll());
+    await unfinished(4);
+    calls[0]!.send(1, LARGE);
+    await pass();
+    expect(calls.map(({ writtenBytes }) => writtenBytes)).toEqual([7, 7, 7, 7, 7]);
+  });
+
+  it('are ended if they stall, but only as many as wait', async () => {
+    const calls = await unfinished(6);
+    await pass(5000);
+    calls[0]!.sendPart(16_384);
+    calls[1]!.sendPart(16_383);
+    expect(statuses(calls)).toBe('------');
+    await pass(1000);
+    await pass(60_000);
+    expect(statuses(calls)).toBe('-88---');
+  });
+
+  it('are refused when 2,048 wait', async () => {
+    const calls = await many(4 + 2048 + 1, () => server.open('get'));
+    for (const call of calls) call.push(Uint8Array.of(0, 0, 3, 0x0d, 0x40));
+    await pass();
+    expect(statuses(calls.slice(-2))).toBe('-8');
+  });
+});
+
+describe('stream items', () => {
+  it('wait for room, and all arrive', async () => {
+    const calls = await unread(7);
+    expect(begun(calls)).toBe('1111000');
+    for (const call of calls) call.readAll();
+    await pass();
+    for (const call of calls) expect([call.status, call.writtenBytes]).toEqual(['0', 3 * (LARGE + 5)]);
+  });
+
+  it('pass a full server up to 64 KiB', async () => {
+    await unread(4);
+    expect(begun(await many(2, (more) => server.open('watch').sendAll(65_536 + more)))).toBe('10');
+  });
+
+  it('of one connection leave room for others', async () => {
+    expect([begun(await unread(5, 'a')), begun(await unread(2, 'b'))]).toEqual(['11100', '10']);
+  });
+
+  it('get room from both ends of the queue, unless their call has left', async () => {
+    const calls = await unread(9);
+    for (const index of [4, 0, 1]) calls[index]!.destroy();
+    await pass();
+    expect(begun(calls.slice(4))).toBe('01001');
+  });
+
+  it('end the call of a stalled reader, but not of a slow one', async () => {
+    const calls = await unread(5);
+    await pass(3000);
+    calls[0]!.readPiece();
+    await pass();
+    await pass(3000);
+    expect(calls.map(({ destroyed }) => destroyed)).toEqual([false, true, false, false, false]);
+    expect([server.codes, server.errors]).toMatchObject([['overloaded'], [{ code: 'overloaded' }]]);
+  });
+
+  it('are not cut by a status, which is logged as it is sent', async () => {
+    const [call] = await unread(1);
+    server.calls.close(new ClosedError('the server'));
+    call!.readAll();
+    await pass();
+    expect([call!.writtenBytes, call!.status, server.codes]).toEqual([LARGE + 5, '14', ['closed']]);
+  });
+
+  it('do not delay headers that the handler sends', async () => {
+    expect((await many(1, () => server.open('chat')))[0]!.headersSent).toBe(true);
+  });
+});
+
+describe('answers', () => {
+  const ask = (count: number, bytes = LARGE, connection?: string) =>
+    many(count, () => server.open('get', connection).sendAll(bytes));
+
+  it('hold back the same request, and no other', async () => {
+    const calls = await ask(7);
+    expect([server.handled, begun(await ask(1, 9))]).toEqual([4, '1']);
+    for (const call of calls) call.readAll();
+    await pass();
+    expect([statuses(calls), server.codes.length]).toEqual(['0000000', 8]);
+  });
+
+  it('hold back the connection that does not read them', async () => {
+    await ask(3, LARGE, 'a');
+    expect([begun(await ask(1, 9, 'a')), begun(await ask(1, 9, 'b'))]).toEqual(['0', '1']);
+  });
+
+  it('of unforeseen size fill four budgets, until they have stalled', async () => {
+    const calls = await many(17, (more) => server.open('get').sendAll(LARGE + more));
+    expect([statuses(calls.slice(-2)), begun(await ask(1, 65_536))]).toEqual(['-8', '1']);
+    await pass(6000);
+    expect(server.codes.filter((code) => code === 'overloaded')).toHaveLength(1 + 12);
+  });
+
+  it('are logged as cancelled if the client leaves midway', async () => {
+    (await ask(1))[0]!.destroy();
+    await pass();
+    expect(server.codes).toEqual(['cancelled']);
+  });
+
+  it('of slow handlers lose their room, and their calls go on', async () => {
+    await many(7, () => server.open('hang').sendAll(LARGE).readAll());
+    expect(server.handled).toBe(5);
+    await pass(6000);
+    expect([server.handled, server.calls.size]).toEqual([7, 6]);
+  });
+
+  it('are remembered for 1,000 requests, while they are large', () => {
+    const sizes = new AnswerSizes();
+    for (let index = 0; index <= 1000; index++) sizes.set(String(index), 65_537 + index);
+    sizes.set('2', 65_536);
+    expect([...['0', '1', '2'].map((key) => sizes.get(key)), sizes.last]).toEqual([
+      undefined,
+      65_538,
+      undefined,
+      66_537,
+    ]);
+  });
+});

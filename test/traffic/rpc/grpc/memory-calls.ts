@@ -1,0 +1,115 @@
+import { Duplex } from 'node:stream';
+import type { Clock } from '../../../../src/entries/core.js';
+import * as rpc from '../../../../src/entries/rpc.js';
+import { envelope } from '../../../../src/traffic/rpc/envelopes.js';
+import { Calls } from '../../../../src/traffic/rpc/grpc/calls.js';
+
+/** The server has room for four messages of this size in each direction. */
+export const LARGE = 200_000;
+
+const sized = { input: rpc.type<number>(), output: rpc.type<string>() };
+const service = rpc.defineService('s', {
+  get: rpc.method(sized),
+  hang: rpc.method(sized),
+  watch: rpc.method({ ...sized, stream: 'server' }),
+  chat: rpc.method({ ...sized, stream: 'both' }),
+});
+const text = (bytes: number): string => 'x'.repeat(Math.max(bytes - 2, 0));
+const request = (answerBytes: number, bytes: number) => envelope(0, Buffer.from(String(answerBytes).padEnd(bytes)));
+
+/** An HTTP/2 stream whose client reads only when the test says so. */
+class MemoryStream extends Duplex {
+  session: object | undefined;
+  headersSent = false;
+  status: string | undefined;
+  writtenBytes = 0;
+  /** Takes one piece of the answer. */
+  readPiece = (): void => {};
+  #reads = false;
+  #sentBytes = 0;
+
+  /** Asks for an answer of one size, with a request of another. */
+  send(answerBytes: number, bytes = 0): this {
+    const whole = request(answerBytes, bytes);
+    for (const piece of [whole.subarray(0, 5), whole.subarray(5)]) this.push(piece);
+    return this;
+  }
+
+  sendAll(answerBytes: number, bytes = 0): this {
+    this.send(answerBytes, bytes).push(null);
+    return this;
+  }
+
+  /** Sends the next bytes of a large request. */
+  sendPart(bytes: number): this {
+    this.push(request(1, LARGE).subarray(this.#sentBytes, (this.#sentBytes += bytes)));
+    return this;
+  }
+
+  readAll(): this {
+    this.#reads = true;
+    this.readPiece();
+    return this;
+  }
+
+  respond(fields: Record<string, string>): void {
+    this.headersSent = true;
+    this.sendTrailers(fields);
+  }
+
+  sendTrailers(fields: Record<string, string>): void {
+    this.status = fields['grpc-status'];
+  }
+
+  close(): void {
+    this.destroy();
+  }
+
+  override _read(): void {}
+
+  override _write(piece: Buffer, _: unknown, done: () => void): void {
+    this.writtenBytes += piece.length;
+    if (this.#reads) done();
+    else this.readPiece = done;
+  }
+
+  override _final(done: () => void): void {
+    this.emit('wantTrailers');
+    done();
+  }
+}
+
+/** The calls of a gRPC server, without sockets. */
+export class MemoryCalls {
+  readonly codes: string[] = [];
+  readonly errors: unknown[] = [];
+  readonly calls: Calls;
+  handled = 0;
+  readonly #server: rpc.RpcServer;
+  readonly #sessions: Record<string, object> = {};
+
+  constructor(clock: Clock) {
+    const handlers = rpc.implement(service, {
+      get: (bytes) => (this.handled++, text(bytes)),
+      hang: (bytes) => (this.handled++ === 0 ? text(bytes) : new Promise(() => {})),
+      watch: (bytes) => [bytes, bytes, bytes].map(text),
+      async *chat(sizes, context) {
+        rpc.sendHeaders(context);
+        for await (const bytes of sizes) yield text(bytes);
+      },
+    });
+    const middleware = [rpc.logging(({ code }) => this.codes.push(code))];
+    const limits = { maxCalls: 10_000, maxMessageBytes: LARGE, compresses: false };
+    this.#server = rpc.rpcServer({ services: [handlers], middleware, clock });
+    this.calls = new Calls(limits, clock, (error) => this.errors.push(error), 0);
+  }
+
+  /** Opens a call on the named connection, or on one of its own. */
+  open(method: string, connection?: string): MemoryStream {
+    const stream = new MemoryStream().on('error', () => {});
+    stream.session = connection === undefined ? {} : (this.#sessions[connection] ??= {});
+    const fields = { ':path': `/s/${method}`, 'content-type': 'application/grpc+json' };
+    this.calls.take(stream as never, fields, 'ann', this.#server);
+    return stream;
+  }
+}
