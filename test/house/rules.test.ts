@@ -12,7 +12,7 @@ const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve)
 
 /** The calls that refused a misspelt protection in every release. All others warn. */
 const REFUSING =
-  /^(connect|openMember(On)?|(open|connect)(Store|Jobs|Streams)|open(Inspection|GrpcServer|EtcdServer))$/;
+  /^(connect|openMember(On)?|(open|connect)(Store|Jobs|Streams)|open(App|Inspection|GrpcServer|EtcdServer))$/;
 
 function testMaking(make: Make, protects: readonly string[], refuses: boolean): void {
   for (const name of protects) {
