@@ -14,3 +14,11 @@ export interface Text {
 export function checkEcho(sent: string, { text }: Text): void {
   if (text !== sent) throw new Error(`the server answered "${text}"`);
 }
+
+export interface Batch {
+  readonly sources: readonly { readonly scopes: readonly { readonly spans: readonly unknown[] }[] }[];
+}
+
+export function countSpans({ sources }: Batch): Text {
+  return { text: String(sources[0]!.scopes[0]!.spans.length) };
+}

@@ -9,11 +9,11 @@ import {
 } from '@grpc/grpc-js';
 import { loadSync } from '@grpc/proto-loader';
 import type { Contender } from '../rpc/contender.js';
-import { checkEcho, PROTO, TIMEOUT_MS, type Text } from './echo.js';
+import { checkEcho, countSpans, PROTO, TIMEOUT_MS, type Batch, type Text } from './echo.js';
 
 const echo = loadSync(PROTO)['bench.Echo'] as ServiceDefinition;
 
-type Answer = (error: Error | null, answer: Text) => void;
+type Answer<Value = Text> = (error: Error | null, answer: Value) => void;
 
 /** `@grpc/grpc-js` with Protobuf, and with its defaults. */
 export const grpcJs: Contender = {
@@ -21,6 +21,8 @@ export const grpcJs: Contender = {
     const server = new Server();
     server.addService(echo, {
       Say: ({ request }: { readonly request: Text }, answer: Answer) => answer(null, request),
+      List: ({ request }: { readonly request: object }, answer: Answer<object>) => answer(null, request),
+      Export: ({ request }: { readonly request: Batch }, answer: Answer) => answer(null, countSpans(request)),
     });
     const port = await promisify(server.bindAsync.bind(server))('127.0.0.1:0', ServerCredentials.createInsecure());
     return `127.0.0.1:${port}`;

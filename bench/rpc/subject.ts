@@ -12,6 +12,8 @@ const contenders = {
   socket: async () => (await import('./socket.js')).socket,
   ours: async () => (await import('../grpc/ours.js')).ours,
   grpcJs: async () => (await import('../grpc/grpc-js.js')).grpcJs,
+  page: async () => (await import('../grpc/large.js')).page,
+  batch: async () => (await import('../grpc/large.js')).batch,
   etcd3: async () => (await import('../grpc/etcd3.js')).etcd3,
 } satisfies Record<string, () => Promise<Contender>>;
 

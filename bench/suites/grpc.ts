@@ -7,8 +7,8 @@ import { Pair, serverOf } from '../rpc/pair.js';
 const AT_A_TIME = 64;
 
 /**
- * Calls of gRPC with 128 bytes each way, 64 at a time. Each comparison changes one side only. The other side may bound the rate, so each also
- * gives the processor time of the side that it changes.
+ * Calls of gRPC 64 at a time, with 128 bytes each way unless the name says otherwise. Each comparison changes one side only.
+ * The other side may bound the rate, so each also gives the processor time of the side that it changes.
  */
 const suite: Suite = async () => {
   const grpcJs = peer('@grpc/grpc-js');
@@ -21,6 +21,10 @@ const suite: Suite = async () => {
     ...casesOf('server, called by quorate', 'server', new Pair('ours', serverOf('grpcJs')), grpcJs),
     ...casesOf('client, calling grpc-js', 'client', new Pair('ours', serverOf('grpcJs'))),
     ...casesOf('client, calling grpc-js', 'client', new Pair('grpcJs'), grpcJs),
+    ...casesOf('server, 7 kB each way', 'server', new Pair('page', serverOf('ours'))),
+    ...casesOf('server, 7 kB each way', 'server', new Pair('page', serverOf('grpcJs')), grpcJs),
+    ...casesOf('server, an OTLP batch', 'server', new Pair('batch', serverOf('ours'))),
+    ...casesOf('server, an OTLP batch', 'server', new Pair('batch', serverOf('grpcJs')), grpcJs),
     ...casesOf(puts, 'server', new Pair('etcd3', await startStore())),
     ...(etcd === undefined ? [] : casesOf(puts, 'server', new Pair('etcd3', await startEtcd()), etcd)),
   ];

@@ -1,7 +1,7 @@
 import { createDecoder, encoder } from '../core/utf8.js';
 
 /** From here on the decoder of the platform is faster than a loop. */
-const PLATFORM_BYTES = 24;
+export const PLATFORM_BYTES = 24;
 
 /**
  * Up to so many characters a lone surrogate is three bytes of its own, which is not UTF-8; in longer texts it is U+FFFD. So it is in
@@ -71,7 +71,7 @@ export function decodeText(bytes: Uint8Array, start: number, end: number): strin
 }
 
 /** Four characters at a time: each call and each concatenation costs more than a character. */
-function decodeAscii(bytes: Uint8Array, start: number, end: number): string | undefined {
+export function decodeAscii(bytes: Uint8Array, start: number, end: number): string | undefined {
   let text = '';
   let at = start;
   for (; at + 4 <= end; at += 4) {

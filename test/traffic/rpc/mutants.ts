@@ -38,13 +38,17 @@ const bugs: Readonly<Record<string, readonly (readonly [string, string, string, 
     ['a server is asked before its time', 'attempts.ts', 'onNoneLeft, leastPauseMs }', 'onNoneLeft }'],
   ],
   'promises/values': [
-    ['Protobuf cuts fractions off', 'protobuf/fit.ts', ' && Number.isInteger(value)', ''],
-    ['Protobuf drops one field of a oneof', 'protobuf/fit.ts', 'other !== name && ', 'false && '],
+    ['Protobuf cuts fractions off', 'protobuf/scalars.ts', 'Number.isInteger(value) && ', ''],
+    ['Protobuf drops one field of a oneof', 'protobuf/write.ts', 'choices++ > 0', 'false'],
   ],
   'protobuf/read': [
     ['a 64-bit integer is rounded', 'protobuf/read.ts', 'Number.isSafeInteger(number)', 'true'],
-    ['both fields of a oneof arrive', 'protobuf/read.ts', 'if (other !== name)', 'if (false)'],
+    ['both fields of a oneof arrive', 'protobuf/read.ts', 'if (slot.rivals.includes(other))', 'if (false)'],
     ['a text that is not UTF-8 is mended', 'protobuf/wire-reader.ts', 'fatal: true', 'fatal: false'],
+  ],
+  'protobuf/write': [
+    ['a Struct loses its key "fields"', 'protobuf/plain-values.ts', ' || !isObject(fields)', ''],
+    ['a new enum value in a list is read as the first', 'protobuf/write.ts', 'if (item !== undefined) list', 'list'],
   ],
   'protobuf/json': [
     ['ProtoJSON takes 30 February', 'protobuf/json/texts.ts', 'return exists ?', 'return true ?'],

@@ -1,6 +1,6 @@
 import type { Codec } from '../../../base/core/codec.js';
 import { InvalidOptionError, MalformedError } from '../../../base/core/errors.js';
-import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { checkBoolean, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { warn } from '../../../base/core/report.js';
 import { PROTOBUF_TYPE, type CallCodec, type MethodCodecs } from '../codecs.js';
@@ -15,7 +15,7 @@ import {
   type Service,
   type ServiceMethod,
 } from './reflected.js';
-import { converted, writeMessage } from './write.js';
+import { writeMessage } from './write.js';
 
 /** The `.proto` files as parsed by `protobufjs`: `protobuf.parse(text).root`, or `await protobuf.load(file)`. */
 export interface ProtobufRoot {
@@ -32,6 +32,13 @@ export interface ProtobufOptions {
    * @defaultValue `'number'`
    */
   readonly int64?: 'number' | 'bigint';
+  /**
+   * Whether a received binary message keeps the fields that your `.proto` file lacks. They are sent again with the message or a
+   * spread copy of it, so a read-modify-write does not erase newer fields.
+   *
+   * @defaultValue false
+   */
+  readonly keepUnknownFields?: boolean;
 }
 
 /**
@@ -51,8 +58,8 @@ export interface ProtobufOptions {
  */
 export function protobufCodec(root: ProtobufRoot, options: ProtobufOptions = {}): CallCodec {
   checkRoot(root);
-  checkOptionKeys('protobufCodec', checkOptions('options', options), 'int64');
-  const form = { int64: checkInt64(options), fillsOptional: true };
+  checkOptionKeys('protobufCodec', checkOptions('options', options), 'int64 keepUnknownFields');
+  const form = { ...formOf(options), fillsOptional: true };
   return {
     type: PROTOBUF_TYPE,
     of(service, name) {
@@ -84,9 +91,9 @@ export function checkRoot(root: ProtobufRoot): void {
 }
 
 /** @throws InvalidOptionError */
-export function checkInt64({ int64 = 'number' }: ProtobufOptions): ValueForm['int64'] {
-  if (['number', 'bigint'].includes(int64)) return int64;
-  throw new InvalidOptionError('int64', int64, "'number' or 'bigint'");
+export function formOf({ int64 = 'number', keepUnknownFields = false }: ProtobufOptions): ValueForm {
+  if (!['number', 'bigint'].includes(int64)) throw new InvalidOptionError('int64', int64, "'number' or 'bigint'");
+  return { int64, keepUnknownFields: checkBoolean('keepUnknownFields', keepUnknownFields) };
 }
 
 export function servicesIn(root: ProtobufRoot): Service[] {
@@ -116,7 +123,7 @@ function capital(name: string): string {
 export function methodCodecs(method: ServiceMethod, form: ValueForm, onRead?: (values: Values) => void): MethodCodecs {
   const { resolvedRequestType: input, resolvedResponseType: output } = method.resolve();
   const binary = (type: MessageType): Codec => ({
-    encode: (value) => writeMessage(type, value, converted),
+    encode: (value) => writeMessage(type, value, 'program'),
     decode(bytes) {
       try {
         const values = readMessage(type, bytes, form);

@@ -2,70 +2,42 @@ import { isBytes } from '../../../base/core/bytes.js';
 import { isPlain } from '../../../base/core/is-plain.js';
 import { wellFormed } from '../../../base/core/key.js';
 import { typeOf } from '../json.js';
-import { isExtra, packedTypeOf, warnOfExtra, type Fields } from './fit.js';
-import { isMessage, type Field, type MessageType } from './reflected.js';
+import type { Slot } from './layout.js';
+import type { Values } from './read.js';
+import { wellKnownName, type MessageType } from './reflected.js';
 
-/**
- * A copy of a message, such as a row of a database, whose values have the types of their fields: `'42'` becomes 42, and `null` is left
- * out. A value that would get another meaning stays as it is, for `checkMessage` to refuse.
- */
-export function convertMessage(type: MessageType, value: unknown): unknown {
-  if (isEmptyCollection(value)) return {};
-  if (!standsForMessage(type, value)) return value;
-  if (type.fullName === '.google.protobuf.Any' && '@type' in value) {
-    const { '@type': url, ...fields } = value;
-    const packed = packedTypeOf(type, url);
-    return packed === undefined ? value : { ...(convertMessage(packed, fields) as Fields), '@type': url };
-  }
-  const message = value['$type'] === type ? { ...value } : value; // without the defaults that it inherits
-  for (const name of Object.keys(message)) if (isExtra(type, message, name)) warnOfExtra(type, name);
-  return Object.fromEntries(type.fieldsArray.map((field) => [field.name, convertField(field, message)]));
-}
-
-function isEmptyCollection(value: unknown): boolean {
+export function isEmptyCollection(value: unknown): boolean {
   return Array.isArray(value) ? value.length === 0 : value instanceof Map && value.size === 0;
 }
 
 /** An `Error` may have the fields of a message. A `Date` has none of a `Timestamp`. */
-function standsForMessage({ fieldsArray }: MessageType, value: unknown): value is Fields {
-  if (typeof value !== 'object' || value === null || /^(Array|Map|Set)$/.test(typeOf(value))) return false;
-  return typeOf(value) === 'Object' || fieldsArray.some(({ name }) => name in value);
+export function standsForMessage({ fieldsArray }: MessageType, value: unknown): boolean {
+  if (/^(Array|Map|Set)$/.test(typeOf(value))) return isEmptyCollection(value);
+  return typeof value === 'object' && value !== null && fieldsArray.some(({ name }) => name in value);
 }
 
-function convertField(field: Field, message: Fields): unknown {
-  field.resolve();
-  const { name, keyType, required, typeDefault } = field;
-  const value = message[name];
-  if (field.repeated)
-    return Array.isArray(value) ? Array.from(value, (item) => convertValue(field, item)) : value || undefined;
-  if (keyType !== undefined) {
-    if (!/^(Object|Array)$/.test(typeOf(value)) && !isEmptyCollection(value)) return value || undefined;
-    const entries = Object.entries(value as Fields);
-    return Object.fromEntries(entries.map(([key, item]) => [convertKey(keyType, key), convertValue(field, item)]));
-  }
-  if (value === undefined || value === null || isBlank(field, value)) return required ? typeDefault : undefined;
-  return !value && isOverridden(field, message) ? undefined : convertValue(field, value);
-}
-
-/** An empty form field, or the result of `condition && value`, where that cannot be a value. */
-function isBlank({ type, resolvedType }: Field, value: unknown): boolean {
-  return resolvedType === null ? type === 'bytes' && value === false : value === '' || value === false;
+/** `null`, an empty form field, or the result of `condition && value`, where that cannot be a value. */
+export function isBlank({ field: { type, resolvedType } }: Slot, value: unknown): boolean {
+  if (value === null) return true;
+  if (resolvedType === null) return type === 'bytes' && value === false;
+  const name = wellKnownName(resolvedType);
+  return name !== 'Value' && ((value === '' && name !== 'StringValue') || (value === false && name !== 'BoolValue'));
 }
 
 /** Whether a later field of the same `oneof` is set, which a reader would take in place of this one. */
-function isOverridden({ id, partOf, parent }: Field, message: Fields): boolean {
-  const { fields } = parent as MessageType;
-  return partOf?.oneof.some((other) => fields[other]!.id > id && (message[other] ?? null) !== null) === true;
+export function isOverridden({ field, rivals }: Slot, message: Values): boolean {
+  const { fields } = field.parent as MessageType;
+  return rivals.some((other) => fields[other]!.id > field.id && (message[other] ?? null) !== null);
 }
 
-function convertKey(type: string, key: string): string {
+export function convertKey(type: string, key: string): string {
   if (type === 'string') return wellFormed(key);
   if (type !== 'bool') return toInteger(key) ?? key;
   return /^[01]$/.test(key) ? String(key === '1') : key;
 }
 
-function convertValue({ type, resolvedType }: Field, value: unknown): unknown {
-  if (resolvedType !== null) return isMessage(resolvedType) ? convertMessage(resolvedType, value) : value;
+/** Converts a value, such as `'42'` in a database row, to the type of its field, unless that would change its meaning. */
+export function convertScalar(type: string, value: unknown): unknown {
   if (typeof value === 'symbol' || typeof value === 'function') return value;
   if (type === 'string') return toText(value) ?? value;
   if (type === 'bool') return toBoolean(value) ?? value;
@@ -78,7 +50,7 @@ function convertValue({ type, resolvedType }: Field, value: unknown): unknown {
 
 /** Also of an object with a text of its own, such as a `Date`, a `URL`, an id or a decimal. */
 function toText(value: unknown): string | undefined {
-  if (value === undefined || value === null || typeof (value as Fields)['toString'] !== 'function') return undefined;
+  if (value === undefined || value === null || typeof (value as Values)['toString'] !== 'function') return undefined;
   if (isBytes(value) && !('toJSON' in value)) return undefined; // only a Buffer decodes itself
   const text = (value as { toString(): string }).toString();
   return typeof value === 'object' && /\[object |\uFFFD/.test(text) ? undefined : wellFormed(text);
@@ -130,6 +102,6 @@ function toInteger(value: unknown): string | undefined {
 
 /** A `Long` that has lost its class, as in JSON. */
 function isCopiedLong(value: unknown): value is { low: number; high: number; unsigned?: boolean } {
-  const copy = Object(value) as Fields;
+  const copy = Object(value) as Values;
   return isPlain(copy) && Number.isInteger(copy['low']) && Number.isInteger(copy['high']);
 }

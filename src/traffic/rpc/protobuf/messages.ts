@@ -145,7 +145,7 @@ function readValue(type: Field[1], wire: WireReader): unknown {
   if (type === 'string') return wire.text();
   if (type === 'bool') return wire.varint() !== 0;
   if (type === 'int32') return wire.int32();
-  if (type === 'int64') return BigInt.asIntN(64, wire.uint64());
-  if (type === 'uint64') return wire.uint64();
+  if (type === 'int64') return BigInt(wire.int64());
+  if (type === 'uint64') return BigInt(wire.uint64());
   return read(typeof type === 'function' ? type() : type, wire.nested());
 }

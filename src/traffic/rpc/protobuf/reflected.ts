@@ -5,15 +5,10 @@ export interface Declared {
   readonly fullName: string;
   readonly parent: Declared | null;
   readonly nestedArray?: readonly Declared[];
-  /** Unknown for what was parsed from a text, and for the well-known types. */
-  readonly filename: string | null;
   readonly comment: string | null;
   readonly options?: Readonly<Record<string, unknown>>;
-  /** Those of editions, which `protobufjs` also derives for proto2 and proto3. */
-  readonly _features: Readonly<Record<string, string | undefined>>;
-  /** Of a declaration at the top of a file: `proto2`, `proto3` or a year. */
-  readonly _edition: string | null;
-  readonly _defaultEdition: string;
+  /** At the top of a file, `edition` is `proto2` or a year. It is missing for proto3. */
+  toJSON(): { readonly edition?: string };
 }
 
 export interface MessageType extends Declared {
@@ -28,26 +23,28 @@ export interface MessageType extends Declared {
   lookup(name: string): Declared | null;
   /** Until then, no field knows its features. */
   setup(): MessageType;
-  /** Says why a message cannot be written without a conversion. */
-  verify(message: object): string | null;
-  fromObject(value: object): object;
   encode(message: object): { finish(): Uint8Array };
 }
 
 export interface Field extends Declared {
   readonly id: number;
   /** As the file spells it. `name` is in camel case, unless the file was read with `keepCase`. */
-  readonly protoName: string;
-  readonly jsonName: string;
+  readonly protoName?: string;
+  /** Both names are missing in `protobufjs` 7. */
+  readonly jsonName?: string;
   /** Such as `int32`, if `resolvedType` is null. */
   readonly type: string;
   readonly resolvedType: MessageType | Enum | null;
   readonly typeDefault: unknown;
   /** Of a map. */
   readonly keyType?: string;
+  /** Whether its values are of the class `Long`. */
+  readonly long: boolean;
   readonly repeated: boolean;
   readonly required: boolean;
   readonly packed: boolean;
+  /** Truthy or falsy. It can be false for a message, which always has presence. */
+  readonly hasPresence: unknown;
   /** Whether it is written as a group. */
   readonly delimited: boolean;
   /** Its `oneof`. An `optional` field of proto3 has one of its own. */
@@ -97,11 +94,30 @@ export function declaredIn({ nestedArray = [] }: Pick<Declared, 'nestedArray'>):
   return nestedArray.flatMap((declared) => [declared, ...declaredIn(declared)]);
 }
 
-/** Whether a field that is not set can be told from one that has its default. */
-export function hasPresence(field: Field): boolean {
-  if (field.repeated || field.keyType !== undefined) return false;
-  const isAlways = field.partOf !== null || field.declaringField !== null || isMessage(field.resolvedType);
-  return isAlways || field._features['field_presence'] !== 'IMPLICIT';
+/** The declaration at the top of the file that has this one. */
+export function topOf(declared: Declared): Declared {
+  return isMessage(declared.parent) ? topOf(declared.parent) : declared;
+}
+
+export function editionOf(declared: Declared): string {
+  return topOf(declared).toJSON().edition ?? 'proto3';
+}
+
+/** A feature of editions, if the declaration, a message around it or its file sets it. */
+export function featureOf({ options, parent }: Declared, name: string): unknown {
+  const own = (options?.['features'] as Declared['options'])?.[name];
+  return own ?? (isMessage(parent) ? featureOf(parent, name) : undefined);
+}
+
+/** Whether an enum allows only the numbers that it names. */
+export function isClosed(type: Enum): boolean {
+  return featureOf(type, 'enum_type') === 'CLOSED' || editionOf(type) === 'proto2';
+}
+
+/** Whether `protobufjs` has found the package `long`. Without it, it rounds large keys of maps. */
+export function hasLong({ parent }: Field): boolean {
+  const Type = parent!.constructor as unknown as { fromJSON(name: string, json: object): MessageType };
+  return Type.fromJSON('Probe', { fields: { probe: { type: 'int64', id: 1 } } }).fields['probe']!.long;
 }
 
 const prepared = /* @__PURE__ */ new WeakSet<MessageType>();
@@ -131,13 +147,13 @@ export function packedType(any: MessageType, url: string): MessageType | undefin
 }
 
 /** The name of a field in its file. That of a group is the name of its type, in lower case. */
-export function protoNameOf({ protoName, resolvedType }: Field): string {
+export function protoNameOf({ name, protoName = name, resolvedType }: Field): string {
   return isMessage(resolvedType) && resolvedType.group === true ? protoName.toLowerCase() : protoName;
 }
 
 /** The key of a field in ProtoJSON. */
 export function jsonNameOf(field: Field): string {
-  const { declaringField, jsonName, protoName } = field;
+  const { declaringField, name, jsonName = name, protoName = name } = field;
   if (declaringField !== null) return `[${extensionNameOf(declaringField)}]`;
   return protoNameOf(field) === protoName ? jsonName : jsonName.toLowerCase();
 }

@@ -14,8 +14,8 @@ import {
   type StreamKind,
 } from '../contract.js';
 import {
-  checkInt64,
   checkRoot,
+  formOf,
   methodCodecs,
   servicesIn,
   servicesNamed,
@@ -54,8 +54,8 @@ export function protobufService<M extends Methods = Readonly<Record<string, Meth
   options: ProtobufServiceOptions<M> = {},
 ): ServiceDefinition<M> {
   checkRoot(root);
-  checkOptionKeys('protobufService', checkOptions('options', options), 'int64 methods');
-  const form = { int64: checkInt64(options), fillsOptional: false };
+  checkOptionKeys('protobufService', checkOptions('options', options), 'int64 keepUnknownFields methods');
+  const form = formOf(options);
   const service = findService(root, name);
   const declared = methodsOf(service);
   const chosen: readonly (readonly [string, Method | undefined])[] =
@@ -72,7 +72,7 @@ export function protobufService<M extends Methods = Readonly<Record<string, Meth
     const stream = streamOf(found);
     if (options.methods !== undefined) checkMethod(`methods.${key}`, given, stream);
     // What a caller sends is checked, and not converted.
-    const exactInput = { ...own.input, encode: (value: unknown) => writeMessage(types.input, value) };
+    const exactInput = { ...own.input, encode: (value: unknown) => writeMessage(types.input, value, 'peer') };
     const input = schemaOf(types.input, exactInput, read, given?.input);
     const output = schemaOf(types.output, own.output, read, given?.output);
     const level = found.options?.['idempotency_level'];

@@ -1,3 +1,4 @@
+import { decodeAscii, PLATFORM_BYTES } from '../../../base/codec/utf8.js';
 import { MalformedError } from '../../../base/core/errors.js';
 import { createDecoder } from '../../../base/core/utf8.js';
 
@@ -9,25 +10,31 @@ const END_OF_GROUP = 4;
 export const MAX_DEPTH = 100;
 
 const decoder = /* @__PURE__ */ createDecoder({ fatal: true, ignoreBOM: true });
+const scratch = /* @__PURE__ */ new DataView(/* @__PURE__ */ new ArrayBuffer(8));
 
 /** Reads the parts of a Protobuf message, one after another. Each method throws a `MalformedError` if its part is not there. */
 export class WireReader {
   readonly #bytes: Uint8Array;
   /** In how many messages this one is. */
   #depth: number;
-  #at = 0;
+  #at: number;
+  #lastTagAt = 0;
+  readonly #end: number;
 
-  constructor(bytes: Uint8Array, depth = 0) {
+  constructor(bytes: Uint8Array, depth = 0, start = 0, end = bytes.length) {
     this.#bytes = bytes;
     this.#depth = checkDepth(depth);
+    this.#at = start;
+    this.#end = end;
   }
 
   get hasMore(): boolean {
-    return this.#at < this.#bytes.length;
+    return this.#at < this.#end;
   }
 
   /** The number of a field times 8, plus its wire type. */
   tag(): number {
+    this.#lastTagAt = this.#at;
     const tag = this.varint();
     if (tag < 8 || tag >= 2 ** 32) throw malformed('has a field whose number is out of range');
     return tag;
@@ -35,79 +42,99 @@ export class WireReader {
 
   /** The message in a field. */
   nested(): WireReader {
-    return new WireReader(this.bytes(), this.#depth + 1);
+    return new WireReader(this.#bytes, this.#depth + 1, this.#pass(this.varint()), this.#at);
   }
 
   /** The items of a packed list, or key and value of an entry of a map. */
   items(): WireReader {
-    return new WireReader(this.bytes(), this.#depth);
+    return new WireReader(this.#bytes, this.#depth, this.#pass(this.varint()), this.#at);
   }
 
-  /** Gives `read` the tag of each field of the group that has begun with `start`. */
-  group(start: number, read: (tag: number) => void): void {
+  /** Gives `read` the tag of each field of the group that has begun with `opening`. */
+  group(opening: number, read: (tag: number) => void): void {
     checkDepth(++this.#depth);
-    for (let tag; (tag = this.tag()) !== start - GROUP + END_OF_GROUP;) read(tag);
+    for (let tag; (tag = this.tag()) !== opening - GROUP + END_OF_GROUP;) read(tag);
     this.#depth--;
   }
 
   skip(tag: number): void {
     const form = tag % 8;
     if (form === VARINT) this.varint();
-    else if (form === DELIMITED) this.bytes();
-    else if (form === FIXED_64 || form === FIXED_32) this.#take(form === FIXED_64 ? 8 : 4);
+    else if (form === DELIMITED) this.#pass(this.varint());
+    else if (form === FIXED_64 || form === FIXED_32) this.#pass(form === FIXED_64 ? 8 : 4);
     else if (form === GROUP) this.group(tag, (inner) => this.skip(inner));
     else throw malformed(`has a field with the invalid wire type ${form}`);
   }
 
+  /** The whole field whose tag was just read, with that tag. */
+  field(tag: number): Uint8Array {
+    const start = this.#lastTagAt;
+    this.skip(tag);
+    return this.#since(start);
+  }
+
   /** They share their memory with the input. */
   bytes(): Uint8Array {
-    return this.#take(this.varint());
+    return this.#since(this.#pass(this.varint()));
   }
 
   text(): string {
-    const bytes = this.bytes();
+    const start = this.#pass(this.varint());
+    const ascii = this.#at - start < PLATFORM_BYTES ? decodeAscii(this.#bytes, start, this.#at) : undefined;
     try {
-      return decoder.decode(bytes);
+      return ascii ?? decoder.decode(this.#since(start));
     } catch {
       throw malformed('has a string that is not UTF-8');
     }
   }
 
+  /** The result is valid until the next call. */
   fixed(count: 4 | 8): DataView {
-    const { buffer, byteOffset } = this.#take(count);
-    return new DataView(buffer, byteOffset, count);
+    const start = this.#pass(count);
+    for (let i = 0; i < count; i++) scratch.setUint8(i, this.#bytes[start + i]!);
+    return scratch;
   }
 
   int32(): number {
-    const start = this.#at;
-    const rounded = this.varint();
-    return rounded <= Number.MAX_SAFE_INTEGER ? rounded | 0 : Number(BigInt.asIntN(32, this.#exact(start)));
+    const integer = this.uint64();
+    return typeof integer === 'number' ? integer | 0 : Number(BigInt.asIntN(32, integer));
   }
 
-  uint64(): bigint {
+  int64(): number | bigint {
+    const integer = this.uint64();
+    return typeof integer === 'number' ? integer : BigInt.asIntN(64, integer);
+  }
+
+  /** A bigint only if a number cannot hold it. */
+  uint64(): number | bigint {
     const start = this.#at;
     const rounded = this.varint();
-    return rounded <= Number.MAX_SAFE_INTEGER ? BigInt(rounded) : this.#exact(start);
+    if (rounded <= Number.MAX_SAFE_INTEGER) return rounded;
+    return this.#since(start).reduceRight((sum, byte) => (sum << 7n) | BigInt(byte & 127), 0n);
   }
 
   /** Exact up to 2^53. */
   varint(): number {
-    for (let sum = 0, weight = 1; ; weight *= 128) {
-      const byte = this.#bytes[this.#at++];
-      if (byte === undefined) throw malformed('is cut short');
+    const first = this.#bytes[this.#pass(1)]!;
+    if (first < 128) return first;
+    for (let sum = first & 127, weight = 128; ; weight *= 128) {
+      const byte = this.#bytes[this.#pass(1)]!;
       if (weight === 2 ** 63 && byte > 1) throw malformed('has an integer of more than 64 bits');
       sum += (byte & 127) * weight;
       if (byte < 128) return sum;
     }
   }
 
-  #exact(start: number): bigint {
-    return this.#bytes.subarray(start, this.#at).reduceRight((sum, byte) => (sum << 7n) | BigInt(byte & 127), 0n);
+  #since(start: number): Uint8Array {
+    return this.#bytes.subarray(start, this.#at);
   }
 
-  #take(count: number): Uint8Array {
-    if (count > this.#bytes.length - this.#at) throw malformed('is cut short');
-    return this.#bytes.subarray(this.#at, (this.#at += count));
+  /** Moves past some bytes, and returns where they start. */
+  #pass(count: number): number {
+    const start = this.#at;
+    if (count > this.#end - start) throw malformed('is cut short');
+    this.#at += count;
+    return start;
   }
 }
 

@@ -1,42 +1,224 @@
-import { NotEncodableError } from '../../../base/codec/encode-error.js';
-import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
-import { warnOnce } from '../../../base/core/report.js';
-import { convertMessage } from './convert.js';
-import { checkMessage } from './fit.js';
-import { prepare, type MessageType } from './reflected.js';
+import { NotEncodableError, pathTo } from '../../../base/codec/encode-error.js';
+import { QuorateError } from '../../../base/core/errors.js';
+import { reasonOf } from '../../../base/core/reason.js';
+import { warn, warnOnce } from '../../../base/core/report.js';
+import { toJsonText } from '../json.js';
+import { convertKey, convertScalar, isBlank, isEmptyCollection, isOverridden, standsForMessage } from './convert.js';
+import { anyFromJson, fieldsFromJson, isNewEnumValue, scalarFromJson } from './json/from-json.js';
+import { layoutOf, type Slot } from './layout.js';
+import { Misfit, refuse } from './misfit.js';
+import { isExtra, isObject, isPlainValue } from './plain-values.js';
+import { setOwn, UNKNOWN_FIELDS, type Values } from './read.js';
+import { isMessage, type MessageType } from './reflected.js';
+import { isKey } from './scalars.js';
+import { MAX_DEPTH } from './wire-reader.js';
 
-/**
- * Has `protobufjs` write a message. One without fields may be left out.
- *
- * @param fit - {@link converted} for values of this program; those of a peer must have the exact types
- * @throws QuorateError with code `not-encodable`
- */
-export function writeMessage(type: MessageType, given: unknown, fit = exact): Uint8Array {
+/** Values of this `program` are converted to the types of their fields. Those of a `peer` must have them. `json` is ProtoJSON. */
+type Source = 'program' | 'peer' | 'json';
+
+/** Checks a message, and has `protobufjs` write it. @throws QuorateError with code `not-encodable` */
+export function writeMessage(type: MessageType, given: unknown, source: Source): Uint8Array {
+  const fitter = new Fitter();
   try {
-    const value = given ?? (type.fieldsArray.length === 0 ? {} : given);
-    const message = fit(prepare(type), value);
-    return type.encode(type.fromObject(message)).finish();
+    const needsNoValue = type.fieldsArray.length === 0 && source !== 'json';
+    const bytes = fitter.encode(type, needsNoValue ? (given ?? {}) : given, source);
+    if (fitter.converted === undefined) return bytes;
+    const { path, problem } = fitter.converted;
+    const describe = () => `a value was converted to fit the message ${type.name}: ${path || 'the value'} ${problem}`;
+    warnOnce(type.fullName + problem, 'not-encodable', describe);
+    return bytes;
   } catch (cause) {
-    if (isQuorateError(cause)) throw cause;
-    const message = `the value does not match its Protobuf type: ${(cause as Error).message}`;
+    if (cause instanceof Misfit) throw new NotEncodableError(fitter.path, cause.message);
+    const message = `the value does not match its Protobuf type: ${reasonOf(cause)}`;
     throw new QuorateError('not-encodable', message, { cause });
   }
 }
 
-function exact(type: MessageType, value: unknown): object {
-  checkMessage(type, value);
-  return value as object;
+const typesWithExtras = /* @__PURE__ */ new WeakSet<MessageType>();
+
+/** Copies one message into the exact form that the encoder of `protobufjs` needs, which checks nothing itself. */
+class Fitter {
+  /** The first value that had to be converted. */
+  converted: { readonly path: string; readonly problem: string } | undefined;
+  readonly #keys: (string | number)[] = [];
+  #depth = 0;
+
+  /** Of the current value. After a {@link Misfit}, that is the refused one. */
+  get path(): string {
+    return this.#keys.reduce<string>(pathTo, '');
+  }
+
+  encode(type: MessageType, value: unknown, source: Source): Uint8Array {
+    const message = this.#message(type, value, source);
+    return type.encode(message).finish();
+  }
+
+  /** Notes a conversion, or refuses the value if it must not be converted. */
+  #convert(problem: string, source: Source, isPossible = true): void {
+    if (source !== 'program' || !isPossible) refuse(problem);
+    this.converted ??= { path: this.path, problem };
+  }
+
+  #message(type: MessageType, value: unknown, source: Source): Values {
+    const layout = layoutOf(type);
+    const { special, slots } = layout;
+    if (source === 'json') return this.#json(type, value);
+    if (special !== undefined && isPlainValue(type, value)) {
+      const isOnlyField = special === 'Wrapper' || (special === 'FieldMask' && Array.isArray(value));
+      return isOnlyField ? this.#fields(slots, { [slots[0]!.name]: value }, source) : this.#json(type, jsonOf(value));
+    }
+    if (!isObject(value)) this.#convert('must be a plain object', source, standsForMessage(type, value));
+    const given = isObject(value) || !isEmptyCollection(value) ? (value as Values) : {};
+    if (special === 'Any' && '@type' in given) return this.#any(type, given, source);
+    const isInstance = given['$type'] === type; // of protobufjs: it inherits defaults, which are not set
+    const fields = isInstance ? { ...given } : given;
+    for (const name in fields)
+      if (!layout.names.has(name) && isExtra(fields, name)) this.#extra(type, fields, name, source);
+    const message = this.#fields(slots, fields, source);
+    const unknown = isInstance ? given['$unknowns'] : given[UNKNOWN_FIELDS];
+    if (unknown !== undefined) message['$unknowns'] = unknown;
+    return message;
+  }
+
+  #json(type: MessageType, json: unknown): Values {
+    if (this.#depth++ > MAX_DEPTH) throw new RangeError(`it is nested more than ${MAX_DEPTH} levels deep`);
+    const layout = layoutOf(type);
+    const message =
+      layout.special === 'Any'
+        ? anyFromJson(type, json, (packed, content) => this.encode(packed, content, 'json'))
+        : this.#fields(layout.slots, fieldsFromJson(layout, json), 'json');
+    this.#depth--;
+    return message;
+  }
+
+  #any(any: MessageType, { '@type': given, ...fields }: Values, source: Source): Values {
+    const type = any.lookup(String(given).replace(/.*\//, ''));
+    if (!isMessage(type)) refuse('has a @type that is not in the .proto file');
+    const url = String(given).replace(/^\./, '');
+    return { [any.fieldsById[1]!.name]: url.includes('/') ? url : `/${url}`, value: this.encode(type, fields, source) };
+  }
+
+  /** Rows and entities often have more than their message. But a well-known type must not arrive empty. */
+  #extra(type: MessageType, fields: Values, name: string, source: Source): void {
+    const { special, slots } = layoutOf(type);
+    const missing = slots.filter((slot) => fields[slot.name] === undefined);
+    const meant = missing.find((slot) => lettersOf(slot.name) === lettersOf(name));
+    const problem = `is not a field of ${type.name}`;
+    this.#keys.push(name);
+    if (special !== undefined && special !== 'Value' && missing[0] === slots[0] && !name.startsWith('$'))
+      refuse(`${problem}; write { ${Object.keys(type.fields).join(', ')} }`);
+    if (meant !== undefined) this.#convert(`${problem}; write ${meant.name}`, source);
+    if (!typesWithExtras.has(type))
+      warn(
+        {},
+        'not-encodable',
+        `${this.path} ${problem}, so it is not sent; add it to the .proto file, or leave it out`,
+      );
+    typesWithExtras.add(type);
+    this.#keys.pop();
+  }
+
+  #fields(slots: readonly Slot[], fields: Values, source: Source): Values {
+    const message: Values = {};
+    let choices = 0;
+    for (const slot of slots) {
+      const value = fields[slot.name];
+      if (value === undefined && !slot.required && !slot.repeated) continue;
+      this.#keys.push(slot.name);
+      if (slot.repeated) message[slot.name] = this.#list(slot, value, source);
+      else if (slot.key !== undefined) message[slot.name] = this.#map(slot, value, source);
+      else message[slot.name] = this.#single(slot, value, fields, source) ?? this.#unset(slot, source);
+      this.#keys.pop();
+      if (slot.rivals.length > 0 && choices++ > 0) this.#checkOneof(slot, message);
+    }
+    return message;
+  }
+
+  #checkOneof({ name, rivals }: Slot, message: Values): void {
+    const rival = rivals.find((other) => Object.hasOwn(message, other) && message[other] !== undefined);
+    if (rival === undefined || message[name] === undefined) return;
+    this.#keys.push(rival);
+    refuse(`is in the same oneof as ${name}; set only one of them`);
+  }
+
+  #single(slot: Slot, value: unknown, fields: Values, source: Source): unknown {
+    const { field, scalar } = slot;
+    if (value === undefined) return undefined;
+    if (value || source === 'json') return this.#value(slot, value, source);
+    if (value === null && (scalar === undefined || field.partOf !== null)) return undefined;
+    if (isBlank(slot, value)) this.#convert(scalar?.problem(value) ?? 'must be a plain object', source);
+    else if (isOverridden(slot, fields))
+      this.#convert('is in the same oneof as a later field; set only one of them', source);
+    else return this.#value(slot, value, source);
+    return undefined;
+  }
+
+  #unset({ required, scalar, field }: Slot, source: Source): unknown {
+    if (!required) return undefined;
+    this.#convert('is required', source, scalar !== undefined);
+    return field.typeDefault;
+  }
+
+  #list(slot: Slot, value: unknown, source: Source): unknown[] {
+    const list: unknown[] = [];
+    if (!Array.isArray(value)) {
+      if (value !== undefined) this.#convert('must be an array', source, !value);
+      return list;
+    }
+    for (let i = 0; i < value.length; i++) {
+      this.#keys.push(i);
+      const item = this.#value(slot, value[i], source);
+      if (item !== undefined) list.push(item);
+      this.#keys.pop();
+    }
+    return list;
+  }
+
+  #map(slot: Slot, value: unknown, source: Source): Values {
+    if (!isObject(value))
+      this.#convert('must be a plain object', source, !value || Array.isArray(value) || isEmptyCollection(value));
+    const map: Values = {};
+    for (const [given, content] of Object.entries(value ?? {})) {
+      const key = this.#key(slot, given, source);
+      this.#keys.push(key);
+      const item = this.#value(slot, content, source);
+      if (item !== undefined) setOwn(map, key, item);
+      this.#keys.pop();
+    }
+    return map;
+  }
+
+  #key({ key: scalar, field, roundsKeys }: Slot, given: string, source: Source): string {
+    let key = given;
+    if (!isKey(scalar!, key)) {
+      key = convertKey(field.keyType!, key);
+      this.#convert(`has a key that is not of type ${field.keyType}`, source, isKey(scalar!, key));
+    }
+    if (roundsKeys && !Number.isSafeInteger(Number(key)))
+      refuse('needs the package long, which protobufjs has not found; install it');
+    return key;
+  }
+
+  /** Returns `undefined` for a value that is skipped. */
+  #value({ message, scalar, field }: Slot, value: unknown, source: Source): unknown {
+    if (scalar === undefined) return this.#message(message!, value, source);
+    const fitted = scalar.fit(source === 'json' ? scalarFromJson(field, value) : value);
+    if (fitted !== undefined || (source === 'json' && isNewEnumValue(field, value))) return fitted;
+    this.#convert(scalar.problem(value), source, field.resolvedType === null);
+    const converted = convertScalar(field.type, value);
+    return scalar.fit(converted) ?? refuse(scalar.problem(converted));
+  }
 }
 
-/** A value that fits its type, if need be after a conversion, of which it warns. */
-export function converted(type: MessageType, value: unknown): object {
+/** The same for `user_id` and `userId`. */
+function lettersOf(name: string): string {
+  return name.replaceAll('_', '').toLowerCase();
+}
+
+function jsonOf(value: unknown): unknown {
   try {
-    return exact(type, value);
-  } catch (misfit) {
-    if (!(misfit instanceof NotEncodableError)) throw misfit;
-    const message = exact(type, convertMessage(type, value));
-    const kind = type.fullName + misfit.message.slice(misfit.path.length); // paths have keys and indexes without end
-    warnOnce(kind, misfit.code, () => `a value was converted to fit the message ${type.name}: ${misfit.message}`);
-    return message;
+    return JSON.parse(toJsonText(value));
+  } catch (error) {
+    return refuse(`must be a JSON value: ${reasonOf(error)}`);
   }
 }

@@ -38,7 +38,7 @@ describe('ProtoJSON', () => {
     ['{"oneString":"\\ud83d"}', 'lone surrogate'],
     ['{"oneBytes":"a"}', 'base64'],
     ['{"oneBytes":[1]}', 'base64'],
-    ['{"color":"GREEN"}', 'one of the strings'],
+    ['{"color":"1"}', 'one of the strings'],
     ['{"manyInt32":[null]}', 'manyInt32[0]'],
     ['{"byInt64":{"x":"1"}}', 'key that is not of type int64'],
     ['{"oneInt32":1,"one_int32":2}', 'twice'],

@@ -44,8 +44,9 @@ describe('64-bit integers', () => {
     const { input } = codecsOf('uint64 a = 1; map<int64, bool> b = 2;', 'proto3', BIGINT);
     expect(input.decode(hex('08 ffffffffffffffffff01'))).toEqual({ a: 2n ** 64n - 1n, b: {} });
     expect(input.decode(input.encode({ a: 5, b: { 6: true } }))).toEqual({ a: 5n, b: { 6: true } });
-    for (const value of [{ a: 2n ** 53n + 1n }, { a: '9007199254740993' }, { b: { '9007199254740993': true } }])
-      expect(() => input.encode(value)).toThrow('needs the package long');
+    for (const a of [2n ** 53n + 1n, '9007199254740993'])
+      expect(input.decode(input.encode({ a }))).toEqual({ a: BigInt(a), b: {} });
+    expect(() => input.encode({ b: { '9007199254740993': true } })).toThrow('needs the package long');
   });
 });
 
@@ -84,6 +85,10 @@ describe('a message that arrives', () => {
   it('may have unknown fields of all wire types', () => {
     const unknown = '1001 190000000000000000 220100 2b08012c 3500000000 0d00000000';
     expect(codecsOf('int32 a = 1;').input.decode(hex(`0805 ${unknown}`))).toEqual({ a: 5 });
+  });
+
+  it.each(['0a01 10 05', '0a02 1a01 61'])('is refused if a field runs past the end of its message: %s', (bytes) => {
+    expect(() => codecsOf('Outer a = 1; int32 b = 2; string c = 3;').input.decode(hex(bytes))).toThrow('cut short');
   });
 
   it('is refused without a required field', () => {

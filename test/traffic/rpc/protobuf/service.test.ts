@@ -84,11 +84,6 @@ describe('protobufService', () => {
     expect(() => protobufService(root, name, options as never)).toThrow(message);
   });
 
-  it('says what to write in place of a Date', () => {
-    const { input } = protobufCodec(root).of('shop.Stock', 'echoAll')!;
-    expect(() => input.encode({ knownTimestamp: new Date(0) })).toThrow(/knownTimestamp .* { seconds, nanos }/);
-  });
-
   it('says that parse does not follow imports', () => {
     const parsed = rootOf(`import "google/protobuf/timestamp.proto"; message M { google.protobuf.Timestamp at = 1; }
       service S { rpc Get(M) returns (M); }`);

@@ -1,4 +1,6 @@
 import {
+  featureOf,
+  isClosed,
   isMessage,
   jsonNameOf,
   prepare,
@@ -110,13 +112,12 @@ function canBePacked({ repeated, type, resolvedType }: Field): boolean {
 const [IMPLICIT, LEGACY_REQUIRED, CLOSED, EXPANDED, NOT_VERIFIED, DELIMITED] = [2, 3, 2, 2, 3, 2];
 
 function featuresOf(field: Field): object {
-  const { _features: features, repeated, partOf, extensionField, resolvedType } = field;
-  const canBeImplicit = !repeated && partOf === null && extensionField === null && !isMessage(resolvedType);
-  const isImplicit = canBeImplicit && features['field_presence'] === 'IMPLICIT';
+  const isImplicit = !field.repeated && !field.hasPresence && !isMessage(field.resolvedType);
   return {
     fieldPresence: field.required ? LEGACY_REQUIRED : isImplicit ? IMPLICIT : undefined,
     repeatedFieldEncoding: canBePacked(field) && !field.packed ? EXPANDED : undefined,
-    utf8Validation: field.type === 'string' && features['utf8_validation'] === 'NONE' ? NOT_VERIFIED : undefined,
+    utf8Validation:
+      field.type === 'string' && featureOf(field, 'utf8_validation') === 'NONE' ? NOT_VERIFIED : undefined,
     messageEncoding: field.delimited ? DELIMITED : undefined,
   };
 }
@@ -132,12 +133,12 @@ function defaultOf({ type, options, typeDefault }: Field): string | undefined {
 }
 
 function describeEnum(declared: Enum, syntax: Syntax): EnumDescriptor {
-  const { name, values, valuesById, _features: features } = declared;
+  const { name, values, valuesById } = declared;
   const value = Object.entries(values).map(([key, number]) => ({ name: key, number }));
   const options = ifAny({
     allowAlias: value.length > Object.keys(valuesById).length || undefined,
     deprecated: deprecated(declared),
-    features: syntax === 'editions' && features['enum_type'] === 'CLOSED' ? { enumType: CLOSED } : undefined,
+    features: syntax === 'editions' && isClosed(declared) ? { enumType: CLOSED } : undefined,
   });
   return { name, value, options };
 }

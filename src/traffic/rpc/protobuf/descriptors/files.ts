@@ -1,9 +1,11 @@
 import {
   declaredIn,
+  editionOf,
   isMessage,
   isService,
   isWrapper,
   nameOf,
+  topOf,
   wellKnownName,
   type Declared,
   type ServiceMethod,
@@ -116,10 +118,6 @@ function usedBy(declared: Declared): Declared[] {
   return [declared.extensionField!.parent!, declared.resolvedType ?? []].flat();
 }
 
-function topOf(declared: Declared): Declared {
-  return isMessage(declared.parent) ? topOf(declared.parent) : declared;
-}
-
 /** The strongly connected components, each after those that it reaches, by Tarjan's algorithm. */
 function componentsOf(nodes: Graph): string[][] {
   const [components, stack] = [[] as string[][], [] as string[]];
@@ -155,7 +153,7 @@ function wellKnownFile(declared: Declared): string | undefined {
   return /^(Any|Duration|Empty|Timestamp)$/.test(name) ? `google/protobuf/${name.toLowerCase()}.proto` : undefined;
 }
 
-function syntaxOf({ _edition, _defaultEdition }: Declared): Syntax {
-  const edition = _edition ?? _defaultEdition;
+function syntaxOf(declared: Declared): Syntax {
+  const edition = editionOf(declared);
   return edition === 'proto2' || edition === 'proto3' ? edition : 'editions';
 }

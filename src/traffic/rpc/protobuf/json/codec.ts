@@ -2,11 +2,11 @@ import { NotEncodableError } from '../../../../base/codec/encode-error.js';
 import type { Codec } from '../../../../base/core/codec.js';
 import { MalformedError } from '../../../../base/core/errors.js';
 import { reasonOf } from '../../../../base/core/reason.js';
+import { encoder } from '../../../../base/core/utf8.js';
 import { json, type JsonMapping } from '../../json.js';
 import { EXACT, readMessage } from '../read.js';
-import { prepare, type MessageType } from '../reflected.js';
+import type { MessageType } from '../reflected.js';
 import { writeMessage } from '../write.js';
-import { fromJson } from './from-json.js';
 import { toJson } from './to-json.js';
 
 /** ProtoJSON. Each value passes through the binary form, so that both take the same values, and give the same. */
@@ -24,7 +24,7 @@ export function protoJsonCodec(type: MessageType, binary: Codec): Codec & JsonMa
     fromJson(value) {
       let bytes: Uint8Array;
       try {
-        bytes = writeMessage(type, fromJson(prepare(type), value));
+        bytes = writeMessage(type, value, 'json');
       } catch (cause) {
         throw new MalformedError(`the JSON does not match its Protobuf type: ${reasonOf(cause)}`, { cause });
       }
@@ -33,7 +33,7 @@ export function protoJsonCodec(type: MessageType, binary: Codec): Codec & JsonMa
   };
   return {
     ...mapping,
-    encode: (value) => json.encode(mapping.toJson(value)),
+    encode: (value) => encoder.encode(JSON.stringify(mapping.toJson(value))),
     decode: (bytes) => mapping.fromJson(json.decode(bytes)),
   };
 }

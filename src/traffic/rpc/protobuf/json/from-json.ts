@@ -1,46 +1,30 @@
-import { NotEncodableError, pathTo } from '../../../../base/codec/encode-error.js';
+import { isWellFormed } from '../../../../base/codec/utf8.js';
 import { fromBase64 } from '../../../../base/core/binary-text.js';
+import { warnOnce } from '../../../../base/core/report.js';
+import { layoutOf, type Layout } from '../layout.js';
+import { refuse } from '../misfit.js';
+import { isObject } from '../plain-values.js';
 import type { Values } from '../read.js';
-import {
-  isMessage,
-  isWrapper,
-  jsonNameOf,
-  packedType,
-  protoNameOf,
-  wellKnownName,
-  type Field,
-  type MessageType,
-} from '../reflected.js';
-import { MAX_DEPTH } from '../wire-reader.js';
-import { writeMessage } from '../write.js';
+import { nameOf, packedType, wellKnownName, type Field, type MessageType } from '../reflected.js';
+import { isInt32 } from '../scalars.js';
 import { parseDuration, parseInteger, parseMask, parseTimestamp, type Time } from './texts.js';
-import { hasOwnJson } from './to-json.js';
 
-/**
- * Makes of ProtoJSON what {@link writeMessage} takes, which checks types, ranges and oneofs. Unknown fields are skipped, as in binary.
- *
- * @throws NotEncodableError
- */
-export function fromJson(type: MessageType, json: unknown, path = '', depth = 0): Values {
-  if (depth > MAX_DEPTH) refuse('', `is nested more than ${MAX_DEPTH} levels deep`);
-  const name = wellKnownName(type);
-  const only = (field: Field): Values => ({ [field.name]: fieldFromJson(field, json, path, depth) });
-  if (isWrapper(name) || name === 'Struct' || name === 'ListValue') return only(type.fieldsById[1]!);
+/** The fields of a message in ProtoJSON, by their names. Their values are still JSON. Unknown keys are skipped. */
+export function fieldsFromJson({ special, byId, byJsonKey }: Layout, json: unknown): Values {
   const text = typeof json === 'string' ? json : '_';
-  switch (name) {
-    case 'Any':
-      return anyFromJson(type, objectOf(json, path), path, depth);
-    case 'Value':
-      return only(type.fieldsById[kindOf(json)]!);
-    case 'Timestamp':
-      return timeOf(parseTimestamp(text) ?? refuse(path, 'must be a time such as "2030-01-31T12:00:00Z"'));
-    case 'Duration':
-      return timeOf(parseDuration(text) ?? refuse(path, 'must be a duration such as "1.5s"'));
-    case 'FieldMask':
-      return parseMask(text) ?? refuse(path, 'must be paths in camel case, such as "userId,name"');
-    default:
-      return fieldsFromJson(type, objectOf(json, path), path, depth);
+  if (special === 'Timestamp')
+    return timeOf(parseTimestamp(text) ?? refuse('must be a time such as "2030-01-31T12:00:00Z"'));
+  if (special === 'Duration') return timeOf(parseDuration(text) ?? refuse('must be a duration such as "1.5s"'));
+  if (special === 'FieldMask') return parseMask(text) ?? refuse('must be paths in camel case, such as "userId,name"');
+  if (special !== undefined) return { [byId[special === 'Value' ? kindOf(json) : 1]!.name]: json };
+  const values = Object.create(null) as Values;
+  for (const key of Object.keys(objectOf(json))) {
+    const field = byJsonKey.get(key)?.field;
+    if (field === undefined) continue;
+    if (field.name in values) refuse(`has ${key} twice, under its JSON name and its .proto name`);
+    values[field.name] = (json as Values)[key] ?? (holdsNull(field) ? null : undefined);
   }
+  return values;
 }
 
 /** The number of the field of `google.protobuf.Value` that holds it. */
@@ -53,27 +37,6 @@ function timeOf({ seconds, nanos }: Time): Values {
   return { seconds: Number(seconds), nanos };
 }
 
-const keyed = /* @__PURE__ */ new WeakMap<MessageType, ReadonlyMap<string, Field>>();
-
-/** By both names. */
-function byKey(type: MessageType): ReadonlyMap<string, Field> {
-  const by = (name: (field: Field) => string) => type.fieldsArray.map((field) => [name(field), field] as const);
-  if (!keyed.has(type)) keyed.set(type, new Map([...by(protoNameOf), ...by(jsonNameOf)]));
-  return keyed.get(type)!;
-}
-
-function fieldsFromJson(type: MessageType, json: Values, path: string, depth: number): Values {
-  const [fields, values] = [byKey(type), Object.create(null) as Values];
-  for (const [key, value] of Object.entries(json)) {
-    const field = fields.get(key);
-    if (field === undefined) continue;
-    const inner = pathTo(path, key);
-    if (field.name in values) refuse(inner, 'is set twice, under its JSON name and its .proto name');
-    values[field.name] = value === null && !holdsNull(field) ? undefined : fieldFromJson(field, value, inner, depth);
-  }
-  return values;
-}
-
 /** For all other fields, `null` says that they are not set. */
 function holdsNull({ repeated, keyType, resolvedType }: Field): boolean {
   return (
@@ -81,27 +44,25 @@ function holdsNull({ repeated, keyType, resolvedType }: Field): boolean {
   );
 }
 
-function fieldFromJson(field: Field, json: unknown, path: string, depth: number): unknown {
-  if (field.repeated) {
-    if (!Array.isArray(json)) refuse(path, 'must be an array');
-    return json.map((item, i) => valueFromJson(field, item, pathTo(path, i), depth));
-  }
-  if (field.keyType === undefined) return valueFromJson(field, json, path, depth);
-  const entries = Object.entries(objectOf(json, path));
-  return Object.fromEntries(entries.map(([key, item]) => [key, valueFromJson(field, item, pathTo(path, key), depth)]));
+/** Whether a value that does not fit may come from a newer `.proto` file. It is skipped like an unknown field, with a warning. */
+export function isNewEnumValue({ resolvedType }: Field, json: unknown): boolean {
+  if (resolvedType === null || !(typeof json === 'string' ? /^[a-z_]\w*$/i.test(json) : isInt32(json))) return false;
+  const problem = `JSON has a value that is not in the enum ${nameOf(resolvedType)}`;
+  warnOnce(problem, 'malformed', () => `${problem}, so it is skipped; update the .proto file, or correct the sender`);
+  return true;
 }
 
-function valueFromJson({ type, resolvedType }: Field, json: unknown, path: string, depth: number): unknown {
-  if (isMessage(resolvedType)) return fromJson(resolvedType, json, path, depth + 1);
+/** The caller checks the type and range of the result. */
+export function scalarFromJson({ type, resolvedType }: Field, json: unknown): unknown {
   if (resolvedType !== null) return json === null && wellKnownName(resolvedType) === 'NullValue' ? 0 : json;
   if (type === 'bool' || type === 'string') return json;
-  if (type === 'bytes') return bytesOf(json) ?? refuse(path, 'must be base64');
-  if (type === 'float' || type === 'double') return fractionOf(type, json) ?? refuse(path, `must be a ${type}`);
+  if (type === 'bytes') return bytesOf(json) ?? refuse('must be base64');
+  if (type === 'float' || type === 'double') return fractionOf(type, json) ?? refuse(`must be a ${type}`);
   if (typeof json === 'number') {
     const isRounded = type.endsWith('64') && Math.abs(json) > Number.MAX_SAFE_INTEGER;
-    return isRounded ? refuse(path, 'is beyond the safe range of numbers; send it as a string') : json;
+    return isRounded ? refuse('is beyond the safe range of numbers; send it as a string') : json;
   }
-  const digits = (typeof json === 'string' ? parseInteger(json) : undefined) ?? refuse(path, 'must be a whole number');
+  const digits = (typeof json === 'string' ? parseInteger(json) : undefined) ?? refuse('must be a whole number');
   return type.endsWith('64') ? digits : Number(digits);
 }
 
@@ -122,19 +83,18 @@ function fractionOf(type: 'float' | 'double', json: unknown): number | undefined
   return isNumber && Number.isFinite(number) ? number : undefined;
 }
 
-function anyFromJson(any: MessageType, json: Values, path: string, depth: number): Values {
-  if (Object.keys(json).length === 0) return {};
-  const url = json['@type'];
-  const type = typeof url === 'string' ? packedType(any, url) : undefined;
-  if (type === undefined) refuse(path, 'must have a @type that is in the .proto file');
-  const packed = fromJson(type, hasOwnJson(type) ? (json['value'] ?? null) : json, path, depth + 1);
-  return { [any.fieldsById[1]!.name]: url, value: writeMessage(type, packed) };
+export function anyFromJson(
+  any: MessageType,
+  json: unknown,
+  encode: (type: MessageType, json: unknown) => Uint8Array,
+): Values {
+  if (Object.keys(objectOf(json)).length === 0) return {};
+  const { '@type': url, value = null } = json as Values;
+  const type = typeof url === 'string' && isWellFormed(url) ? packedType(any, url) : undefined;
+  if (type === undefined) refuse('must have a @type that is in the .proto file');
+  return { [any.fieldsById[1]!.name]: url, value: encode(type, layoutOf(type).special === undefined ? json : value) };
 }
 
-function objectOf(json: unknown, path: string): Values {
-  return kindOf(json) === 5 ? (json as Values) : refuse(path, 'must be an object');
-}
-
-function refuse(path: string, problem: string): never {
-  throw new NotEncodableError(path, problem);
+function objectOf(json: unknown): Values {
+  return isObject(json) ? json : refuse('must be an object');
 }

@@ -86,6 +86,7 @@ export function parseMask(text: string): { paths: string[] } | undefined {
 
 /** The digits of a whole number that is written as JSON writes numbers, such as `1.5e3`. */
 export function parseInteger(text: string): string | undefined {
+  if (/^[1-9]\d{0,19}$/.test(text)) return text;
   const [, minus, whole, fraction = '', exponent = 0] =
     /^(-?)(\d{1,40})(?:\.(\d{1,40}))?(?:e([+-]?\d{1,2}))?$/i.exec(text) ?? [];
   if (whole === undefined) return undefined;

@@ -1,31 +1,17 @@
 import { NotEncodableError, pathTo } from '../../../../base/codec/encode-error.js';
 import { toBase64 } from '../../../../base/core/binary-text.js';
 import { isBytes } from '../../../../base/core/bytes.js';
-import { EXACT, readMessage, type Values } from '../read.js';
-import {
-  hasPresence,
-  isMessage,
-  isWrapper,
-  jsonNameOf,
-  packedType,
-  wellKnownName,
-  type Field,
-  type MessageType,
-} from '../reflected.js';
+import { layoutOf, type Slot } from '../layout.js';
+import { EXACT, readMessage, setOwn, type Values } from '../read.js';
+import { isMessage, packedType, wellKnownName, type Field, type MessageType } from '../reflected.js';
 import { formatDuration, formatMask, formatTimestamp, type Time } from './texts.js';
-
-/** Whether a type is something else in JSON than an object with its fields. */
-export function hasOwnJson(type: MessageType): boolean {
-  const name = wellKnownName(type);
-  return isWrapper(name) || /^(Any|Duration|FieldMask|ListValue|Struct|Timestamp|Value)$/.test(name);
-}
 
 /** A message in the form {@link EXACT} as ProtoJSON. @throws NotEncodableError */
 export function toJson(type: MessageType, values: Values, path = ''): unknown {
-  const name = wellKnownName(type);
-  const first = type.fieldsById[1]!;
-  if (isWrapper(name) || name === 'Struct' || name === 'ListValue') return fieldToJson(first, values[first.name], path);
-  switch (name) {
+  const { special, slots } = layoutOf(type);
+  switch (special) {
+    case undefined:
+      return fieldsToJson(slots, values, path);
     case 'Any':
       return anyToJson(type, values, path);
     case 'Value':
@@ -40,16 +26,20 @@ export function toJson(type: MessageType, values: Values, path = ''): unknown {
     case 'FieldMask':
       return formatMask(values['paths'] as string[]) ?? refuse(path, 'must have paths in snake case, such as user_id');
     default:
-      return Object.fromEntries(
-        type.fieldsArray
-          .filter((field) => isSet(field, values))
-          .map((field) => [jsonNameOf(field), fieldToJson(field, values[field.name], pathTo(path, field.name))]),
-      );
+      return fieldToJson(slots[0]!.field, values[slots[0]!.name], path);
   }
 }
 
-function isSet(field: Field, values: Values): boolean {
-  if (hasPresence(field)) return Object.hasOwn(values, field.name);
+function fieldsToJson(slots: readonly Slot[], values: Values, path: string): Values {
+  const json: Values = {};
+  for (const slot of slots)
+    if (isSet(slot, values))
+      setOwn(json, slot.jsonName, fieldToJson(slot.field, values[slot.name], pathTo(path, slot.name)));
+  return json;
+}
+
+function isSet({ field, hasPresence }: Slot, values: Values): boolean {
+  if (hasPresence) return Object.hasOwn(values, field.name);
   const value = values[field.name];
   if (field.repeated || isBytes(value)) return (value as ArrayLike<unknown>).length > 0;
   if (field.keyType !== undefined) return Object.keys(value as Values).length > 0;
@@ -85,7 +75,7 @@ function anyToJson(any: MessageType, values: Values, path: string): unknown {
   if (url === '' && bytes.length === 0) return {};
   const type = packedType(any, url) ?? refuse(path, 'has a type that is not in the .proto file');
   const packed = toJson(type, readMessage(type, bytes, EXACT), path);
-  return Object.assign({ '@type': url }, hasOwnJson(type) ? { value: packed } : packed);
+  return Object.assign({ '@type': url }, layoutOf(type).special === undefined ? packed : { value: packed });
 }
 
 function refuse(path: string, problem: string): never {

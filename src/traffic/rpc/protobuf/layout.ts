@@ -1,0 +1,93 @@
+import {
+  hasLong,
+  isMessage,
+  isWrapper,
+  jsonNameOf,
+  prepare,
+  protoNameOf,
+  wellKnownName,
+  type Field,
+  type MessageType,
+} from './reflected.js';
+import { enumScalar, scalarOf, type Scalar } from './scalars.js';
+
+/** What reading and writing need to know of a field. `protobufjs` computes much of it at each access. */
+export interface Slot extends Pick<Field, 'name' | 'repeated' | 'required'> {
+  readonly field: Field;
+  readonly jsonName: string;
+  /** The type of its values: either this or `scalar` is set. */
+  readonly message: MessageType | undefined;
+  readonly scalar: Scalar | undefined;
+  /** The default of a scalar. */
+  readonly initial: unknown;
+  /** The type of the keys, if it is a map. */
+  readonly key: Scalar | undefined;
+  /** Whether `protobufjs` would round its keys beyond 2^53. */
+  readonly roundsKeys: boolean;
+  /** Whether a reader can tell "not set" from the default. */
+  readonly hasPresence: boolean;
+  /** The names of the other fields in its `oneof`. */
+  readonly rivals: readonly string[];
+}
+
+/** The fields of a message type, indexed once. */
+export interface Layout {
+  readonly slots: readonly Slot[];
+  readonly required: readonly Slot[];
+  readonly byId: Readonly<Record<number, Slot | undefined>>;
+  /** By both names that ProtoJSON allows. */
+  readonly byJsonKey: ReadonlyMap<string, Slot>;
+  readonly names: ReadonlySet<string>;
+  /** The name of a well-known type that has its own form in JSON. All wrappers are `Wrapper`. */
+  readonly special: string | undefined;
+}
+
+/** By the list of fields, which `protobufjs` replaces when a later file extends the type. */
+const layouts = /* @__PURE__ */ new WeakMap<readonly Field[], Layout>();
+
+export function layoutOf(type: MessageType): Layout {
+  let layout = layouts.get(type.fieldsArray);
+  if (layout === undefined) layouts.set(type.fieldsArray, (layout = createLayout(prepare(type))));
+  return layout;
+}
+
+function createLayout(type: MessageType): Layout {
+  const slots = Object.entries(type.fields).map(slotOf); // keys are interned strings, which are faster to look up
+  const by = <Key>(keyOf: (field: Field) => Key) => slots.map((slot) => [keyOf(slot.field), slot] as const);
+  const name = wellKnownName(type);
+  return {
+    slots,
+    required: slots.filter(({ required }) => required),
+    byId: Object.fromEntries(by(({ id }) => id)),
+    byJsonKey: new Map([...by(protoNameOf), ...by(jsonNameOf)]),
+    names: new Set(Object.keys(type.fields)),
+    special: isWrapper(name)
+      ? 'Wrapper'
+      : /^(Any|Duration|FieldMask|ListValue|Struct|Timestamp|Value)$/.exec(name)?.[0],
+  };
+}
+
+function initialOf({ type, resolvedType, typeDefault }: Field): unknown {
+  if (resolvedType === null) return type.endsWith('64') ? BigInt(String(typeDefault)) : typeDefault;
+  return isMessage(resolvedType) ? undefined : (resolvedType.valuesById[typeDefault as number] ?? typeDefault);
+}
+
+function slotOf([name, field]: [string, Field]): Slot {
+  field.resolve();
+  const { type, repeated, required, keyType, resolvedType, partOf } = field;
+  const message = isMessage(resolvedType) ? resolvedType : undefined;
+  return {
+    field,
+    name,
+    repeated,
+    required,
+    jsonName: jsonNameOf(field),
+    message,
+    scalar: resolvedType === null ? scalarOf(type) : isMessage(resolvedType) ? undefined : enumScalar(resolvedType),
+    initial: initialOf(field),
+    key: keyType === undefined ? undefined : scalarOf(keyType),
+    roundsKeys: keyType?.endsWith('64') === true && !hasLong(field),
+    hasPresence: !repeated && keyType === undefined && Boolean(message ?? field.hasPresence),
+    rivals: partOf?.oneof.filter((other) => other !== name) ?? [],
+  };
+}

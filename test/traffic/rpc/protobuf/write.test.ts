@@ -1,0 +1,101 @@
+import protobuf from 'protobufjs';
+import { beforeEach, describe, expect, it } from 'vitest';
+import { forgetWarnings } from '../../../../src/base/core/report.js';
+import { protobufCodec } from '../../../../src/entries/rpc.js';
+import { catchWarnings } from '../../../warnings.js';
+import { codecsOf, stock } from './shop.js';
+
+beforeEach(forgetWarnings);
+
+describe('a well-known type', () => {
+  const { input } = stock.codec!.of('', 'echoAll')!.json!;
+  const sent = (type: string, value: unknown): unknown =>
+    JSON.parse(Buffer.from(input.encode({ [`known${type}`]: value })).toString())[`known${type}`];
+
+  it.each<[string, unknown[]]>([
+    ['Struct', [{}, { a: [1, null, { stringValue: 'b' }] }, { fields: [] }, { fields: { a: 1, b: {} } }, { $gt: 1 }]],
+    ['Value', ['', false, 0, [], { kind: 'boolValue' }, { kind: 'a', boolValue: true }]],
+    ['ListValue', [[], [1, 'a', null]]],
+    ['Timestamp', ['2030-01-31T12:00:00Z']],
+    ['Duration', ['-1.500s']],
+    ['FieldMask', ['userId,name']],
+    ['StringValue', ['', 'a']],
+    ['BoolValue', [false, true]],
+    ['Int32Value', [0, -1]],
+  ])('%s takes plain values without a warning', (type, values) => {
+    const warnings = catchWarnings();
+    expect(values.map((value) => sent(type, value))).toEqual(values);
+    expect(warnings).toEqual([]);
+  });
+
+  it.each<[string, unknown, unknown]>([
+    ['Timestamp', new Date(-1), '1969-12-31T23:59:59.999Z'],
+    ['Timestamp', { seconds: 1, label: 'a' }, '1970-01-01T00:00:01Z'],
+    ['Duration', { $typeName: 'google.protobuf.Duration' }, '0s'],
+    ['FieldMask', ['user_id', 'name'], 'userId,name'],
+    ['Int64Value', 2n ** 60n, '1152921504606846976'],
+    ['BytesValue', Uint8Array.of(1), 'AQ=='],
+    ['Int32Value', '', undefined],
+    ['StringValue', false, undefined],
+    ['Value', null, undefined],
+    ['Struct', { fields: { a: { numberValue: 1, kind: 'numberValue' } }, b: undefined }, { a: 1 }],
+    ['Struct', { $type: 'google.protobuf.Struct', fields: { a: { boolValue: true } } }, { a: true }],
+    ['Any', { '@type': '.shop.Item', count: 1 }, { '@type': '/shop.Item', count: '1' }],
+  ])('%s sends %o as %o', (type, value, json) => {
+    catchWarnings();
+    expect(sent(type, value)).toEqual(json);
+  });
+
+  it.each<[string, unknown, string]>([
+    ['Struct', { a: [NaN] }, 'knownStruct must be a JSON value: a[0] is NaN'],
+    ['Timestamp', new Date(NaN), 'invalid Date'],
+    ['Timestamp', 5, 'must be a plain object'],
+    ['Duration', { minutes: 5 }, 'knownDuration.minutes is not a field of Duration; write { seconds, nanos }'],
+    ['Any', { typeUrl: 'a/shop.Item' }, 'write { type_url, value }'],
+    ['BoolValue', { on: true }, 'write { value }'],
+  ])('%s refuses %o', (type, value, problem) => {
+    expect(() => sent(type, value)).toThrow(problem);
+  });
+});
+
+describe('a reader with an older file', () => {
+  it.each([
+    ['proto3', 'OWNER'],
+    ['proto2', 7],
+  ])('skips in %s the enum value %s of JSON, and warns once', (syntax, role) => {
+    const warnings = catchWarnings();
+    const { json } = codecsOf('optional Role a = 1; repeated Role b = 2; map<string, Role> c = 3;', syntax);
+    const text = JSON.stringify({ a: role, b: ['GUEST', role, 'ADMIN'], c: { x: role, y: 'GUEST' } });
+    expect(json!.output.decode(Buffer.from(text))).toStrictEqual({ b: ['GUEST', 'ADMIN'], c: { y: 'GUEST' } });
+    expect(warnings).toMatchObject([{ message: expect.stringContaining('enum Role') }]);
+  });
+
+  it.each([true, false])('writes newer fields back only with keepUnknownFields: %s', (keepUnknownFields) => {
+    const known = 'optional int32 a = 1; optional Outer inner = 2;';
+    const older = codecsOf(known, 'proto3', { keepUnknownFields }).input;
+    const newer = codecsOf(`${known} repeated string b = 3;`).input;
+    const read = older.decode(newer.encode({ a: 1, b: ['x', 'y'], inner: { b: ['x', 'y'] } })) as object;
+    const b = keepUnknownFields ? ['x', 'y'] : [];
+    expect(newer.decode(older.encode({ ...read, a: 2 }))).toEqual({ a: 2, b, inner: { b } });
+  });
+});
+
+it('an extension that is loaded after the first call is sent and read', () => {
+  const { root } = protobuf.parse('message M { extensions 1 to 9; } service S { rpc Get(M) returns (M); }');
+  const { input } = protobufCodec(root).of('s', 'get')!;
+  input.decode(input.encode({}));
+  protobuf.parse('extend M { optional int32 late = 1; }', root).root.resolveAll();
+  expect(input.decode(input.encode({ '.late': 3 }))).toEqual({ '.late': 3 });
+});
+
+it('a nested enum is closed if its file says so', () => {
+  const { root } = protobuf.parse(`edition = "2023"; option features.enum_type = CLOSED;
+    message M { enum E { A = 0; } E e = 1; } service S { rpc Get(M) returns (M); }`);
+  expect(() => protobufCodec(root).of('s', 'get')!.input.encode({ e: 7 })).toThrow('must be one of');
+});
+
+it('the limit of nesting does not count the items of a list', () => {
+  const list = Array.from({ length: 200 }, () => ({ list: [] }));
+  const { json } = codecsOf('repeated Outer list = 1;');
+  expect(json!.input.decode(Buffer.from(JSON.stringify({ list })))).toEqual({ list });
+});
