@@ -43,7 +43,7 @@ const bugs: Readonly<Record<string, readonly (readonly [string, string, string, 
   ],
   'protobuf/read': [
     ['a 64-bit integer is rounded', 'protobuf/read.ts', 'Number.isSafeInteger(number)', 'true'],
-    ['both fields of a oneof arrive', 'protobuf/read.ts', 'if (slot.rivals.includes(other))', 'if (false)'],
+    ['both fields of a oneof arrive', 'protobuf/read.ts', 'if (values[rival] !== undefined)', 'if (false)'],
     ['a text that is not UTF-8 is mended', 'protobuf/wire-reader.ts', 'fatal: true', 'fatal: false'],
   ],
   'protobuf/write': [

@@ -68,6 +68,7 @@ function createLayout(type: MessageType): Layout {
 }
 
 function initialOf({ type, resolvedType, typeDefault }: Field): unknown {
+  if (type === 'bytes') return new Uint8Array(typeDefault as ArrayLike<number>);
   if (resolvedType === null) return type.endsWith('64') ? BigInt(String(typeDefault)) : typeDefault;
   return isMessage(resolvedType) ? undefined : (resolvedType.valuesById[typeDefault as number] ?? typeDefault);
 }

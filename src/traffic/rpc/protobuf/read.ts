@@ -60,7 +60,7 @@ function canBeFilled({ field, required, message }: Slot): boolean {
 function defaultOf(slot: Slot, form: ValueForm): unknown {
   if (slot.message !== undefined) return readMessage(slot.message, new Uint8Array(), form);
   const { initial } = slot;
-  if (typeof initial === 'object') return new Uint8Array(initial as ArrayLike<number>);
+  if (typeof initial === 'object') return new Uint8Array(initial as Uint8Array);
   return typeof initial === 'bigint' ? integerOf(slot, initial, form) : initial;
 }
 
@@ -74,8 +74,7 @@ function readField({ byId }: Layout, wire: WireReader, tag: number, values: Valu
   const isOneValue = slot.key === undefined && (sent === GROUP ? slot.field.delimited : sent === wireTypeOf(slot));
   if (isOneValue && slot.repeated) (values[name] as unknown[]).push(readValue(slot, wire, tag, form));
   else if (isOneValue) {
-    if (slot.rivals.length > 0)
-      for (const other in values) if (slot.rivals.includes(other)) Reflect.deleteProperty(values, other);
+    for (const rival of slot.rivals) if (values[rival] !== undefined) Reflect.deleteProperty(values, rival);
     const before = slot.message !== undefined && Object.hasOwn(values, name) ? values[name] : undefined;
     values[name] = readValue(slot, wire, tag, form, before);
   } else if (sent === DELIMITED && slot.repeated) {
