@@ -8,7 +8,11 @@ const STOCK = 1000;
 /** Waits by the global timer, as a user's program does. */
 export const sleep = (ms: number) => new Promise<void>((resolve) => globalThis.setTimeout(resolve, ms));
 
-export interface ShopRun {
+/** A pivot that is refused after a lost attempt needs attention. The other steps are still undone. */
+const awaitsOperator = ({ input, problem }: { input: string; problem: string | null }) =>
+  input.includes('"broke"') && problem?.includes('the step may have happened') === true;
+
+interface ShopRun {
   readonly seed: number;
   /** For how long customers order under faults. */
   readonly ms: number;
@@ -51,7 +55,8 @@ export async function runShop({ seed, ms, keyOf = (key) => key }: ShopRun): Prom
 
   await world.run(async () => {
     const isDone = async () =>
-      (await app.sagas.operator.list()).length === 0 && [...charges.values()].every((order) => mailed.has(order));
+      (await app.sagas.operator.list()).every(awaitsOperator) &&
+      [...charges.values()].every((order) => mailed.has(order));
     for (let seconds = 0; seconds < 180 && !(await isDone()); seconds++) await sleep(1000);
     const charged = [...charges.values()].sort();
     const recorded: string[] = [];
@@ -62,8 +67,10 @@ export async function runShop({ seed, ms, keyOf = (key) => key }: ShopRun): Prom
       confirmed.every((order) => charged.includes(order)),
       'a confirmed order was not charged',
     );
-    assert.deepEqual(await app.sagas.operator.list(), []);
-    assert.deepEqual({ ...(await shop.summary()) }, { stock: STOCK - charged.length, sold: charged.length });
+    const open = await app.sagas.operator.list();
+    const sold = charged.length;
+    assert.deepEqual(open, open.filter(awaitsOperator));
+    assert.deepEqual({ ...(await shop.summary()) }, { stock: STOCK - sold, sold });
     assert.deepEqual(recorded.sort(), charged);
     assert.deepEqual([...mailed].sort(), charged);
   });
