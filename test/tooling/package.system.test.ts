@@ -158,7 +158,7 @@ describe('the packed tarball', () => {
   });
 
   it('holds what is built and nothing else', () => {
-    const texts = ['README.md', 'LICENSE', 'CHANGELOG.md', 'CONTRIBUTING.md', 'llms.txt'];
+    const texts = ['README.md', 'LICENSE', 'CHANGELOG.md', 'CONTRIBUTING.md', 'SECURITY.md', 'llms.txt'];
     expect(readdirSync(packed).sort()).toEqual(['dist', 'docs', 'package.json', ...texts].sort());
     const sources = readdirSync(join(packed, 'dist'), { recursive: true, encoding: 'utf8' });
     expect(sources.filter((file) => /\.(ts|js)$/.test(file) && /\.test\.|(?<!\.d)\.ts$/.test(file))).toEqual([]);
