@@ -22,7 +22,7 @@ import {
   type Envelope,
   type ServedCluster,
 } from './request-envelope.js';
-import { Server, type RequestContext, type RequestHandler } from './serve.js';
+import { Server, type RequestContext, type RequestHandler, type ServerOptions } from './serve.js';
 import { trace, traced, type TracedRequest } from './traced.js';
 
 /** Options of {@link openRequests}. */
@@ -213,7 +213,7 @@ export class ChannelRequests implements Requests {
   #malformed = 0;
   #closed = false;
 
-  constructor(channel: Channel, options: RequestsOptions) {
+  constructor(channel: Channel, options: RequestsOptions, onOverloaded?: ServerOptions['onOverloaded']) {
     checkOptions('options', options);
     const clock = checkClock(options.clock);
     const { handler = null, timeoutMs = 5000, maxPending = 4096, random = systemRandom } = options;
@@ -228,6 +228,7 @@ export class ChannelRequests implements Requests {
     this.#server = new Server(handler && checkHandler(handler), {
       channel: channel.name,
       maxServing,
+      onOverloaded,
       onError: reporter(options, 'a request handler failed', about),
       maxServingPerPeer: checkNumber('maxServingPerPeer', maxServingPerPeer, { min: 1 }),
       send: (to, envelope) =>

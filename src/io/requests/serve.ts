@@ -44,6 +44,8 @@ export interface ServerOptions {
   readonly maxServing: number;
   readonly maxServingPerPeer: number;
   readonly onError: Report<[request: RequestContext]>;
+  /** Called with each request that is refused as `overloaded`. */
+  readonly onOverloaded?: ((body: unknown, from: NodeId, message: string) => void) | undefined;
   /** Sends an answer, and tells why not when it was dropped at once. */
   send(to: NodeId, envelope: Envelope): DropReason | null;
 }
@@ -87,7 +89,9 @@ export class Server {
       this.overloaded++;
       const limit =
         this.serving >= maxServing ? `${maxServing} requests` : `${maxServingPerPeer} requests for one peer`;
-      this.refuse(from, run, id, 'overloaded', `the node reached its limit of ${limit}; try again later`);
+      const message = `the node reached its limit of ${limit}; try again later`;
+      this.refuse(from, run, id, 'overloaded', message);
+      this.#options.onOverloaded?.(body, from, message);
     } else {
       this.#begin(handler, body, new Served(requester, run, id));
     }

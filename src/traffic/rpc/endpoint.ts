@@ -10,6 +10,7 @@ import { notEncodable } from './errors.js';
 import type { RpcServer } from './server.js';
 import { Streams } from './streams/streams.js';
 import { checkTexts } from './whole-texts.js';
+import { parseHead } from './wire.js';
 
 /** The channel of all calls. */
 const CHANNEL = 'rpc';
@@ -36,11 +37,15 @@ export class Endpoint {
   private constructor(transport: Transport, clock: Clock) {
     this.#transport = transport;
     this.#clock = clock;
-    this.requests = new ChannelRequests(transport.channel(CHANNEL), {
-      clock,
-      handler: (body, context) => this.#answer(body, context),
-      onError: () => {}, // the RPC server has reported it, with the reason
-    });
+    this.requests = new ChannelRequests(
+      transport.channel(CHANNEL),
+      {
+        clock,
+        handler: (body, context) => this.#answer(body, context),
+        onError: () => {}, // the RPC server has reported it, with the reason
+      },
+      (body, from, message) => this.#overloaded(body, from, message),
+    );
   }
 
   /** Returns the endpoint of a transport, and creates it on first use. @throws InvalidOptionError */
@@ -119,6 +124,12 @@ export class Endpoint {
   connected(): Set<NodeId> {
     const { peers } = this.#transport.status();
     return new Set(peers.filter(({ connected }) => connected).map(({ id }) => id));
+  }
+
+  #overloaded(body: unknown, from: NodeId, message: string): void {
+    if (!Array.isArray(body) || typeof body[0] !== 'string') return;
+    const { path, metadata } = parseHead(body[0]);
+    this.#server?.recordRefusal(path, { from, metadata }, new RequestError('overloaded', message));
   }
 
   #answer(body: unknown, context: RequestContext): unknown {

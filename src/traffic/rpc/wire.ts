@@ -52,7 +52,8 @@ type ParsedHead = Pick<ParsedCall, 'path' | 'type' | 'metadata'> & { readonly te
 /** What was read last: to compare costs less than to take apart, and most calls have the head of the one before. */
 let lastHead = parseHead('');
 
-function parseHead(text: string): ParsedHead {
+/** Takes the head of a call apart. */
+export function parseHead(text: string): ParsedHead {
   const end = text.indexOf('\n');
   const metadata = end === -1 ? '' : text.slice(end + 1);
   const name = end === -1 ? text : text.slice(0, end);

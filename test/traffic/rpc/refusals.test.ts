@@ -63,6 +63,17 @@ it('without logging, unreadable input gives one warning for each method', async 
   expect(log.mock.calls.map((line) => /math\/\w+/.exec(String(line))?.[0])).toEqual(['math/echo', 'math/halves']);
 });
 
+it('calls beyond the limit of a transport are counted', async () => {
+  const scene = new Scene();
+  const metrics = rpc.callMetrics();
+  await scene.server('a', services, { middleware: [metrics, () => () => new Promise(() => {})], log() {} });
+  const { requests } = Endpoint.of(scene.transport('b'), scene.clock);
+  for (let count = 0; count < 2048 + 3; count++) requests.request('a', ['math/echo', 1, 100]).catch(() => {});
+  await scene.clock.run(10);
+  expect(metrics.status()['math/echo']!.errors).toEqual({ overloaded: 3 });
+  await requests.close();
+});
+
 it('a closed server counts the calls that it refuses', async () => {
   const metrics = rpc.callMetrics();
   const server = rpc.rpcServer({ services, middleware: [metrics] });

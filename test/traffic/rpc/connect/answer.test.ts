@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { answerMetadata, implement, RequestError, rpcServer } from 'quorate/rpc';
+import { answerMetadata, defineService, implement, method, RequestError, rpcServer, sendHeaders } from 'quorate/rpc';
 import { httpHandler } from 'quorate/rpc/http';
 import { handlers, math } from '../guards-fixtures.js';
 
@@ -24,4 +24,18 @@ it('gives the handler the header Host before the host of the URL', async () => {
 it('does not blame the caller for malformed data that the handler met', async () => {
   const response = await answer(() => Promise.reject(new RequestError('malformed', 'a row', { outcome: 'unknown' })));
   expect(response.status).toBe(500);
+});
+
+it('sendHeaders gives the response of a stream before its first item', async () => {
+  const news = defineService('news', { follow: method({ stream: 'both' }) });
+  const service = implement(news, { follow: (items, context) => (sendHeaders(context), items) });
+  const init = {
+    method: 'POST',
+    headers: { 'content-type': 'application/connect+json' },
+    body: new ReadableStream(),
+    duplex: 'half',
+  } as const;
+  const response = await httpHandler(rpcServer({ services: [service] }))(new Request('http://a/news/follow', init));
+  expect(response.status).toBe(200);
+  await response.body!.cancel();
 });
