@@ -31,12 +31,15 @@ export class ProtobufFields extends Fields {
   }
 }
 
+/** A `Buffer` copies long values several times as fast as the codec. */
+export const toBytes = (text: string): Uint8Array | string => (text.length > 64 ? Buffer.from(text, 'latin1') : text);
+
 /** Reads requests as {@link ProtobufFields}, and writes answers. @param headerAt - makes the whole header for a revision */
 export function etcdCodec(headerAt: (revision: number) => object): CallCodec {
   return {
     type: PROTOBUF_TYPE,
     of(_, method) {
-      const [request, answer] = (MESSAGES[method] ?? [{}, {}]).map((fields) => messageCodec(fields));
+      const [request, answer] = (MESSAGES[method] ?? [{}, {}]).map((fields) => messageCodec(fields, toBytes));
       return {
         input: { ...request!, decode: (bytes) => new ProtobufFields(request!.decode(bytes)) },
         output: {

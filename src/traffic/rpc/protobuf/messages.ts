@@ -25,14 +25,20 @@ export interface MessageCodec<Value> extends Codec {
  * A field is written unless it is `undefined`, and a field that did not arrive is `undefined`, also a list. 64-bit integers are read as
  * `bigint`, and may be written as numbers or decimal texts. Bytes may be written as a text with one character for each; those that are read
  * share their memory with the input. Unknown fields are skipped.
+ *
+ * @param toBytes - may turn such a text into bytes, where the platform does that faster
  */
-export function messageCodec<Value extends object>(fields: Fields): MessageCodec<Value> {
+export function messageCodec<Value extends object>(
+  fields: Fields,
+  toBytes: ToBytes = (text) => text,
+): MessageCodec<Value> {
   return {
-    encode: (value) => new Writer().message(fields, value).written,
+    encode: (value) => new Writer(toBytes).message(fields, value).written,
     decode: (bytes) => read(fields, new WireReader(bytes)) as Value,
   };
 }
 
+type ToBytes = (text: string) => Uint8Array | string;
 type Values = Record<string, unknown>;
 
 function isVarint(type: Field[1]): boolean {
@@ -42,6 +48,11 @@ function isVarint(type: Field[1]): boolean {
 class Writer {
   #bytes = new Uint8Array(64);
   #length = 0;
+  readonly #toBytes: ToBytes;
+
+  constructor(toBytes: ToBytes) {
+    this.#toBytes = toBytes;
+  }
 
   get written(): Uint8Array {
     return this.#bytes.subarray(0, this.#length);
@@ -60,7 +71,8 @@ class Writer {
   #field([number, type]: Field, value: unknown): void {
     this.#varint(8 * number + (isVarint(type) ? VARINT : DELIMITED));
     if (type === 'string') this.#delimited(encoder.encode(value as string));
-    else if (type === 'bytes') this.#delimited(value as Uint8Array | string);
+    else if (type === 'bytes')
+      this.#delimited(typeof value === 'string' ? this.#toBytes(value) : (value as Uint8Array));
     else if (type === 'bool') this.#varint(value === true ? 1 : 0);
     else if (typeof type === 'string')
       this.#integer(typeof value === 'string' ? BigInt(value) : (value as number | bigint));

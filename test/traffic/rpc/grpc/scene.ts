@@ -28,7 +28,7 @@ export async function serve(rpc: RpcServerOptions, options: Partial<GrpcServerOp
 
 /** A bare connection of HTTP/2, for what no client of gRPC would send. */
 export async function dial(address: string): Promise<ClientHttp2Session> {
-  const session = connect(`http://${address}`).on('error', () => {});
+  const session = connect(`http://${address}`, { maxSessionMemory: 1000 }).on('error', () => {});
   onTestFinished(() => session.destroy());
   await once(session, 'connect');
   return session;

@@ -6,10 +6,8 @@ import { roundTrip, start } from './server-scene.js';
 it('takes 300 MB of uploads at once', async () => {
   const { session } = await start({}, () => 1);
   const file = frame('x'.repeat(3e6));
-  const streams = Array.from({ length: 100 }, () => begin(session, 's/run'));
-  await roundTrip(session); // Node.js opens no stream while its client has much to send
-  const trailers = await Promise.all(streams.map((stream) => once(stream.end(file).resume(), 'trailers')));
-  expect(trailers.filter(([fields]) => fields['grpc-status'] === '0')).toHaveLength(100);
+  const answers = await Promise.all(Array.from({ length: 100 }, () => send(session, 's/run', file)));
+  expect(answers.filter(({ status }) => status === 0)).toHaveLength(100);
 });
 
 it('serves small calls beside 256 MiB of unread answers, and large ones once those have stalled', async () => {

@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { toBytes } from '../../../../src/services/coordination/etcd-server/protobuf.js';
 import { messageCodec } from '../../../../src/traffic/rpc/protobuf/messages.js';
 import { budget } from '../../../budget.js';
 import { codec, fields, Message, values, written } from './messages-fixtures.js';
@@ -52,4 +53,10 @@ describe('messageCodec', () => {
   ])('refuses %s', (_, bytes, problem) => {
     expect(() => codec.decode(Buffer.from(bytes, 'hex'))).toThrow(problem);
   });
+});
+
+it.each([3, 300])('writes a text of %i characters as one byte each', (length) => {
+  const codec = messageCodec({ data: [1, 'bytes'] }, toBytes);
+  const data = Buffer.from(Array.from({ length }, (_, index) => 255 - (index % 256)));
+  expect(codec.encode({ data: data.toString('latin1') })).toEqual(codec.encode({ data }));
 });
