@@ -3,11 +3,12 @@ import { createServer, get, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import Sqlite from 'libsql';
 import { afterAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { memoryStore } from 'quorate/coordination';
+import { memoryStore, Tasks } from 'quorate/coordination';
 import { ClosedError, pause } from 'quorate/core';
 import { GracefulServer } from 'quorate/http/node';
 import { openSchedule } from 'quorate/jobs';
 import { memoryJobs } from 'quorate/jobs/embedded';
+import { openShards } from 'quorate/shards';
 import { counter, defineState, openClient, openReplica } from 'quorate/state';
 import { MemoryJournal } from 'quorate/storage/memory';
 import { memoryStreams } from 'quorate/stream';
@@ -123,6 +124,35 @@ it.each([[['step']], [['job', 'record', 'step']]] as const)(
     expect(handle.mock.calls.map(([signal]) => signal.aborted)).toEqual(kinds.map(() => true));
   },
 );
+
+it('an app lets its running task finish, and begins no other', async () => {
+  const { clock, parts, handle, endsWithin, closeAll, useAll } = openParts();
+  const tasks = new Tasks(parts.store, 'reports');
+  handle.mockImplementation(() =>
+    pause(clock, 3000)
+      .then(useAll)
+      .then(() => null),
+  );
+  tasks.work(({ signal }) => handle(signal)).catch(() => {});
+  await endsWithin(1000, Promise.all(['a', 'b', 'c'].map((id) => tasks.add(id, 1))));
+  expect(await endsWithin(4000, drainApp(parts).then(closeAll))).toBe(true);
+  expect(handle.mock.settledResults).toMatchObject([{ type: 'fulfilled' }]);
+});
+
+it('an app lets the work on its shards finish', async () => {
+  const { clock, parts, handle, endsWithin, closeAll, useAll } = openParts();
+  handle.mockImplementation((releasing) =>
+    once(releasing, 'abort')
+      .then(() => pause(clock, 500))
+      .then(useAll),
+  );
+  await endsWithin(
+    3000,
+    openShards(parts.store, { name: 'rooms', count: 3, run: ({ releasing }) => handle(releasing) }),
+  );
+  await endsWithin(1000, drainApp(parts).then(closeAll));
+  expect(handle.mock.settledResults.map(({ type }) => type)).toEqual(Array(3).fill('fulfilled'));
+});
 
 it('a step that ignores its signal delays only the first engine, by 9 s', async () => {
   const { clock, parts, handle, begin, endsWithin } = openParts();

@@ -2,7 +2,7 @@ import type { Cancel, Clock } from '../core/clock.js';
 import { waitAtMost } from './limit.js';
 
 /** How long background work gets to finish, in milliseconds. */
-const DRAIN_MS = 8000;
+export const DRAIN_MS = 8000;
 
 /** How long it then gets to close. Code that ignores its signal must not keep an engine open. */
 const CLOSE_MS = 1000;
@@ -20,7 +20,8 @@ export interface Work {
   /** The engine, store or coordinator that it runs on. */
   readonly owner?: object;
   readonly measured?: Measured;
-  isBusy(): boolean;
+  /** Work without this drains only with its app. */
+  isBusy?(): boolean;
   /** Lets running code finish. Background work must go on until `handlersEnded` resolves. */
   drain(handlersEnded?: Promise<unknown>): Promise<unknown>;
 }
@@ -91,10 +92,15 @@ export function isProcessStopping(): boolean {
  * process drains first. An idle process is left alone, since a later stop function may need its workers.
  *
  * @param owner - whose work `close` ends by itself
+ * @param ofApp - the work of the app that closes
  */
-export function afterOtherWork(owner: object | null, close: () => Promise<void>): Promise<void> {
+export function afterOtherWork(
+  owner: object | null,
+  close: () => Promise<void>,
+  ofApp: readonly Work[] = [],
+): Promise<void> {
   if (isInStopFunction?.() !== true) return close();
-  const works = openWork();
-  if (!works.some((work) => work.owner !== owner && work.isBusy())) return close();
+  const works = openWork().filter((work) => 'isBusy' in work || ofApp.includes(work));
+  if (!works.some((work) => work.owner !== owner && work.isBusy?.())) return close();
   return drainTogether(works).then(close);
 }

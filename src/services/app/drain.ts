@@ -14,8 +14,10 @@ interface Working {
 
 /** The first phase of closing an app: all its work drains together, and its coordinator closes. Engines stay usable. */
 export function drainApp({ store, jobs, streams, sagas }: Working): Promise<void> {
-  return afterOtherWork(null, async () => {
-    await drainTogether(workOf([store, jobs.engine, streams.engine, sagas]));
+  const owners = [store, jobs.engine, streams.engine, sagas];
+  const drain = async (): Promise<void> => {
+    await drainTogether(workOf(owners));
     await sagas?.close();
-  });
+  };
+  return afterOtherWork(null, drain, workOf(owners));
 }

@@ -5,6 +5,7 @@ import { checkHandler } from '../../base/core/returned.js';
 import type { ReportOptions } from '../../base/core/report.js';
 import { systemLabel } from '../../base/core/system.js';
 import { checkSignal, Feed, pauseInBackground, retryForever, whileHeld, withLimit } from '../../base/waiting/index.js';
+import { addWork } from '../../base/waiting/work.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
 import { RequestError } from '../../io/requests/request.js';
 import { randomOf, reporterOf } from '../coordination/background.js';
@@ -169,7 +170,12 @@ export class Shards implements AsyncDisposable {
     this.waiters = new Waiters(rules.clock, `the shards ${rules.name}`);
     this.#address = address;
     this.#rules = { ...rules, changed: () => this.#changed() };
-    this.#running = whileHeld(rules.clock, this.#run(ttlMs));
+    const drain = async (handlersEnded?: Promise<unknown>): Promise<void> => {
+      await handlersEnded;
+      await this.#term?.drain();
+    };
+    const release = addWork({ kind: 'background', owner: rules.store, drain });
+    this.#running = whileHeld(rules.clock, this.#run(ttlMs)).finally(release);
   }
 
   /** The shard of a key. @throws InvalidOptionError */

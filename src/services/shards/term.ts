@@ -88,10 +88,15 @@ export class Term {
 
   /** Hands each shard over as soon as its work has ended, and then ends the session. */
   async leave(): Promise<void> {
+    await this.drain();
+    await this.#session.close();
+  }
+
+  /** Ends the work on all shards, and takes no more. */
+  async drain(): Promise<void> {
     this.#isLeaving = true;
     this.#pause.wake();
     await Promise.all(Array.from(this.holdings.values(), (holding) => (holding.release(), holding.ended)));
-    await this.#session.close();
   }
 
   /** Counts a failure of the work on a shard. */

@@ -6,7 +6,7 @@ export const waitingMutants: readonly Mutant[] = [
     name: 'drains idle workers that a later stop function needs',
     suite: 'test/house/draining.test.ts',
     file: 'base/waiting/work.ts',
-    find: ' && work.isBusy()',
+    find: ' && work.isBusy?.()',
     replace: '',
   },
   {

@@ -6,11 +6,15 @@ declare module '../../../replication/state/context.js' {
     /**
      * Adds a job in the same entry of the log: the job exists if and only if the command is applied. Only a state of
      * `openApp` can do that. The options of `jobs.queue` are not known here: the worker checks the input against the
-     * schema, and `maxJobs` has its default.
+     * schema, and the queue's `maxJobs` applies only if you pass it here too.
      *
      * @returns the id of the job
      * @throws QuorateError with code `queue-full`, `not-encodable` or `too-large`; InvalidOptionError
      */
-    addJob(queue: string, input?: unknown, options?: WithIsoTime<Omit<JobOptions, 'children'>>): string;
+    addJob(
+      queue: string,
+      input?: unknown,
+      options?: WithIsoTime<Omit<JobOptions, 'children'>> & { readonly maxJobs?: number },
+    ): string;
   }
 }

@@ -12,16 +12,17 @@ export function withAddJob(jobs: JobsState, { clock, reporting }: Pick<Link, 'cl
     state: Writable,
     queue: string,
     input: unknown,
-    options: Omit<JobOptions, 'children'> = {},
+    options: Omit<JobOptions, 'children'> & { readonly maxJobs?: number } = {},
   ): string => {
     const refused = ['children', 'ifWaiting'].find(
       (key) => Reflect.get(checkOptions('options', options), key) !== undefined,
     );
     if (refused !== undefined)
       throw new InvalidOptionError(refused, 'given', 'left out in context.addJob; use queue.add');
-    checkOptionKeys('addJob', options, 'id key priority delayMs runAt');
+    checkOptionKeys('addJob', options, 'id key priority delayMs runAt maxJobs');
+    const { maxJobs, ...ofJob } = options;
     const newId = (): string => `${state.context.id}-${state.sequence.value.toString(36)}`;
-    const { job } = draftOf({ clock, reporting, newId }, rulesOf(queue, {}), input, options);
+    const { job } = draftOf({ clock, reporting, newId }, rulesOf(queue, { maxJobs }), input, ofJob);
     jobs.commands.add(state, [job]);
     return job.id;
   };

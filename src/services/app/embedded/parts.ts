@@ -25,8 +25,8 @@ export type OfApp<Options, State extends AnyState> = Omit<WithoutState<Options>,
 /** The memory budget of a member. */
 export interface AppLimits {
   /**
-   * The limit on the data in memory, in bytes; at most 2 GiB. Jobs get 5/8 of it, the store 1/4, and rate limits and
-   * consumer groups 1/16 each, so full queues leave room for locks. Your state and sagas are not counted.
+   * The limit on the data in memory, in bytes; at most 2 GiB. Jobs get 3/8 of it, sagas and the store 1/4 each, and
+   * rate limits and consumer groups 1/16 each, so full queues leave room for locks. Your state is not counted.
    *
    * @defaultValue about a quarter of the Node.js heap limit
    */

@@ -5,10 +5,10 @@ import type { AnyState } from '../../../replication/state/define.js';
 import { Store } from '../../../replication/state/store.js';
 import { checkMaxBytes } from '../../coordination/embedded/room.js';
 import { jobsState } from '../../jobs/embedded/state.js';
-import { transactionState } from '../../transaction/store/state.js';
 import { withAddJob } from './add-job.js';
 import { limitsState } from './limits.js';
 import type { AppLimits, OfApp } from './parts.js';
+import { sagasState } from './sagas.js';
 
 /** The Raft group of an application. Clients reach the user's state, jobs, sagas and rate limits under this name. */
 export const GROUP = 'quorate-app';
@@ -21,10 +21,11 @@ export const STREAMS_GROUP = `${GROUP}/streams`;
 const LEAST_GROUPS_BYTES = 1024 ** 2;
 
 /** Divides `maxBytes` into fixed shares, so that no part can take the room of another. @throws InvalidOptionError */
-export function sharesOf(limits: AppLimits): Record<'jobs' | 'store' | 'groups' | 'limits', number> {
+export function sharesOf(limits: AppLimits): Record<'jobs' | 'sagas' | 'store' | 'groups' | 'limits', number> {
   const sixteenth = Math.ceil(checkMaxBytes(limits) / 16);
   return {
-    jobs: 10 * sixteenth,
+    jobs: 6 * sixteenth,
+    sagas: 4 * sixteenth,
     store: 4 * sixteenth,
     groups: Math.max(sixteenth, LEAST_GROUPS_BYTES),
     limits: sixteenth,
@@ -51,6 +52,10 @@ export function appState<State extends AnyState>(
       'a state with a custom collection',
       'made of the collections of quorate/state; or use openMember',
     );
-  const parts = { jobs: withAddJob(jobs, settings), sagas: transactionState, limits: limitsState(shares.limits) };
+  const parts = {
+    jobs: withAddJob(jobs, settings),
+    sagas: sagasState(shares.sagas),
+    limits: limitsState(shares.limits),
+  };
   return { ...combineStates(state, parts), part: 'app' };
 }

@@ -30,7 +30,8 @@ const collections = {
   ended: orderedMap<string, string>(),
 };
 
-type Writable = CommandState<typeof collections>;
+/** Only an app counts the memory of its sagas. */
+type Writable = CommandState<typeof collections> & { readonly sagaBytes?: { add(bytes: number): unknown } };
 type Readable = QueryState<typeof collections>;
 
 /** Results of commands are kept only if they are small: more ids than this might be too much. */
@@ -41,6 +42,9 @@ const PAGE_LENGTH = 250_000;
 
 /** About how many characters the names and numbers of a record take. */
 const OVERHEAD = 150;
+
+/** What a transaction takes in memory besides its texts, roughly. */
+const ROW_BYTES = 500;
 
 /**
  * Transactions as a replicated state: `openMember({ id, members, directory, state: transactionState })` opens a member, and
@@ -90,8 +94,7 @@ export const transactionState = /* @__PURE__ */ defineState(
       for (const [place, id] of state.ended.entries(upTo(state.context.time - olderThanMs))) {
         if (count++ === limit) return limit;
         state.ended.delete(place);
-        state.rows.delete(id);
-        for (const key of state.steps.keys(stepsOf(id))) state.steps.delete(key);
+        remove(state, id);
       }
       return count;
     },
@@ -163,7 +166,9 @@ function update(state: Writable, id: string, token: number, change: TransactionC
   if (next === undefined ? hasEnded(row.state) : !statesBefore[next].includes(row.state)) return false;
   for (const { name, value } of steps) {
     const key = `${id}\0${name}`;
-    if (!state.steps.has(key)) state.steps.set(key, value);
+    if (state.steps.has(key)) continue;
+    state.steps.set(key, value);
+    state.sagaBytes?.add(stepBytes(key, value));
   }
   const now = state.context.time;
   const changed = { ...row, ...changes };
@@ -200,11 +205,30 @@ function stepsOf(id: string, fromStep = ''): { readonly from: string; readonly t
 }
 
 /** Stores a row, and its place by time. */
-function put({ rows, due, ended }: Writable, id: string, row: StoredTransaction): void {
+function put({ rows, due, ended, sagaBytes }: Writable, id: string, row: StoredTransaction): void {
   const before = rows.get(id);
   if (before !== undefined) (hasEnded(before.state) ? ended : due).delete(placeOf(before.at, id));
   rows.set(id, row);
+  const grown = rowBytes(id, row) - rowBytes(id, before);
+  if (grown !== 0) sagaBytes?.add(grown);
   (hasEnded(row.state) ? ended : due).set(placeOf(row.at, id), id);
+}
+
+function remove({ rows, steps, sagaBytes }: Writable, id: string): void {
+  sagaBytes?.add(-rowBytes(id, rows.get(id)));
+  rows.delete(id);
+  for (const [key, value] of steps.entries(stepsOf(id))) {
+    sagaBytes?.add(-stepBytes(key, value));
+    steps.delete(key);
+  }
+}
+
+function rowBytes(id: string, row: StoredTransaction | undefined): number {
+  return row === undefined ? 0 : ROW_BYTES + 2 * id.length + row.input.length + (row.output?.length ?? 0);
+}
+
+function stepBytes(key: string, value: string): number {
+  return OVERHEAD + key.length + value.length;
 }
 
 function recordOf({ rows, context }: Readable, id: string): TransactionRecord {

@@ -15,7 +15,12 @@ import { countAll, inCluster, writeToAll } from './cluster.js';
 const shop = defineState(
   { rows: map<string, string>() },
   {
-    add({ rows, context }, id: string, inputs: string[], options?: { id?: string; key?: string; delayMs?: number }) {
+    add(
+      { rows, context },
+      id: string,
+      inputs: string[],
+      options?: { id?: string; key?: string; delayMs?: number; maxJobs?: number },
+    ) {
       rows.set(id, 'open');
       const ids = inputs.map((input) => context.addJob('mails', input, options));
       if (id === 'bad') throw new Error('refused');
@@ -107,13 +112,31 @@ describe('a member of an application', () => {
   it(
     'has room for locks when the queues are full',
     inCluster('a', async (cluster) => {
-      expect(sharesOf({ maxBytes: 32e6 })).toEqual({ jobs: 20e6, store: 8e6, groups: 2e6, limits: 2e6 });
+      expect(sharesOf({ maxBytes: 32e6 })).toEqual({ jobs: 12e6, sagas: 8e6, store: 8e6, groups: 2e6, limits: 2e6 });
       expect(sharesOf({ maxBytes: 16 }).groups).toBe(1024 ** 2);
       const a = await cluster.startAll({ maxBytes: 16_000 });
-      await a.jobs.queue('mails').add('x'.repeat(9500));
+      await a.jobs.queue('mails').add('x'.repeat(5500));
       await expect(a.jobs.queue('mails').add('x')).rejects.toMatchObject({ code: 'queue-full' });
       await new Mutex(a.store, 'books').run(() => a.store.put('k', 'x'.repeat(3500)));
       await expect(a.store.put('l', 'x'.repeat(500))).rejects.toMatchObject({ code: 'store-full' });
+    }),
+  );
+
+  it(
+    'refuses new sagas beyond their share, until finished ones are deleted',
+    inCluster('a', async (cluster) => {
+      const { transactions } = await cluster.startAll({ maxBytes: 16_000 });
+      const text = 'x'.repeat(1200);
+      const create = (id: string) =>
+        transactions.create({ id, name: 'order', input: text, dueInMs: 0, state: 'committing' });
+      for (const id of ['a', 'b', 'c']) {
+        await create(id);
+        await transactions.update(id, 1, { state: 'committed', output: text, steps: [{ name: 'pay', value: text }] });
+        await expect(create('new')).rejects.toMatchObject({ code: 'store-full' });
+        expect(await create(id)).toMatchObject({ id });
+        await transactions.clean(0);
+      }
+      for (const id of ['d', 'e', 'f']) await create(id);
     }),
   );
 
@@ -203,6 +226,15 @@ describe('context.addJob', () => {
       const again = await cluster.start('a', { state: shop });
       expect(await again.jobs.queue('mails').get('tried')).toBeNull();
       expect(await again.state.get('before')).toBe('kept');
+    }),
+  );
+
+  it(
+    'keeps to maxJobs',
+    inCluster('a', async (cluster) => {
+      const { state } = await cluster.startAll({ state: shop });
+      await state.add('one', ['1', '2', '3'], { maxJobs: 3 });
+      await expect(state.add('two', ['4'], { maxJobs: 3 })).rejects.toMatchObject({ code: 'queue-full' });
     }),
   );
 

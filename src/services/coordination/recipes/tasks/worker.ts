@@ -1,8 +1,16 @@
 import { isTemporary } from '../../../../base/core/error-meaning.js';
 import { isQuorateError, QuorateError } from '../../../../base/core/errors.js';
 import type { Report } from '../../../../base/core/report.js';
-import { backOffMs, onAbort, pauseInBackground, retryForever, WakeablePause } from '../../../../base/waiting/index.js';
+import {
+  backOffMs,
+  onAbort,
+  pauseInBackground,
+  retryForever,
+  waitAtMost,
+  WakeablePause,
+} from '../../../../base/waiting/index.js';
 import { Runner } from '../../../../base/waiting/runner.js';
+import { addWork, DRAIN_MS } from '../../../../base/waiting/work.js';
 import { unlessAway } from '../../background.js';
 import { inBackground, retryCall, retryWhenLost } from '../../waits.js';
 import { toJson } from '../json.js';
@@ -48,6 +56,9 @@ export class TaskWorker {
   readonly #bell: WakeablePause;
   /** Is woken when a task has ended here. */
   readonly #room: WakeablePause;
+  /** The claims and tasks under way. */
+  readonly #pending = new Set<Promise<void>>();
+  #draining: Promise<unknown> | undefined;
   #free: number;
   /** How many readings in a row led to nothing, though reminders were due. */
   #idleReadings = 0;
@@ -68,6 +79,7 @@ export class TaskWorker {
   /** Resolves when it was stopped, and its tasks have ended. */
   async run(): Promise<void> {
     const { table, stop, concurrency, report } = this.#options;
+    const release = addWork({ kind: 'handlers', owner: table.store, drain: () => this.#drain() });
     try {
       const register = (): Promise<unknown> => retryCall(table.store, stop, () => this.#register());
       await retryWhenLost(table.store, stop, register); // what is wrong from the beginning is thrown
@@ -78,8 +90,22 @@ export class TaskWorker {
       if (!stop.aborted) throw error;
     } finally {
       while (this.#free < concurrency) await this.#room.wait(Infinity);
+      release();
       await this.#identity?.session.close();
     }
+  }
+
+  /** Takes no more tasks, and gives the running ones time to end. */
+  #drain(): Promise<unknown> {
+    const ended = async (): Promise<void> => {
+      while (this.#pending.size > 0) await Promise.allSettled(this.#pending);
+    };
+    return (this.#draining ??= waitAtMost({ clock: this.#options.table.store.clock, timeoutMs: DRAIN_MS }, ended()));
+  }
+
+  #track(work: Promise<void>): Promise<void> {
+    this.#pending.add(work);
+    return work.finally(() => this.#pending.delete(work));
   }
 
   /** Hears the bell. */
@@ -129,7 +155,8 @@ export class TaskWorker {
         (one, at) => at === ready.findIndex(({ reminder }) => reminder.name === one.reminder.name),
       );
       if (chosen.length > this.#free) this.#agenda.drop(); // the others come first at the next reading
-      await this.#begin(chosen.slice(0, this.#free), identity);
+      if (this.#draining !== undefined) return await this.#sleep(Infinity);
+      await this.#track(this.#begin(chosen.slice(0, this.#free), identity));
       for (const look of looks) if (look.status === 'rejected') throw look.reason;
     } catch (error) {
       this.#agenda.drop();
@@ -218,7 +245,7 @@ export class TaskWorker {
       if (claimed.status === 'rejected' || claimed.value === null) continue;
       this.#free--;
       this.#idleReadings = 0;
-      void this.#run(claimed.value, ready[at]!.reminder, identity);
+      void this.#track(this.#run(claimed.value, ready[at]!.reminder, identity));
     }
     for (const claimed of claims) if (claimed.status === 'rejected') throw claimed.reason;
   }
