@@ -16,7 +16,7 @@ import { VirtualClock } from 'quorate/testing';
 import { MemoryTransactionStore, openCoordinator, Outbox, saga, sqliteDatabase } from 'quorate/transaction';
 import { MemoryNetwork } from 'quorate/transport/memory';
 import { FinalError, verdictOf } from '../../src/base/waiting/verdict.js';
-import { addWork, afterOtherWork, resetWork, setStopping } from '../../src/base/waiting/work.js';
+import { addWork, afterOtherWork, resetWork, resumeWork, setStopping } from '../../src/base/waiting/work.js';
 import { drainApp } from '../../src/services/app/drain.js';
 
 beforeEach(resetWork);
@@ -152,6 +152,37 @@ it('an app lets the work on its shards finish', async () => {
   );
   await endsWithin(1000, drainApp(parts).then(closeAll));
   expect(handle.mock.settledResults.map(({ type }) => type)).toEqual(Array(3).fill('fulfilled'));
+});
+
+it.each(['job', 'record'] as const)(
+  'a later stop function gets a %s handled, once the engine has closed',
+  async (kind) => {
+    const { clock, parts, handle, begin, endsWithin } = openParts();
+    handle.mockImplementationOnce(() => pause(clock, 5000));
+    await endsWithin(2000, begin[kind]());
+    setStopping(() => true);
+    void parts.store.close();
+    await endsWithin(100, begin[kind]());
+    resumeWork();
+    await clock.run(6000);
+    expect(handle).toHaveBeenCalledOnce();
+    resumeWork();
+    await clock.run(2000);
+    expect(handle).toHaveBeenCalledTimes(2);
+  },
+);
+
+it.each(['before', 'after'])('a worker that is closed %s work resumes takes no job', async (when) => {
+  const { clock, parts, worker, handle, begin, endsWithin } = openParts();
+  handle.mockImplementation(() => pause(clock, 500));
+  await endsWithin(100, begin.job());
+  setStopping(() => true);
+  await endsWithin(1000, parts.streams.close());
+  if (when === 'after') resumeWork();
+  await endsWithin(100, worker.close());
+  resumeWork();
+  await endsWithin(1000, begin.job());
+  expect(handle).toHaveBeenCalledOnce();
 });
 
 it('a step that ignores its signal delays only the first engine, by 9 s', async () => {

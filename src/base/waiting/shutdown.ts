@@ -6,7 +6,7 @@ import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../co
 import { reporter, warn, type Report, type ReportOptions } from '../core/report.js';
 import { systemClock } from '../core/system.js';
 import { waitAtMost } from './limit.js';
-import { setStopping } from './work.js';
+import { resumeWork, setStopping } from './work.js';
 
 /** Options of {@link stopOnSignals}. */
 export interface StopOnSignalsOptions extends ReportOptions {
@@ -35,6 +35,7 @@ interface Part {
 
 const SIGNALS = ['SIGINT', 'SIGTERM'] as const;
 const EXIT_AFTER_MS = 30_000;
+const RESUME_EVERY_MS = 1000;
 const ANY_TIME = { min: 0, max: Infinity, integer: false };
 
 /** In the order in which they were added. */
@@ -87,12 +88,19 @@ function onSignal(signal: NodeJS.Signals): void {
     const scope = new AsyncLocalStorage<true>();
     setStopping(() => scope.getStore() === true);
     stopped = scope.run(true, stopParts);
+    void resumeUntilStopped();
     if (!isOurs && graceMs !== Infinity) void stopped.then(() => systemClock.after(graceMs, () => exitLate(signal)));
   } else if (isOurs) {
     if (!mayBeRaisedAgain) exit(signal);
     mayBeRaisedAgain = false;
   }
   if (isOurs) void stopped.then(() => setImmediate(exit, signal)); // after warnings were printed
+}
+
+async function resumeUntilStopped(): Promise<void> {
+  const limit = { clock: systemClock, timeoutMs: RESUME_EVERY_MS };
+  const hasStopped = stopped.then(() => true);
+  while ((await waitAtMost(limit, hasStopped)) === undefined) resumeWork();
 }
 
 function graceOfHandlers(): number {

@@ -24,10 +24,16 @@ export interface Work {
   isBusy?(): boolean;
   /** Lets running code finish. Background work must go on until `handlersEnded` resolves. */
   drain(handlersEnded?: Promise<unknown>): Promise<unknown>;
+  /** Begins again after `drain`, unless the part or its engine was closed. */
+  resume?(): void;
 }
 
 /** Weak, since a simulated crash closes nothing. */
 const open = /* @__PURE__ */ new Set<WeakRef<Work>>();
+/** Work that was drained so that an engine could close. */
+const drained = /* @__PURE__ */ new Set<Work>();
+/** How many engines stop functions are closing. */
+let closingEngines = 0;
 /** Set from the first signal on. */
 let isInStopFunction: (() => boolean) | undefined;
 
@@ -79,6 +85,7 @@ export function setStopping(isInside: () => boolean): void {
 /** For tests that share a process: forgets all work, and the signal. */
 export function resetWork(): void {
   open.clear();
+  drained.clear();
   isInStopFunction = undefined;
 }
 
@@ -101,6 +108,15 @@ export function afterOtherWork(
 ): Promise<void> {
   if (isInStopFunction?.() !== true) return close();
   const works = openWork().filter((work) => 'isBusy' in work || ofApp.includes(work));
-  if (!works.some((work) => work.owner !== owner && work.isBusy?.())) return close();
-  return drainTogether(works).then(close);
+  const isBusy = works.some((work) => work.owner !== owner && work.isBusy?.());
+  if (isBusy) for (const work of works) drained.add(work);
+  closingEngines++;
+  return (isBusy ? drainTogether(works).then(close) : close()).finally(() => closingEngines--);
+}
+
+/** Resumes drained work, since a slow stop function may be waiting for it. Does nothing while an engine closes. */
+export function resumeWork(): void {
+  if (closingEngines > 0) return;
+  for (const work of drained) work.resume?.();
+  drained.clear();
 }

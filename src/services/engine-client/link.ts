@@ -122,6 +122,10 @@ export class Link<Engine extends LinkedEngine> {
     return () => void this.#parts.delete(part);
   }
 
+  get isClosing(): boolean {
+    return this.#closing !== undefined;
+  }
+
   /** One request of background work. It does not keep the process alive. */
   attempt<Result>(
     signal: AbortSignal,

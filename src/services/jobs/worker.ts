@@ -116,6 +116,8 @@ export class Worker implements AsyncDisposable {
   readonly #release: (() => void)[];
   /** Whether the last claim left jobs behind. */
   #hasMore = true;
+  /** Takes over if work resumes after a drain; `null` once `close` was called. */
+  #successor: Worker | null | undefined;
   #closing: Promise<void> | undefined;
 
   /** @internal */
@@ -150,7 +152,11 @@ export class Worker implements AsyncDisposable {
         owner: engine,
         measured: { part: this, labels: [queue] },
         isBusy: () => this.#counts.running > 0,
-        drain: () => this.close(),
+        drain: () => this.#drain(),
+        resume: () => {
+          if (this.#successor === undefined && !link.isClosing)
+            this.#successor = new Worker(link, rules, handler, options);
+        },
       }),
     ];
     this.#leases = new Leases({ link, queue, ttlMs, report: this.#reportEngine, signal: this.#ended.signal });
@@ -160,7 +166,7 @@ export class Worker implements AsyncDisposable {
     new ScheduleDispatcher(link, rules, reporting, this.#draining.signal).start();
     this.#claiming = this.#claimAll().catch((error: unknown) => {
       if (!this.#draining.signal.aborted) this.#reportEngine(error); // the engine was closed
-      void this.close();
+      void this.#drain();
     });
   }
 
@@ -180,6 +186,11 @@ export class Worker implements AsyncDisposable {
    * returned to the queue. The aborted attempt does not count toward `maxAttempts`. Closing twice is harmless.
    */
   close(): Promise<void> {
+    this.#successor ??= null;
+    return this.#successor?.close() ?? this.#drain();
+  }
+
+  #drain(): Promise<void> {
     return (this.#closing ??= this.#close());
   }
 

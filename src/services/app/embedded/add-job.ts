@@ -22,7 +22,12 @@ export function withAddJob(jobs: JobsState, { clock, reporting }: Pick<Link, 'cl
     checkOptionKeys('addJob', options, 'id key priority delayMs runAt maxJobs');
     const { maxJobs, ...ofJob } = options;
     const newId = (): string => `${state.context.id}-${state.sequence.value.toString(36)}`;
-    const { job } = draftOf({ clock, reporting, newId }, rulesOf(queue, { maxJobs }), input, ofJob);
+    const { job } = draftOf(
+      { clock, reporting, newId },
+      rulesOf(queue, maxJobs === undefined ? {} : { maxJobs }),
+      input,
+      ofJob,
+    );
     jobs.commands.add(state, [job]);
     return job.id;
   };

@@ -74,6 +74,8 @@ export class Consumer implements AsyncDisposable {
   /** Its membership, and those of replays. */
   readonly #serving = new Set<Promise<unknown>>();
   readonly #release: readonly (() => void)[];
+  /** Takes over if work resumes after a drain; `null` once `close` was called. */
+  #successor: Consumer | null | undefined;
   #isClosed = false;
 
   /** @internal */
@@ -82,7 +84,7 @@ export class Consumer implements AsyncDisposable {
     group: string,
     handler: (...values: never[]) => unknown,
     options: ConsumeOptions,
-    { mayGiveUp = true, onClaim }: { mayGiveUp?: boolean; onClaim?: Handling['parts']['onClaim'] } = {},
+    { mayGiveUp = true, onClaim }: { mayGiveUp?: boolean; onClaim?: Handling['parts']['onClaim'] | undefined } = {},
   ) {
     const { link, name: stream } = parts.appender.log;
     const { clock } = link;
@@ -128,7 +130,11 @@ export class Consumer implements AsyncDisposable {
         owner: link.engine,
         measured: { part: this, labels: [stream, group] },
         isBusy,
-        drain: () => this.close(),
+        drain: () => this.#drain(),
+        resume: () => {
+          if (this.#successor === undefined && !link.isClosing)
+            this.#successor = new Consumer(parts, group, handler, options, { mayGiveUp, onClaim });
+        },
       }),
     ];
     this.#serving.add(this.#consume());
@@ -167,7 +173,12 @@ export class Consumer implements AsyncDisposable {
    * Stops reading, waits up to `drainMs` for running handlers, stores the positions, and releases the partitions to
    * other consumers. Closing twice is harmless.
    */
-  async close(): Promise<void> {
+  close(): Promise<void> {
+    this.#successor ??= null;
+    return this.#successor?.close() ?? this.#drain();
+  }
+
+  async #drain(): Promise<void> {
     this.#closing.abort(new ClosedError('the consumer'));
     await Promise.all(this.#serving);
     this.#isClosed = true;
