@@ -185,6 +185,16 @@ it.each(['before', 'after'])('a worker that is closed %s work resumes takes no j
   expect(handle).toHaveBeenCalledOnce();
 });
 
+it('an app closes though the store of its sagas does not answer', async () => {
+  const { clock, parts, endsWithin } = openParts();
+  const claim = vi
+    .spyOn(MemoryTransactionStore.prototype, 'claim')
+    .mockImplementation(() => pause(clock, 9000).then(() => []));
+  await clock.run(2000);
+  claim.mockRestore();
+  expect(await endsWithin(1500, drainApp(parts))).toBe(true);
+});
+
 it('a step that ignores its signal delays only the first engine, by 9 s', async () => {
   const { clock, parts, handle, begin, endsWithin } = openParts();
   handle.mockImplementation(() => pause(clock, 15_000));

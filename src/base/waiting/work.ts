@@ -5,7 +5,7 @@ import { waitAtMost } from './limit.js';
 export const DRAIN_MS = 8000;
 
 /** How long it then gets to close. Code that ignores its signal must not keep an engine open. */
-const CLOSE_MS = 1000;
+export const CLOSE_MS = 1000;
 
 /** A part with the label values of its metrics. */
 export interface Measured {

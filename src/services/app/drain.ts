@@ -1,4 +1,5 @@
-import { afterOtherWork, drainTogether, workOf } from '../../base/waiting/work.js';
+import { waitAtMost } from '../../base/waiting/limit.js';
+import { afterOtherWork, CLOSE_MS, drainTogether, workOf } from '../../base/waiting/work.js';
 import type { CoordinationStore } from '../coordination/store.js';
 import type { Jobs } from '../jobs/jobs.js';
 import type { Streams } from '../stream/streams.js';
@@ -17,7 +18,8 @@ export function drainApp({ store, jobs, streams, sagas }: Working): Promise<void
   const owners = [store, jobs.engine, streams.engine, sagas];
   const drain = async (): Promise<void> => {
     await drainTogether(workOf(owners));
-    await sagas?.close();
+    // If the engine is away, only closing it ends the coordinator's last request.
+    if (sagas !== undefined) await waitAtMost({ clock: store.clock, timeoutMs: CLOSE_MS }, sagas.close());
   };
   return afterOtherWork(null, drain, workOf(owners));
 }
