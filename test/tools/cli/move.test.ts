@@ -28,16 +28,24 @@ describe('jobs move', () => {
   const jobsOf = (ids: string, key?: string) => [...ids].map((id) => ({ id, input: id, key }));
 
   it('keeps the order of a key over pages, and finishes a move that broke off', async () => {
-    const { from, old, fresh, move } = engines();
+    const { from, old, fresh, move, claim } = engines();
     await old.addMany(jobsOf('ecadb', 'ann'));
     const list = from.engine.list.bind(from.engine);
     vi.spyOn(from.engine, 'list').mockImplementation((queue, page) => list(queue, { ...page, limit: 2 }));
     vi.spyOn(from.engine, 'remove').mockRejectedValueOnce(new Error('broken'));
-    await expect(move()).rejects.toThrow('broken');
+    await expect(move()).rejects.toThrow(/broken.*mail stays paused/);
+    expect((await claim('of a copied job')).jobs).toEqual([]);
     expect((await move()).counts).toEqual({ queue: 'mail', moved: 5, schedules: 0 });
     expect(await waiting(fresh)).toBe('ecadb');
-    expect(await old.counts()).toMatchObject({ waiting: 0, isPaused: false });
-    expect((await fresh.counts()).isPaused).toBe(false);
+    expect(await old.counts()).toMatchObject({ waiting: 0, isPaused: true });
+  });
+
+  it('leaves no pause after a stop between pages, or after a whole move', async () => {
+    const { old, fresh, move } = engines();
+    await old.addMany(jobsOf('abc'));
+    await expect(move({ signal: AbortSignal.abort() })).rejects.toThrow('stopped');
+    await move();
+    expect([await old.counts(), await fresh.counts()]).toMatchObject([{ isPaused: false }, { isPaused: false }]);
   });
 
   it('names what must stay, and keeps the jobs of a key together', async () => {

@@ -1,4 +1,5 @@
-import { QuorateError } from '../../../base/core/errors.js';
+import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
+import { reasonOf } from '../../../base/core/reason.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import {
   MAX_BATCH,
@@ -81,6 +82,7 @@ class QueueMove {
   readonly #stayingIds = new Set<string>();
   /** The jobs of a key stay together, so that they keep their order. */
   readonly #stayingKeys = new Set<string | null>();
+  #mayHaveDuplicates = false;
 
   constructor(source: Call, target: Call, queue: string, signal: AbortSignal) {
     this.#source = source;
@@ -102,7 +104,7 @@ class QueueMove {
       const summary = `${queue}: moved ${moved} jobs and ${schedules} schedules`;
       return { counts: { queue, moved, schedules }, summary, left: this.#left, notes: this.#notes };
     } finally {
-      await this.#source((engine, options) => engine.setPaused(queue, isPaused, options));
+      if (!this.#mayHaveDuplicates) await this.#source((engine, options) => engine.setPaused(queue, isPaused, options));
     }
   }
 
@@ -156,13 +158,26 @@ class QueueMove {
     for await (const page of this.#pages('waiting')) {
       const jobs = page.filter(({ id, key }) => movable.has(id) && !this.#stayingKeys.has(key));
       if (jobs.length === 0) continue;
-      const copies = jobs.map((job) => newJobOf(job, job.runAt!));
-      const ids = jobs.map(({ id }) => id);
-      await this.#target((engine, options) => engine.add(copies, options));
-      await this.#source((engine, options) => engine.remove(this.#queue, ids, options));
+      await this.#transfer(jobs);
       moved += jobs.length;
     }
     return moved;
+  }
+
+  async #transfer(jobs: readonly StoredJob[]): Promise<void> {
+    const copies = jobs.map((job) => newJobOf(job, job.runAt!));
+    const ids = jobs.map(({ id }) => id);
+    try {
+      await this.#target((engine, options) => engine.add(copies, options));
+      await this.#source((engine, options) => engine.remove(this.#queue, ids, options));
+    } catch (cause) {
+      this.#mayHaveDuplicates = true;
+      const message = `${reasonOf(cause)}. The queue ${this.#queue} stays paused, because some jobs may be on both engines; move again before you resume it`;
+      throw new QuorateError(isQuorateError(cause) ? cause.code : 'unavailable', message, {
+        cause,
+        outcome: 'unknown',
+      });
+    }
   }
 
   async #noteRest(): Promise<void> {
