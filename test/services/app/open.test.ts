@@ -41,7 +41,7 @@ describe('the URL of an app', () => {
     ['sqlite:a.db?prefix=A', 'small letters'],
     [`mysql://one?prefix=${'a'.repeat(25)}`, 'up to 24'],
     ['quorate://a=one:1,two:2', 'member 2 in the URL must be ID=HOST:PORT'],
-    ['quorate://a=one:1&secret=hidden', 'ID=HOST:PORT'],
+    ['quorate://a=one:1&secret=hidden/x', 'write ? there'],
     ['quorate://a=one', 'host:port'],
     ['quorate://a=one:1,a=one:2', 'repeats'],
     ['quorate://a=one:1,b=one:1', 'repeats'],

@@ -74,13 +74,15 @@ function checkPrefix(prefix: string | undefined, { name, error }: UrlSource): vo
 function membersOf(url: StoreUrl, { name, error }: UrlSource): MembersPlace {
   if ((url.username ?? url.password) !== undefined)
     throw error(`${name} has a user or a password, but members share a secret; write ?secret-file=FILE`);
+  if (url.hosts.some((host) => host.includes('&')))
+    throw error(`${name} has & before its first parameter; write ? there`);
   if (url.path.length > 1) throw error(`${name} has a path; to name the cluster, write ?cluster=NAME`);
   const [unknown] = url.others;
   const known = 'cluster, secret, secret-file, ca-file, cert-file and key-file';
   if (unknown !== undefined) throw error(`${name} takes ${known}, each once; found ${unknown.split('=')[0]}`);
   const members = new Map<string, string>();
   for (const [at, host] of url.hosts.entries()) {
-    const [, id, address] = /^([^=&]+)=([^=&]+)$/.exec(host.trim()) ?? [];
+    const [, id, address] = /^([^=]+)=([^=]+)$/.exec(host.trim()) ?? [];
     if (id === undefined || address === undefined)
       throw error(`member ${at + 1} in ${name} must be ID=HOST:PORT, as in quorate://a=10.0.0.1:4100,b=10.0.0.2:4100`);
     parseAddress(`the address of ${checkNodeId(`an id in ${name}`, id)} in ${name}`, address);
