@@ -207,9 +207,12 @@ export function findStranger(id: NodeId, certificate: PeerCertificate | null): S
   return { reason: 'certificate', detail: `its certificate names ${names.slice(0, 200)}, not ${id}` };
 }
 
-/** Whether a node is among those that a certificate names. */
+/** What follows the name of a certificate in the id of a client. */
+const CLIENT_SUFFIX = /\/client-[\da-f-]{36}$/;
+
+/** Whether a certificate names a node: by its id, or by the `NAME` of a client `NAME/client-UUID`. */
 export function namesNode({ ids, hosts }: CertificateNames, id: NodeId): boolean {
-  return ids.includes(id) || hosts.includes(id.toLowerCase());
+  return [id, id.replace(CLIENT_SUFFIX, '')].some((name) => ids.includes(name) || hosts.includes(name.toLowerCase()));
 }
 
 function compareSecrets(mine: boolean, theirs: boolean): StreamRefusal | null {

@@ -2,7 +2,7 @@ import { createPrivateKey, X509Certificate, type KeyObject } from 'node:crypto';
 import { createSecureContext, type SecureContextOptions } from 'node:tls';
 import { isBytes } from '../../../base/core/bytes.js';
 import { InvalidOptionError } from '../../../base/core/errors.js';
-import type { NodeId } from '../../../base/core/node-id.js';
+import { isNodeId, type NodeId } from '../../../base/core/node-id.js';
 import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { pemText } from '../../../base/core/pem.js';
 import { namesNode } from '../stream/handshake.js';
@@ -19,7 +19,8 @@ export type Pem = string | Uint8Array;
  * never public ones: anyone with a certificate from a trusted authority is accepted as the node that it names.
  *
  * A certificate names a node in its subject alternative names: as a DNS name equal to the id, or as a URI `quorate:ID`.
- * If it has neither, the subject's common name is used. One certificate may name several nodes.
+ * If it has neither, the subject's common name is used. One certificate may name several nodes. Clients of members
+ * can share a certificate: each connects as `NAME/client-UUID`.
  */
 export interface TlsOptions {
   /** This node's certificate, followed by any intermediate certificates. */
@@ -67,6 +68,18 @@ export function checkTls(id: NodeId, tls: TlsOptions, listens: boolean): Checked
     throw new InvalidOptionError('tls.cert', named, allowed);
   }
   return { clientCertificates, context: usable({ ...context, cert: cert.text, key: key.text }) };
+}
+
+/** The id of a client, below a name in its certificate if it has one. @throws InvalidOptionError */
+export function clientId(uuid: string, tls: TlsOptions | undefined): NodeId {
+  const own = `client-${uuid}`;
+  if (tls?.cert === undefined) return own;
+  const { ids, hosts } = namesIn(certificates('tls.cert', tls.cert).first);
+  const names = [...ids, ...hosts];
+  const id = names.map((name) => `${name}/${own}`).find(isNodeId);
+  if (id !== undefined) return id;
+  const allowed = 'a certificate with a name of at most 84 ASCII characters without spaces, such as DNS:web';
+  throw new InvalidOptionError('tls.cert', `for ${names.join(', ') || 'nobody'}`, allowed);
 }
 
 /** The option `tls.ca` as texts. @throws InvalidOptionError */
