@@ -19,7 +19,7 @@ export interface VersionsOptions {
   readonly kind: LogKind;
   /** See `ReplicaOptions.revertTo`. */
   readonly revertTo: number | undefined;
-  readonly peers: Pick<Peers, 'voters' | 'all'>;
+  readonly peers: Pick<Peers, 'voters' | 'all' | 'lack'>;
   /** Only for a program that has `revert`, and no `revertTo`. */
   readonly rollback?: Pick<Rollback, 'isRefused' | 'confirmed'> | undefined;
 }
@@ -171,7 +171,7 @@ export class Versions {
   }
 
   get problems(): MemberProblem[] {
-    const hasFailed = this.#failure !== null || (this.own !== this.data && this.#failedMember() !== undefined);
+    const hasFailed = this.#failure !== null || (this.#differs && this.#failedMember() !== undefined);
     return this.isStuck || hasFailed ? [this.difference] : [];
   }
 
@@ -205,10 +205,13 @@ export class Versions {
 
   /** The highest version above that of the data which most voters have reached, else the lowest below it to which most have gone back. */
   #agreed(data: number, counted = this.#options.peers.voters): number {
-    const voters = this.#options.peers.voters.filter((member) => this.#factsOf(member, data).version !== NO_STATE);
+    const { peers } = this.#options;
+    const voters = peers.voters.filter((member) => this.#factsOf(member, data).version !== NO_STATE);
     const versions = voters.map((member) => {
       const { wanted, failure } = this.#factsOf(member, data);
-      return failure === null && counted.includes(member) ? wanted : data;
+      // After a failed migration each new member tries its own. Otherwise it would be ready, and the rollout would go on.
+      const hasSay = failure === null || (wanted > data && !peers.lack('migration-turns'));
+      return hasSay && counted.includes(member) ? wanted : data;
     });
     versions.sort((a, b) => a - b);
     const [lower = data, upper = data] = [versions[(versions.length - 1) >> 1], versions[versions.length >> 1]];

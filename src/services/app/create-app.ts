@@ -71,12 +71,8 @@ function limiterOf(
 ): SharedRateLimiter {
   if (!isValidName(name)) throw new InvalidOptionError('the name of the limiter', name, VALID_NAME);
   checkOptions('rule', rule, 'an object with limit and windowMs');
-  const key = JSON.stringify([
-    name,
-    Object.entries(rule)
-      .filter(([, value]) => typeof value !== 'object')
-      .sort(),
-  ]);
+  const plainOptions = Object.entries(rule).filter(([, value]) => typeof value !== 'object');
+  const key = JSON.stringify([name, plainOptions.sort()]);
   const limiter =
     limiters.get(key)?.limiter ?? engine.rateLimiter(name, { ...pickOptions(settings, 'clock onError log'), ...rule });
   limiters.set(key, { name, limiter });

@@ -19,7 +19,7 @@ function announced(programs: readonly Partial<ProgramFacts>[], voters = programs
     const facts = { version, wanted: version, reverts: true, failure: null, origin: null, ...more };
     machine.programs.announce(announcement(id, [], facts));
   }
-  const peers = { id: 'observer', all, voters: all.slice(0, voters) } as unknown as Peers;
+  const peers = { id: 'observer', all, voters: all.slice(0, voters), lack: () => false } as unknown as Peers;
   const kind = new LogKind(machine, peers, false);
   const versions = new Versions({ id: peers.id, definition, machine, kind, peers, revertTo: undefined });
   return { serving: versions.serving.join(''), migrations: all.map((id) => versions.migrationOf(id) ?? '-').join('') };
@@ -47,8 +47,12 @@ describe('data of version 2', () => {
     expect(announced(running('22333'), 3).migrations).toBe('-----');
   });
 
-  it('is not migrated for a member whose migration has failed', () => {
-    expect(announced([...running('23'), { version: 3, failure: 'threw' }]).migrations).toBe('---');
+  it('is migrated by the next member when the migration of one has failed', () => {
+    expect(announced([...running('23'), { version: 3, failure: 'threw' }]).migrations).toBe('-3-');
+  });
+
+  it('is not reverted for a member whose revert has failed', () => {
+    expect(announced([...running('12'), { wanted: 1, failure: 'threw' }]).migrations).toBe('---');
   });
 
   it('is not reverted by a program without revert', () => {

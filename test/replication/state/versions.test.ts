@@ -1,12 +1,13 @@
 import { describe, expect, it, vi } from 'vitest';
 import { defineState, type AnyState, type VersionOptions } from '../../../src/entries/state.js';
 import { openTestCluster, openTestState } from '../../../src/entries/state/testing.js';
+import { Peers } from '../../../src/replication/state/peers.js';
 import { Outbox } from '../../../src/replication/state/updates/outbox.js';
 import { Versions } from '../../../src/replication/state/versions.js';
 import { budget, seedsFor } from '../../budget.js';
 import { ids, logs, StateCluster } from './cluster.js';
-import { first } from './versions-setup.js';
-import { collections, dataVersions, deploy, migrations, second, secondWith, type Cluster } from './versions-setup.js';
+import { first, type collections } from './versions-setup.js';
+import { dataVersions, deploy, migrations, second, secondWith, type Cluster } from './versions-setup.js';
 
 const { send } = Outbox.prototype;
 
@@ -82,6 +83,26 @@ describe('a migration that throws', () => {
       message: expect.stringContaining('migrate from version 1 to 2 failed: a slip'),
     };
     expect(onError).toHaveBeenCalledWith(expect.objectContaining(failure));
+  });
+
+  it('stops the rollout at the second member, at each of its starts, until it is corrected', async () => {
+    await using cluster = await booked({ onError() {} });
+    await deploy(cluster, 'a', broken);
+    for (let start = 0; start < 3; start++)
+      await expect(deploy(cluster, 'b', broken)).rejects.toMatchObject({ code: 'migration-failed' });
+    await deploy(cluster, 'b', second);
+    await expectService(cluster);
+    expect(dataVersions(cluster)).toBe('2,2,2');
+  });
+
+  it('is tried by one member only beside quorate 0.2, which would not take its turn', async () => {
+    using lack = vi.spyOn(Peers.prototype, 'lack');
+    lack.mockImplementation((feature) => feature === 'migration-turns');
+    const migrate = vi.fn(broken.migrate);
+    await using cluster = await booked({ onError() {} });
+    for (const id of ['a', 'b']) await deploy(cluster, id, secondWith({ migrate })).catch(() => {});
+    await expectService(cluster);
+    expect(migrate).toHaveBeenCalledOnce();
   });
 
   it('rejects ready and calls where no member can serve, until a corrected release comes', async () => {

@@ -161,7 +161,11 @@ export class Coordinator implements AsyncDisposable {
     const { name } = definition;
     this.#requireOpen();
     if (this.#definitions.get(name) !== definition)
-      throw new InvalidOptionError('the transaction', name, 'listed in the option `transactions` of the coordinator');
+      throw new InvalidOptionError(
+        'the transaction',
+        name,
+        'listed in the option `transactions` of the coordinator, or `sagas` of the app',
+      );
     return { id, name, input: encodeResult('the input', input, this.#options) };
   }
 
