@@ -182,7 +182,7 @@ export default defineConfig(
       'no-restricted-syntax': [
         'error',
         wholeMath,
-        ...rawForms.filter(({ selector }) => !selector.startsWith('ImportExpression')),
+        ...rawForms.filter(({ selector }) => !selector?.startsWith('ImportExpression')),
       ],
     },
   },

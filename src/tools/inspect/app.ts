@@ -17,7 +17,7 @@ export type Inspected =
         string,
         | PartsOrEngines[string]
         | CoordinationStore
-        | Promise<CoordinationStore>
+        | Promise<Awaited<PartsOrEngines[string]> | CoordinationStore>
         | Pick<App, 'store' | 'jobs' | 'streams'>
       >
     >;

@@ -26,6 +26,7 @@ async function stepsAt(place: EnginePlace): Promise<unknown[]> {
       sql: ({ prefix }) => open('sql', prefix),
       members: (options) => Promise.resolve(open('members', options)),
       redis: (options) => Promise.resolve(open('redis', options)),
+      app: vi.fn(),
       other: vi.fn(),
     },
     async () => {
