@@ -382,4 +382,11 @@ export const stateMutants: readonly Mutant[] = [
     find: 'this.#open.delete(watch) && this.#open.size === 0 && this.#stopProbing()',
     replace: 'this.#open.delete(watch) && this.#stopProbing()',
   },
+  {
+    name: 'tells no part of a restore from a backup',
+    suite: 'test/replication/state/store.test.ts',
+    file: 'replication/state/store.ts',
+    find: 'of this.#states)',
+    replace: 'of [...this.#states].slice(0, 1))',
+  },
 ];

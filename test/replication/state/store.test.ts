@@ -1,5 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import { defineState, map, queue, schedule, type CommandState } from '../../../src/entries/state.js';
+import { combineStates } from '../../../src/replication/state/combine.js';
 import { Store } from '../../../src/replication/state/store.js';
 import { catchWarnings } from '../../warnings.js';
 
@@ -24,6 +25,19 @@ it.each<[string, Command, string]>([
   ['a deletion without a key', ({ values }) => values.delete(null as never), 'invalid-key'],
 ])('a command is refused for %s', (_, command, code) => {
   expect(run(command).result).toMatchObject({ error: { code } });
+});
+
+it('a restore from a backup reaches each part, with its own collections', () => {
+  const seen: unknown[] = [];
+  const part = (name: string) => ({
+    ...defineState({ [name]: map<string, number>() }, { run() {} }),
+    restoredFromBackup: (state: object, index: number) => void seen.push([name, name in state, index]),
+  });
+  new Store(combineStates(part('own'), { jobs: part('jobs'), sagas: part('sagas') }), null).restoredFromBackup(
+    500,
+    1000,
+  );
+  expect(seen).toEqual(['own', 'jobs', 'sagas'].map((name) => [name, true, 500]));
 });
 
 it('a scheduled call drops the arguments that were left out at its end', () => {

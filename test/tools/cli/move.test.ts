@@ -128,6 +128,18 @@ describe('kv copy', () => {
     ]);
   });
 
+  it.each<Record<string, string>>([{}, { 'ids/a': '5' }])(
+    'keeps a write to the new store during the copy: %j',
+    async (values) => {
+      const from = await storeWith({ 'ids/a': '10' });
+      const to = await storeWith(values);
+      const listing = await to.list('');
+      vi.spyOn(to, 'list').mockImplementationOnce(() => to.put('ids/a', '20').then(() => listing));
+      await expect(copyKeys(from, to, true)).rejects.toThrow('ids/a');
+      expect(await contents(to)).toBe('ids/a=20');
+    },
+  );
+
   it('names the keys that change meanwhile, and copies none that may have a session', async () => {
     const sessionKeys = vi.fn();
     const from = await storeWith({ a: '1', b: '1', c: '1' }, { sessionKeys });

@@ -78,4 +78,11 @@ export const cliMutants: readonly Mutant[] = [
     find: 'label.part === own.part',
     replace: 'true',
   },
+  {
+    name: 'a copy overwrites a concurrent write to the new store',
+    suite: 'test/tools/cli/move.test.ts',
+    file: 'tools/cli/move/keys.ts',
+    find: '{ ifRevision: there?.revision ?? 0n }',
+    replace: '{}',
+  },
 ];

@@ -135,4 +135,11 @@ export const testingMutants: readonly Mutant[] = [
     find: 'waiting === 3 : waiting >= 3',
     replace: 'waiting >= 3 : waiting === 3',
   },
+  {
+    name: 'a client gets the id of a member',
+    suite: 'test/tools/testing/state/network.test.ts',
+    file: 'tools/testing/state/network.ts',
+    find: 'while (this.#ids.has(id))',
+    replace: 'while (false)',
+  },
 ];

@@ -13,6 +13,11 @@ it('partitions and isolation cut both directions, until the network reconnects',
   expect(reached()).toEqual(Array(4).fill('abcd'));
 });
 
+it('a client never gets the id of a member', () => {
+  const network = new FaultyNetwork(['client-1', 'client-1-1', 'client-3'], new VirtualClock(), () => 0);
+  expect(Array.from({ length: 3 }, () => network.newClientId())).toEqual(['client-1-1-1', 'client-2', 'client-3-1']);
+});
+
 async function sentWith(disturbances: Parameters<typeof checkDisturbances>[0]) {
   const clock = new VirtualClock();
   const network = new FaultyNetwork(['a', 'b'], clock, () => 0.5);
