@@ -1,4 +1,3 @@
-import { build } from 'esbuild';
 import { readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
@@ -173,15 +172,4 @@ it.each<[string, AppOptions, boolean]>([
 ])('a cluster with a member at %s and %j is protected: %s', (c, options, isProtected) => {
   const check = expect(() => requireProtection({ a: '127.0.0.1:1', b: 'localhost:2', c }, options));
   (isProtected ? check.not : check).toThrow();
-});
-
-it('importing openApp loads no engine', async () => {
-  const options = { bundle: true, write: false, metafile: true, format: 'esm', packages: 'external' } as const;
-  const { metafile } = await build({ ...options, entryPoints: ['src/entries/app.ts'] });
-  const loaded = new Set(['src/entries/app.ts']);
-  for (const file of loaded)
-    for (const { path, kind } of metafile.inputs[file]?.imports ?? [])
-      if (kind === 'import-statement') loaded.add(path);
-  expect(loaded).toContain('src/services/app/create-app.ts');
-  expect([...loaded].filter((file) => /\/(raft|redis|transport|jobs|stream)\//.test(file))).toEqual([]);
 });

@@ -1,3 +1,4 @@
+import { build } from 'esbuild';
 import pg from 'pg';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { openApp } from '../../../src/entries/app.js';
@@ -122,4 +123,15 @@ describe.runIf(isInstalled('redis'))('an app on Redis', () => {
     onTestFinished(() => cluster.stop());
     await expectAllButSagas(`redis+cluster://127.0.0.1:${cluster.second.port}`);
   });
+});
+
+it('importing openApp loads no engine', async () => {
+  const options = { bundle: true, write: false, metafile: true, format: 'esm', packages: 'external' } as const;
+  const { metafile } = await build({ ...options, entryPoints: ['src/entries/app.ts'] });
+  const loaded = new Set(['src/entries/app.ts']);
+  for (const file of loaded)
+    for (const { path, kind } of metafile.inputs[file]?.imports ?? [])
+      if (kind === 'import-statement') loaded.add(path);
+  expect(loaded).toContain('src/services/app/create-app.ts');
+  expect([...loaded].filter((file) => /\/(raft|redis|transport|jobs|stream)\//.test(file))).toEqual([]);
 });

@@ -1,4 +1,4 @@
-import { readdir, writeFile } from 'node:fs/promises';
+import { writeFile } from 'node:fs/promises';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { openApp } from '../../../src/entries/app.js';
 import { placeOf } from '../../../src/tools/cli/engines.js';
@@ -6,7 +6,7 @@ import { findGroup } from '../../../src/tools/cli/store/groups.js';
 import { parseTransactionCommand } from '../../../src/tools/cli/transactions/arguments.js';
 import { temporaryDirectory } from '../../io/storage/temporary-place.js';
 import { freePorts } from '../../process/free-ports.js';
-import { expectMove, memberUrl, runAt } from './app-cases.js';
+import { memberUrl, runAt } from './app-cases.js';
 import { hangUpOfLast } from './in-process.js';
 
 it('starts a member of an app, and reaches all its parts by QUORATE_URL', async () => {
@@ -33,16 +33,6 @@ it('starts a member of an app, and reaches all its parts by QUORATE_URL', async 
   await client.close();
   hangUp();
   expect(await member).toMatchObject({ code: 0, error: '', out: expect.stringContaining('a listens on 127.0.0.1:') });
-});
-
-it('moves an app from a member to SQLite, where a misspelt URL creates nothing', async () => {
-  const folder = await temporaryDirectory();
-  const url = `sqlite:${folder}/shop.db`;
-  expect([(await runAt(url, 'kv list')).code, await readdir(folder)]).toEqual([2, []]);
-  await expectMove(await memberUrl(), url);
-  expect((await runAt(`${url}?prefix=typo`, 'jobs')).error).toContain('no table typo_jobs_jobs');
-  expect((await runAt(url, `kv copy --to ${url}?prefix=next`)).out).toBe('copied 2 of 2 keys\n');
-  expect((await runAt(url, `jobs move typo --to ${url}?prefix=next`)).error).toContain('no queue typo');
 });
 
 it('expects an app while no member in its URL answers', async () => {

@@ -1,9 +1,11 @@
+import { readdir } from 'node:fs/promises';
 import { expect, it, onTestFinished } from 'vitest';
 import { budget } from '../../budget.js';
 import { isInstalled } from '../../engines/installed.js';
 import { startRedis } from '../../engines/redis.js';
+import { temporaryDirectory } from '../../io/storage/temporary-place.js';
 import { dialectsHere, startDatabase } from '../../services/transaction/databases.js';
-import { expectMove, runAt } from './app-cases.js';
+import { expectMove, memberUrl, runAt } from './app-cases.js';
 
 const dialects = budget(
   dialectsHere.filter((name) => name === 'postgres'),
@@ -20,4 +22,14 @@ it.runIf(isInstalled('redis')).each(dialects)('moves an app from %s to Redis, an
   await expectMove(`${redis}?prefix=second:`, `${host.address}?prefix=second`);
   expect(await runAt(host.address, 'transactions')).toMatchObject({ code: 0, error: '' });
   expect((await runAt(redis, 'transactions')).error).toContain('Redis cannot keep sagas');
+});
+
+it('moves an app from a member to SQLite, where a misspelt URL creates nothing', async () => {
+  const folder = await temporaryDirectory();
+  const url = `sqlite:${folder}/shop.db`;
+  expect([(await runAt(url, 'kv list')).code, await readdir(folder)]).toEqual([2, []]);
+  await expectMove(await memberUrl(), url);
+  expect((await runAt(`${url}?prefix=typo`, 'jobs')).error).toContain('no table typo_jobs_jobs');
+  expect((await runAt(url, `kv copy --to ${url}?prefix=next`)).out).toBe('copied 2 of 2 keys\n');
+  expect((await runAt(url, `jobs move typo --to ${url}?prefix=next`)).error).toContain('no queue typo');
 });

@@ -26,6 +26,9 @@ export const MEMBER_KEYS = `${RAFT_TUNING_KEYS} maxBytes maxKeys segmentBytes on
 const START_MS = 120_000;
 const RESTART_MS = 1000;
 
+/** Heartbeats in an election timeout. At the real rate they would be half of all events of a quiet app. */
+const HEARTBEATS = 4;
+
 /** One run of a member's program. */
 interface Run {
   readonly owner: SimulatedProcess;
@@ -152,6 +155,7 @@ export class SimulatedMember implements Member {
     checkFunction('start of the program', program.start);
     const settings = settingsOf(owner, id);
     const engine = await openAppReplica({
+      heartbeatIntervalMs: Math.ceil(this.#world.settings.electionTimeoutMs / HEARTBEATS),
       ...pickOptions(options, MEMBER_KEYS),
       ...settings,
       state,

@@ -1,7 +1,6 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkFunction, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
 import { defineState, type AnyState } from '../../../replication/state/define.js';
-import type { App } from '../../../services/app/app.js';
 import { RandomFaults, type Fault } from '../state/faults.js';
 import { Members } from '../state/members.js';
 import { faultControls } from '../state/open-cluster.js';
@@ -63,11 +62,10 @@ function programOf<State extends AnyState, Result>(
 
 function testAppOf(world: AppWorld, members: Members<SimulatedMember>, state: AnyState, restore: () => void): TestApp {
   const { driver } = world;
-  const clients: App[] = [];
   const run: TestApp['run'] = (work, options) => world.perform(() => driver.run(work, options));
   const closeAll = async (): Promise<void> => {
     try {
-      await driver.call(Promise.all(clients.map((client) => client.close())).finally(() => members.close()));
+      await driver.call(world.closeClients().finally(() => members.close()));
     } finally {
       restore();
       world.close();
@@ -85,7 +83,7 @@ function testAppOf(world: AppWorld, members: Members<SimulatedMember>, state: An
     client() {
       members.checkOpen();
       const client = world.test.enter(() => openTestClient(world, state));
-      clients.push(client);
+      world.clients.push(client);
       return client;
     },
     run,

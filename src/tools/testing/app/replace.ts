@@ -5,7 +5,11 @@ export class Replacements {
   set(object: object, name: string, value: unknown): void {
     const before = Object.getOwnPropertyDescriptor(object, name);
     Object.defineProperty(object, name, { value, writable: true, configurable: true });
-    this.onUndo(() => (before ? Object.defineProperty(object, name, before) : Reflect.deleteProperty(object, name)));
+    this.onUndo(() => {
+      if (Reflect.get(object, name) !== value) return; // `before` may be a fake that the test has removed since
+      if (before) Object.defineProperty(object, name, before);
+      else Reflect.deleteProperty(object, name);
+    });
   }
 
   onUndo(undo: () => unknown): void {

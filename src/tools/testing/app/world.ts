@@ -3,6 +3,7 @@ import type { NodeId } from '../../../base/core/node-id.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { reporter, warn, type Report } from '../../../base/core/report.js';
 import { deferred } from '../../../base/waiting/index.js';
+import type { App } from '../../../services/app/app.js';
 import type { Settings } from '../state/options.js';
 import { World } from '../state/world.js';
 import { History } from './history.js';
@@ -16,8 +17,10 @@ export class AppWorld extends World {
   readonly history: History;
   /** The process of the test itself and of its clients. It never crashes. */
   readonly test: SimulatedProcess;
+  readonly clients: App[] = [];
   /** The first failure that no caller awaited. */
   #failure: { readonly error: unknown; wasThrown: boolean } | undefined;
+  #openCalls = 0;
   #holds = 0;
   #released = deferred();
   #hasWarned = false;
@@ -36,12 +39,14 @@ export class AppWorld extends World {
   /** Runs a call of the test. Its error names the seed. */
   async perform<Value>(call: () => Promise<Value>): Promise<Value> {
     this.timeline.noteWork();
+    this.#openCalls++;
     try {
       this.#throwFailure();
       return await this.test.enter(call).finally(() => this.#throwFailure());
     } catch (error) {
       throw this.history.explain(error);
     } finally {
+      this.#openCalls--;
       this.timeline.noteWork(); // the test goes on from here
     }
   }
@@ -52,6 +57,14 @@ export class AppWorld extends World {
     this.note(`${id} fails`);
     this.#failure = { error: this.history.explain(error), wasThrown: false };
     this.driver.rejectAll(error);
+    if (this.#openCalls > 0) return;
+    // The test may await a client instead, for an answer that will never come.
+    warn(this.settings.options, 'simulation-failed', `all clients close, because ${id} failed: ${reasonOf(error)}`);
+    this.test.clock.after(0, () => void this.closeClients().catch(() => {}));
+  }
+
+  async closeClients(): Promise<void> {
+    await Promise.all(this.clients.map((client) => client.close()));
   }
 
   /** Returns `onError` for an app: it also records each report. */

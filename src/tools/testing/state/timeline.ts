@@ -16,6 +16,9 @@ const IDLE_AFTER = 5;
 /** A leap is at most this share of the idle time before it, so upkeep is never much later than that. */
 const LEAP_SHARE = 1 / 16;
 
+/** The upkeep of an app stands still in a leap, so short leaps would hardly bring it forward. */
+export const APP_LEAP_SHARE = 1;
+
 /**
  * The virtual time of a test cluster. Unlike `VirtualClock` it can leap over idle time: a month has 26 million heartbeats.
  *
@@ -34,6 +37,7 @@ export class Timeline {
   #busyUntil = 0;
   readonly #wallMs: number;
   readonly #electionTimeoutMs: number;
+  readonly #leapShare: number;
   readonly #exact = new EventQueue<Timer>();
   readonly #upkeep = new EventQueue<Timer>();
   /** By the time without leaps. */
@@ -88,7 +92,8 @@ export class Timeline {
     },
   };
 
-  constructor(wallMs: number, electionTimeoutMs: number) {
+  constructor(wallMs: number, electionTimeoutMs: number, leapShare = LEAP_SHARE) {
+    this.#leapShare = leapShare;
     this.#wallMs = wallMs;
     this.#electionTimeoutMs = electionTimeoutMs;
   }
@@ -134,7 +139,7 @@ export class Timeline {
   #leap(limit: number): void {
     const gapMs = this.#electionTimeoutMs;
     if (!this.#isIdle || this.#now <= this.#busyUntil || this.#now - this.#landedAt < gapMs) return;
-    const longestMs = Math.max(UPKEEP_MS, (this.#now - this.#activeAt) * LEAP_SHARE);
+    const longestMs = Math.max(UPKEEP_MS, (this.#now - this.#activeAt) * this.#leapShare);
     const end = Math.min(this.#now + longestMs, nextAt(this.#exact) - gapMs, limit - gapMs);
     const ms = Math.floor(end - this.#now); // whole, so that the protocol's time has no new rounding errors
     if (ms < gapMs) return;

@@ -2,7 +2,7 @@ import { seededRandom, streamOf } from '../../../base/core/random.js';
 import { FaultyNetwork } from './network.js';
 import type { Settings } from './options.js';
 import { TimeDriver } from './time-driver.js';
-import { Timeline } from './timeline.js';
+import { APP_LEAP_SHARE, Timeline } from './timeline.js';
 
 /** What the members and clients of one test share. */
 export class World {
@@ -11,12 +11,12 @@ export class World {
   readonly driver: TimeDriver;
   readonly network: FaultyNetwork;
 
-  /** @param isLikeTcp - see {@link FaultyNetwork} */
-  constructor(settings: Settings, isLikeTcp = false) {
+  /** @param isApp - an app has a network like TCP, and longer leaps */
+  constructor(settings: Settings, isApp = false) {
     this.settings = settings;
-    this.timeline = new Timeline(settings.wallMs, settings.electionTimeoutMs);
+    this.timeline = new Timeline(settings.wallMs, settings.electionTimeoutMs, isApp ? APP_LEAP_SHARE : undefined);
     this.driver = new TimeDriver(this.timeline);
-    this.network = new FaultyNetwork(settings.ids, this.timeline.protocolClock, this.random('network'), isLikeTcp);
+    this.network = new FaultyNetwork(settings.ids, this.timeline.protocolClock, this.random('network'), isApp);
   }
 
   /** Something has happened, so the time after it is not idle. */

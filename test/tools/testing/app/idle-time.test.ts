@@ -1,7 +1,8 @@
 import { openTestApp } from 'quorate/app/testing';
 import { Mutex } from 'quorate/coordination';
 import { saga } from 'quorate/transaction';
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { Timeline } from '../../../../src/tools/testing/state/timeline.js';
 import { sleep } from './shop.js';
 
 const HOUR = 3_600_000;
@@ -13,6 +14,7 @@ it('skips idle hours, in which work starts on time and no lease runs out', async
   const nap = saga('nap', async (step) => {
     await step.sleep('nap', 9 * HOUR);
     await step('wake', () => note('saga'));
+    await step.event('never', { timeoutMs: 2 * HOUR }).catch(() => note('event'));
   });
   await using world = await openTestApp({ members: 1, sagas: [nap], onError: (error) => errors.push(error) }, (app) => {
     for (const name of ['job', 'schedule']) app.jobs.queue(name).work(() => note(name));
@@ -31,7 +33,7 @@ it('skips idle hours, in which work starts on time and no lease runs out', async
   await app.streams.stream('s').append({ data: 1 });
   await world.advance(100);
   const hours = Object.entries(seen).map(([name, at]) => `${name} ${((at - began) / HOUR).toFixed(2)}`);
-  expect(hours).toEqual(['job 5.00', 'saga 9.00', 'schedule 13.00', 'record 14.00']);
+  expect(hours).toEqual(['job 5.00', 'saga 9.00', 'event 11.00', 'schedule 13.00', 'record 14.00']);
   expect(grant.signal.aborted).toBe(false);
   expect(await limiter.allow('ann')).toBe(true);
   expect(errors).toEqual([]);
@@ -56,4 +58,12 @@ it('does not skip the pauses of a consumer that fails', async () => {
   await world.client().streams.stream('s').append({ data: 1 });
   await world.advance(260_000);
   expect(attempts).toBe(6);
+});
+
+it('an idle day of three members takes few events', async () => {
+  await using world = await openTestApp();
+  const step = vi.spyOn(Timeline.prototype, 'step');
+  onTestFinished(() => step.mockRestore());
+  await world.advance(24 * HOUR);
+  expect(step.mock.calls.length).toBeLessThan(4500);
 });

@@ -8,7 +8,7 @@ import { scheduler, setImmediate as turn, setInterval as every, setTimeout as de
 import { promisify } from 'node:util';
 import { gzip, gzipSync } from 'node:zlib';
 import { openTestApp } from 'quorate/app/testing';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 
 const one = { members: 1 };
 
@@ -86,4 +86,31 @@ it('allows synchronous work, and I/O of the test while the clock stands', async 
   const before = Date.now();
   await stat('.');
   expect(Date.now()).toBe(before);
+});
+
+it('runs over fake timers, warns when they change, and does not put removed ones back', async () => {
+  const warnings: string[] = [];
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  await using world = await openTestApp({ ...one, log: (_, text) => void warnings.push(text) });
+  await world.runOn('a', () => new Promise((resolve) => globalThis.setTimeout(resolve, 2000)));
+  expect(warnings).toEqual([]);
+  vi.useRealTimers();
+  await world.advance(3000);
+  await world.close();
+  expect(warnings).toEqual([expect.stringContaining('setTimeout was replaced')]);
+  expect(globalThis.setTimeout).toBe(realTimer);
+});
+
+it('real I/O in a handler ends the wait of a client', async () => {
+  const warnings: string[] = [];
+  const world = await openTestApp({ ...one, onError() {}, log: (_, text) => void warnings.push(text) }, ({ jobs }) =>
+    jobs.queue('q').work(() => fetch('data:,')),
+  );
+  const queue = world.client().jobs.queue('q');
+  const { id } = await queue.add(1, { delayMs: 100 });
+  const failure = await queue.result(id, { timeoutMs: 5000 }).catch((error: unknown) => error);
+  await expect(world.close()).rejects.toMatchObject({ code: 'not-deterministic' });
+  expect(failure).toMatchObject({ code: 'closed' });
+  expect(warnings).toContainEqual(expect.stringContaining('because a failed: a uses real I/O'));
 });

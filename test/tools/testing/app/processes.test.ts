@@ -93,7 +93,7 @@ it('a program starts again after a temporary error, and fails the test with any 
 });
 
 it('close throws an uncaught error that no call has thrown, once', async () => {
-  const world = await openTestApp(one);
+  const world = await openTestApp({ ...one, log() {} });
   await world.runOn('a', () => void globalThis.setTimeout(() => JSON.parse('{'), 5));
   await sleep(10);
   await expect(world.close()).rejects.toThrow(SyntaxError);
