@@ -19,13 +19,17 @@ export default {
   skipErrorChecking: true, // `npm run types` checks them
   out: 'docs/api',
   readme: 'none',
-  plugin: ['./scripts/typedoc-plugin.js', './scripts/typedoc-usage.js'],
+  plugin: ['./scripts/typedoc-plugin.js', './scripts/typedoc-usage.js', './scripts/typedoc-order.js'],
+  sort: ['required-first'], // and otherwise as in the source
   groupOrder: [
     ...['Constructors', 'Properties', 'Accessors', 'Methods'],
-    ...['Classes', 'Functions', 'Variables', 'Errors', 'Types', '*', 'Machine', 'Inner', 'Deprecated'],
+    ...['Classes', 'Functions', 'Variables', 'Errors', 'Types', '*', 'Machine', 'Deprecated'],
   ],
   excludePrivate: true,
   excludeInternal: true,
+  // Hides the members that classes inherit from emitters and from Error.
+  excludeExternals: true,
+  externalPattern: ['**/node_modules/**', '**/src/io/driver/emitter.ts'],
   disableSources: true,
   // Parts of types that programs never name.
   intentionallyNotExported: [

@@ -19,6 +19,7 @@ export default {
     member: ({ rawName }) => rawName.replace(/[<(].*/s, ''),
   },
   useCodeBlocks: true,
+  expandObjects: true,
   expandParameters: true,
   sanitizeComments: true,
   useHTMLEncodedBrackets: true,

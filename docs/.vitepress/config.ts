@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { defineConfig, type DefaultTheme } from 'vitepress';
+import { searchableOf, slugify } from '../../scripts/site-search.js';
 import { readApiIndex } from './api-index.js';
 import { linkToApi } from './api-links.js';
 import { sidebars } from './sidebars.js';
@@ -7,14 +8,10 @@ import { sidebars } from './sidebars.js';
 const index = readApiIndex();
 const fromFolder = readFileSync('docs/.vitepress/from-folder.js', 'utf8');
 
-/** Of a page of the API reference, search knows the title and the first paragraph. */
 const search: DefaultTheme.LocalSearchOptions = {
   detailedView: true,
-  _render(source, page, markdown) {
-    if (!page.relativePath.startsWith('api/')) return markdown.render(source, page);
-    const [title, ...blocks] = source.replace(/^```[^]*?^```$|<div[^]*?<\/div>/gm, '').split(/\n{2,}/);
-    return markdown.render(`${title}\n\n${blocks.find((block) => /^[^#|]/.test(block)) ?? ''}`, page);
-  },
+  _render: (source, page, markdown) =>
+    page.relativePath.startsWith('api/') ? searchableOf(source) : markdown.render(source, page),
   miniSearch: { searchOptions: { boostDocument: (id: string) => (id.startsWith('/guide/') ? 2 : 1) } },
 };
 
@@ -30,14 +27,7 @@ export default defineConfig({
     ['script', { 'data-root': `.${'/..'.repeat(page.split('/').length - 1)}` }, fromFolder],
   ],
   markdown: {
-    // As on GitHub, so that the same links work there.
-    anchor: {
-      slugify: (heading) =>
-        heading
-          .toLowerCase()
-          .replace(/[^\p{L}\p{N}_ -]/gu, '')
-          .replaceAll(' ', '-'),
-    },
+    anchor: { slugify },
     attrs: { disable: true },
     config: (markdown) => linkToApi(markdown, index),
   },

@@ -1,0 +1,38 @@
+/** Finds what the page of a class shows from other declarations: its options, its events and the calls that return one. */
+import { ReflectionKind } from 'typedoc';
+import { resultOf } from './typedoc-order.js';
+
+/** @typedef {import('typedoc').DeclarationReflection} Declaration */
+/** @typedef {import('typedoc').SomeType} Type */
+
+/** @param {import('typedoc').SignatureReflection} signature */
+export function optionsOf({ parameters = [] }) {
+  const options = membersOf(parameters.find(({ name }) => name === 'options')?.type);
+  return options.filter((one) => !one.isDeprecated());
+}
+
+/** @param {Declaration} owner @returns {Declaration[]} */
+export function eventsOf({ extendedTypes = [] }) {
+  const bases = extendedTypes.filter((type) => type.type === 'reference');
+  const events = bases.flatMap(({ name, typeArguments = [] }) =>
+    typeArguments.filter((type) => name.endsWith('Emitter') || /Events\b/.test(type.toString())).flatMap(membersOf),
+  );
+  if (events.length > 0) return [...new Set(events)];
+  return bases.flatMap(({ reflection }) => (reflection?.isDeclaration() ? eventsOf(reflection) : []));
+}
+
+/** The functions, and the methods of other classes, that return an instance. @param {Declaration} owner */
+export function factoriesOf(owner) {
+  return owner.project
+    .getReflectionsByKind(ReflectionKind.Function | ReflectionKind.Method)
+    .filter((one) => one.isDeclaration())
+    .filter((one) => resultOf(one) === owner && one.parent !== owner && !one.flags.isInherited && !one.isDeprecated());
+}
+
+/** @param {Type | undefined} type @returns {Declaration[]} none for a union or a computed type, which keep only their link */
+function membersOf(type) {
+  if (type?.type === 'intersection') return type.types.flatMap(membersOf);
+  if (type?.type === 'reflection') return type.declaration.children ?? [];
+  if (type?.type !== 'reference' || !type.reflection?.isDeclaration()) return [];
+  return type.reflection.children ?? membersOf(type.reflection.type);
+}
