@@ -19,6 +19,7 @@ export default {
   skipErrorChecking: true, // `npm run types` checks them
   out: 'docs/api',
   readme: 'none',
+  customCss: './scripts/typedoc-pages.css',
   plugin: ['./scripts/typedoc-plugin.js', './scripts/typedoc-usage.js', './scripts/typedoc-order.js'],
   sort: ['required-first'], // and otherwise as in the source
   groupOrder: [
@@ -35,7 +36,7 @@ export default {
   intentionallyNotExported: [
     'Site', // what kinds of merged values are made with
     ...['Call', 'LocalCall', 'Warn', 'storeState', 'Collection', 'ChangeLog', 'StoredTransaction', 'ErrorEmitter'],
-    ...['WithoutState', 'Expiries', 'PlainFunction', 'PlainParts', 'PlainTest'],
+    ...['Readable', 'Writable', 'WithoutState', 'Expiries', 'PlainFunction', 'PlainParts', 'PlainTest'],
     // of the machines of quorate/transaction/commit
     ...['Prepare', 'Voted', 'Begin', 'PromiseReply', 'Propose', 'AcceptedReply', 'Refused', 'End', 'Ended', 'Forget'],
     ...['Transaction', 'Roles', 'Accepted', 'Attempt', 'Coordinated', 'Joined', 'Standing', 'Phase'],

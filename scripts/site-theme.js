@@ -105,7 +105,9 @@ function signature(context, model, options) {
     returns && `**Returns** ${helpers.getCommentParts(returns.content)}`,
     table(context, 'Field of the result', fieldsOf(model) ?? []),
     comment &&
-      partials.comment(comment, { showSummary: false, showTags: true }).replace(/^(\*\*\w+\*\*)\n+(?=[\w[`])/gm, '$1 '),
+      partials
+        .comment(comment, { showSummary: false, showTags: true })
+        .replace(/^(\*\*[\w ]+\*\*)\n+(?=[\w[`])/gm, '$1 '),
     typeLinks(context, [...parameters, model]),
   );
 }
