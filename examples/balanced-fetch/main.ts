@@ -17,7 +17,7 @@ import { serverNames } from './servers.js';
 import { simulate } from './simulation.js';
 import { strategies } from './strategies.js';
 import { resultTable } from './table.js';
-import { interrupted, runProgram } from '../program.js';
+import { interrupted, runProgram } from '../helpers/program.js';
 
 /** Does what was asked for, and prints it. */
 async function main(): Promise<number> {

@@ -1,5 +1,5 @@
 import { Command, InvalidArgumentError, Option } from 'commander';
-import { parseArguments, strict } from '../command-line.js';
+import { parseArguments, strict } from '../helpers/command-line.js';
 import { MEAN_WORK_MS } from './load.js';
 import { servers } from './servers.js';
 import { strategies, usualStrategies } from './strategies.js';

@@ -11,8 +11,8 @@ import { isQuorateError, systemClock, type NodeId } from 'quorate/core';
 import { openRequests, type Member } from 'quorate/host';
 import { LeaderRoute, openSession, type Session } from 'quorate/host/sessions';
 import { openTcpTransport } from 'quorate/transport/tcp';
-import { parseArguments, strict } from '../command-line.js';
-import { interrupted, runProgram } from '../program.js';
+import { parseArguments, strict } from '../helpers/command-line.js';
+import { interrupted, runProgram } from '../helpers/program.js';
 import { listen, Server } from './server.js';
 
 /** How many commands of the client are under way at a time. */

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ChildProgram } from '../child-program.js';
-import { freeAddresses } from '../free-addresses.js';
+import { ChildProgram } from '../helpers/child-program.js';
+import { freeAddresses } from '../helpers/free-addresses.js';
 import type { Opinion, Order, Start, View } from './protocol.js';
 
 /** How many processes start at the same time: each keeps a core busy for a moment. */

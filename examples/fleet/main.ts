@@ -2,7 +2,7 @@
  * Fifty processes form a group without a server. A picture shows who thinks what of whom, while some are killed, stand still, or are cut
  * off from the others.
  */
-import { interrupted, runProgram } from '../program.js';
+import { interrupted, runProgram } from '../helpers/program.js';
 import { Display } from './display.js';
 import { Fleet } from './fleet.js';
 import { KEYS, readKeys } from './keys.js';

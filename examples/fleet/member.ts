@@ -3,7 +3,7 @@ import { parseAddress } from 'quorate/core';
 import { localGpid } from 'quorate/id/node';
 import { Membership, type Member, type MemberState } from 'quorate/membership';
 import { openGossipTransport } from 'quorate/transport/gossip';
-import { serveParent, tellParent } from '../child-service.js';
+import { serveParent, tellParent } from '../helpers/child-service.js';
 import { CutTransport } from './cut-transport.js';
 import type { Opinion, Order, Start } from './protocol.js';
 

@@ -1,6 +1,6 @@
 import { Command, InvalidArgumentError } from 'commander';
-import { parseArguments, strict } from '../command-line.js';
-import { UsageError } from '../errors.js';
+import { parseArguments, strict } from '../helpers/command-line.js';
+import { UsageError } from '../helpers/errors.js';
 
 /** What was asked for. */
 export interface Options {

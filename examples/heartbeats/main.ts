@@ -14,7 +14,7 @@ import { describe, jsonLine, outcomeTable } from './report.js';
 import { Script } from './script.js';
 import type { Row } from './table.js';
 import { Watcher } from './watcher.js';
-import { interrupted, runProgram } from '../program.js';
+import { interrupted, runProgram } from '../helpers/program.js';
 
 /** Does what was asked for and returns the exit code. */
 async function main(): Promise<number> {

@@ -1,7 +1,7 @@
 import { Command, InvalidArgumentError, Option } from 'commander';
-import { parseArguments, strict } from '../command-line.js';
+import { parseArguments, strict } from '../helpers/command-line.js';
 import { detectors } from './detectors.js';
-import { UsageError } from '../errors.js';
+import { UsageError } from '../helpers/errors.js';
 
 /** What was asked for. */
 export interface Options {

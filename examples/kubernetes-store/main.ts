@@ -2,8 +2,8 @@
  * A real kube-apiserver keeps its objects in three quorate members, in place of etcd. While clients write and watch, the leader is killed
  * again and again. In the end each acknowledged write must be there, and each watch must have got each event, in order.
  */
-import { sayTo, type Say } from '../faults.js';
-import { interrupted, runProgram } from '../program.js';
+import { sayTo, type Say } from '../helpers/faults.js';
+import { interrupted, runProgram } from '../helpers/program.js';
 import { ApiServer, versionOf } from './api-server.js';
 import { cacheEvents, currentRevision, listCache } from './cache.js';
 import { Members } from './members.js';

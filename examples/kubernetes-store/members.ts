@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { UsageError } from '../errors.js';
-import { freeAddresses } from '../free-addresses.js';
+import { UsageError } from '../helpers/errors.js';
+import { freeAddresses } from '../helpers/free-addresses.js';
 import type { Servers } from './servers.js';
 import { until } from './until.js';
 

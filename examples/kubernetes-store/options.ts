@@ -1,5 +1,5 @@
 import { Command, InvalidArgumentError } from 'commander';
-import { parseArguments, strict, wholeNumber } from '../command-line.js';
+import { parseArguments, strict, wholeNumber } from '../helpers/command-line.js';
 
 /** What was asked for. */
 export interface Options {

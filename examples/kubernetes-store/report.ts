@@ -1,4 +1,4 @@
-import type { Say } from '../faults.js';
+import type { Say } from '../helpers/faults.js';
 import type { Finding, Verdict } from './verdict.js';
 import type { Watch } from './watch.js';
 

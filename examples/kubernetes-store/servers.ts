@@ -4,7 +4,7 @@ import { appendFileSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { ExampleError, UsageError } from '../errors.js';
+import { ExampleError, UsageError } from '../helpers/errors.js';
 
 /** The processes of a run, and the folder with their files. Disposing ends and removes all. */
 export class Servers implements AsyncDisposable {

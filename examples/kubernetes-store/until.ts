@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ExampleError } from '../errors.js';
+import { ExampleError } from '../helpers/errors.js';
 
 /** Long enough for an API server to start on a busy machine. */
 const LIMIT_MS = 120_000;

@@ -1,4 +1,4 @@
-import { Crowd } from '../crowd.js';
+import { Crowd } from '../helpers/crowd.js';
 import type { Books, Shop } from './contracts.js';
 import type { OrderCommand } from './order.js';
 

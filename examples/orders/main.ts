@@ -7,11 +7,11 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command, InvalidArgumentError } from 'commander';
-import { parseArguments, strict } from '../command-line.js';
-import { sayTo, upTo, type Say } from '../faults.js';
-import { freeAddresses } from '../free-addresses.js';
-import { Processes } from '../processes.js';
-import { interrupted, runProgram } from '../program.js';
+import { parseArguments, strict } from '../helpers/command-line.js';
+import { sayTo, upTo, type Say } from '../helpers/faults.js';
+import { freeAddresses } from '../helpers/free-addresses.js';
+import { Processes } from '../helpers/processes.js';
+import { interrupted, runProgram } from '../helpers/program.js';
 import type { Books, Settings } from './contracts.js';
 import { Customers } from './customers.js';
 import { ENGINE } from './engine.js';

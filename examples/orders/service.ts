@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { implement } from 'quorate/rpc';
 import { Aggregate, FinalError, Projection, type Projector } from 'quorate/stream';
-import { serveProcess } from '../service-process.js';
+import { serveProcess } from '../helpers/service-process.js';
 import { shop, type Books, type Settings } from './contracts.js';
 import { openEngine } from './engine.js';
 import { decide, evolve, initial, schema } from './order.js';

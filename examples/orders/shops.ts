@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Say } from '../faults.js';
-import type { Processes } from '../processes.js';
+import type { Say } from '../helpers/faults.js';
+import type { Processes } from '../helpers/processes.js';
 import { shop, type Shop } from './contracts.js';
 
 /** How long a step may take before the example gives up, in milliseconds. */

@@ -3,9 +3,9 @@
  * lags, and after a failover. `scenes.ts` uses the router.
  */
 import { Command } from 'commander';
-import { parseArguments, strict } from '../command-line.js';
-import { UsageError } from '../errors.js';
-import { interrupted, runProgram } from '../program.js';
+import { parseArguments, strict } from '../helpers/command-line.js';
+import { UsageError } from '../helpers/errors.js';
+import { interrupted, runProgram } from '../helpers/program.js';
 import { findPostgres, Servers } from './postgres.js';
 import { play, type Scene } from './scenes.js';
 

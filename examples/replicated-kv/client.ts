@@ -4,7 +4,7 @@ import { openRequests, type RequestError, type Requests } from 'quorate/host';
 import { openTcpTransport, type TcpTransport } from 'quorate/transport/tcp';
 import type { Identity } from './certificates.js';
 import { messageOf } from './errors.js';
-import { ExampleError } from '../errors.js';
+import { ExampleError } from '../helpers/errors.js';
 import type { Json } from './kv-state-machine.js';
 import {
   CLUSTER,

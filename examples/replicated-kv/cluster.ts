@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { NodeId } from 'quorate/core';
 import type { Authority, Identity } from './certificates.js';
-import { ExampleError, UsageError } from '../errors.js';
+import { ExampleError, UsageError } from '../helpers/errors.js';
 import { HOST, type Engine, type JoinAs } from './protocol.js';
 import { PortTakenError, ServerProcess } from './server-process.js';
 

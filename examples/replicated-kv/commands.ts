@@ -5,7 +5,7 @@ import type { Identity } from './certificates.js';
 import { CLIENT_ID, KvClient } from './client.js';
 import { askControl, type ControlReply, type ControlRequest } from './control.js';
 import { messageOf } from './errors.js';
-import { ExampleError, UsageError } from '../errors.js';
+import { ExampleError, UsageError } from '../helpers/errors.js';
 import type { Json } from './kv-state-machine.js';
 import { controlPath, findRunning, removeStale, staleMessage, type Running, type ServerPlace } from './place.js';
 import type { PutReply, StatusReply } from './protocol.js';

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isQuorateError } from 'quorate/core';
 import type { KvClient } from './client.js';
-import { ExampleError } from '../errors.js';
+import { ExampleError } from '../helpers/errors.js';
 import { noted, type History } from './history.js';
 
 /** The keys on which callers meet. The workload's keys end with a number behind `#`, so no record of a user is among them. */

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { isQuorateError, type NodeId } from 'quorate/core';
 import type { KvClient } from './client.js';
 import type { Cluster } from './cluster.js';
-import { ExampleError } from '../errors.js';
+import { ExampleError } from '../helpers/errors.js';
 import type { Narrator } from './narrator.js';
 import type { Progress } from './progress.js';
 

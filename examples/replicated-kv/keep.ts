@@ -4,7 +4,7 @@ import type { Authority } from './certificates.js';
 import type { Cluster } from './cluster.js';
 import type { ControlRequest } from './control.js';
 import { messageOf } from './errors.js';
-import { ExampleError } from '../errors.js';
+import { ExampleError } from '../helpers/errors.js';
 import type { Narrator } from './narrator.js';
 import { Place, type Running } from './place.js';
 

@@ -18,7 +18,7 @@ import { makeJournalFolder } from './place.js';
 import { RecordedHistory } from './recorded-history.js';
 import { complaints, isGood, jsonLine, table, type Result } from './report.js';
 import { fileRecords, mimeRecords, Workload } from './workload.js';
-import { interrupted, runProgram } from '../program.js';
+import { interrupted, runProgram } from '../helpers/program.js';
 
 /** Does what was asked for and returns the exit code. */
 async function main(): Promise<number> {

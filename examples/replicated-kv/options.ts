@@ -1,9 +1,9 @@
 import { Command, InvalidArgumentError, Option } from 'commander';
-import { parseArguments, strict } from '../command-line.js';
+import { parseArguments, strict } from '../helpers/command-line.js';
 import { systemSeed } from 'quorate/core';
 import type { ClientCommand } from './commands.js';
 import { ENGINES, type Engine } from './protocol.js';
-import { UsageError } from '../errors.js';
+import { UsageError } from '../helpers/errors.js';
 
 /** What the demo was asked for. */
 export interface Options {

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import type { NodeId } from 'quorate/core';
 import type { Identity } from './certificates.js';
-import { ExampleError } from '../errors.js';
+import { ExampleError } from '../helpers/errors.js';
 import type { FromServer, JoinAs, ToServer } from './protocol.js';
 
 const SERVER = fileURLToPath(new URL('./server.ts', import.meta.url));

@@ -3,7 +3,7 @@ import mimeDb from 'mime-db';
 import { messagePackCodec } from 'quorate/codec';
 import { readText } from 'quorate/core';
 import { messageOf, reasonOf } from './errors.js';
-import { UsageError } from '../errors.js';
+import { UsageError } from '../helpers/errors.js';
 import type { Entry, Json } from './kv-state-machine.js';
 
 /** The largest value that is accepted, in bytes: all that are in flight together must fit into the servers' queues. */

@@ -7,7 +7,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { reverseProxy } from 'quorate/http/node';
-import { interrupted, runProgram } from '../program.js';
+import { interrupted, runProgram } from '../helpers/program.js';
 import { Load } from './load.js';
 import { parseOptions, type Options } from './options.js';
 import { ServerProcess } from './servers.js';

@@ -1,4 +1,4 @@
-import { ChildProgram } from '../child-program.js';
+import { ChildProgram } from '../helpers/child-program.js';
 import type { Start } from './server.js';
 
 /** A server in a process of its own, which keeps its port when it comes back. */

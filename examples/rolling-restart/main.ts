@@ -4,7 +4,7 @@
  * fails. With `--break-last` the new version does not get well on the last server, and all go back to the old one.
  */
 import { rollingRestart, RollingRestartError, type RestartProgress } from 'quorate/health';
-import { interrupted, runProgram } from '../program.js';
+import { interrupted, runProgram } from '../helpers/program.js';
 import { Client } from './client.js';
 import { Fleet } from './fleet.js';
 import { parseOptions, type Options } from './options.js';

@@ -1,5 +1,5 @@
 import { Command, InvalidArgumentError } from 'commander';
-import { parseArguments, strict } from '../command-line.js';
+import { parseArguments, strict } from '../helpers/command-line.js';
 
 /** What was asked for. */
 export interface Options {

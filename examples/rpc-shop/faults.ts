@@ -1,4 +1,4 @@
-import type { Faults } from '../faults.js';
+import type { Faults } from '../helpers/faults.js';
 import type { Customers } from './customers.js';
 import type { Shop } from './shop.js';
 

@@ -3,8 +3,8 @@
  * each other by a registry and follow common settings. The reader switches faults on and off, and sees which orders fail, and where the
  * slowest one spent its time.
  */
-import { playFaults, sayTo, type FaultOptions, type Say } from '../faults.js';
-import { interrupted, runProgram } from '../program.js';
+import { playFaults, sayTo, type FaultOptions, type Say } from '../helpers/faults.js';
+import { interrupted, runProgram } from '../helpers/program.js';
 import { Customers, type Counts } from './customers.js';
 import { FAULTS } from './faults.js';
 import { parseOptions } from './options.js';

@@ -1,4 +1,4 @@
-import { ChildProgram } from '../child-program.js';
+import { ChildProgram } from '../helpers/child-program.js';
 import type { Event, ReportedSpan, Start } from './protocol.js';
 
 /** One instance of a service in a process of its own, at the same address when it comes back. */

@@ -4,7 +4,7 @@ import { connectStore, openStore } from 'quorate/coordination/node';
 import { openConfig, sharedSettings } from 'quorate/config';
 import { rpcServer, tracing } from 'quorate/rpc';
 import { openTcpTransport } from 'quorate/transport/tcp';
-import { serveParent, tellParent } from '../child-service.js';
+import { serveParent, tellParent } from '../helpers/child-service.js';
 import { settings as schema } from './contracts.js';
 import { frontService } from './front.js';
 import { paymentService } from './payment.js';

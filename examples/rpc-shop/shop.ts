@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Settings, type CoordinationStore } from 'quorate/coordination';
 import { connectStore } from 'quorate/coordination/node';
-import { freeAddresses } from '../free-addresses.js';
+import { freeAddresses } from '../helpers/free-addresses.js';
 import { ServiceProcess } from './processes.js';
 import type { ReportedSpan, Start } from './protocol.js';
 

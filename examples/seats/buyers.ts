@@ -1,6 +1,6 @@
 import { EventEmitter, once } from 'node:events';
 import type { Calls } from 'quorate/state';
-import { Crowd } from '../crowd.js';
+import { Crowd } from '../helpers/crowd.js';
 import type { booking } from './booking.js';
 
 /** A purchase that the cluster has acknowledged. */

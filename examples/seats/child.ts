@@ -1,5 +1,5 @@
 /** Runs `member.ts` in a process of a `Cluster`: it ends with its parent, and answers the parent's questions. */
-import { serveParent, tellParent } from '../child-service.js';
+import { serveParent, tellParent } from '../helpers/child-service.js';
 import type { Answers, Start } from './protocol.js';
 
 serveParent<Start>(async ({ environment }) => {

@@ -3,9 +3,9 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseAddress } from 'quorate/core';
-import { ChildProgram } from '../child-program.js';
-import { ExampleError } from '../errors.js';
-import { freeAddresses } from '../free-addresses.js';
+import { ChildProgram } from '../helpers/child-program.js';
+import { ExampleError } from '../helpers/errors.js';
+import { freeAddresses } from '../helpers/free-addresses.js';
 import type { Answers, Start } from './protocol.js';
 
 export const IDS = ['a', 'b', 'c'] as const;

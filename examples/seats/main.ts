@@ -5,9 +5,9 @@
 import { Command } from 'commander';
 import type { StateClient } from 'quorate/state';
 import { connect } from 'quorate/state/node';
-import { parseArguments, strict } from '../command-line.js';
-import { sayTo, type Say } from '../faults.js';
-import { interrupted, runProgram } from '../program.js';
+import { parseArguments, strict } from '../helpers/command-line.js';
+import { sayTo, type Say } from '../helpers/faults.js';
+import { interrupted, runProgram } from '../helpers/program.js';
 import { booking } from './booking.js';
 import { Buyers } from './buyers.js';
 import { Cluster, describeStep, IDS, type Release } from './cluster.js';

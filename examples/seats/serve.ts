@@ -1,8 +1,8 @@
 /** Starts three members and serves a page with a seat map. The reader types commands to kill the leader or to change the release. */
 import { createInterface } from 'node:readline';
 import { Command } from 'commander';
-import { parseArguments, strict } from '../command-line.js';
-import { interrupted, runProgram } from '../program.js';
+import { parseArguments, strict } from '../helpers/command-line.js';
+import { interrupted, runProgram } from '../helpers/program.js';
 import { Cluster, describeStep, type Id } from './cluster.js';
 import { openSite } from './site.js';
 

@@ -10,8 +10,8 @@ import { fileURLToPath } from 'node:url';
 import type { Part } from 'quorate/inspect';
 import type { OpenInspection } from 'quorate/inspect/node';
 import { openAgent, type Agent } from 'quorate/supervisor';
-import { freeAddresses } from '../free-addresses.js';
-import { interrupted, runProgram } from '../program.js';
+import { freeAddresses } from '../helpers/free-addresses.js';
+import { interrupted, runProgram } from '../helpers/program.js';
 import { Load } from './load.js';
 import { parseOptions, type Options } from './options.js';
 

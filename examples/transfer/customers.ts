@@ -1,4 +1,4 @@
-import { Crowd } from '../crowd.js';
+import { Crowd } from '../helpers/crowd.js';
 import { BANKS, type Account, type Receipt, type Transfer } from './contracts.js';
 import type { Town } from './town.js';
 

@@ -1,4 +1,4 @@
-import type { Faults } from '../faults.js';
+import type { Faults } from '../helpers/faults.js';
 import type { Town } from './town.js';
 
 /** What the reader can switch on, by name. */

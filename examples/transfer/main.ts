@@ -2,9 +2,9 @@
  * Customers move money between two banks, each with a database of its own, and a teller sees to it that each transfer happens in both or in none.
  * All are processes of their own. The reader switches faults on and off. At the end every balance is compared with the receipts.
  */
-import { playFaults, sayTo, type FaultOptions, type Say } from '../faults.js';
-import { interrupted, runProgram } from '../program.js';
-import { Stories } from '../stories.js';
+import { playFaults, sayTo, type FaultOptions, type Say } from '../helpers/faults.js';
+import { interrupted, runProgram } from '../helpers/program.js';
+import { Stories } from '../helpers/stories.js';
 import { BANKS } from './contracts.js';
 import { changeOf, customersOf, type Customers } from './customers.js';
 import { FAULTS } from './faults.js';

@@ -1,4 +1,4 @@
-import { parseFaultOptions, type FaultOptions } from '../faults.js';
+import { parseFaultOptions, type FaultOptions } from '../helpers/faults.js';
 import { FAULTS } from './faults.js';
 
 /**

@@ -1,6 +1,6 @@
 /** One process of the example: a bank, or the teller. */
 import { rpcClient } from 'quorate/rpc';
-import { serveProcess } from '../service-process.js';
+import { serveProcess } from '../helpers/service-process.js';
 import { openBank } from './bank.js';
 import { bank, BANKS } from './contracts.js';
 import { openTeller } from './teller.js';

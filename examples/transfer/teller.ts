@@ -3,7 +3,7 @@ import Sqlite from 'libsql';
 import { isQuorateError } from 'quorate/core';
 import { implement, type Implementation } from 'quorate/rpc';
 import { openCoordinator, saga, sqliteDatabase, TransactionTable, type StepContext } from 'quorate/transaction';
-import { note } from '../stories.js';
+import { note } from '../helpers/stories.js';
 import { teller, type Account, type BankClient, type Change, type Transfer } from './contracts.js';
 
 /** Moves money between banks, and remembers in a database of its own how far each transfer is. */

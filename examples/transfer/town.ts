@@ -1,5 +1,5 @@
 import type { ServiceClient } from 'quorate/rpc';
-import { Processes } from '../processes.js';
+import { Processes } from '../helpers/processes.js';
 import { bank, BANKS, teller, type BankClient } from './contracts.js';
 
 /** Two banks and a teller, each a process that can be killed and started again. */

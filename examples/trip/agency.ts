@@ -10,7 +10,7 @@ import {
   type Branch,
   type BranchContext,
 } from 'quorate/transaction';
-import { note } from '../stories.js';
+import { note } from '../helpers/stories.js';
 import { agency, SELLERS, type SellerClient, type Trip } from './contracts.js';
 
 /** Books all parts of a trip or none, and remembers in a database of its own how far each trip is. */

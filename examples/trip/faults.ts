@@ -1,5 +1,5 @@
-import type { Faults } from '../faults.js';
-import type { Processes } from '../processes.js';
+import type { Faults } from '../helpers/faults.js';
+import type { Processes } from '../helpers/processes.js';
 import { seller } from './contracts.js';
 
 /** What the reader can switch on, by name. */

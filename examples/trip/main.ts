@@ -2,11 +2,11 @@
  * Travellers book trips: a flight, a hotel and a car, from three sellers with databases of their own. An agency sees to it that a trip has all of
  * them or none. All are processes of their own. The reader switches faults on and off. At the end the places are compared with the bookings.
  */
-import { Crowd } from '../crowd.js';
-import { parseFaultOptions, playFaults, sayTo, type FaultOptions, type Say } from '../faults.js';
-import { Processes } from '../processes.js';
-import { interrupted, runProgram } from '../program.js';
-import { Stories } from '../stories.js';
+import { Crowd } from '../helpers/crowd.js';
+import { parseFaultOptions, playFaults, sayTo, type FaultOptions, type Say } from '../helpers/faults.js';
+import { Processes } from '../helpers/processes.js';
+import { interrupted, runProgram } from '../helpers/program.js';
+import { Stories } from '../helpers/stories.js';
 import { agency, DAYS, seller, SELLERS, type Booking, type Trip } from './contracts.js';
 import { FAULTS } from './faults.js';
 

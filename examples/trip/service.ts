@@ -1,6 +1,6 @@
 /** One process of the example: a seller, or the agency. */
 import { rpcClient } from 'quorate/rpc';
-import { serveProcess } from '../service-process.js';
+import { serveProcess } from '../helpers/service-process.js';
 import { openAgency } from './agency.js';
 import { seller, SELLERS } from './contracts.js';
 import { openSeller } from './seller.js';
