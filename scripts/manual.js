@@ -4,7 +4,7 @@ import { parse } from 'yaml';
 
 /** The files of `docs/guide`, in the order of reading. */
 const SECTIONS = {
-  'Start here': 'getting-started app choosing guarantees core requirements replicated-kv how-it-is-tested',
+  'Start here': 'getting-started app choosing guarantees glossary core requirements replicated-kv how-it-is-tested',
   'Spread load': 'balancer layers hashing health http tcp-proxy resilience rate-limits cache',
   'Call services': 'rpc grpc protobuf connect frameworks',
   'Detect failures': 'detector membership id',

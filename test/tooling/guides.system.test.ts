@@ -14,7 +14,14 @@ beforeAll(() => {
 
 afterAll(() => project.close());
 
-const withoutProgram = ['choosing.md', 'guarantees.md', 'how-it-is-tested.md', 'production.md', 'requirements.md'];
+const withoutProgram = [
+  'choosing.md',
+  'glossary.md',
+  'guarantees.md',
+  'how-it-is-tested.md',
+  'production.md',
+  'requirements.md',
+];
 const files = readdirSync(guides).filter((file) => file.endsWith('.md') && !withoutProgram.includes(file));
 
 /** The TypeScript blocks of a guide. */
