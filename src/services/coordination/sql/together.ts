@@ -1,4 +1,5 @@
 import { onAbort, type Deferred } from '../../../base/waiting/index.js';
+import { asUpkeep, isUpkeep } from '../../../io/client/engine-calls.js';
 
 /** A call that waits to be sent with others. */
 export interface Call<Result> {
@@ -19,6 +20,7 @@ export async function sendTogether<Result, Details>(
   let waiting = calls.length;
   if (waiting === 0) return;
   const left = new AbortController();
+  if (calls.some(({ signal }) => isUpkeep(signal))) asUpkeep(left.signal);
   const unwatch = calls.map(({ signal }) =>
     onAbort(signal, () => {
       if (--waiting === 0) left.abort(signal.reason);
