@@ -4,7 +4,7 @@ export default {
     // What package.json exports, tests and configurations is found without being listed here.
     '.': {
       entry: [
-        'scripts/{bench,check,llms,matrix,quorum-guide,site,size}.ts',
+        'scripts/{bench,check,llms,matrix,quorum-guide,site,site-search,size}.ts',
         'scripts/matrix/programs/*',
         'scripts/{build-when-needed,count-tests,site-plugin}.js',
         'typedoc.site.js',

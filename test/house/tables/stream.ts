@@ -140,6 +140,7 @@ export default {
         },
       },
       Projection: {
+        make: (more, { keep }) => new Projection(keep(memoryStreams()).stream('s'), 'p', more),
         waits: {
           run: projected((projection, options) => projection.run(1, () => {}, options)),
           current: projected((projection, options) => projection.current(options)),

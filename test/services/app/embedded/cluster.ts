@@ -14,7 +14,7 @@ import type { EmbeddedParts } from '../../../../src/services/app/embedded/parts.
 import { drive } from '../../jobs/drive.js';
 
 /** Members of an application in memory. Call its methods inside {@link inCluster}. */
-export class Cluster {
+class Cluster {
   readonly clock = new VirtualClock(0, 1.8e12);
   readonly network = new MemoryNetwork({ clock: this.clock });
   readonly errors: unknown[] = [];

@@ -19,6 +19,6 @@ if (isInstalled('kafka'))
 
     const place = () => ({ open: () => kafkaStreams({ kafka: mock.client(), log: () => {} }).engine });
     for (const { name, run } of streamEngineCases({ place, partitions: 4, timeoutMs: 110_000 }))
-      // The mock cannot find an offset by time.
-      if (!name.startsWith('a time leads')) it.concurrent(name, run);
+      // The mock cannot find an offset by time, and creates each topic that a client asks about.
+      if (!/^(a time leads|find,)/.test(name)) it.concurrent(name, run);
   });
