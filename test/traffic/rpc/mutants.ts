@@ -47,7 +47,7 @@ const bugs: Readonly<Record<string, readonly (readonly [string, string, string, 
     ['a text that is not UTF-8 is mended', 'protobuf/wire-reader.ts', 'fatal: true', 'fatal: false'],
   ],
   'protobuf/write': [
-    ['a Struct loses its key "fields"', 'protobuf/plain-values.ts', ' || !isObject(fields)', ''],
+    ['a Struct loses its key "fields"', 'protobuf/plain-values.ts', 'if (!isObject(fields)) return true;', ''],
     ['a new enum value in a list is read as the first', 'protobuf/write.ts', 'if (item !== undefined) list', 'list'],
   ],
   'protobuf/json': [

@@ -14,11 +14,20 @@ export function isPlainValue(type: MessageType, value: unknown): boolean {
   if (special === 'Duration') return typeof value === 'string';
   if (special === 'FieldMask') return typeof value === 'string' || Array.isArray(value);
   if (special === 'ListValue') return Array.isArray(value);
-  if (special === 'Value') return value !== undefined && (!isObject(value) || hasOtherKeys(type, value));
+  if (special === 'Value')
+    return isObject(value) ? !hasKind(type, value) && hasOtherKeys(type, value) : value !== undefined;
   if (special !== 'Struct' || !isObject(value)) return false;
   const fields = value['fields'] ?? {};
-  if (hasOtherKeys(type, value) || !isObject(fields)) return true;
-  return Object.values(fields).some((item) => isPlainValue(slots[0]!.message!, item));
+  if (!isObject(fields)) return true;
+  const itemType = slots[0]!.message!;
+  const items = Object.values(fields);
+  if (items.some((item) => isPlainValue(itemType, item))) return true;
+  return hasOtherKeys(type, value) && !items.some((item) => hasKind(itemType, item));
+}
+
+/** Whether a field of a `Value` is set, such as `stringValue`. Other keys beside it are extras, as in any message. */
+function hasKind(type: MessageType, value: unknown): boolean {
+  return isObject(value) && layoutOf(type).slots.some(({ name }) => (value[name] ?? null) !== null);
 }
 
 /** Other libraries add the name of the type to a message, and to a `Value` the name of the field that is set. */

@@ -104,8 +104,9 @@ class Fitter {
     const missing = slots.filter((slot) => fields[slot.name] === undefined);
     const meant = missing.find((slot) => lettersOf(slot.name) === lettersOf(name));
     const problem = `is not a field of ${type.name}`;
+    const isEmpty = special === 'Any' ? missing[0] === slots[0] : missing.length === slots.length;
     this.#keys.push(name);
-    if (special !== undefined && special !== 'Value' && missing[0] === slots[0] && !name.startsWith('$'))
+    if (special !== undefined && special !== 'Value' && isEmpty && !name.startsWith('$'))
       refuse(`${problem}; write { ${Object.keys(type.fields).join(', ')} }`);
     if (meant !== undefined) this.#convert(`${problem}; write ${meant.name}`, source);
     if (!typesWithExtras.has(type))

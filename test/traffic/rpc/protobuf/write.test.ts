@@ -14,7 +14,14 @@ describe('a well-known type', () => {
 
   it.each<[string, unknown[]]>([
     ['Struct', [{}, { a: [1, null, { stringValue: 'b' }] }, { fields: [] }, { fields: { a: 1, b: {} } }, { $gt: 1 }]],
-    ['Value', ['', false, 0, [], { kind: 'boolValue' }, { kind: 'a', boolValue: true }]],
+    ['Value', ['', false, 0, [], { kind: 'boolValue' }, { kind: 'a', boolValue: null }]],
+    [
+      'Struct',
+      [
+        { id: 1, fields: {} },
+        { id: 1, fields: { a: {} } },
+      ],
+    ],
     ['ListValue', [[], [1, 'a', null]]],
     ['Timestamp', ['2030-01-31T12:00:00Z']],
     ['Duration', ['-1.500s']],
@@ -38,6 +45,9 @@ describe('a well-known type', () => {
     ['Int32Value', '', undefined],
     ['StringValue', false, undefined],
     ['Value', null, undefined],
+    ['Duration', { nanos: 5e8, label: 'a' }, '0.500s'],
+    ['Value', { boolValue: false, id: 1 }, false],
+    ['Struct', { fields: { a: { numberValue: 1, id: 2 } }, id: 3 }, { a: 1 }],
     ['Struct', { fields: { a: { numberValue: 1, kind: 'numberValue' } }, b: undefined }, { a: 1 }],
     ['Struct', { $type: 'google.protobuf.Struct', fields: { a: { boolValue: true } } }, { a: true }],
     ['Any', { '@type': '.shop.Item', count: 1 }, { '@type': '/shop.Item', count: '1' }],
@@ -51,7 +61,7 @@ describe('a well-known type', () => {
     ['Timestamp', new Date(NaN), 'invalid Date'],
     ['Timestamp', 5, 'must be a plain object'],
     ['Duration', { minutes: 5 }, 'knownDuration.minutes is not a field of Duration; write { seconds, nanos }'],
-    ['Any', { typeUrl: 'a/shop.Item' }, 'write { type_url, value }'],
+    ['Any', { typeUrl: 'a/shop.Item', value: [8, 1] }, 'write { type_url, value }'],
     ['BoolValue', { on: true }, 'write { value }'],
   ])('%s refuses %o', (type, value, problem) => {
     expect(() => sent(type, value)).toThrow(problem);
