@@ -5,7 +5,7 @@ import { checkNumber } from '../../../base/core/options.js';
 import type { Endpoint } from '../../health/endpoint.js';
 import type { RpcClientOptions } from '../client.js';
 import type { CallCodec } from '../codecs.js';
-import { checkCompression, checkMaxMessageBytes } from './server-options.js';
+import { checkSharedOptions, TIME } from './server-options.js';
 import { checkGrpcTls, type GrpcTlsOptions } from './tls.js';
 
 /** Options of {@link grpcClient}. Options shared with `rpcClient` have the same meaning. */
@@ -94,16 +94,12 @@ export interface GrpcSettings {
 /** @throws InvalidOptionError */
 export function checkGrpcOptions(options: GrpcClientOptions): GrpcSettings {
   const { tls, authority } = options;
-  const time = { min: 1, max: Infinity, integer: false };
   return {
     secureContext: tls === undefined ? undefined : secureContextOf(tls),
     authority: authority === undefined ? undefined : checkAuthority(authority),
-    compresses: checkCompression(options.compression),
-    maxMessageBytes: checkMaxMessageBytes(options.maxMessageBytes),
-    maxCalls: checkNumber('maxCalls', options.maxCalls ?? 10_000, { min: 1 }),
-    connectTimeoutMs: checkNumber('connectTimeoutMs', options.connectTimeoutMs ?? 3000, time),
-    keepAliveMs: checkNumber('keepAliveMs', options.keepAliveMs ?? 300_000, time),
-    keepAliveTimeoutMs: checkNumber('keepAliveTimeoutMs', options.keepAliveTimeoutMs ?? 20_000, time),
+    ...checkSharedOptions(options),
+    connectTimeoutMs: checkNumber('connectTimeoutMs', options.connectTimeoutMs ?? 3000, TIME),
+    keepAliveMs: checkNumber('keepAliveMs', options.keepAliveMs ?? 300_000, TIME),
   };
 }
 

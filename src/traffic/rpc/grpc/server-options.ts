@@ -98,6 +98,9 @@ export interface ServerSettings extends CallLimits {
   readonly timeoutMs: number;
 }
 
+/** The range of an option in milliseconds. */
+export const TIME = { min: 1, max: Infinity, integer: false };
+
 const KEYS =
   'listen tls http maxMessageBytes maxCalls compression reflection keepAliveMs keepAliveTimeoutMs maxConnectionAgeMs delayMs timeoutMs onError log';
 
@@ -105,30 +108,34 @@ const KEYS =
 export function checkServerOptions(options: GrpcServerOptions): ServerSettings {
   const { tls, http } = checkOptions('options', options, 'an object with listen');
   checkProtectedKeys('openGrpcServer', options, KEYS);
-  const time = { min: 1, max: Infinity, integer: false };
   return {
     listen: checkListen(options.listen, "such as { host: '0.0.0.0', port: 50051 }"),
     tls: tls === undefined ? undefined : checkGrpcTls(tls, 'server'),
     http: http === undefined ? undefined : checkFunction('http', http),
-    maxMessageBytes: checkMaxMessageBytes(options.maxMessageBytes),
-    maxCalls: checkNumber('maxCalls', options.maxCalls ?? 10_000, { min: 1 }),
-    compresses: checkCompression(options.compression),
+    ...checkSharedOptions(options),
     reflection: checkBoolean('reflection', options.reflection ?? true),
-    keepAliveMs: checkNumber('keepAliveMs', options.keepAliveMs ?? 60_000, time),
-    keepAliveTimeoutMs: checkNumber('keepAliveTimeoutMs', options.keepAliveTimeoutMs ?? 20_000, time),
-    maxConnectionAgeMs: checkNumber('maxConnectionAgeMs', options.maxConnectionAgeMs ?? Infinity, time),
+    keepAliveMs: checkNumber('keepAliveMs', options.keepAliveMs ?? 60_000, TIME),
+    maxConnectionAgeMs: checkNumber('maxConnectionAgeMs', options.maxConnectionAgeMs ?? Infinity, TIME),
     delayMs: checkNumber('delayMs', options.delayMs ?? 0, { min: 0, integer: false }),
-    timeoutMs: checkNumber('timeoutMs', options.timeoutMs ?? 10_000, { ...time, min: 0 }),
+    timeoutMs: checkNumber('timeoutMs', options.timeoutMs ?? 10_000, { ...TIME, min: 0 }),
   };
 }
 
-/** The option `maxMessageBytes` of servers and clients. @throws InvalidOptionError */
-export function checkMaxMessageBytes(bytes = MAX_MESSAGE_BYTES): number {
-  return checkNumber('maxMessageBytes', bytes, { min: 1, max: 2 ** 31 - 1 });
+/** Checks the options that servers and clients share. @throws InvalidOptionError */
+export function checkSharedOptions(
+  options: Pick<GrpcServerOptions, 'maxMessageBytes' | 'maxCalls' | 'compression' | 'keepAliveTimeoutMs'>,
+): CallLimits & Pick<ServerSettings, 'keepAliveTimeoutMs'> {
+  const { maxMessageBytes = MAX_MESSAGE_BYTES } = options;
+  return {
+    maxMessageBytes: checkNumber('maxMessageBytes', maxMessageBytes, { min: 1, max: 2 ** 31 - 1 }),
+    maxCalls: checkNumber('maxCalls', options.maxCalls ?? 10_000, { min: 1 }),
+    compresses: checkCompression(options.compression),
+    keepAliveTimeoutMs: checkNumber('keepAliveTimeoutMs', options.keepAliveTimeoutMs ?? 20_000, TIME),
+  };
 }
 
 /** Whether the option `compression` asks for gzip. @throws InvalidOptionError */
-export function checkCompression(compression: unknown): boolean {
+function checkCompression(compression: unknown): boolean {
   if (compression === undefined || compression === 'gzip') return compression === 'gzip';
   throw new InvalidOptionError('compression', compression, "'gzip', or left out");
 }
