@@ -1,4 +1,3 @@
-import { readBody } from '../../../base/core/body.js';
 import type { Cancel, Clock } from '../../../base/core/clock.js';
 import type { Codec } from '../../../base/core/codec.js';
 import { httpStatusOf, meaningOf } from '../../../base/core/error-meaning.js';
@@ -22,7 +21,8 @@ import { answerConnect } from './connect/answer.js';
 import type { ConnectSettings } from './connect/call.js';
 import { STREAM_TYPES, VERSION } from './connect/wire.js';
 import { LineReader, LINES_TYPE, LineWriter, maxItemBytesOf } from './lines.js';
-import { asRefusal, checkPrefix, pathOf, recordRefusal, SEND_LESS } from './serving.js';
+import { asRefusal, checkPrefix, pathOf, recordRefusal } from './serving.js';
+import { Uploads } from './uploads.js';
 import { answerType, hasNoValue, parseTimeout, TIMEOUT, toldOf, typeOf, writeError, writeValue } from './wire.js';
 
 /** Options of {@link httpHandler}. */
@@ -74,7 +74,7 @@ export function httpHandler(
     if (!isQuorateError(error) && !request.signal.aborted && meaningOf(error).kind === 'other') report(error);
     return toldOf(error);
   };
-  const settings = { server, prefix, maxBodyBytes, challenge, tell };
+  const settings = { server, prefix, maxBodyBytes, challenge, tell, uploads: new Uploads(server.clock) };
   const ownTypes = new Set([...server.routes.values()].flatMap(({ codecs }) => [...codecs.keys()]));
   return async (request) => {
     try {
@@ -118,7 +118,7 @@ async function readCall(request: Request, protocol: 'own' | 'grpc', settings: Co
     }
     const route = server.route(path);
     const timeoutMs = parseTimeout(request.headers.get(TIMEOUT));
-    const input = streamsInput(route.stream) ? null : await readInput(request, route, maxBodyBytes);
+    const input = streamsInput(route.stream) ? null : await readInput(request, route, settings);
     const streams = route.stream === 'none' ? undefined : streamsOf(request, route, maxBodyBytes, server.clock);
     return { path, route, timeoutMs, input, streams };
   } catch (error) {
@@ -148,11 +148,11 @@ async function answer(server: RpcServer, request: Request, read: HttpCall): Prom
   return withLimit(waiting, (signal) => ((limit = signal), answered));
 }
 
-async function readInput(request: Request, { codecs, takesInput }: Route, maxBytes: number): Promise<unknown> {
+async function readInput(request: Request, { codecs, takesInput }: Route, settings: ConnectSettings): Promise<unknown> {
   const type = typeOf(request);
   const codec = codecs.get(type ?? JSON_TYPE)?.input;
   if (codec === undefined) throw unsupported(type!, codecs);
-  const bytes = await readBody(bodyOf(request), maxBytes, SEND_LESS);
+  const bytes = await settings.uploads.read(request, settings.maxBodyBytes);
   if (bytes.length > 0) {
     // Pages of other sites can have a browser send a body without a type, and with the cookies of this one.
     if (type === undefined) throw unsupported('none', codecs);

@@ -76,7 +76,7 @@ async function answerUnary(request: Request, target: Target, settings: ConnectSe
   const { path, route, codecs, type } = target;
   const call = new ConnectCall(request, settings.server, path);
   const read = async (): Promise<unknown> => {
-    const bytes = await readMessage(request, settings.maxBodyBytes);
+    const bytes = await readMessage(request, settings.maxBodyBytes, settings.uploads);
     return bytes.length === 0 && !route.takesInput ? null : decodeValue(codecs.input, bytes);
   };
   try {

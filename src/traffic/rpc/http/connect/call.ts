@@ -8,6 +8,7 @@ import type { AnswerMetadata, Metadata } from '../../metadata.js';
 import type { Route } from '../../routes.js';
 import type { RpcServer } from '../../server.js';
 import { recordRefusal } from '../serving.js';
+import type { Uploads } from '../uploads.js';
 import { parseTimeout } from '../wire.js';
 import { CONNECT_TIMEOUT } from './wire.js';
 
@@ -16,6 +17,7 @@ export interface ConnectSettings {
   readonly server: RpcServer;
   readonly prefix: string;
   readonly maxBodyBytes: number;
+  readonly uploads: Uploads;
   readonly challenge: string;
   /** What the client is told of an error. Reports those that are the fault of the program. */
   readonly tell: (error: unknown, request: Request) => QuorateError;

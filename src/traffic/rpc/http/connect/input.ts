@@ -6,6 +6,7 @@ import { COMPRESSED, EnvelopeReader, tooLarge, type Envelope } from '../../envel
 import { isGzip } from '../../standard-calls.js';
 import { bodyIsGone, bodyOf, BodyReader, hasLength } from '../bodies.js';
 import { SEND_LESS } from '../serving.js';
+import type { Uploads } from '../uploads.js';
 
 /** Stops as soon as the result is too large. @throws MalformedError; QuorateError with code `too-large` */
 async function decompress(bytes: Uint8Array, maxBytes: number): Promise<Uint8Array> {
@@ -19,10 +20,10 @@ async function decompress(bytes: Uint8Array, maxBytes: number): Promise<Uint8Arr
 }
 
 /** The message of a call without streams: its body, or a part of its URL. @throws MalformedError; QuorateError */
-export async function readMessage(request: Request, maxBytes: number): Promise<Uint8Array> {
+export async function readMessage(request: Request, maxBytes: number, uploads: Uploads): Promise<Uint8Array> {
   const query = request.method === 'GET' ? new URL(request.url).searchParams : undefined;
   const isCompressed = isGzip(query ? query.get('compression') : request.headers.get('content-encoding'));
-  const bytes = query ? messageIn(query) : await readBody(bodyOf(request), maxBytes, SEND_LESS);
+  const bytes = query ? messageIn(query) : await uploads.read(request, maxBytes);
   if (bytes.length === 0 && hasLength(request)) throw bodyIsGone();
   if (bytes.length > maxBytes) throw tooLarge(maxBytes, SEND_LESS);
   return isCompressed ? decompress(bytes, maxBytes) : bytes;

@@ -1,0 +1,45 @@
+import { expect, test } from 'vitest';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { Uploads } from '../../../src/traffic/rpc/http/uploads.js';
+
+function setUp(stalled: number) {
+  const clock = new VirtualClock();
+  const uploads = new Uploads(clock);
+  const results: unknown[] = [];
+  const send = (bytes: number, ends: boolean, headers = {}): void => {
+    const body = new ReadableStream<Uint8Array>({
+      start(controller) {
+        controller.enqueue(new Uint8Array(bytes));
+        if (ends) controller.close();
+      },
+    });
+    const init = { method: 'POST', body, headers, duplex: 'half' as const };
+    uploads.read(new Request('http://localhost/', init), 8 << 20).then(
+      ({ length }) => results.push(length),
+      (error: unknown) => results.push((error as { code: string }).code),
+    );
+  };
+  for (let i = 0; i < stalled; i++) send(70_000, false);
+  const after = async (ms: number) => {
+    await new Promise((resolve) => setImmediate(resolve));
+    clock.advance(ms);
+    await new Promise((resolve) => setImmediate(resolve));
+    return results;
+  };
+  return { send, after };
+}
+
+test('a small body passes a full server, and a large one waits until stalled ones are ended', async () => {
+  const { send, after } = setUp(32);
+  expect(await after(5000)).toEqual([]);
+  send(65_537, true);
+  send(65_536, true);
+  expect(await after(4999)).toEqual([65_536]);
+  expect(new Set(await after(1))).toEqual(new Set([65_536, 'overloaded', 65_537]));
+});
+
+test('a body with a length reserves only that', async () => {
+  const { send, after } = setUp(31);
+  for (const ends of [false, false, true]) send(70_000, ends, { 'content-length': '70000' });
+  expect(await after(0)).toEqual([70_000]);
+});
