@@ -1,5 +1,7 @@
+import { isLoopback } from '../../base/core/address.js';
 import { isBytes } from '../../base/core/bytes.js';
 import { InvalidOptionError } from '../../base/core/errors.js';
+import { warn, type LogOptions } from '../../base/core/report.js';
 import { encoder } from '../../base/core/utf8.js';
 
 /** The shortest secret: 128 bits, beyond what can be tried out, if it is random. */
@@ -44,4 +46,20 @@ export function checkSecret(secret: unknown): Uint8Array<ArrayBuffer> {
   const given = isBytes(bytes) ? `${bytes.length} bytes long` : `of type ${typeof secret}`;
   const allowed = `a string or bytes, at least ${MIN_BYTES} bytes long: use 32 random bytes`;
   throw new InvalidOptionError('secret', given, allowed);
+}
+
+interface Protection extends LogOptions {
+  readonly secret?: unknown;
+  readonly listen?: unknown;
+  readonly tls?: unknown;
+}
+
+/** Warns of `secret: undefined`, as from an unset variable, if other machines can connect without a certificate. */
+export function warnOfUnsetSecret(options: Protection): void {
+  if (!('secret' in options) || options.secret !== undefined) return;
+  const { host } = Object(options.listen) as { readonly host?: unknown };
+  const { ca, clientCertificates } = Object(options.tls) as Record<string, unknown>;
+  if (typeof host !== 'string' || isLoopback(host) || (ca !== undefined && clientCertificates !== false)) return;
+  const found = `the option secret is undefined, so anyone who reaches ${host} can act as a node`;
+  warn(options, 'unsafe-setting', `${found}; set the secret, or leave the option out on a trusted network`);
 }

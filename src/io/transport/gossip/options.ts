@@ -1,6 +1,7 @@
 import { MAX_NODE_ID_LENGTH, type NodeId } from '../../../base/core/node-id.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { MAX_CHANNEL_NAME_LENGTH } from '../port.js';
+import { warnOfUnsetSecret } from '../secrets.js';
 import { milliseconds } from '../stream/options.js';
 import type { Secret } from '../stream/prover.js';
 import { namesBytes } from '../udp/datagram.js';
@@ -69,6 +70,7 @@ export function checkGossipOptions(options: GossipTransportOptions): CheckedGoss
   checkOptionKeys('openGossipTransport', options, GOSSIP_KEYS);
   const { secret, ...others } = checkOptions('options', options, 'an object with an id and a cluster');
   const { secrets: _, ...udp } = checkUdpOptions(others);
+  warnOfUnsetSecret(options);
   const keyring = secret === undefined ? null : new Keys(secret);
   const longestChannel = 'x'.repeat(MAX_CHANNEL_NAME_LENGTH);
   const least = largestOverhead(udp.cluster, udp.id, longestChannel, keyring !== null) + LEAST_MESSAGE_BYTES;

@@ -1,6 +1,7 @@
 import type { HostPort } from '../../../base/core/address.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { checkOptionKeys } from '../../../base/core/options.js';
+import { warnOfUnsetSecret } from '../secrets.js';
 import {
   checkStreamOptions,
   milliseconds,
@@ -55,6 +56,7 @@ export function checkTcpOptions(options: TcpTransportOptions): CheckedTcpOptions
   const allowed = '{ host, port }, or null for a client that only dials';
   const where = checkOptionKeys('listen', options.listen ?? undefined, 'host port');
   const listen = options.listen === null ? null : checkListen(where, allowed);
+  warnOfUnsetSecret(options);
   return {
     stream,
     listen,

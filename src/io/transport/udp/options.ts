@@ -8,7 +8,7 @@ import { checkClusterName } from '../cluster-name.js';
 import type { Codecs } from '../codec-port.js';
 import { checkAddresses, checkCodecs, checkReports, type Reports } from '../options.js';
 import { MAX_CHANNEL_NAME_LENGTH } from '../port.js';
-import { checkSecrets } from '../secrets.js';
+import { checkSecrets, warnOfUnsetSecret } from '../secrets.js';
 import { checkListen } from '../tcp/address.js';
 import { overhead } from './datagram.js';
 
@@ -129,6 +129,7 @@ export function checkUdpOptions(options: UdpTransportOptions): CheckedOptions {
   checkOptions('options', options, 'an object with an id and a cluster');
   const id = checkNodeId('id', options.id);
   const cluster = checkClusterName(options.cluster);
+  warnOfUnsetSecret(options);
   const secrets = options.secret === undefined ? null : checkSecrets(options.secret);
   const longestChannel = 'x'.repeat(MAX_CHANNEL_NAME_LENGTH);
   const most = largestOverhead(cluster, id, longestChannel, secrets !== null);

@@ -1,6 +1,9 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { warnOnce } from '../../../base/core/report.js';
+import { warn, type LogOptions } from '../../../base/core/report.js';
 import { checkSync, isGenerator } from '../../../base/core/returned.js';
+import type { Log } from '../log.js';
+import type { Offsets } from '../position.js';
 import { JSON_FORMAT } from '../record.js';
 import type { Stream, StreamParts } from '../stream.js';
 import { toStateText } from './state-text.js';
@@ -42,4 +45,15 @@ export function partsOf(stream: Pick<Stream, 'parts'>): StreamParts {
   if (parts === undefined) throw new InvalidOptionError('stream', stream, 'what streams.stream(name) returns');
   if (parts.format === JSON_FORMAT) return parts;
   throw new InvalidOptionError('format', 'bytes', 'left out for the stream of an aggregate, a projection or an outbox');
+}
+
+/** Warns if a projection is built from a stream whose first records are gone. */
+export function warnIfTrimmed({ name, link }: Log, start: Offsets, options: LogOptions): void {
+  if ([...start.values()].every((offset) => offset === 0)) return;
+  const found = `the stream ${name} was trimmed, so a new projection lacks its oldest records`;
+  warn(
+    options.log === undefined ? link.reporting : options,
+    'trimmed',
+    `${found}; if it needs them all, use a stream without retention`,
+  );
 }

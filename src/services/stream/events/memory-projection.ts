@@ -11,7 +11,7 @@ import type { From, Log, Opened } from '../log.js';
 import { checkPosition, positionHead, type Offsets, type Position } from '../position.js';
 import { parseRecord, toRecord, type StreamRecord } from '../record.js';
 import type { Stream, StreamParts } from '../stream.js';
-import { checkEvolved, partsOf } from './checks.js';
+import { checkEvolved, partsOf, warnIfTrimmed } from './checks.js';
 
 /**
  * Options of {@link openMemoryProjection}. If you omit `onError` and `log`, errors go to the `onError` or `log` of
@@ -46,6 +46,7 @@ export async function openMemoryProjection<State, Written, Event>(
   const [opened, start] = await log.link.call(checkSignal(options.signal), (signal) =>
     log.use(signal, async (opened) => [opened, await log.offsetsOf(opened.info, 'start', signal)] as const),
   );
+  warnIfTrimmed(log, start, options);
   const projection = new MemoryProjection(parts, opened, start, options as MemoryProjectionOptions<State, unknown>);
   try {
     await projection.untilCaughtUp({ signal: options.signal });

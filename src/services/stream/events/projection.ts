@@ -17,7 +17,7 @@ import type { Log } from '../log.js';
 import { checkPosition, type Position } from '../position.js';
 import type { StreamRecord } from '../record.js';
 import type { Stream } from '../stream.js';
-import { partsOf } from './checks.js';
+import { partsOf, warnIfTrimmed } from './checks.js';
 import { usableOf, Versions, type Mark, type Marks } from './versions.js';
 
 /** How long `run` waits for the positions in the database, in milliseconds. */
@@ -145,6 +145,10 @@ export class Projection<Written = unknown, Event = Written> {
     const closing = new AbortController();
     const announce = async (): Promise<never> => {
       const { signal } = closing;
+      if (!ready.has(version)) {
+        const start = await this.#log.call(signal, (info, signal) => this.#log.offsetsOf(info, 'start', signal));
+        warnIfTrimmed(this.#log, start, options);
+      }
       if (ready.has(version) && latest !== version) await this.#mark('started', version, signal);
       for (;;) {
         await this.#announce(version, maxLagMs, signal);

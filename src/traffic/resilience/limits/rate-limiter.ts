@@ -1,6 +1,7 @@
 import type { Clock } from '../../../base/core/clock.js';
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { warn } from '../../../base/core/report.js';
 import { checkClock } from '../../../base/core/system.js';
 import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
 import type { LimitAlgorithm, RateRule } from './algorithm.js';
@@ -60,6 +61,7 @@ export class RateLimiter implements Policy {
   #forgotten = 0;
   #allowed = 0;
   #refused = 0;
+  #hasWarned = false;
 
   /** @throws InvalidOptionError */
   constructor(options: RateLimiterOptions) {
@@ -119,7 +121,8 @@ export class RateLimiter implements Policy {
     if (Number.isNaN(now)) throw new InvalidOptionError('now', now, 'a time in milliseconds');
     if (!(calls >= 0 && calls <= burst)) checkNumber('calls', calls, { min: 0, max: burst });
     const at = this.#keys.placeOf(key, now);
-    const { numbers } = this.#keys;
+    const { numbers, forgotten } = this.#keys;
+    if (forgotten > 0 && !this.#hasWarned) this.#warnOfForgetting();
     if (this.#algorithm.waitMs(numbers, at, calls, now) > 0) {
       this.#refused++;
       return false;
@@ -181,6 +184,12 @@ export class RateLimiter implements Policy {
   status(): RateLimiterStatus {
     const { size: keys, forgotten } = this.#keys;
     return { allowed: this.#allowed, refused: this.#refused, keys, forgotten: this.#forgotten + forgotten };
+  }
+
+  #warnOfForgetting(): void {
+    this.#hasWarned = true;
+    const found = `a rate limiter has too many keys for maxKeys (${this.#maxKeys}), so limits may be reset early`;
+    warn({}, 'store-full', `${found}; raise maxKeys to twice the number of keys in a window`);
   }
 }
 

@@ -5,6 +5,7 @@ import { crc32 } from '../../../base/core/crc32.js';
 import { isQuorateError, OverloadedError } from '../../../base/core/errors.js';
 import { isPlain } from '../../../base/core/is-plain.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { warn } from '../../../base/core/report.js';
 import { checkClock } from '../../../base/core/system.js';
 import { RequestError } from '../../../io/requests/request.js';
 import type { CallContext, ServedCall } from '../call-context.js';
@@ -16,7 +17,7 @@ import type { Middleware } from '../middleware.js';
 export interface IdempotencyKeysOptions {
   /** How long a response is kept, in milliseconds from the start of its call. @defaultValue 86400000 (one day) */
   readonly ttlMs?: number;
-  /** The maximum number of stored responses. Beyond it, the oldest are dropped. @defaultValue 10000 */
+  /** The maximum number of stored responses. Beyond it, the oldest are dropped with a warning. @defaultValue 10000 */
   readonly maxKeys?: number;
   /**
    * Returns the owner of a key. Calls of different owners never share an answer, even with the same key.
@@ -83,10 +84,12 @@ export function idempotencyKeys(options: IdempotencyKeysOptions = {}): Middlewar
   const clock = checkClock(options.clock);
   const codec = messagePackCodec();
   const calls = new LinkedMap<string, Kept>();
+  const whenFull = `idempotencyKeys reached maxKeys (${maxKeys}) and drops keys before ttlMs, so a retry can run twice; raise maxKeys, or lower ttlMs`;
 
   const makeRoom = (now: number): void => {
     for (const { name, until, isOver } of calls.values()) {
       if (until > now && calls.size < maxKeys) break;
+      if (until > now && isOver) warn({}, 'store-full', whenFull);
       if (until <= now || isOver) calls.delete(name);
     }
     if (calls.size >= maxKeys) throw new OverloadedError('the store of idempotency keys', maxKeys);

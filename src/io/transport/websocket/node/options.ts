@@ -3,6 +3,7 @@ import { Server as HttpsServer } from 'node:https';
 import type { HostPort } from '../../../../base/core/address.js';
 import { InvalidOptionError } from '../../../../base/core/errors.js';
 import { checkList, checkOptionKeys, checkOptions } from '../../../../base/core/options.js';
+import { warnOfUnsetSecret } from '../../secrets.js';
 import { checkStreamOptions, milliseconds, STREAM_KEYS, type CheckedStreamOptions } from '../../stream/options.js';
 import { checkListen } from '../../tcp/address.js';
 import { checkTls, type CheckedTls, type TlsOptions } from '../../tcp/tls-options.js';
@@ -80,6 +81,7 @@ export function checkWebSocketOptions(options: WebSocketNodeTransportOptions): C
   if (tls !== undefined && WebSocket !== undefined) {
     throw new InvalidOptionError('WebSocket', WebSocket, 'left out when the option tls is set');
   }
+  warnOfUnsetSecret(options);
   return {
     stream: checkStreamOptions(options, checkAddress, PING_INTERVAL_MS),
     ...checkPlace(listen),

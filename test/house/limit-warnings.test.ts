@@ -1,0 +1,64 @@
+import { expect, it, vi } from 'vitest';
+import { forgetWarnings } from '../../src/base/core/report.js';
+import { RateLimiter } from '../../src/entries/resilience.js';
+import { idempotencyKeys } from '../../src/entries/rpc.js';
+import { openMemoryProjection, Projection } from '../../src/entries/stream.js';
+import { VirtualClock } from '../../src/entries/testing.js';
+import { checkGossipOptions } from '../../src/io/transport/gossip/options.js';
+import { checkTcpOptions } from '../../src/io/transport/tcp/options.js';
+import { checkUdpOptions } from '../../src/io/transport/udp/options.js';
+import { checkWebSocketOptions } from '../../src/io/transport/websocket/node/options.js';
+import { World } from '../services/stream/world.js';
+
+async function warningsOf(act: () => unknown): Promise<number> {
+  forgetWarnings();
+  using spy = vi.spyOn(process, 'emitWarning').mockReturnValue();
+  await act();
+  return spy.mock.calls.length;
+}
+
+it.each([
+  [9, 1],
+  [10, 0],
+])('idempotency keys of 10 ms, dropped after %i ms, warn %i times', async (age, count) => {
+  const clock = new VirtualClock();
+  const now = vi.spyOn(clock, 'now');
+  const handle = idempotencyKeys({ clock, maxKeys: 1, ttlMs: 10 })(() => 1);
+  const call = async () => {
+    for (const at of [0, 1, 2]) {
+      now.mockReturnValue(at * age);
+      await handle(1, { metadata: { 'idempotency-key': `k${at}` } } as never);
+    }
+  };
+  expect(await warningsOf(call)).toBe(count);
+});
+
+it('a rate limiter warns once beyond maxKeys', async () => {
+  const limiter = new RateLimiter({ limit: 1, windowMs: 1000, maxKeys: 2 });
+  const use = (...keys: string[]) => warningsOf(() => keys.map((key) => limiter.allow(key, 1, 0)));
+  expect([await use('a', 'b'), await use('c', 'd', 'e')]).toEqual([0, 1]);
+});
+
+it.each([checkTcpOptions, checkUdpOptions, checkGossipOptions, checkWebSocketOptions])(
+  '%o warns of an unset secret on an exposed port',
+  async (check) => {
+    const on = (host: string, more: object) =>
+      warningsOf(() => check({ id: 'a', cluster: 'c', listen: { host, port: 0 }, ...more }));
+    expect(await on('0.0.0.0', { secret: undefined })).toBe(1);
+    expect(await on('127.0.0.1', { secret: undefined })).toBe(0);
+    expect(await on('0.0.0.0', { secret: 's'.repeat(32) })).toBe(0);
+    expect(await on('0.0.0.0', {})).toBe(0);
+  },
+);
+
+it.each([true, false])('projections warn only if the stream is trimmed: %s', async (isTrimmed) => {
+  const world = new World();
+  const stream = world.open().stream('sales');
+  const { position } = await world.end(stream.append([{ key: 'a', data: { by: 1 } }]));
+  if (isTrimmed) await world.end(stream.trim(position));
+  const log = vi.fn();
+  await world.end(openMemoryProjection(stream, { initial: () => 0, evolve: () => 0, log }));
+  await world.end(new Projection(stream, 'sums').run(1, () => {}, { log }));
+  await world.run(100);
+  expect(log).toHaveBeenCalledTimes(isTrimmed ? 2 : 0);
+});
