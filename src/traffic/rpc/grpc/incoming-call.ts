@@ -1,7 +1,8 @@
 import { constants, type IncomingHttpHeaders, type OutgoingHttpHeaders, type ServerHttp2Stream } from 'node:http2';
+import type { Cancel } from '../../../base/core/clock.js';
 import { TimeoutError, type QuorateError } from '../../../base/core/errors.js';
 import type { Report } from '../../../base/core/report.js';
-import { Interruptible } from '../../../base/waiting/index.js';
+import { Interruptible, onDeadline } from '../../../base/waiting/index.js';
 import { RequestError } from '../../../io/requests/request.js';
 import type { ArrivedCall, Deliver, ServedStreams } from '../call-context.js';
 import { decodeValue, PROTOBUF_TYPE, unsupported, type MethodCodecs } from '../codecs.js';
@@ -104,6 +105,7 @@ export class IncomingCall implements ArrivedCall, ServedStreams {
   /** Has the server answer the call. Never rejects. @param deadline - on the clock of the server */
   async answer(deadline: number): Promise<void> {
     const server = this.#server;
+    let cancelRelease: Cancel | undefined;
     try {
       const route = server.route(this.path);
       this.#codecs = codecsOf(route, this.#fields['content-type']);
@@ -122,10 +124,17 @@ export class IncomingCall implements ArrivedCall, ServedStreams {
       this.#hasBegun = true;
       this.#streamsOutput = streamsOutput(route.stream);
       const deliver = this.#streamsOutput ? this.#deliverEnd : this.#deliver;
+      if (expectedBytes !== undefined)
+        cancelRelease = onDeadline(server.clock, RESERVED_MS, () => this.#releaseUnused());
       await server.answerBy(deliver, this.path, input, this);
     } catch (error) {
       this.#refuse(toldOf(error));
     }
+    cancelRelease?.();
+  }
+
+  #releaseUnused(): void {
+    if (this.#writing === undefined) this.#settings.sending.release(this);
   }
 
   /** Ends the call, whatever its handler does. */
@@ -150,7 +159,7 @@ export class IncomingCall implements ArrivedCall, ServedStreams {
 
   /** The same for a message that the client does not read. No status can follow half a message, so the stream is reset. */
   outputStalled(): void {
-    if (this.#writing === undefined) return; // the handler is slow, not the client
+    if (this.#writing === undefined) return; // the answer turned out small
     const reason = buffersFull(`a client stopped reading a large answer of ${this.path}`);
     this.end(reason);
     this.#stream.destroy(reason);
@@ -330,6 +339,9 @@ export class IncomingCall implements ArrivedCall, ServedStreams {
 const WITH_TRAILERS = { waitForTrailers: true, endStream: false, sendDate: false };
 
 const ENDED = new RequestError('cancelled', 'the call is over', { outcome: 'unknown' });
+
+/** How long a handler keeps the room for its expected answer. Slow ones, such as long polls, must not hold up others. */
+const RESERVED_MS = 100;
 
 function buffersFull(what: string): QuorateError {
   return new RequestError('overloaded', `the message buffers of the server are full, and ${what}; try again later`);

@@ -158,7 +158,7 @@ describe('answers', () => {
   it('of slow handlers lose their room, and their calls go on', async () => {
     await many(7, () => server.open('hang').sendAll(LARGE).readAll());
     expect(server.handled).toBe(5);
-    await pass(6000);
+    await pass(150);
     expect([server.handled, server.calls.size]).toEqual([7, 6]);
   });
 
