@@ -1,4 +1,4 @@
-import type { IncomingMessage } from 'node:http';
+import type { Agent, IncomingMessage } from 'node:http';
 import type * as Https from 'node:https';
 import { isOfBackground, onAbort } from '../../base/waiting/index.js';
 
@@ -13,13 +13,19 @@ type Request = Omit<Https.RequestOptions, 'signal'> & {
   readonly signal: AbortSignal | undefined;
 };
 
+/** What `node:https` and `node:http` have in common. */
+interface HttpModule {
+  readonly request: typeof Https.request;
+  readonly Agent: new (options: Https.AgentOptions) => Agent;
+}
+
 /** Sends requests by HTTP/1.1, so a request that is given up takes its connection with it. Follows no redirect. */
 export class HttpsClient {
-  readonly #https: typeof Https;
-  readonly #agent: Https.Agent;
+  readonly #https: HttpModule;
+  readonly #agent: Agent;
 
   /** @param https - the module `node:https`, which is not imported here so that browsers can load this file */
-  constructor(https: typeof Https, tls: Https.AgentOptions = {}) {
+  constructor(https: HttpModule, tls: Https.AgentOptions = {}) {
     this.#https = https;
     this.#agent = new https.Agent({ ...tls, keepAlive: true, timeout: IDLE_MS, rejectUnauthorized: true });
   }

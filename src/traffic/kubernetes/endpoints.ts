@@ -15,11 +15,11 @@ export interface KubernetesEndpointsOptions extends ReportOptions {
   readonly service: string;
   /**
    * The name of a port of the Service. The listed addresses have the matching port number of each pod, not the port
-   * number of the Service.
+   * number of the Service. For a headless Service without ports, give the number that its pods listen on.
    *
-   * @defaultValue the Service's port, if it has only one
+   * @defaultValue the Service's only TCP port, which stays in use when others are added
    */
-  readonly port?: string | undefined;
+  readonly port?: string | number | undefined;
   /** The namespace of the Service. @defaultValue the client's namespace */
   readonly namespace?: string | undefined;
   /**
@@ -96,7 +96,7 @@ export class KubernetesEndpoints implements AsyncIterable<readonly Endpoint[]>, 
       client,
       selection: { resource: ENDPOINT_SLICES, namespace: wanted.namespace, query },
       newCopy: () => new Slices(wanted),
-      changed: (slices) => this.#take(slices.join()),
+      changed: (slices) => this.#take(slices.join(this.#joined.port)),
       report: this.#report,
       signal: stop.signal,
     });
@@ -149,10 +149,10 @@ export class KubernetesEndpoints implements AsyncIterable<readonly Endpoint[]>, 
   }
 
   /** Reports a fault when it appears, not with each change while it lasts. */
-  #take({ servers = this.#joined.servers, faults }: Joined): void {
+  #take({ servers = this.#joined.servers, port = this.#joined.port, faults }: Joined): void {
     const { service, namespace } = this.#wanted;
     const before = new Set(this.#joined.faults);
-    this.#joined = { servers, faults };
+    this.#joined = { servers, port, faults };
     this.#feed.changed();
     for (const fault of faults.filter((one) => !before.has(one)))
       this.#report(
@@ -185,16 +185,12 @@ function checkWanted(options: KubernetesEndpointsOptions, client: KubernetesClie
   const { service, namespace = client.namespace, port, family, maxNodes = 16_384 } = options;
   if (family !== undefined && !['IPv4', 'IPv6'].includes(family))
     throw new InvalidOptionError('family', family, "'IPv4' or 'IPv6'");
-  if (typeof port === 'number')
-    throw new InvalidOptionError(
-      'port',
-      port,
-      "the name of a port of the Service, such as 'http', or left out if it has only one",
-    );
+  if (typeof port === 'number') checkNumber('port', port, { min: 1, max: 65_535 });
+  else if (port !== undefined) checkLabel('port', port);
   return {
     service: checkLabel('service', service),
     namespace: checkLabel('namespace', namespace),
-    port: port === undefined ? undefined : checkLabel('port', port),
+    port,
     family,
     maxNodes: checkNumber('maxNodes', maxNodes, { min: 1 }),
   };

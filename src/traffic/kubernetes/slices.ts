@@ -3,12 +3,13 @@ import { describeValue, MalformedError, QuorateError } from '../../base/core/err
 import type { Endpoint } from '../health/endpoint.js';
 import { fieldsOf, type Fields } from './answers.js';
 import type { Copy } from './list-watch.js';
+import { choosePort, portFault, type Port } from './ports.js';
 
 /** Which servers are wanted of a Service. */
 export interface Wanted {
   readonly service: string;
   readonly namespace: string;
-  readonly port: string | undefined;
+  readonly port: string | number | undefined;
   readonly family: 'IPv4' | 'IPv6' | undefined;
   readonly maxNodes: number;
 }
@@ -23,8 +24,7 @@ interface Pod {
 /** What is kept of an EndpointSlice. */
 interface Slice {
   readonly family: unknown;
-  /** By name, which is empty for the only port of a Service. */
-  readonly ports: ReadonlyMap<string, number>;
+  readonly ports: readonly Port[];
   readonly pods: readonly Pod[];
   /** Also those that cannot take requests. */
   readonly hasEndpoints: boolean;
@@ -37,7 +37,11 @@ export interface Joined {
   /** `undefined` if the options do not fit the Service, so that there is no telling. */
   readonly servers: readonly Endpoint[] | undefined;
   readonly faults: readonly string[];
+  /** The port of the servers. */
+  readonly port?: Port | undefined;
 }
+
+const NO_SLICES = 'has no EndpointSlices; check its name and its namespace. An ExternalName has none: use its DNS name';
 
 /** The EndpointSlices of one Service. */
 export class Slices implements Copy {
@@ -66,11 +70,11 @@ export class Slices implements Copy {
     this.#byName.delete(name);
   }
 
-  /** O(n log n). */
-  join(): Joined {
-    const { port, family } = this.#wanted;
+  /** O(n log n). @param before - the port in use */
+  join(before?: Port): Joined {
+    const { port: wanted, family } = this.#wanted;
     const all = [...this.#byName.keys()].sort().map((name) => this.#byName.get(name)!);
-    if (all.length === 0) return { servers: [], faults: ['has no EndpointSlices; check its name and its namespace'] };
+    if (all.length === 0) return { servers: [], faults: [NO_SLICES] };
     const faults = all.flatMap(({ fault }) => fault ?? []);
     if (all.every(({ pods }) => pods.length === 0)) return { servers: [], faults };
 
@@ -82,11 +86,12 @@ export class Slices implements Copy {
       return { servers: undefined, faults: [...faults, `has no ${chosen} addresses; change family`] };
 
     // Also of slices without ready pods: which port is meant must not depend on which pods are ready.
-    const names = [...new Set(all.flatMap(({ ports }) => [...ports.keys()]))].sort();
-    const name = port ?? (names.length === 1 ? names[0] : undefined);
-    if (name === undefined || !names.includes(name))
-      return { servers: undefined, faults: [...faults, portFault(port, names)] };
-    return { servers: serversOf(slices, name), faults };
+    const ports = all.flatMap((slice) => slice.ports);
+    if (ports.length === 0 && typeof wanted === 'number') return { servers: serversOf(slices, () => wanted), faults };
+    const port = choosePort(ports, wanted, before);
+    if (port === undefined) return { servers: undefined, faults: [...faults, portFault(ports, wanted)] };
+    const numberIn = (slice: Slice): number | undefined => slice.ports.find(({ name }) => name === port.name)?.number;
+    return { servers: serversOf(slices, numberIn), faults, port };
   }
 }
 
@@ -95,20 +100,13 @@ function sizeOf(slice: Slice | undefined): number {
   return slice === undefined ? 0 : Math.max(slice.pods.length, 1);
 }
 
-function portFault(port: string | undefined, names: readonly string[]): string {
-  if (names.length === 0) return 'has no port; add one to it';
-  if (names.length === 1 && names[0] === '') return 'has one port, without a name; leave out the option port';
-  const has = port === undefined ? 'has several ports' : `has no port named ${port}`;
-  return `${has}; set port to one of ${names.map(describeValue).join(', ')}`;
-}
-
 /** A pod can be in two slices while it moves. Pods of different versions can have different numbers for a port, or lack it. */
-function serversOf(slices: readonly Slice[], portName: string): readonly Endpoint[] {
+function serversOf(slices: readonly Slice[], numberIn: (slice: Slice) => number | undefined): readonly Endpoint[] {
   const byNode = new Map<string, Pod>();
-  for (const { ports, pods } of slices) {
-    const port = ports.get(portName);
+  for (const slice of slices) {
+    const port = numberIn(slice);
     if (port === undefined) continue;
-    for (const pod of pods) {
+    for (const pod of slice.pods) {
       const node = formatAddress(pod.host, port);
       if (byNode.get(node)?.isTerminating !== false) byNode.set(node, pod);
     }
@@ -127,10 +125,11 @@ function readSlice(name: string, object: Fields): Slice {
   const leaveOut = (what: string, value: unknown): undefined =>
     void (fault ??= `has the unusable ${what} ${describeValue(value)} in the EndpointSlice ${name}; it is left out`);
 
-  const ports = new Map<string, number>();
-  for (const { name: portName, port } of listOf(name, object, 'ports')) {
+  const ports: Port[] = [];
+  for (const { name: portName, port, protocol } of listOf(name, object, 'ports')) {
     const isValid = typeof port === 'number' && Number.isInteger(port) && port >= 1 && port <= 65_535;
-    if (isValid) ports.set(typeof portName === 'string' ? portName : '', port);
+    const isTcp = (protocol ?? 'TCP') === 'TCP';
+    if (isValid) ports.push({ name: typeof portName === 'string' ? portName : '', number: port, isTcp });
     else leaveOut('port', port);
   }
   const pods: Pod[] = [];

@@ -34,7 +34,7 @@ describe('the servers of a Service', () => {
     const { lists, errors } = await follow([]);
     expect(lists).toEqual([[]]);
     expect(errors.map(({ message }) => message)).toEqual([
-      'the Service stock in the namespace shop has no EndpointSlices; check its name and its namespace',
+      'the Service stock in the namespace shop has no EndpointSlices; check its name and its namespace. An ExternalName has none: use its DNS name',
     ]);
   });
 });
@@ -105,6 +105,27 @@ describe('the address family', () => {
 });
 
 describe('the port', () => {
+  it.each([
+    ['its name', { http: 80 }, undefined],
+    ['its number, if it had no name', { '': 8080 }, undefined],
+    ['its name, if it was given as a number', { http: 80 }, 80],
+  ])('stays in use when others are added, by %s', async (_, first, port) => {
+    const { api, nodes, errors } = await follow([withPorts('a', ['10.0.0.1'], first)], { port });
+    await api.emit('MODIFIED', slice('a', null, { ports: null }));
+    await api.emit('MODIFIED', withPorts('a', ['10.0.0.2'], { admin: 81, http: 8080, metrics: 9090 }));
+    expect([nodes(), errors]).toEqual([['10.0.0.2:8080'], []]);
+  });
+
+  const udp = { name: 'dns', port: 53, protocol: 'UDP' };
+  it.each([
+    ['the only one of TCP', [udp, { name: 'http', port: 80, protocol: 'TCP' }], undefined, 80],
+    ['the only one of any protocol', [udp], undefined, 53],
+    ['the given number, if the Service has none', null, 7000, 7000],
+  ])('is %s', async (_, ports, port, expected) => {
+    const { nodes } = await follow([slice('a', ['10.0.0.1'], { ports })], { port });
+    expect(nodes()).toEqual([`10.0.0.1:${expected}`]);
+  });
+
   it('is found by name in each slice, and slices without it are left out', async () => {
     const { nodes, errors } = await follow(
       [
@@ -126,6 +147,7 @@ describe('the port', () => {
     [undefined, [{ http: 80, admin: 81 }], 'has several ports; set port to one of "admin", "http"'],
     [undefined, [{ http: 80 }, { admin: 81 }], 'has several ports'],
     ['http', [{ '': 80 }], 'leave out the option port'],
+    [80, [{ http: 8080 }], 'has no pod that listens on port 80'],
     [undefined, [{}], 'has no port; add one'],
   ])('%s is not guessed among %j', async (port, ports, advice) => {
     const slices = ports.map((one, n) => withPorts(`s${n}`, ['10.0.0.1'], one as Record<string, number>));
@@ -189,7 +211,8 @@ describe('kubernetesEndpoints', () => {
     ['service', 'stock,tier=web'],
     ['service', 'stock.shop.svc'],
     ['namespace', '..'],
-    ['port', 80],
+    ['port', 0],
+    ['port', 65_536],
     ['family', 'ipv4'],
     ['maxNodes', 0],
     ['watchMs', 999],

@@ -1,4 +1,4 @@
-import { formatAddress } from '../../../base/core/address.js';
+import { formatAddress, isLoopback } from '../../../base/core/address.js';
 import type { Clock } from '../../../base/core/clock.js';
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
@@ -13,7 +13,7 @@ import { createHttpsSender } from './https.js';
 export interface KubernetesOptions extends ReportOptions {
   /**
    * The `https://` URL of the API server. If you set it, the files of the service account are read only if you also set
-   * `serviceAccountFolder`.
+   * `serviceAccountFolder`. For `kubectl proxy` it may be `http://` on loopback, which needs no token.
    *
    * @defaultValue the URL built from the environment variables `KUBERNETES_SERVICE_HOST` and `KUBERNETES_SERVICE_PORT`
    */
@@ -77,7 +77,7 @@ export async function connectKubernetes(options: KubernetesOptions = {}): Promis
     'namespace',
     options.namespace ?? (await files?.read('namespace', checkLabel)) ?? 'default',
   );
-  const connection = { credentials: await credentialsOf(options, files), ...createHttpsSender(url) };
+  const connection = { credentials: await credentialsOf(url, options, files), ...createHttpsSender(url) };
   return new KubernetesClient({ url, namespace, connection, timeoutMs, maxAnswerBytes, clock });
 }
 
@@ -91,9 +91,11 @@ function filesOf(options: KubernetesOptions, clock: Clock): AccountFiles | undef
 }
 
 async function credentialsOf(
+  url: string,
   options: KubernetesOptions,
   files: AccountFiles | undefined,
 ): Promise<ApiConnection['credentials']> {
+  if (url.startsWith('http:') && options.token === undefined) return async () => ({ token: '', ca: undefined });
   const givenCa = options.ca === undefined ? undefined : checkAuthority('ca', options.ca);
   const token =
     options.token === undefined && files ? await files.follow('token', checkToken) : givenToken(options.token!);
@@ -116,7 +118,12 @@ function urlOfPod(): string {
 /** It may have a path, as proxies in front of several clusters need. */
 function checkUrl(option: string, value: string): string {
   const url = URL.canParse(value) ? new URL(value) : undefined;
-  if (url?.protocol === 'https:' && url.href === url.origin + url.pathname) return url.href.replace(/\/+$/, '');
+  if (url !== undefined && isPrivate(url) && url.href === url.origin + url.pathname)
+    return url.href.replace(/\/+$/, '');
   const shown = /[@?#]/.test(String(value)) ? 'a URL with a user or a query' : value;
-  throw new InvalidOptionError(option, shown, 'a URL such as https://10.0.0.1:6443');
+  throw new InvalidOptionError(option, shown, 'a URL such as https://10.0.0.1:6443, or http:// on loopback');
+}
+
+function isPrivate({ protocol, hostname }: URL): boolean {
+  return protocol === 'https:' || (protocol === 'http:' && isLoopback(hostname.replace(/[[\]]/g, '')));
 }

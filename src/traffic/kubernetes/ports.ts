@@ -1,0 +1,42 @@
+import { describeValue } from '../../base/core/errors.js';
+
+/** A port of an EndpointSlice. */
+export interface Port {
+  /** Empty for the only port of a Service, if that has no name. */
+  readonly name: string;
+  readonly number: number;
+  readonly isTcp: boolean;
+}
+
+/**
+ * Chooses among the ports of all slices of a Service; `undefined` if that would be a guess.
+ *
+ * @param wanted - the option `port`
+ * @param before - the port in use. It is also known by its number, since it must get a name when a second one is added
+ */
+export function choosePort(
+  ports: readonly Port[],
+  wanted: string | number | undefined,
+  before?: Port,
+): Port | undefined {
+  const tcp = ports.filter(({ isTcp }) => isTcp);
+  const named = (name?: string): Port | undefined => ports.find((port) => port.name === name);
+  const numbered = (number?: number): Port | undefined => [...tcp, ...ports].find((port) => port.number === number);
+  if (typeof wanted === 'string') return named(wanted);
+  if (wanted !== undefined) return numbered(wanted) ?? named(before?.name);
+  return named(before?.name) ?? numbered(before?.number) ?? onlyOf(tcp) ?? onlyOf(ports);
+}
+
+/** Why {@link choosePort} found none, and the remedy. */
+export function portFault(ports: readonly Port[], wanted: string | number | undefined): string {
+  const names = [...new Set(ports.map(({ name }) => name))].sort();
+  if (names.length === 0) return 'has no port; add one to it, or set port to the number that its pods listen on';
+  if (names.length === 1 && names[0] === '') return 'has one port, without a name; leave out the option port';
+  const remedy = `set port to one of ${names.map(describeValue).join(', ')}`;
+  if (typeof wanted === 'number') return `has no pod that listens on port ${wanted}; ${remedy}`;
+  return `${wanted === undefined ? 'has several ports' : `has no port named ${wanted}`}; ${remedy}`;
+}
+
+function onlyOf(ports: readonly Port[]): Port | undefined {
+  return ports.every(({ name }) => name === ports[0]!.name) ? ports[0] : undefined;
+}
