@@ -23,6 +23,7 @@ const engines = {
   nats: { files: ['nats-server'], debian: ['nats-server'] },
   kafka: { files: ['gcc', '/usr/include/librdkafka/rdkafka_mock.h'], debian: ['gcc', 'libc6-dev', 'librdkafka-dev'] },
   postgres: { files: ['postgres', 'initdb'], debian: ['postgresql'] },
+  patroni: { files: ['patroni'], debian: ['patroni', 'python3-etcd'] },
   pgbouncer: { files: ['pgbouncer'], debian: ['pgbouncer'] },
   mariadb: { files: ['mariadbd', 'my_print_defaults'], debian: ['mariadb-server-core', 'mariadb-client-core'] },
   mysql: { files: ['mysqld'], conda: 'mysql-server' },

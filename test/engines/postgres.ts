@@ -28,7 +28,7 @@ export interface PostgresSetup {
 }
 
 /** The ids of Debian's user `postgres`: the server refuses to run as root. */
-async function user(): Promise<{ readonly uid?: number; readonly gid?: number }> {
+export async function postgresUser(): Promise<{ readonly uid?: number; readonly gid?: number }> {
   if (process.getuid?.() !== 0) return {};
   const idOf = async (flag: string): Promise<number> => Number((await run('id', [flag, 'postgres'])).stdout);
   return { uid: await idOf('-u'), gid: await idOf('-g') };
@@ -41,7 +41,7 @@ async function user(): Promise<{ readonly uid?: number; readonly gid?: number }>
  */
 export async function startPostgres(isDurable = false, setup: PostgresSetup = {}): Promise<PostgresServer> {
   const port = setup.port ?? (await freePorts(1))[0]!;
-  const as = await user();
+  const as = await postgresUser();
   const fsync = `fsync=${isDurable ? 'on' : 'off'}`;
   const server = await startServer({
     command: findProgram('postgres')!,
@@ -146,7 +146,7 @@ export async function startReplicated(mode: 'sync' | 'async') {
 /** Starts PgBouncer before a server. It gives each transaction any of its connections. */
 export async function startPgbouncer(serverPort: number): Promise<PostgresServer> {
   const [port] = (await freePorts(1)) as [number];
-  const as = await user();
+  const as = await postgresUser();
   const lines = [
     ...['[databases]', `postgres = host=127.0.0.1 port=${serverPort} user=postgres`, '[pgbouncer]'],
     ...['listen_addr = 127.0.0.1', `listen_port = ${port}`, 'unix_socket_dir =', 'auth_type = any'],

@@ -20,6 +20,7 @@ import type { StateCall } from './command.js';
 import type { Gate } from './command-service.js';
 import type { AnyState, Calls, LocalQueries } from './define.js';
 import type { CollectionMachine } from './machine.js';
+import type { Peers } from './peers.js';
 import type { LogReplicaOptions, Replica, ReplicaNode, StateStatus } from './replica.js';
 import { openStateRequests, roomOf, StateService } from './service.js';
 import { Upkeep } from './upkeep.js';
@@ -68,6 +69,7 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
   readonly news: () => AbortSignal;
   /** See `WithRoom`. */
   readonly roomBytes: number;
+  readonly peers: Peers;
   readonly #settings: CheckedSettings;
   readonly #parts: ReplicaParts<Node>;
   readonly #upkeep: Upkeep;
@@ -123,6 +125,7 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
       self,
       leader: () => node.status().leader,
     }));
+    this.peers = peers;
     this.news = route.news;
     this.roomBytes = roomOf(transport, settings.group);
     const caller = (this.#caller = new Caller({

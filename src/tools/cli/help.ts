@@ -17,6 +17,7 @@ const CLUSTER = `  quorate cluster start --id ID --directory DIRECTORY --member 
       --http-host ADDRESS     serves them on this address, such as 0.0.0.0; needs --token-file
       --etcd-port PORT        also serves etcd clients, by gRPC and JSON, on loopback
       --etcd-host ADDRESS     serves them on this address, such as 0.0.0.0; needs --token-file or --etcd-ca-file
+      --etcd-url URL          the URL that clients of etcd are told for this member, such as https://a.example:2379
       --etcd-cert-file FILE   serves them over TLS with this certificate; needs --etcd-key-file
       --etcd-key-file FILE    the private key of that certificate
       --etcd-ca-file FILE     clients of etcd need a certificate of this authority, in place of the token

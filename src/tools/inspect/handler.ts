@@ -62,7 +62,8 @@ export class Handler {
     if (isProbe(path))
       return this.#probe(path.slice(1) as Probe, isOurs ? request.headers.get('accept') : null, isOurs);
     if (!isOurs) {
-      const remedy = 'add the name to the option hosts of the inspection, or use the IP address';
+      const remedy =
+        'add the name to the option hosts of the inspection (--allow-host on the command line), or use the IP address';
       return refuse(403, 'wrong-host', `requests for the host ${host} are not answered; ${remedy}`);
     }
     const file = pageFile(path);

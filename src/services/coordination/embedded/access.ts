@@ -12,6 +12,7 @@ import { keepNews, type StoreOptions } from '../background.js';
 import { createStore, STORE_KEYS } from '../create-store.js';
 import type { CoordinationStore } from '../store.js';
 import { retryCall, signalOf } from '../waits.js';
+import type { ClientUrls } from './client-urls.js';
 import { EmbeddedEngine } from './engine.js';
 import type { Row } from './rows.js';
 import type { StoreStatus } from './service.js';
@@ -28,6 +29,8 @@ export interface StoreAccess extends WithNews, WithRoom {
   watch(request: WatchRequest, signal?: AbortSignal): Promise<WatchAnswer>;
   /** What the changes of some revisions replaced: see `rowsBefore`. Only a member has it. */
   readonly rowsBefore?: (after: number, last: number) => readonly (Row | null)[] | null;
+  /** Only a member has them. */
+  readonly clientUrls?: ClientUrls;
   /** Grants a lease, and resolves with its id. */
   grant(ttlMs: number, signal?: AbortSignal): Promise<string>;
   /** Renews leases. Resolves with the TTL of each in milliseconds; 0 for one that is gone. */

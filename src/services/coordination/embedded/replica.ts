@@ -157,6 +157,7 @@ export async function serveStore<Node extends ReplicaNode>(
     with: (settings) => replica.with(settings),
     watch: (request, signal) => opened.watch(request, signal),
     rowsBefore: (after, last) => replica.local.rowsBefore(after, last),
+    clientUrls: opened.clientUrls,
     grant: granting(replica, random),
     renew: (renew, signal) => replica.ask({ renew }, { signal, idempotent: true }) as Promise<readonly number[]>,
     left: (left) => replica.ask({ left }, { idempotent: true }) as Promise<readonly number[]>,

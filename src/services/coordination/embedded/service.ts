@@ -8,6 +8,7 @@ import { clusterStatusOf, type MemberStatus } from '../../../replication/state/c
 import { onNodeFailure } from '../../../replication/log/node-failure.js';
 import type { LogReplica } from '../../../replication/state/log-replica.js';
 import type { Replica, ReplicaNode } from '../../../replication/state/replica.js';
+import { CLIENT_URLS, ClientUrls } from './client-urls.js';
 import { LeaseKeeper, type LeaseKeeperOptions } from './lease-keeper.js';
 import { pageOfChanges } from './pages.js';
 import { Room } from './room.js';
@@ -62,6 +63,7 @@ export interface StoreServiceOptions extends Pick<LeaseKeeperOptions, 'clock' | 
 
 /** What a member does for a store besides its state: watches, leases and its limit. */
 export class StoreService {
+  readonly clientUrls: ClientUrls;
   readonly #replica: Replica<typeof storeState, ReplicaNode>;
   readonly #hub: WatchHub;
   readonly #keeper: LeaseKeeper;
@@ -81,6 +83,7 @@ export class StoreService {
     this.#hub = new WatchHub(replica.local, options.clock);
     this.#keeper = new LeaseKeeper({ ...options, replica, upkeep: this.#upkeep });
     const inside = replica as LogReplica<typeof storeState, ReplicaNode>;
+    this.clientUrls = new ClientUrls(inside.peers);
     const callsIn = inside.newCallsIn.bind(inside);
     const room = new Room({ local: replica.local, limit, leads: () => this.#leads, callsIn });
     inside.guard((command, propose) => room.admit(command, propose));
@@ -98,7 +101,8 @@ export class StoreService {
   }
 
   /** Answers a {@link StoreRequest} from outside. */
-  answer(body: unknown, signal?: AbortSignal): Promise<WatchAnswer | number[]> | StoreStatus {
+  answer(body: unknown, signal?: AbortSignal): Promise<WatchAnswer | number[]> | StoreStatus | string[] {
+    if (body === CLIENT_URLS) return [...this.clientUrls.own].flatMap((urlOf) => urlOf() ?? []);
     const request = parse(body);
     if (request === 'status') return this.#status();
     if ('renew' in request) return this.#keeper.renew(request.renew);

@@ -73,7 +73,7 @@ export class EtcdCalls {
     if (revision === compactedOf(head) && revision > 0) throw new QuorateError('compacted', 'it is compacted already');
     checkReadable(head, revision);
     if (revision - 1 > FIRST_REVISION) await this.#linearizable.compact(revision - 1); // a watch can still begin at it
-    return this.#answer();
+    return this.answer();
   }
 
   async grant(fields: Fields): Promise<Answer> {
@@ -81,7 +81,7 @@ export class EtcdCalls {
     if (TTL > MAX_TTL) throw new QuorateError('out-of-range', 'etcdserver: too large lease TTL');
     const wanted = fields.id('ID');
     const ID = await (wanted === '' ? this.#access.grant(TTL * 1000) : this.#linearizable.grant(TTL * 1000, wanted));
-    return this.#answer({ ID, TTL });
+    return this.answer({ ID, TTL });
   }
 
   async revoke(fields: Fields): Promise<Answer> {
@@ -103,9 +103,9 @@ export class EtcdCalls {
   async timeToLive(fields: Fields, signal?: AbortSignal): Promise<Answer> {
     const [ID, calls] = [fields.id('ID'), this.#reads(signal)];
     const [[left], [ttlMs]] = await Promise.all([this.#access.left([ID]), calls.ttls([ID])]);
-    if (ttlMs === 0 || left! < 0) return this.#answer({ ID, TTL: -1 });
+    if (ttlMs === 0 || left! < 0) return this.answer({ ID, TTL: -1 });
     const keys = fields.flag('keys') ? await calls.leaseKeys(ID) : [];
-    return this.#answer({ ID, TTL: secondsOf(left!), grantedTTL: secondsOf(ttlMs!), keys });
+    return this.answer({ ID, TTL: secondsOf(left!), grantedTTL: secondsOf(ttlMs!), keys });
   }
 
   async leases(_: Fields, signal?: AbortSignal): Promise<Answer> {
@@ -114,12 +114,17 @@ export class EtcdCalls {
     for (let some = await calls.leasesAfter(0); some.length > 0; some = await calls.leasesAfter(some.at(-1)![0])) {
       for (const [, ID] of some) leases.push({ ID });
     }
-    return this.#answer({ leases });
+    return this.answer({ leases });
   }
 
   /** Resolves when a majority of the members works. */
   async checkHealth(): Promise<void> {
     await this.#linearizable.head();
+  }
+
+  /** An answer at the revision that the nearest member has. */
+  async answer(fields?: object): Promise<Answer> {
+    return answerAt((await this.#local.head()).revision, fields);
   }
 
   #reads(signal: AbortSignal | undefined, isLocal = false): StoreCalls {
@@ -131,10 +136,6 @@ export class EtcdCalls {
     const transaction = { compare: [], success: [operation], failure: [] };
     const { results, revision } = await runTransaction(this.#store, this.#linearizable, transaction);
     return fromOperation(results[0]!, revision);
-  }
-
-  async #answer(fields?: object): Promise<Answer> {
-    return answerAt((await this.#local.head()).revision, fields);
   }
 }
 

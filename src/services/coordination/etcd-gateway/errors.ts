@@ -6,6 +6,25 @@ export function malformed(message: string): QuorateError {
   return new QuorateError('malformed', `etcdserver: ${message}`);
 }
 
+/** The server lacks a feature. It reaches the client with this status of gRPC, and with its message as it is. */
+class NotServedError extends QuorateError {
+  readonly status: number;
+
+  constructor(status: number, message: string) {
+    super('not-supported', message);
+    this.status = status;
+  }
+}
+
+export function unimplemented(what: string, remedy: string): QuorateError {
+  return new NotServedError(12, `quorate does not implement ${what} of etcd's API; ${remedy}`);
+}
+
+/** With these words, a client that has a password goes on without it. */
+export function noAuthentication(): QuorateError {
+  return new NotServedError(9, 'etcdserver: authentication is not enabled');
+}
+
 /** An error in the form that etcd clients receive. */
 export interface Refusal {
   /** A gRPC status code. */
@@ -36,6 +55,7 @@ const statuses = new Map([
 
 /** What to answer for an error that says no to a request; `undefined` for one that says that the store cannot answer. */
 export function refusalOf(error: unknown): Refusal | undefined {
+  if (error instanceof NotServedError) return { code: error.status, text: error.message };
   const { code: name = '', message = '' } = Object(error) as Partial<QuorateError>;
   const [text, code] = [etcdTexts.get(name), statuses.get(name)];
   if (text !== undefined) return { code: meaningOf(error).grpc, text };

@@ -11,6 +11,12 @@ export abstract class Fields {
   /** Bytes, as a binary text. */
   abstract bytes(name: string): string;
 
+  /** A string of ASCII characters. */
+  text(name: string): string {
+    const value = this.get(name);
+    return typeof value === 'string' ? value : this.bytes(name);
+  }
+
   /** A number of 64 bits. */
   abstract integer(name: string): bigint;
 

@@ -3,14 +3,16 @@ import { isQuorateError } from '../../../base/core/errors.js';
 import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { decoder, encoder } from '../../../base/core/utf8.js';
 import { linkAbort } from '../../../base/waiting/index.js';
+import { hostOf } from '../../../traffic/http/other-sites.js';
 import type { CoordinationStore } from '../store.js';
 import type { Answer } from './answers.js';
-import { EtcdCalls, type UnaryCall } from './calls.js';
+import { EtcdCalls } from './calls.js';
 import { MAX_REQUEST_BYTES } from './checks.js';
 import { malformed, refusalOf } from './errors.js';
 import type { Fields } from './fields.js';
 import { Guard, type GatewayOptions } from './guard.js';
 import { JsonFields, parseObjects, toJson } from './json.js';
+import { etcdMethods, type Method, type Methods } from './methods.js';
 import { toWatchRequest, type WatchStreamRequest } from './requests.js';
 import { WatchStream } from './watch-stream.js';
 
@@ -19,6 +21,9 @@ export type GatewayHandler = (request: Request) => Promise<Response>;
 
 /** The largest body, in bytes: base64 and JSON add to a request. */
 const MAX_BODY_BYTES = 2 * MAX_REQUEST_BYTES;
+
+/** The largest body without the token: enough for a login. */
+const MAX_ANONYMOUS_BYTES = 16 * 1024;
 
 /** How many requests the body of `/v3/watch` may have. */
 const MAX_WATCH_REQUESTS = 1000;
@@ -35,68 +40,69 @@ const MAX_WATCH_REQUESTS = 1000;
 export function etcdGateway(store: CoordinationStore, options: GatewayOptions = {}): GatewayHandler {
   checkOptionKeys('etcdGateway', checkOptions('options', options), 'hosts token');
   const guard = new Guard(options);
-  return jsonGateway(new EtcdCalls(store), guard);
+  const calls = new EtcdCalls(store);
+  return jsonGateway({ calls, guard, methods: etcdMethods(calls, guard) });
 }
 
-/** The calls of etcd in JSON. @param stopping - ends the answers of watches */
-export function jsonGateway(calls: EtcdCalls, guard: Guard, stopping?: AbortSignal): GatewayHandler {
-  return async (request) => {
-    try {
-      await guard.check(request);
-      return await answer(calls, request, stopping);
-    } catch (error) {
-      return refuse(error);
-    }
+/** What a gateway is made of. */
+interface GatewayParts {
+  readonly calls: EtcdCalls;
+  readonly guard: Guard;
+  readonly methods: Methods;
+  /** Ends the answers of watches. */
+  readonly stopping?: AbortSignal;
+}
+
+/** Serves the methods of etcd in JSON. */
+export function jsonGateway(parts: GatewayParts): GatewayHandler {
+  const methods = Object.values(parts.methods).flatMap((service) => Object.values(service));
+  const byPath = new Map<string, Method>(
+    methods.flatMap((one) => one.paths.map((path) => [`/v3/${path}`, one] as const)),
+  );
+  const route = async (request: Request): Promise<Response> => {
+    const path = new URL(request.url).pathname.replace(/^\/v3beta\//, '/v3/');
+    const method = byPath.get(path);
+    const isAnonymous = await parts.guard.check(request, request.method === 'GET' || method?.isOpenInJson === true);
+    if (request.method === 'GET') return (await answerGet(parts.calls, path)) ?? notFound('GET', path, byPath.keys());
+    if (request.method !== 'POST') return Response.json({ error: 'Method Not Allowed', code: 12 }, { status: 501 });
+    return method === undefined
+      ? notFound('POST', path, byPath.keys())
+      : answerPost(parts, method, request, isAnonymous);
   };
+  return (request) => route(request).catch(refuse);
 }
 
-async function answer(calls: EtcdCalls, request: Request, stopping: AbortSignal | undefined): Promise<Response> {
-  const path = new URL(request.url).pathname.replace(/^\/v3beta\//, '/v3/');
-  if (request.method === 'GET') return answerGet(calls, path);
-  if (request.method !== 'POST') return Response.json({ error: 'Method Not Allowed', code: 12 }, { status: 501 });
-  const call = paths[path];
-  if (call === undefined && !STREAMS.includes(path)) return notFound('POST', path);
-  const text = decoder.decode(await readBody(request.body, MAX_BODY_BYTES, 'send less at once'));
-  const objects = parseObjects(text);
+async function answerPost(
+  { calls, stopping }: GatewayParts,
+  { answer }: Method,
+  request: Request,
+  isAnonymous: boolean,
+): Promise<Response> {
+  const maxBytes = isAnonymous ? MAX_ANONYMOUS_BYTES : MAX_BODY_BYTES;
+  const objects = parseObjects(decoder.decode(await readBody(request.body, maxBytes, 'send less at once')));
   const { signal } = request;
-  if (call !== undefined) return Response.json(toJson(await calls[call](objects[0] ?? new JsonFields({}), signal)));
-  if (path === '/v3/watch') {
+  if (answer === 'keepAlive')
+    return new Response((await calls.keepAlive(objects, signal)).map(lineOf).join(''), { headers: JSON_TYPE });
+  if (answer === 'watch') {
     const requests = toWatchRequests(objects);
     const open = (over: AbortSignal): AsyncGenerator<Answer> => new WatchStream(calls.feed, over).answerAll(requests);
     return lines(open, signal, stopping);
   }
-  return new Response((await calls.keepAlive(objects, signal)).map(lineOf).join(''), { headers: JSON_TYPE });
+  const caller = { host: hostOf(request), signal, isAnonymous };
+  return Response.json(toJson(await answer(objects[0] ?? new JsonFields({}), caller)));
 }
 
 const JSON_TYPE = { 'content-type': 'application/json' };
 
-const paths: Readonly<Record<string, UnaryCall | undefined>> = {
-  '/v3/kv/range': 'range',
-  '/v3/kv/put': 'put',
-  '/v3/kv/deleterange': 'deleteRange',
-  '/v3/kv/txn': 'txn',
-  '/v3/kv/compaction': 'compact',
-  '/v3/lease/grant': 'grant',
-  '/v3/lease/revoke': 'revoke',
-  '/v3/kv/lease/revoke': 'revoke',
-  '/v3/lease/timetolive': 'timeToLive',
-  '/v3/kv/lease/timetolive': 'timeToLive',
-  '/v3/lease/leases': 'leases',
-  '/v3/kv/lease/leases': 'leases',
-};
-
-/** The paths that take several requests in one body. */
-const STREAMS = ['/v3/lease/keepalive', '/v3/watch'];
-
-async function answerGet(calls: EtcdCalls, path: string): Promise<Response> {
+async function answerGet(calls: EtcdCalls, path: string): Promise<Response | undefined> {
   if (path === '/version') return Response.json({ etcdserver: '3.4.0', etcdcluster: '3.4.0' });
-  if (path !== '/health') return notFound('GET', path);
+  if (path !== '/health') return undefined;
   await calls.checkHealth();
   return Response.json({ health: 'true' });
 }
 
-function notFound(method: string, path: string): Response {
-  const known = `POST ${[...Object.keys(paths), ...STREAMS].join(', ')}, and GET /version, /health`;
+function notFound(method: string, path: string, paths: Iterable<string>): Response {
+  const known = `POST ${[...paths].join(', ')}, and GET /version, /health`;
   const message = `this gateway does not have ${method} ${path}; it has ${known}`;
   return Response.json({ error: message, message, code: 5 }, { status: 404 });
 }
@@ -116,6 +122,7 @@ const statuses: Readonly<Record<number, number | undefined>> = {
   7: 403,
   8: 429,
   9: 412,
+  12: 501,
   13: 500,
   14: 503,
   16: 401,

@@ -2,6 +2,7 @@ import { QuorateError } from '../../../base/core/errors.js';
 import { Hosts } from '../../../traffic/http/hosts.js';
 import { checkOrigin, hostOf, isFromBrowser } from '../../../traffic/http/other-sites.js';
 import { Tokens, type Token } from '../../../traffic/http/tokens.js';
+import { malformed, noAuthentication } from './errors.js';
 
 /** Options of `etcdGateway`. */
 export interface GatewayOptions {
@@ -14,7 +15,8 @@ export interface GatewayOptions {
   readonly hosts?: Iterable<string> | undefined;
   /**
    * The secret that clients must send in the `Authorization` header, with or without `Bearer`. Give at least 16 random
-   * characters, or a record of such secrets by name. `/health` and `/version` need no token.
+   * characters, or a record of such secrets by name. It is also the password of any user. `/health`, `/version` and
+   * the list of members in JSON need no token.
    *
    * @defaultValue none: all programs that can connect may read and write
    */
@@ -40,19 +42,31 @@ export class Guard {
     return this.#tokens.exist;
   }
 
-  /** @throws QuorateError with code `wrong-host`, `cross-site` or `unauthorized` for a request that must not be answered */
-  async check(request: Request): Promise<void> {
+  /**
+   * Resolves with whether the request lacks the token.
+   *
+   * @param isOpen - whether it may
+   * @throws QuorateError with code `wrong-host`, `cross-site` or `unauthorized` for a request that must not be answered
+   */
+  async check(request: Request, isOpen: boolean): Promise<boolean> {
     this.checkHost(hostOf(request), isFromBrowser(request));
     checkOrigin(request);
-    if (!this.needsToken || request.method === 'GET') return;
-    if (await this.accepts(request.headers.get('authorization') ?? '')) return;
+    const isAnonymous = this.needsToken && !(await this.accepts(request.headers.get('authorization') ?? ''));
+    if (isOpen || !isAnonymous) return isAnonymous;
     throw new QuorateError('unauthorized', 'send the token of the gateway in the header Authorization');
+  }
+
+  /** Takes the token as the password of any user. The client gets it back to send with each call, so all members accept it. */
+  async authenticate(password: string): Promise<string> {
+    if (!this.needsToken) throw noAuthentication();
+    if (await this.accepts(password)) return password;
+    throw malformed('authentication failed, invalid user ID or password');
   }
 
   /** @throws QuorateError with code `wrong-host` */
   checkHost(host: string, isBrowser: boolean): void {
     if (!(this.#checksEveryHost || isBrowser) || this.#hosts.allow(host)) return;
-    const remedy = 'add that name to the option hosts, or use the IP address';
+    const remedy = 'add that name to the option hosts (--allow-host on the command line), or use the IP address';
     throw new QuorateError('wrong-host', `the gateway refuses requests for the host ${host}; ${remedy}`);
   }
 

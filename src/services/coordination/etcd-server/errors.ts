@@ -5,8 +5,10 @@ import { refusalOf } from '../etcd-gateway/errors.js';
 import { STATUSES } from '../../../traffic/rpc/status.js';
 
 /** The statuses of gRPC that the server chooses itself. */
-export const [INVALID_ARGUMENT, FAILED_PRECONDITION, UNIMPLEMENTED, UNAUTHENTICATED] = [3, 9, 12, 16];
-const [RESOURCE_EXHAUSTED, UNAVAILABLE] = [8, 14];
+export const INVALID_ARGUMENT = 3;
+const RESOURCE_EXHAUSTED = 8;
+const UNAVAILABLE = 14;
+export const UNAUTHENTICATED = 16;
 
 export const NO_LEADER = 'etcdserver: no leader';
 

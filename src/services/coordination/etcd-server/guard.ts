@@ -3,7 +3,7 @@ import type { CallContext } from '../../../traffic/rpc/call-context.js';
 import type { Metadata } from '../../../traffic/rpc/metadata.js';
 import type { Middleware } from '../../../traffic/rpc/middleware.js';
 import type { Guard } from '../etcd-gateway/guard.js';
-import { EtcdError, FAILED_PRECONDITION, inEtcdsWords, INVALID_ARGUMENT, noLeader, UNAUTHENTICATED } from './errors.js';
+import { EtcdError, inEtcdsWords, INVALID_ARGUMENT, noLeader, UNAUTHENTICATED } from './errors.js';
 
 /** Whether the client wants no service from a member without a leader. */
 export function needsLeader(metadata: Metadata): boolean {
@@ -39,11 +39,4 @@ async function checkToken(guard: Guard, metadata: Metadata): Promise<void> {
   const token = metadata['token'] ?? metadata['authorization'];
   if (token === undefined) throw new EtcdError(INVALID_ARGUMENT, 'etcdserver: user name is empty');
   if (!(await guard.accepts(token))) throw new EtcdError(UNAUTHENTICATED, 'etcdserver: invalid auth token');
-}
-
-/** Takes the token as the password of any user. The client gets it back to send with each call, so all members accept it. */
-export async function authenticate(guard: Guard, password: string): Promise<string> {
-  if (!guard.needsToken) throw new EtcdError(FAILED_PRECONDITION, 'etcdserver: authentication is not enabled');
-  if (await guard.accepts(password)) return password;
-  throw new EtcdError(INVALID_ARGUMENT, 'etcdserver: authentication failed, invalid user ID or password');
 }

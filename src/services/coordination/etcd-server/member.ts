@@ -1,9 +1,13 @@
 import { createHash } from 'node:crypto';
+import { formatAddress, isLoopback, type HostPort } from '../../../base/core/address.js';
+import type { Cancel } from '../../../base/core/clock.js';
 import { soon } from '../../../base/waiting/index.js';
 import type { ReplicatedLogStatus } from '../../../replication/log/replicated-log.js';
 import type { ReplicaNode } from '../../../replication/state/replica.js';
+import type { ClientUrls } from '../embedded/client-urls.js';
 import type { StoreMember } from '../embedded/replica.js';
-import { answerAt, type Answer } from '../etcd-gateway/answers.js';
+import type { Answer } from '../etcd-gateway/answers.js';
+import type { Caller, MemberAnswers } from '../etcd-gateway/methods.js';
 import { NO_LEADER } from './errors.js';
 
 /**
@@ -12,14 +16,24 @@ import { NO_LEADER } from './errors.js';
  */
 const VERSION = '3.5.13';
 
+/** How clients reach the members. */
+interface Urls {
+  readonly scheme: 'http' | 'https';
+  /** The option `advertiseUrl`. */
+  readonly advertised: string | undefined;
+  readonly ofMembers: ClientUrls;
+}
+
 /** A member of the store, as clients of etcd see it. */
-export class EtcdMember {
+export class EtcdMember implements MemberAnswers {
   readonly #store: StoreMember<ReplicaNode>;
   readonly #clusterId: bigint;
   readonly #id: bigint;
+  readonly #urls: Urls;
   #recent: ReplicatedLogStatus | undefined;
 
-  constructor(store: StoreMember<ReplicaNode>, cluster: string) {
+  constructor(store: StoreMember<ReplicaNode>, cluster: string, urls: Urls) {
+    this.#urls = urls;
     this.#store = store;
     this.#clusterId = numberOf(cluster);
     this.#id = numberOf(store.transport.id);
@@ -35,19 +49,19 @@ export class EtcdMember {
     return this.#status.leader !== null;
   }
 
-  headerAt(revision: number): object {
+  headerAt(revision: number): Answer['header'] & Record<string, unknown> {
     return { cluster_id: this.#clusterId, member_id: this.#id, revision, raft_term: termOf(this.#status) };
   }
 
   /** An answer at the revision that this member has. */
-  answer(fields?: object): Answer {
-    return answerAt(this.#store.contents().revision, fields);
+  #answer(fields: object): Answer {
+    return { header: this.headerAt(this.#store.contents().revision), ...fields };
   }
 
   status(): Answer {
     const [status, { bytes }] = [this.#store.node.status(), this.#store.contents()];
     const { id, leader, learners, commitIndex, appliedIndex } = status;
-    return this.answer({
+    return this.#answer({
       version: VERSION,
       dbSize: bytes,
       leader: leader === null ? 0 : numberOf(leader),
@@ -60,17 +74,34 @@ export class EtcdMember {
     });
   }
 
-  /** @param url - where the client has reached this member. It does not know where the others serve clients of etcd. */
-  list(url: string): Answer {
+  /** Tells the other members where this one serves clients, until the result is called. */
+  publish(listen: HostPort): Cancel {
+    const { own } = this.#urls.ofMembers;
+    const urlOf = (): string | undefined => this.#urls.advertised ?? this.#urlAt(listen);
+    own.add(urlOf);
+    return () => void own.delete(urlOf);
+  }
+
+  /** `undefined` if a client of another member cannot reach this address. On loopback it might reach a wrong member. */
+  #urlAt({ host, port }: HostPort): string | undefined {
+    const { id, addresses } = this.#store.node.status();
+    const peerHost = /^\[?([^/\]]+)\]?:\d+$/.exec(addresses[id] ?? '')?.[1];
+    if (isLoopback(host) && peerHost !== undefined && !isLoopback(peerHost)) return undefined;
+    const reached = host === '0.0.0.0' || host === '::' ? peerHost : host;
+    return reached && `${this.#urls.scheme}://${formatAddress(reached, port)}`;
+  }
+
+  /** A member that is away and has never told its URL gets its peer address, so that a health check fails for it. */
+  async list({ host, isAnonymous = false }: Caller): Promise<Answer> {
+    const { scheme, advertised = `${scheme}://${host}`, ofMembers } = this.#urls;
+    const others = await ofMembers.ofOthers();
     const { id, addresses, learners } = this.#store.node.status();
-    const members = Object.entries(addresses).map(([name, address]) => ({
-      ID: numberOf(name),
-      name,
-      peerURLs: address === null ? [] : [address],
-      clientURLs: name === id ? [url] : [],
-      isLearner: learners.includes(name),
-    }));
-    return this.answer({ members });
+    const members = Object.entries(addresses).map(([name, address]) => {
+      const peerURLs = address === null || isAnonymous ? [] : [address];
+      const clientURLs = name === id ? [advertised] : (others.get(name) ?? peerURLs.map((one) => `${scheme}://${one}`));
+      return { ID: numberOf(name), name, peerURLs, clientURLs, isLearner: learners.includes(name) };
+    });
+    return this.#answer({ members });
   }
 }
 

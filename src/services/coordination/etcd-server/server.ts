@@ -8,10 +8,12 @@ import type { ReplicaNode } from '../../../replication/state/replica.js';
 import { openGrpcServer } from '../../../traffic/rpc/grpc/server.js';
 import type { GrpcTlsOptions } from '../../../traffic/rpc/grpc/tls.js';
 import { rpcServer } from '../../../traffic/rpc/server.js';
+import { accessOf } from '../embedded/access.js';
 import type { StoreMember } from '../embedded/replica.js';
 import { EtcdCalls } from '../etcd-gateway/calls.js';
 import { jsonGateway } from '../etcd-gateway/gateway.js';
 import { Guard, type GatewayOptions } from '../etcd-gateway/guard.js';
+import { etcdMethods } from '../etcd-gateway/methods.js';
 import { stopped } from './errors.js';
 import { guarded } from './guard.js';
 import { EtcdMember } from './member.js';
@@ -25,6 +27,13 @@ export interface EtcdServerOptions extends GatewayOptions, ReportOptions {
    * requires the option `token` or `tls.ca`.
    */
   readonly listen: HostPort;
+  /**
+   * The URL of this server in the list of members, such as `https://a.example:2379`. Clients that discover the members
+   * connect to it.
+   *
+   * @defaultValue the address of `listen`; for `0.0.0.0` and `::`, with the host at which the members reach this one
+   */
+  readonly advertiseUrl?: string | undefined;
   /** The server's certificate and key. With `ca`, clients need a certificate too. @defaultValue none: plain text */
   readonly tls?: GrpcTlsOptions | undefined;
   /**
@@ -70,23 +79,31 @@ export async function openEtcdServer(store: StoreMember<ReplicaNode>, options: E
   const { tls, cluster = 'quorate' } = checkProtectedKeys(
     'openEtcdServer',
     options,
-    'listen tls hosts token cluster onError log',
+    'listen advertiseUrl tls hosts token cluster onError log',
   );
   if (!('contents' in Object(store)))
     throw new InvalidOptionError('store', store, 'a member, as openStore or openStoreReplica returns it');
   const [guard, listen] = [new Guard(options), checkGuarded(options)];
-  const [calls, member] = [new EtcdCalls(store), new EtcdMember(store, checkNodeId('cluster', cluster))];
+  const calls = new EtcdCalls(store);
+  const member = new EtcdMember(store, checkNodeId('cluster', cluster), {
+    scheme: tls === undefined ? 'http' : 'https',
+    advertised: checkAdvertised(options),
+    ofMembers: accessOf(store).clientUrls!,
+  });
+  const methods = etcdMethods(calls, guard, member);
   const [reporting, stopping] = [pickOptions(options, 'onError log'), new AbortController()];
   const onError = reporter(options, 'a call from an etcd client failed');
   const hasLeader = (): boolean => member.hasLeader;
   const ends = new StreamEnds(store.clock, hasLeader, stopping.signal);
   try {
-    const services = etcdServices({ store, calls, member, guard, ends, scheme: tls === undefined ? 'http' : 'https' });
+    const services = etcdServices({ store, calls, member, methods, ends });
     const rpc = rpcServer({ services, middleware: [guarded(guard, hasLeader)], onError });
-    const http = jsonGateway(calls, guard, stopping.signal);
+    const http = jsonGateway({ calls, guard, methods, stopping: stopping.signal });
     const limits = { maxMessageBytes: MAX_MESSAGE_BYTES, timeoutMs: CLOSE_MS, reflection: false };
     const grpc = await openGrpcServer(rpc, { listen, tls, http, ...limits, ...reporting });
+    const withdraw = member.publish({ host: listen.host, port: grpc.port });
     const close = async (): Promise<void> => {
+      withdraw();
       const closed = grpc.close();
       stopping.abort(stopped());
       ends.close();
@@ -104,6 +121,11 @@ export async function openEtcdServer(store: StoreMember<ReplicaNode>, options: E
     ends.close();
     throw error;
   }
+}
+
+function checkAdvertised({ advertiseUrl: url }: EtcdServerOptions): string | undefined {
+  if (url === undefined || /^https?:\/\/[\w.:[\]-]+$/.test(url)) return url;
+  throw new InvalidOptionError('advertiseUrl', url, 'a URL without a path, such as https://a.example:2379');
 }
 
 /** Without a token or a certificate, every program that reaches the port may read and write. */

@@ -3,6 +3,7 @@ import { wrong, type parseOptions } from '../shell.js';
 /** The options of `cluster start` that say who may use `--etcd-port`. */
 export const ETCD_OPTIONS = {
   'etcd-host': { type: 'string' },
+  'etcd-url': { type: 'string' },
   'etcd-cert-file': { type: 'string' },
   'etcd-key-file': { type: 'string' },
   'etcd-ca-file': { type: 'string' },
@@ -11,6 +12,7 @@ export const ETCD_OPTIONS = {
 /** Where clients of etcd are answered, and the files for TLS. */
 export interface EtcdAccess {
   readonly host: string;
+  readonly advertiseUrl: string | undefined;
   readonly tls: { readonly cert: string; readonly key: string; readonly ca: string | undefined } | null;
 }
 
@@ -30,5 +32,5 @@ export function etcdAccessOf(values: Values): EtcdAccess {
     throw wrong('--etcd-host needs --token-file or --etcd-ca-file, since other machines may reach the port');
   if (ca !== undefined && hasToken && !('http-port' in values))
     throw wrong('with --etcd-ca-file, etcd clients use a certificate instead of a token; leave out --token-file');
-  return { host: host ?? '127.0.0.1', tls };
+  return { host: host ?? '127.0.0.1', advertiseUrl: values['etcd-url'], tls };
 }

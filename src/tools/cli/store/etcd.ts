@@ -11,7 +11,7 @@ import type { StartCommand } from './cluster-arguments.js';
 export async function serveEtcd(
   member: StoreMember,
   port: number,
-  { etcd: { host, tls: files }, store: { cluster } }: Pick<StartCommand, 'etcd' | 'store'>,
+  { etcd: { host, advertiseUrl, tls: files }, store: { cluster } }: Pick<StartCommand, 'etcd' | 'store'>,
   { hosts = [], token }: GatewayOptions,
 ): Promise<EtcdServer> {
   const ca = files?.ca === undefined ? undefined : await readTextFile(files.ca);
@@ -19,6 +19,7 @@ export async function serveEtcd(
     files === null ? undefined : { cert: await readTextFile(files.cert), key: await readTextFile(files.key), ca };
   return openEtcdServer(member, {
     listen: { host, port },
+    advertiseUrl,
     hosts,
     token: ca === undefined ? token : undefined,
     tls,

@@ -210,6 +210,7 @@ describe.runIf(isInstalled('etcdctl'))('etcdctl on the cluster of the command li
 
   it('finds all endpoints healthy, and no alarm', async () => {
     expect((await run('endpoint health')).match(/is healthy/g)).toHaveLength(3);
+    expect((await run('endpoint health --cluster')).match(/is healthy/g)).toHaveLength(3);
     expect(await run('alarm list')).toBe('');
   });
 

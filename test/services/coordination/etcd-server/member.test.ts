@@ -1,14 +1,15 @@
 import { expect, it, vi } from 'vitest';
 import { QuorateError } from '../../../../src/base/core/errors.js';
 import { VirtualClock } from '../../../../src/entries/testing.js';
+import { ClientUrls } from '../../../../src/services/coordination/embedded/client-urls.js';
 import { inEtcdsWords } from '../../../../src/services/coordination/etcd-server/errors.js';
-import { guarded, authenticate } from '../../../../src/services/coordination/etcd-server/guard.js';
+import { guarded } from '../../../../src/services/coordination/etcd-server/guard.js';
 import { EtcdMember } from '../../../../src/services/coordination/etcd-server/member.js';
 
 it('a member notices each time that it loses or finds a leader', async () => {
   const clock = new VirtualClock();
   const status = vi.fn();
-  const member = new EtcdMember({ clock, transport: { id: 'a' }, node: { status } } as never, 'shop');
+  const member = new EtcdMember({ clock, transport: { id: 'a' }, node: { status } } as never, 'shop', {} as never);
   for (const [term, leader] of ['b', null, 'c'].entries()) {
     status.mockReturnValue({ term, leader });
     expect([member.hasLeader, member.headerAt(9)]).toMatchObject([leader !== null, { revision: 9, raft_term: term }]);
@@ -41,18 +42,48 @@ it.each([
   await expect(async () => call(null, { method: 'Put', metadata } as never)).rejects.toThrow(words);
 });
 
-it('a member lists all members, and its client URL only for itself', () => {
-  const status = () => ({ id: 'a', addresses: { a: null, b: 'b:1', c: 'c:1' }, learners: ['c'] });
-  const store = { transport: { id: 'a' }, node: { status }, contents: () => ({ revision: 1 }) };
-  expect(new EtcdMember(store as never, 'shop').list('own')['members']).toMatchObject([
-    { name: 'a', peerURLs: [], clientURLs: ['own'], isLearner: false },
-    { name: 'b', peerURLs: ['b:1'], clientURLs: [], isLearner: false },
-    { name: 'c', peerURLs: ['c:1'], clientURLs: [], isLearner: true },
+/** The member `a`. Of the others, `b` tells its URL, and `c` is away. */
+function memberAt(address: string | null, advertised?: string) {
+  const status = () => ({ id: 'a', addresses: { a: address, b: 'b:1', c: 'c:1' }, learners: ['c'] });
+  const store = {
+    clock: new VirtualClock(),
+    transport: { id: 'a' },
+    node: { status },
+    contents: () => ({ revision: 1 }),
+  };
+  const ask = async (id: string) => (id === 'b' ? ['http://b:2'] : Promise.reject(new Error('away')));
+  const ofMembers = new ClientUrls({ others: ['b', 'c'], ask });
+  const member = new EtcdMember(store as never, 'shop', { scheme: 'http', advertised, ofMembers });
+  return { member, published: () => Array.from(ofMembers.own, (urlOf) => urlOf()) };
+}
+
+it('a member lists a client URL for each member, also for one that is away', async () => {
+  expect((await memberAt(null).member.list({ host: 'own' }))['members']).toMatchObject([
+    { name: 'a', peerURLs: [], clientURLs: ['http://own'], isLearner: false },
+    { name: 'b', peerURLs: ['b:1'], clientURLs: ['http://b:2'], isLearner: false },
+    { name: 'c', peerURLs: ['c:1'], clientURLs: ['http://c:1'], isLearner: true },
   ]);
 });
 
-it('a member without a token answers a login with the words that let clients go on', async () => {
-  await expect(authenticate({ needsToken: false } as never, '')).rejects.toThrow(
-    'etcdserver: authentication is not enabled',
+it('a member tells no peer address to a caller without the token', async () => {
+  const { member } = memberAt('a:1', 'https://given');
+  expect((await member.list({ host: 'own', isAnonymous: true }))['members']).toMatchObject(
+    [['https://given'], ['http://b:2'], []].map((clientURLs) => ({ peerURLs: [], clientURLs })),
   );
+});
+
+it.each([
+  ['10.0.0.2', 'a:1', undefined, 'http://10.0.0.2:2'],
+  ['0.0.0.0', 'a:1', undefined, 'http://a:2'],
+  ['::', '[fd00::1]:1', undefined, 'http://[fd00::1]:2'],
+  ['0.0.0.0', null, undefined, undefined],
+  ['127.0.0.1', 'localhost:1', undefined, 'http://127.0.0.1:2'],
+  ['127.0.0.1', 'a:1', undefined, undefined],
+  ['127.0.0.1', 'a:1', 'https://given', 'https://given'],
+])('a server on %s, with the peer address %s and advertiseUrl %s, publishes %s', (host, address, advertised, url) => {
+  const { member, published } = memberAt(address, advertised);
+  const withdraw = member.publish({ host, port: 2 });
+  expect(published()).toEqual([url]);
+  withdraw();
+  expect(published()).toEqual([]);
 });

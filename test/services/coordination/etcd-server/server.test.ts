@@ -168,6 +168,29 @@ describe('the guards of the server', () => {
     }
   });
 
+  it.each([
+    ['auth/authenticate', { name: 'any', password: token }, 200, { token }],
+    ['auth/authenticate', { password: `${token}x` }, 400, { code: 3 }],
+    ['auth/authenticate', { password: token, name: 'n'.repeat(16_384) }, 400, { code: 3 }],
+    ['cluster/member/list', {}, 200, { members: [{ name: 'a', clientURLs: ['https://a.example:2379'] }] }],
+    ['maintenance/status', {}, 401, { code: 16 }],
+  ])('answer %s in JSON without the token (%#)', async (path, body, status, expected) => {
+    const { post } = await serve({ token, advertiseUrl: 'https://a.example:2379' });
+    const answer = await post(path, body);
+    expect([answer.status, await answer.json()]).toMatchObject([status, expected]);
+  });
+
+  it('answer a login with the words that let clients go on, if there is no token', async () => {
+    const { client, post } = await serve();
+    const error = 'etcdserver: authentication is not enabled';
+    expect(await client.ask('Auth/Authenticate')).toBe(`9 ${error}`);
+    expect(await (await post('auth/authenticate', {})).json()).toMatchObject({ code: 9, error });
+  });
+
+  it('refuse an advertiseUrl without a scheme', async () => {
+    await expect(openEtcdServer(store, { listen, advertiseUrl: 'a:2379' })).rejects.toThrow(/advertiseUrl/);
+  });
+
   it('answer only the given host names, by gRPC and JSON', async () => {
     const { server, connect } = await serve({ hosts: ['store.example'] });
     const byJson = async (host: string): Promise<number | undefined> => {

@@ -36,6 +36,11 @@ describe('topics', () => {
     expect(kafka.callsOf('createTopics')).toEqual([{ topics: [{ topic: 'a', numPartitions: 3, configEntries }] }]);
   });
 
+  test('are not created by a look', async ({ streams, kafka }) => {
+    expect(await streams.engine.find!('a')).toBeUndefined();
+    expect(kafka.callsOf('createTopics')).toEqual([]);
+  });
+
   test('say which right is missing', async (world) => {
     const errors = [refusal('TOPIC_AUTHORIZATION_FAILED')];
     world.failOnce('createTopics', Object.assign(new Error('Topic creation errors'), { errors }));

@@ -1,0 +1,108 @@
+import type { Answer } from './answers.js';
+import type { EtcdCalls, UnaryCall } from './calls.js';
+import { unimplemented } from './errors.js';
+import type { Fields } from './fields.js';
+import type { Guard } from './guard.js';
+
+/** What a method knows of its caller. */
+export interface Caller {
+  /** The host and port under which it has reached this server. */
+  readonly host: string;
+  /** Gives up a read. */
+  readonly signal?: AbortSignal;
+  /** Whether it lacks the token. */
+  readonly isAnonymous?: boolean;
+}
+
+/** A method of etcd's API. */
+export interface Method {
+  /** Where the JSON gateway serves it, below `/v3/`. */
+  readonly paths: readonly string[];
+  /** Answers one request, or names a stream. gRPC and JSON each have their own way to read streams. */
+  readonly answer: ((fields: Fields, caller: Caller) => Answer | Promise<Answer>) | 'keepAlive' | 'watch';
+  /** Whether it needs no token in JSON. */
+  readonly isOpenInJson?: boolean;
+  /** Whether the gRPC server repeats it until there is a leader. */
+  readonly isRetriedInGrpc?: boolean;
+}
+
+/** What only a member can answer. */
+export interface MemberAnswers {
+  list(caller: Caller): Promise<Answer>;
+  status(): Answer;
+}
+
+/** By service and name. */
+export type Methods = Readonly<Record<string, Readonly<Record<string, Method>>>>;
+
+const USERS = `AuthEnable AuthDisable AuthStatus UserAdd UserGet UserList UserDelete UserChangePassword UserGrantRole UserRevokeRole
+RoleAdd RoleGet RoleList RoleDelete RoleGrantPermission RoleRevokePermission`;
+
+/** The one table of etcd's methods, for gRPC and JSON. */
+export function etcdMethods(calls: EtcdCalls, guard: Guard, member?: MemberAnswers): Methods {
+  const call = (name: UnaryCall, ...paths: string[]): Method => ({
+    paths,
+    answer: (fields, { signal }) => calls[name](fields, signal),
+  });
+  return {
+    'etcdserverpb.KV': {
+      Range: call('range', 'kv/range'),
+      Put: call('put', 'kv/put'),
+      DeleteRange: call('deleteRange', 'kv/deleterange'),
+      Txn: call('txn', 'kv/txn'),
+      Compact: call('compact', 'kv/compaction'),
+    },
+    'etcdserverpb.Lease': {
+      LeaseGrant: call('grant', 'lease/grant'),
+      LeaseRevoke: call('revoke', 'lease/revoke', 'kv/lease/revoke'),
+      LeaseKeepAlive: { paths: ['lease/keepalive'], answer: 'keepAlive' },
+      LeaseTimeToLive: { ...call('timeToLive', 'lease/timetolive', 'kv/lease/timetolive'), isRetriedInGrpc: true },
+      LeaseLeases: call('leases', 'lease/leases', 'kv/lease/leases'),
+    },
+    'etcdserverpb.Watch': { Watch: { paths: ['watch'], answer: 'watch' } },
+    ...(member && methodsOfMember(calls, member)),
+    'etcdserverpb.Auth': {
+      Authenticate: {
+        paths: ['auth/authenticate'],
+        answer: async (fields) => calls.answer({ token: await guard.authenticate(fields.text('password')) }),
+        isOpenInJson: true,
+      },
+      ...missing(USERS, 'there are no users or roles; give the server a token, and send it as the password'),
+    },
+    'v3lockpb.Lock': missing('Lock Unlock', 'use the lock of your client, which needs only KV, Lease and Watch'),
+    'v3electionpb.Election': missing(
+      'Campaign Proclaim Leader Observe Resign',
+      'use the election of your client, which needs only KV, Lease and Watch',
+    ),
+  };
+}
+
+function methodsOfMember(calls: EtcdCalls, member: MemberAnswers): Methods {
+  const list = async (fields: Fields, caller: Caller): Promise<Answer> => {
+    if (fields.flag('linearizable')) await calls.checkHealth();
+    return member.list(caller);
+  };
+  const alarm = (fields: Fields): Promise<Answer> => {
+    if (fields.choice('action', ['GET', 'ACTIVATE', 'DEACTIVATE']) === 'GET') return calls.answer();
+    throw unimplemented('changes of alarms', 'a full store raises no alarm, and accepts writes again once it has room');
+  };
+  return {
+    'etcdserverpb.Cluster': {
+      // Patroni asks for the members before it logs in.
+      MemberList: { paths: ['cluster/member/list'], answer: list, isOpenInJson: true },
+      ...missing('MemberAdd MemberRemove MemberUpdate MemberPromote', 'use "quorate cluster add" or "remove"'),
+    },
+    'etcdserverpb.Maintenance': {
+      Status: { paths: ['maintenance/status'], answer: () => member.status() },
+      Alarm: { paths: ['maintenance/alarm'], answer: alarm },
+      ...missing('Snapshot', 'use "quorate cluster backup"'),
+      ...missing('MoveLeader', 'use "quorate cluster transfer"'),
+      ...missing('Defragment Hash HashKV Downgrade', 'there is no etcd database file, so skip this step'),
+    },
+  };
+}
+
+function missing(names: string, remedy: string): Record<string, Method> {
+  const refusing = (name: string): Method => ({ paths: [], answer: () => Promise.reject(unimplemented(name, remedy)) });
+  return Object.fromEntries(names.split(/\s/).map((name) => [name, refusing(name)]));
+}
