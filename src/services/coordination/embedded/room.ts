@@ -31,6 +31,9 @@ export function checkMaxBytes({ maxBytes = MAX_BYTES }: StoreLimits): number {
 /** No command adds more than this for each of its own bytes: the shortest `put` has 20. */
 const MOST_GROWTH = 6;
 
+/** Commands up to this size wait for larger ones only if those might fill the store. */
+const SMALL_BYTES = 4096;
+
 /** What a {@link Room} needs. */
 export interface RoomOptions {
   readonly local: LocalQueries<typeof storeState>;
@@ -49,6 +52,8 @@ export class Room {
   readonly #options: RoomOptions;
   /** The bytes of the commands that were let in, and have no answer yet. */
   #pending = 0;
+  /** Those of small commands among them. */
+  #pendingSmall = 0;
   /** `null` when something was applied since the last look. */
   #size: { readonly bytes: number; readonly leases: number } | null = null;
 
@@ -67,17 +72,22 @@ export class Room {
     if (refusal !== null && this.#options.leads()) return Promise.reject(refusal);
     const { length } = command;
     const answer = propose();
-    const ended = (): void => void (this.#pending -= length);
-    this.#pending += length;
+    const ended = (): void => this.#count(-length);
+    this.#count(length);
     answer.then(ended, ended);
     return answer;
+  }
+
+  #count(change: number): void {
+    this.#pending += change;
+    if (Math.abs(change) <= SMALL_BYTES) this.#pendingSmall += change;
   }
 
   #refusalOf(command: Uint8Array): QuorateError | null {
     const { local, limit, callsIn } = this.#options;
     const { bytes, leases } = (this.#size ??= local.size());
     const allowsLease = limit.allowsLease(leases);
-    const isBusy = this.#pending >= limit.share;
+    const isBusy = (command.length <= SMALL_BYTES ? this.#pendingSmall : this.#pending) >= limit.share;
     const promised = bytes + MOST_GROWTH * this.#pending;
     if (!isBusy && allowsLease && promised + MOST_GROWTH * command.length <= limit.maxBytes(bytes)) return null; // as most are
     const calls = callsIn(command);

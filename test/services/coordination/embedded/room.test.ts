@@ -149,7 +149,7 @@ test.each([
 
 test('pending writes of a quarter of the limit hold back replacements, but not deletions', async () => {
   const { room, verdictOn } = openRoom({ maxBytes: 4 * MIB });
-  void room.admit(new Uint8Array(MIB), () => new Promise(() => {}));
+  for (let sent = 0; sent < MIB; sent += 4096) void room.admit(new Uint8Array(4096), () => new Promise(() => {}));
   expect([await verdictOn(['put', 'a', '']), await verdictOn(['remove', 'a'])]).toEqual(['overloaded', 'admitted']);
 });
 
@@ -158,4 +158,19 @@ test('both branches of a transaction may replace the same value in a full store'
   expect(await openRoom({ maxBytes: 600 }).verdictOn(['transact', { success: steps, failure: steps }])).toBe(
     'admitted',
   );
+});
+
+test('small writes pass while large ones wait, up to a share of their own', async () => {
+  const local = { size: () => ({ bytes: 0, leases: 0 }), get: () => null };
+  const limit = { share: 10_000, allowsLease: () => true, maxBytes: () => MIB };
+  const room = new Room({ local, limit, leads: () => true, callsIn: () => [{ name: 'put', args: ['k', ''] }] } as never);
+  const admits = (bytes: number): boolean => {
+    const propose = vi.fn(() => Promise.resolve(null as never));
+    room.admit(new Uint8Array(bytes), propose).catch(() => {});
+    return propose.mock.calls.length > 0;
+  };
+  for (let round = 0; round < 2; round++) {
+    expect([10_000, 4097, 4096, 4096, 4096, 1].map(admits)).toEqual([true, false, true, true, true, false]);
+    await Promise.resolve();
+  }
 });

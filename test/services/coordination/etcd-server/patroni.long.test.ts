@@ -44,7 +44,7 @@ async function startPatroni(name: string, etcdPort: number) {
     isReady: async () => (await get('read-only')).ok,
     readyWithinMs: 60_000,
   });
-  const sql = postgres(postgresUrl(port!), { max: 1 });
+  const sql = postgres(postgresUrl(port!), { max: 1, onnotice() {} });
   onTestFinished(() => sql.end({ timeout: 0 }).then(() => server.stop()));
   return { server, sql, status: async () => (await get('patroni')).json() as Promise<Record<string, unknown>> };
 }
