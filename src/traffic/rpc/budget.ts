@@ -1,5 +1,5 @@
-import type { Cancel, Clock } from '../../../base/core/clock.js';
-import { onDeadline } from '../../../base/waiting/index.js';
+import type { Cancel, Clock } from '../../base/core/clock.js';
+import { onDeadline } from '../../base/waiting/index.js';
 
 /** Messages up to this size need no room in a budget: the limit on open calls bounds their memory. */
 export const SMALL_BYTES = 64 << 10;

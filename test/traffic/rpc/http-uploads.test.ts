@@ -34,7 +34,7 @@ test('a small body passes a full server, and a large one waits until stalled one
   expect(await after(5000)).toEqual([]);
   send(65_537, true);
   send(65_536, true);
-  expect(await after(4999)).toEqual([65_536]);
+  expect(await after(999)).toEqual([65_536]);
   expect(new Set(await after(1))).toEqual(new Set([65_536, 'overloaded', 65_537]));
 });
 
@@ -42,4 +42,8 @@ test('a body with a length reserves only that', async () => {
   const { send, after } = setUp(31);
   for (const ends of [false, false, true]) send(70_000, ends, { 'content-length': '70000' });
   expect(await after(0)).toEqual([70_000]);
+});
+
+test('2,048 large bodies may wait, and not one more', async () => {
+  expect(await setUp(32 + 2048 + 1).after(0)).toEqual(['overloaded']);
 });

@@ -281,7 +281,7 @@ const bugs: Readonly<Record<string, readonly (readonly [string, string, string, 
   'grpc/backpressure': [
     ['a large message is read without room', 'grpc/messages.ts', 'if (this.#needsRoom) stream.pause();', ''],
     ['a slow reader counts as stalled', 'grpc/incoming-call.ts', 'sending.moved(this, SMALL_BYTES);', ''],
-    ['one connection takes all room', 'grpc/budget.ts', 'whole * HEAVY_LIMIT', 'whole'],
+    ['one connection takes all room', 'budget.ts', 'whole * HEAVY_LIMIT', 'whole'],
   ],
   'grpc/server': [
     ['a stream that ends inside a message is whole', 'grpc/messages.ts', '      this.#reader.end();\n', ''],

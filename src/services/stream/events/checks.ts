@@ -1,6 +1,5 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
-import { warnOnce } from '../../../base/core/report.js';
-import { warn, type LogOptions } from '../../../base/core/report.js';
+import { warn, warnOnce, type LogOptions } from '../../../base/core/report.js';
 import { checkSync, isGenerator } from '../../../base/core/returned.js';
 import type { Log } from '../log.js';
 import type { Offsets } from '../position.js';
@@ -50,7 +49,7 @@ export function partsOf(stream: Pick<Stream, 'parts'>): StreamParts {
 /** Warns if a projection is built from a stream whose first records are gone. */
 export function warnIfTrimmed({ name, link }: Log, start: Offsets, options: LogOptions): void {
   if ([...start.values()].every((offset) => offset === 0)) return;
-  const found = `the stream ${name} was trimmed, so a new projection lacks its oldest records`;
+  const found = `the stream ${name} was trimmed, so a projection that is not built yet may lack its oldest records`;
   warn(
     options.log === undefined ? link.reporting : options,
     'trimmed',

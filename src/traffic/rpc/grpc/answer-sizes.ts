@@ -1,4 +1,4 @@
-import { SMALL_BYTES } from './budget.js';
+import { SMALL_BYTES } from '../budget.js';
 
 const MAX_REQUESTS = 1000;
 const MAX_KEY_BYTES = 512;

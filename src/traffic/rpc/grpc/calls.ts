@@ -7,7 +7,7 @@ import { RequestError } from '../../../io/requests/request.js';
 import { toldOf } from '../http/wire.js';
 import type { RpcServer } from '../server.js';
 import { AnswerSizes } from './answer-sizes.js';
-import { Budget } from './budget.js';
+import { Budget } from '../budget.js';
 import { parseTimeout } from './fields.js';
 import { IncomingCall, type CallSettings } from './incoming-call.js';
 

@@ -17,7 +17,7 @@ import { encodeAnswer, isGzip, onlyMessage } from '../standard-calls.js';
 import { statusOf } from '../status.js';
 import { sendEach } from '../streams/send-each.js';
 import { keyOf, type AnswerSizes } from './answer-sizes.js';
-import { SMALL_BYTES, type Budget } from './budget.js';
+import { SMALL_BYTES, type Budget } from '../budget.js';
 import { codecTypeOf, grpcTypeOf, MAX_DETAIL_BYTES, statusFields } from './fields.js';
 import { ENCODINGS, framed, IncomingMessages, writeMessage } from './messages.js';
 

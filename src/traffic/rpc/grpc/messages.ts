@@ -4,7 +4,7 @@ import { gunzip, gzip } from 'node:zlib';
 import { MalformedError } from '../../../base/core/errors.js';
 import { deferred, type Deferred } from '../../../base/waiting/index.js';
 import { COMPRESSED, envelope, EnvelopeReader, tooLarge, type Envelope } from '../envelopes.js';
-import { SMALL_BYTES } from './budget.js';
+import { SMALL_BYTES } from '../budget.js';
 
 /** The largest message that is taken by default, as in all of gRPC. */
 export const MAX_MESSAGE_BYTES = 4 << 20;

@@ -1,7 +1,7 @@
 import { readBody } from '../../../base/core/body.js';
 import type { Clock } from '../../../base/core/clock.js';
 import type { Codec } from '../../../base/core/codec.js';
-import { httpStatusOf } from '../../../base/core/error-meaning.js';
+import { httpStatusOf, wasNotSent } from '../../../base/core/error-meaning.js';
 import { isQuorateError, MalformedError, QuorateError } from '../../../base/core/errors.js';
 import { causesOf, parseWaitMs, reasonOf, retryAfterOf } from '../../../base/core/reason.js';
 import { parseRetryAfter } from '../../../base/core/system.js';
@@ -92,7 +92,7 @@ export function callError(error: unknown, signal: AbortSignal): unknown {
   if (isQuorateError(error)) return error;
   return new QuorateError('connection-lost', `there was no answer: ${reasonOf(causesOf(error).at(-1) ?? error)}`, {
     cause: error,
-    outcome: 'unknown',
+    outcome: wasNotSent(error) ? 'failed' : 'unknown',
   });
 }
 

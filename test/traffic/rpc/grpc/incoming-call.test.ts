@@ -6,7 +6,7 @@ import { implement, rpcServer } from 'quorate/rpc';
 import { VirtualClock } from 'quorate/testing';
 import { envelope } from '../../../../src/traffic/rpc/envelopes.js';
 import { AnswerSizes } from '../../../../src/traffic/rpc/grpc/answer-sizes.js';
-import { Budget } from '../../../../src/traffic/rpc/grpc/budget.js';
+import { Budget } from '../../../../src/traffic/rpc/budget.js';
 import { IncomingCall } from '../../../../src/traffic/rpc/grpc/incoming-call.js';
 import { handlers, math } from '../guards-fixtures.js';
 

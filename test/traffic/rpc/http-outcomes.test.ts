@@ -1,0 +1,16 @@
+import { expect, it } from 'vitest';
+import { defineService, method, type } from '../../../src/entries/rpc.js';
+import { httpClient } from '../../../src/entries/rpc/http.js';
+
+const stock = defineService('stock', { reserve: method({ input: type<string>() }) });
+
+it.each([
+  ['ECONNREFUSED', 'connect', 'failed'],
+  ['ENOTFOUND', 'getaddrinfo', 'failed'],
+  ['ECONNRESET', 'read', 'unknown'],
+  ['EHOSTUNREACH', 'read', 'unknown'],
+])('a fetch that fails with %s in %s has the outcome %s', async (code, syscall, outcome) => {
+  const cause = Object.assign(new Error(code), { code, syscall });
+  const client = httpClient({ fetch: () => Promise.reject(new TypeError('fetch failed', { cause })) });
+  await expect(client.service(stock).reserve('a')).rejects.toMatchObject({ code: 'connection-lost', outcome });
+});
