@@ -51,15 +51,15 @@ export type {
 
 // For engines of your own.
 export { storeGroups } from '../services/stream/groups/store-groups.js';
+export { recordBytes } from '../services/stream/engine.js';
 export {
   groupInUse,
   keyErased,
-  recordBytes,
   streamDeleted,
   streamFull,
   trimmed,
   versionConflict,
-} from '../services/stream/engine.js';
+} from '../services/stream/errors.js';
 export type {
   Append,
   Appended,

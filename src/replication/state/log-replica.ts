@@ -69,7 +69,6 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
   readonly news: () => AbortSignal;
   /** See `WithRoom`. */
   readonly roomBytes: number;
-  readonly peers: Peers;
   readonly #settings: CheckedSettings;
   readonly #parts: ReplicaParts<Node>;
   readonly #upkeep: Upkeep;
@@ -125,7 +124,6 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
       self,
       leader: () => node.status().leader,
     }));
-    this.peers = peers;
     this.news = route.news;
     this.roomBytes = roomOf(transport, settings.group);
     const caller = (this.#caller = new Caller({
@@ -151,6 +149,10 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
     this.changeMembers = operator.changeMembers;
     this.transferLeadership = operator.transferLeadership;
     this.#begin(leaderNews);
+  }
+
+  get peers(): Peers {
+    return this.#upkeep.peers;
   }
 
   /** Serves clients, and follows what happens to the node. */

@@ -1,5 +1,6 @@
 import type { QuorateError } from '../../base/core/errors.js';
-import { MAX_STREAMS, streamFull, type StreamDefinition } from './engine.js';
+import { MAX_STREAMS, type StreamDefinition } from './engine.js';
+import { streamFull } from './errors.js';
 
 /** Ends the name of each stream of dead letters. These are counted apart, so that users' streams cannot take their room. */
 export const DEAD_SUFFIX = '.dead';

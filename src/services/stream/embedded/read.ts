@@ -1,6 +1,7 @@
 import { evictOldest } from '../../../base/collections/evict.js';
 import { joinBytes } from '../../../base/core/bytes.js';
-import { keyErased, MAX_PAGE_BYTES, MAX_RECORDS, trimmed, type StreamInfo } from '../engine.js';
+import { MAX_PAGE_BYTES, MAX_RECORDS, type StreamInfo } from '../engine.js';
+import { keyErased, trimmed } from '../errors.js';
 import type { Cipher } from './data-keys.js';
 import { headBytes, LEAP, type Frame } from './frames.js';
 import { DamageError, type Mark, type Partition } from './partition.js';

@@ -5,7 +5,8 @@ import { checkSignal, doubled, pause, withAnySignal, withLimit } from '../../../
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { signalOf } from '../../coordination/waits.js';
 import { countBetween } from '../count.js';
-import { MAX_NAME_LENGTH, groupInUse, MAX_PAGE_BYTES, MAX_RECORDS, recordBytes } from '../engine.js';
+import { MAX_NAME_LENGTH, MAX_PAGE_BYTES, MAX_RECORDS, recordBytes } from '../engine.js';
+import { groupInUse } from '../errors.js';
 import type { Bounds, GroupEngine, StoredGroup, StoredRecord, StreamEngine, StreamInfo } from '../engine.js';
 import { checkFrom, type From, type Log } from '../log.js';
 import { checkPosition, type Offsets, type Position } from '../position.js';

@@ -9,15 +9,8 @@ import { ATTEMPT_MS } from '../../engine-client/link.js';
 import type { OwnedShard } from '../../shards/holding.js';
 import { prefixOf, ShardView } from '../../shards/layout.js';
 import { joinShards, labelOf } from '../../shards/shards.js';
-import {
-  groupInUse,
-  isLossOfRecords,
-  MAX_STREAMS,
-  type Assignment,
-  type GroupEngine,
-  type GroupMember,
-  type StreamInfo,
-} from '../engine.js';
+import { MAX_STREAMS, type Assignment, type GroupEngine, type GroupMember, type StreamInfo } from '../engine.js';
+import { groupInUse, isLossOfRecords } from '../errors.js';
 
 /** What operators have said to a group. Members watch it, and write it only when they join. */
 interface Control {

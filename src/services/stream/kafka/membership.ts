@@ -3,7 +3,8 @@ import { linkAbort, pauseInBackground, retryForever, waitAtMost, WakeablePause }
 import type { RetryOptions } from '../../../base/waiting/index.js';
 import { unavailableError } from '../../../io/client/errors.js';
 import { Failures } from '../../shards/failures.js';
-import { isLossOfRecords, type GroupMember, type StreamInfo } from '../engine.js';
+import type { GroupMember, StreamInfo } from '../engine.js';
+import { isLossOfRecords } from '../errors.js';
 import { readerOf, type PartitionReader } from './direct-reader.js';
 import { fromKafka, layoutChanged } from './errors.js';
 import { Holding, type Holder } from './holding.js';

@@ -1,7 +1,8 @@
 import { ClosedError } from '../../../base/core/errors.js';
 import { systemLabel } from '../../../base/core/system.js';
 import { KeyTurns, onAbort, WakeablePause, whileHeld, withAnySignal } from '../../../base/waiting/index.js';
-import { MAX_PAGE_BYTES, MAX_RECORDS, recordBytes, trimmed } from '../engine.js';
+import { MAX_PAGE_BYTES, MAX_RECORDS, recordBytes } from '../engine.js';
+import { trimmed } from '../errors.js';
 import type { RecordPage, StoredRecord, StreamInfo } from '../engine.js';
 import { beyondEnd } from '../log.js';
 import type { KafkaMessage } from './client.js';

@@ -4,16 +4,8 @@ import { withUnknownOutcome } from '../../../base/core/error-meaning.js';
 import { isQuorateError } from '../../../base/core/errors.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { isAnswer } from '../../coordination/nats/errors.js';
-import {
-  streamFull,
-  type Append,
-  type Appended,
-  type Bounds,
-  type GroupEngine,
-  type StreamDefinition,
-  type StreamEngine,
-  type StreamInfo,
-} from '../engine.js';
+import type { Append, Appended, Bounds, GroupEngine, StreamDefinition, StreamEngine, StreamInfo } from '../engine.js';
+import { streamFull } from '../errors.js';
 import { storeGroups } from '../groups/store-groups.js';
 import { Catalog, type CatalogOptions } from './catalog.js';
 import { eraseKey, KeyStates, readKey } from './keys.js';

@@ -1,4 +1,5 @@
-import { keyErased, KNOWN_MS, MAX_PAGE_BYTES, MAX_RECORDS, type StoredRecord } from '../engine.js';
+import { KNOWN_MS, MAX_PAGE_BYTES, MAX_RECORDS, type StoredRecord } from '../engine.js';
+import { keyErased } from '../errors.js';
 import { erasedDraft, isErased, previousOf, versionedRecords, versionOf, type Head, type Message } from './format.js';
 import { firstPage } from './pages.js';
 import { outOfDate, type Partition } from './partition.js';

@@ -2,12 +2,12 @@ import {
   MAX_PAGE_BYTES,
   MAX_RECORDS,
   recordBytes,
-  trimmed,
   type Bounds,
   type RecordPage,
   type StoredRecord,
   type StreamLayout,
 } from '../engine.js';
+import { trimmed } from '../errors.js';
 import { plainRecord, VERSIONED_STRIDE, versionedRecords } from './format.js';
 import { outOfDate, type Partition, type State } from './partition.js';
 import type { Signal } from './server.js';

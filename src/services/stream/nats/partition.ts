@@ -4,7 +4,8 @@ import { unavailableError } from '../../../io/client/errors.js';
 import type { JetStream } from '../../coordination/nats/connection.js';
 import { hadNoResponders, isAnswer } from '../../coordination/nats/errors.js';
 import { encodePart } from '../../coordination/nats/keys.js';
-import { MAX_PAGE_BYTES, streamDeleted, type StreamInfo, type StreamRetention } from '../engine.js';
+import { MAX_PAGE_BYTES, type StreamInfo, type StreamRetention } from '../engine.js';
+import { streamDeleted } from '../errors.js';
 import { headerBytes, type Draft, type Message, type Slot } from './format.js';
 import { damaged, toMap, type Range, type Server, type Signal } from './server.js';
 

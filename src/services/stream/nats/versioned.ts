@@ -1,13 +1,6 @@
 import type { QuorateError } from '../../../base/core/errors.js';
-import {
-  keyErased,
-  recordBytes,
-  streamFull,
-  versionConflict,
-  type Append,
-  type Appended,
-  type NewRecord,
-} from '../engine.js';
+import { recordBytes, type Append, type Appended, type NewRecord } from '../engine.js';
+import { keyErased, streamFull, versionConflict } from '../errors.js';
 import { namesSlot, VERSIONED_STRIDE, versionedDraft, versionedRecords, type Draft } from './format.js';
 import type { KeyState, KeyStates, Known } from './keys.js';
 import { outOfDate, type Ack, type Partition, type State } from './partition.js';

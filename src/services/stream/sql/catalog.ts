@@ -1,7 +1,8 @@
 import type { Row } from '../../../io/sql/query.js';
 import { NOTHING } from '../../../io/sql/session.js';
 import { numberOrNull, raw, sql, textOf } from '../../../io/sql/template.js';
-import { streamDeleted, type StreamDefinition, type StreamInfo } from '../engine.js';
+import type { StreamDefinition, StreamInfo } from '../engine.js';
+import { streamDeleted } from '../errors.js';
 import { DEAD_SUFFIX, isOfDeadLetters, MAX_LISTED, mostStreamsLike, tooManyStreams } from '../stream-count.js';
 import { removeBelow } from './removal.js';
 import { partsOf, type Session } from './tables.js';

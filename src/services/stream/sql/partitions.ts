@@ -1,5 +1,6 @@
 import { inParts, joined, sql, textOf } from '../../../io/sql/template.js';
-import { MAX_RECORDS, streamDeleted, type StreamInfo } from '../engine.js';
+import { MAX_RECORDS, type StreamInfo } from '../engine.js';
+import { streamDeleted } from '../errors.js';
 import { CONTENT, type Addition, type Session } from './tables.js';
 
 /** The row of a partition. */
