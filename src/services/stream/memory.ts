@@ -7,6 +7,7 @@ import { memoryStore } from '../coordination/memory-engine.js';
 import type { CoordinationStore } from '../coordination/store.js';
 import { LINK_KEYS } from '../engine-client/link.js';
 import * as Seam from './engine.js';
+import { keyErased, streamDeleted, streamFull, trimmed, versionConflict } from './errors.js';
 import { storeGroups } from './groups/store-groups.js';
 import { hasRoomFor, tooManyStreams } from './stream-count.js';
 import { Streams, type StreamsOptions } from './streams.js';
@@ -61,14 +62,14 @@ class Partition {
     info: Seam.StreamInfo,
     fresh: readonly Seam.NewRecord[],
     expected: number | null,
-  ): ReturnType<typeof Seam.keyErased> | undefined {
+  ): ReturnType<typeof keyErased> | undefined {
     const erased = fresh.find(({ key }) => this.keys.get(key!) === null);
-    if (erased !== undefined) return Seam.keyErased(info, erased.key!);
+    if (erased !== undefined) return keyErased(info, erased.key!);
     const version = this.keys.get(fresh[0]!.key!)?.length ?? 0;
-    if (expected !== null && expected !== version) return Seam.versionConflict(info, fresh[0]!.key!, expected, version);
+    if (expected !== null && expected !== version) return versionConflict(info, fresh[0]!.key!, expected, version);
     const bytes = fresh.reduce((sum, record) => sum + Seam.recordBytes(record), this.bytes);
     if (bytes <= (info.maxBytes ?? Infinity) / info.partitions) return undefined;
-    return Seam.streamFull(info, `it may have ${info.maxBytes} bytes; raise maxBytes`);
+    return streamFull(info, `it may have ${info.maxBytes} bytes; raise maxBytes`);
   }
 
   /** The index of the first record from an offset on. */
@@ -158,7 +159,7 @@ export class MemoryStreamEngine implements Seam.StreamEngine {
   async read(stream: Seam.StreamInfo, number: number, from: number): Answer<'read'> {
     const partition = this.#find(stream).partitions[number]!;
     const { start, end } = partition;
-    if (from < start) throw Seam.trimmed(stream, number, from, start);
+    if (from < start) throw trimmed(stream, number, from, start);
     const records = pageOf(partition.records, partition.indexOf(from));
     return { records, next: records.length > 0 ? records.at(-1)!.offset + 1 : Math.max(from, end), end };
   }
@@ -178,7 +179,7 @@ export class MemoryStreamEngine implements Seam.StreamEngine {
 
   async readKey(stream: Seam.StreamInfo, place: Parameters<Seam.StreamEngine['readKey']>[1]): Answer<'readKey'> {
     const ofKey = this.#find(stream).partitions[place.partition]!.keys.get(place.key);
-    if (ofKey === null) throw Seam.keyErased(stream, place.key);
+    if (ofKey === null) throw keyErased(stream, place.key);
     return { records: pageOf(ofKey ?? [], place.afterVersion), version: ofKey?.length ?? 0 };
   }
 
@@ -229,7 +230,7 @@ export class MemoryStreamEngine implements Seam.StreamEngine {
 
   #find(stream: Seam.StreamInfo): { readonly info: Seam.StreamInfo; readonly partitions: readonly Partition[] } {
     const found = this.#all().get(stream.name);
-    if (found?.info.id !== stream.id) throw Seam.streamDeleted(stream);
+    if (found?.info.id !== stream.id) throw streamDeleted(stream);
     return found;
   }
 }

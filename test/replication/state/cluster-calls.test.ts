@@ -60,7 +60,7 @@ describe('an operator', () => {
     'is refused %s on a transport that is only served',
     ($cluster) => {
       const context = { from: 'b', signal: new AbortController().signal };
-      const answer = () => new StateService({} as never).answer({ $cluster }, false, context);
+      const answer = () => new StateService({ machine: {} } as never).answer({ $cluster }, false, context);
       expect(answer).toThrow(expect.objectContaining({ code: 'permission-denied' }));
     },
   );

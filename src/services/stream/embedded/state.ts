@@ -3,6 +3,7 @@ import { decoder } from '../../../base/core/utf8.js';
 import { bytesOf, hashKey32 } from '../../../base/hashing/key.js';
 import type { RecordFile } from '../../../io/driver/record-files.js';
 import * as Seam from '../engine.js';
+import { keyErased, streamDeleted, streamFull, versionConflict } from '../errors.js';
 import { hasRoomFor, tooManyStreams } from '../stream-count.js';
 import { DataKeys, type Cryptography, type DataKey, type Nonces } from './data-keys.js';
 import type { Disk } from './disk.js';
@@ -118,7 +119,7 @@ export class StreamsState {
   /** @throws `streamDeleted` */
   find(of: OfStream): StoredStream {
     const stream = this.streams.get(of.name);
-    if (stream?.info.id !== of.id) throw Seam.streamDeleted(of as Seam.StreamInfo);
+    if (stream?.info.id !== of.id) throw streamDeleted(of as Seam.StreamInfo);
     return stream;
   }
 
@@ -252,14 +253,14 @@ export class StreamsState {
       if (this.#known.versionOf(digestOf(bytes, record.id, record.key - 1, partition.seed)) !== undefined) continue;
       const digest = keyDigest(part, record);
       const key = partition.keys.get(digest);
-      if (key.erasedAt > 0) return Seam.keyErased(info, textOf(record));
+      if (key.erasedAt > 0) return keyErased(info, textOf(record));
       if (expected >= 0 && expected !== key.version)
-        return Seam.versionConflict(info, textOf(record), expected, key.version);
+        return versionConflict(info, textOf(record), expected, key.version);
       if (key === NEW_KEY) newKeys.add(digest.join());
       counted += record.counted;
     }
     if (counted > 0 && partition.bytes + counted > shareOf(info))
-      return Seam.streamFull(info, `it may have ${info.maxBytes} bytes; raise maxBytes`);
+      return streamFull(info, `it may have ${info.maxBytes} bytes; raise maxBytes`);
     return newKeys.size > 0 && this.#keys + newKeys.size > maxKeys ? tooManyKeys(info, maxKeys) : undefined;
   }
 
@@ -321,7 +322,7 @@ function partsOf(stream: StoredStream, command: Command & { $stream: 'append' | 
 }
 
 function tooManyKeys(info: Seam.StreamInfo, maxKeys: number): QuorateError {
-  return Seam.streamFull(
+  return streamFull(
     info,
     `all versioned streams together may have ${maxKeys} keys; raise maxKeys, or --max-keys, on all members`,
   );

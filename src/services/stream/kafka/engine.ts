@@ -6,6 +6,7 @@ import { after } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { BACK_OFF, LINK_KEYS } from '../../engine-client/link.js';
 import * as Seam from '../engine.js';
+import { trimmed } from '../errors.js';
 import { Streams, type StreamsOptions } from '../streams.js';
 import type { KafkaClient } from './client.js';
 import { readerOf, type PartitionReader } from './direct-reader.js';
@@ -95,7 +96,7 @@ class KafkaStreamEngine implements Seam.StreamEngine {
 
   async read(stream: Seam.StreamInfo, partition: number, from: number, options?: CallOptions): Answer<'read'> {
     const { start, end } = await this.boundsOf(stream, partition, options);
-    if (from < start) throw Seam.trimmed(stream, partition, from, start);
+    if (from < start) throw trimmed(stream, partition, from, start);
     if (from >= end) return { records: [], next: from, end };
     const page = await this.#readerOf(stream).read(partition, from, options?.signal);
     return { ...page, end: Math.max(end, page.end) };

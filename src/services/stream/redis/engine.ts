@@ -6,6 +6,7 @@ import { ScriptClient, type ScriptArgument, type ScriptSettings } from '../../..
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import type { CoordinationStore } from '../../coordination/store.js';
 import * as Seam from '../engine.js';
+import { keyErased, streamDeleted, streamFull, trimmed, versionConflict } from '../errors.js';
 import { storeGroups } from '../groups/store-groups.js';
 import { MAX_LISTED, tooManyStreams } from '../stream-count.js';
 import { keysOf, NAMES, partitionKey } from './layout.js';
@@ -145,7 +146,7 @@ export class RedisStreamEngine implements Seam.StreamEngine {
   ): Answer<'readKey'> {
     const args = ['read_key', stream.id, key, afterVersion];
     const [entries, version] = await this.#run<[string, number]>(stream, [partition], args, options);
-    if (version < 0) throw Seam.keyErased(stream, key);
+    if (version < 0) throw keyErased(stream, key);
     return { records: recordsOf(entries), version };
   }
 
@@ -219,10 +220,10 @@ function slicesOf(stream: Seam.StreamInfo, size: number): number[][] {
 /** The error of the seam for a refusal of the script. */
 function refusalOf(stream: Seam.StreamInfo, error: unknown): QuorateError | undefined {
   const [word, ...rest] = wordsOf(error).split(/[ ;]/);
-  if (word === 'DELETED') return Seam.streamDeleted(stream);
-  if (word === 'TRIMMED') return Seam.trimmed(stream, Number(rest[0]), Number(rest[1]), Number(rest[2]));
+  if (word === 'DELETED') return streamDeleted(stream);
+  if (word === 'TRIMMED') return trimmed(stream, Number(rest[0]), Number(rest[1]), Number(rest[2]));
   if (word === 'TOOMANY') return tooManyStreams(stream);
-  return word === 'OOM' ? Seam.streamFull(stream, MAXMEMORY) : undefined;
+  return word === 'OOM' ? streamFull(stream, MAXMEMORY) : undefined;
 }
 
 /** The error for keys that are not as the script left them. */
@@ -249,13 +250,13 @@ function infoOf(name: string, [id, partitions, hash, versioned, maxBytes, maxAge
 function appendedOf(stream: Seam.StreamInfo, { expected }: Seam.Append, decision: Decision): Seam.Appended {
   switch (decision[0]) {
     case 'erased':
-      return { refused: Seam.keyErased(stream, decision[1]) };
+      return { refused: keyErased(stream, decision[1]) };
     case 'conflict':
-      return { refused: Seam.versionConflict(stream, decision[1], expected!, decision[2]) };
+      return { refused: versionConflict(stream, decision[1], expected!, decision[2]) };
     case 'maxBytes':
-      return { refused: Seam.streamFull(stream, `it may have ${decision[1]} bytes; raise maxBytes`) };
+      return { refused: streamFull(stream, `it may have ${decision[1]} bytes; raise maxBytes`) };
     case 'maxmemory':
-      return { refused: Seam.streamFull(stream, MAXMEMORY) };
+      return { refused: streamFull(stream, MAXMEMORY) };
     default:
       return { added: decision[0], next: decision[1], version: decision[2] ?? null };
   }

@@ -2,6 +2,7 @@ import { QuorateError } from '../../../base/core/errors.js';
 import { sql, textOf } from '../../../io/sql/template.js';
 import { channelOf } from '../../../io/sql/wakes.js';
 import * as Seam from '../engine.js';
+import { keyErased, streamFull, versionConflict } from '../errors.js';
 import { find, requireStream } from './catalog.js';
 import { knownIn, Locked } from './partitions.js';
 import { additionOf, ERASED, lineOf, partOf, pathOf, type Addition, type Session } from './tables.js';
@@ -73,12 +74,12 @@ export class Admission {
     const key = fresh[0]!.key!;
     if (isHeld) return heldOpen(stream, key);
     const erased = fresh.find((record) => this.#versionOf(lineOf(part, record.key!)) === ERASED);
-    if (erased !== undefined) return Seam.keyErased(stream, erased.key!);
+    if (erased !== undefined) return keyErased(stream, erased.key!);
     const version = this.#versionOf(lineOf(part, key));
-    if (expected !== null && expected !== version) return Seam.versionConflict(stream, key, expected, version);
+    if (expected !== null && expected !== version) return versionConflict(stream, key, expected, version);
     const bytes = fresh.reduce((sum, record) => sum + Seam.recordBytes(record), this.#bytes.get(part) ?? 0);
     if (bytes <= (stream.maxBytes ?? Infinity) / stream.partitions) return undefined;
-    return Seam.streamFull(stream, `it may have ${stream.maxBytes} bytes; raise maxBytes`);
+    return streamFull(stream, `it may have ${stream.maxBytes} bytes; raise maxBytes`);
   }
 
   #versionOf(path: string): number {

@@ -3,6 +3,7 @@ import type { Row } from '../../../io/sql/query.js';
 import { NOTHING } from '../../../io/sql/session.js';
 import { raw, sql, textOf, type Sql } from '../../../io/sql/template.js';
 import * as Seam from '../engine.js';
+import { keyErased, streamDeleted, trimmed } from '../errors.js';
 import { Backlog } from './partitions.js';
 import { ERASED, lineOf, partOf, RECORD, recordOf, type Session } from './tables.js';
 
@@ -38,7 +39,7 @@ export async function bounds(
 ): ReturnType<Seam.StreamEngine['bounds']> {
   const rows = await session.run`SELECT part, start_at, end_at, bytes, ${hasPending(session)}
     FROM ${session.table('partitions')} p WHERE part IN (${parts})`;
-  if (rows.length < parts.length) throw Seam.streamDeleted(stream);
+  if (rows.length < parts.length) throw streamDeleted(stream);
   const behind = rows.filter((row) => row['pending'] !== null).map((row) => textOf(row['part']));
   if (behind.length > 0 && !mayLag) throw new Backlog(behind);
   const byPart = new Map(rows.map((row) => [textOf(row['part']), row]));
@@ -63,10 +64,10 @@ export async function read(
     UNION ALL SELECT start_at, end_at, ${hasPending(session)}, NULL, NULL, NULL, NULL
     FROM ${session.table('partitions')} p WHERE part = ${part}`;
   const head = rows.find((row) => row['id'] === null);
-  if (head === undefined) throw Seam.streamDeleted(stream);
+  if (head === undefined) throw streamDeleted(stream);
   const { place: start, appended_at: endAt, version: pending } = head;
   if (pending !== null && !mayLag) throw new Backlog([part]);
-  if (from < Number(start)) throw Seam.trimmed(stream, partition, from, Number(start));
+  if (from < Number(start)) throw trimmed(stream, partition, from, Number(start));
   const records = recordsAmong(rows).sort((a, b) => a.offset - b.offset);
   const end = Number(endAt);
   return { records, next: records.length === 0 ? Math.max(from, end) : records.at(-1)!.offset + 1, end };
@@ -115,9 +116,9 @@ export async function readKey(
     UNION ALL SELECT NULL, NULL, (SELECT version FROM ${session.table('versions')} WHERE path = ${line}), NULL, NULL, NULL, NULL
     ${ifStreamExists}`;
   const head = rows.find((row) => row['id'] === null);
-  if (head === undefined) throw Seam.streamDeleted(stream);
+  if (head === undefined) throw streamDeleted(stream);
   const version = Number(head['version'] ?? 0);
-  if (version === ERASED) throw Seam.keyErased(stream, key);
+  if (version === ERASED) throw keyErased(stream, key);
   const records = recordsAmong(rows).sort((a, b) => a.version! - b.version!);
   const named = (): string => `the key ${JSON.stringify(key)} of the stream ${stream.name}`;
   const damaged = (what: string): QuorateError =>

@@ -7,7 +7,8 @@ import { afterCommit } from '../../../io/sql/statements.js';
 import { Wakes } from '../../../io/sql/wakes.js';
 import { storeSchemaOf } from '../../coordination/sql/tables.js';
 import type { CoordinationStore } from '../../coordination/store.js';
-import * as Seam from '../engine.js';
+import type * as Seam from '../engine.js';
+import { streamDeleted } from '../errors.js';
 import { positionSchemaOf } from '../groups/position-table.js';
 import { storeGroups } from '../groups/store-groups.js';
 import { appendInOneStatement } from './append-postgres.js';
@@ -193,7 +194,7 @@ export class SqlStreamEngine implements Seam.StreamEngine {
 
   async sweep(given: Seam.StreamInfo, { signal }: CallOptions = {}): Promise<boolean> {
     const stream = await this.access.read(signal, (session) => catalog.find(session, given.name));
-    if (stream?.id !== given.id) throw Seam.streamDeleted(given);
+    if (stream?.id !== given.id) throw streamDeleted(given);
     if (stream.versioned) return false;
     let hasMore = false;
     for (const part of await this.access.read(signal, (session) => dueParts(session, stream)))
