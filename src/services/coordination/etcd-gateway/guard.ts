@@ -16,7 +16,7 @@ export interface GatewayOptions {
   /**
    * The secret that clients must send in the `Authorization` header, with or without `Bearer`. Give at least 16 random
    * characters, or a record of such secrets by name. It is also the password of any user. `/health`, `/version` and
-   * the list of members in JSON need no token.
+   * the list of members need no token.
    *
    * @defaultValue none: all programs that can connect may read and write
    */

@@ -10,6 +10,10 @@ export function needsLeader(metadata: Metadata): boolean {
   return metadata['hasleader'] === 'true';
 }
 
+export function tokenOf(metadata: Metadata): string | undefined {
+  return metadata['token'] ?? metadata['authorization'];
+}
+
 /** Holds calls of gRPC to the rules of the JSON gateway, and to `hasleader`. */
 export function guarded(guard: Guard, hasLeader: () => boolean): Middleware<CallContext> {
   return (next) => {
@@ -20,6 +24,8 @@ export function guarded(guard: Guard, hasLeader: () => boolean): Middleware<Call
     return (input, context) => {
       checkSender(guard, context.metadata);
       if (!guard.needsToken || context.method === 'Authenticate') return begin(input, context);
+      // etcdctl asks for the members of `--cluster` without logging in.
+      if (context.method === 'MemberList' && tokenOf(context.metadata) === undefined) return begin(input, context);
       return checkToken(guard, context.metadata).then(() => begin(input, context));
     };
   };
@@ -36,7 +42,7 @@ function checkSender(guard: Guard, metadata: Metadata): void {
 }
 
 async function checkToken(guard: Guard, metadata: Metadata): Promise<void> {
-  const token = metadata['token'] ?? metadata['authorization'];
+  const token = tokenOf(metadata);
   if (token === undefined) throw new EtcdError(INVALID_ARGUMENT, 'etcdserver: user name is empty');
   if (!(await guard.accepts(token))) throw new EtcdError(UNAUTHENTICATED, 'etcdserver: invalid auth token');
 }

@@ -91,14 +91,15 @@ export class EtcdMember implements MemberAnswers {
     return reached && `${this.#urls.scheme}://${formatAddress(reached, port)}`;
   }
 
-  /** A member that is away and has never told its URL gets its peer address, so that a health check fails for it. */
+  /** A member that is away and has never told its URL gets one that leads nowhere, so that a health check fails for it. */
   async list({ host, isAnonymous = false }: Caller): Promise<Answer> {
     const { scheme, advertised = `${scheme}://${host}`, ofMembers } = this.#urls;
     const others = await ofMembers.ofOthers();
     const { id, addresses, learners } = this.#store.node.status();
     const members = Object.entries(addresses).map(([name, address]) => {
       const peerURLs = address === null || isAnonymous ? [] : [address];
-      const clientURLs = name === id ? [advertised] : (others.get(name) ?? peerURLs.map((one) => `${scheme}://${one}`));
+      const nowhere = `${scheme}://${name.replace(/[^\w-]/g, '-')}.invalid:2379`;
+      const clientURLs = name === id ? [advertised] : (others.get(name) ?? [nowhere]);
       return { ID: numberOf(name), name, peerURLs, clientURLs, isLearner: learners.includes(name) };
     });
     return this.#answer({ members });

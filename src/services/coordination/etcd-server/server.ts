@@ -96,7 +96,7 @@ export async function openEtcdServer(store: StoreMember<ReplicaNode>, options: E
   const hasLeader = (): boolean => member.hasLeader;
   const ends = new StreamEnds(store.clock, hasLeader, stopping.signal);
   try {
-    const services = etcdServices({ store, calls, member, methods, ends });
+    const services = etcdServices({ store, calls, member, methods, ends, needsToken: guard.needsToken });
     const rpc = rpcServer({ services, middleware: [guarded(guard, hasLeader)], onError });
     const http = jsonGateway({ calls, guard, methods, stopping: stopping.signal });
     const limits = { maxMessageBytes: MAX_MESSAGE_BYTES, timeoutMs: CLOSE_MS, reflection: false };

@@ -11,7 +11,7 @@ import { WatchStream } from '../etcd-gateway/watch-stream.js';
 import type { CoordinationStore } from '../store.js';
 import { retryCall } from '../waits.js';
 import { inEtcdsWords } from './errors.js';
-import { needsLeader } from './guard.js';
+import { needsLeader, tokenOf } from './guard.js';
 import type { EtcdMember } from './member.js';
 import { etcdCodec, ProtobufFields } from './protobuf.js';
 import { inBatches, type StreamEnds } from './streams.js';
@@ -22,6 +22,7 @@ export interface ServiceParts {
   readonly calls: EtcdCalls;
   readonly member: EtcdMember;
   readonly methods: Methods;
+  readonly needsToken: boolean;
   readonly ends: StreamEnds;
 }
 
@@ -38,7 +39,7 @@ export function etcdServices(parts: ServiceParts): Implementation[] {
   });
 }
 
-function serve({ store, calls, ends }: ServiceParts, { answer, isRetriedInGrpc = false }: Method): Served {
+function serve({ store, calls, ends, needsToken }: ServiceParts, { answer, isRetriedInGrpc = false }: Method): Served {
   const stream = (open: (requests: AsyncIterable<Fields>, signal: AbortSignal) => AsyncIterable<Answer>): Served => [
     'both',
     (inputs: AsyncIterable<unknown>, { signal, metadata }) =>
@@ -53,7 +54,8 @@ function serve({ store, calls, ends }: ServiceParts, { answer, isRetriedInGrpc =
     return stream((requests, signal) => new WatchStream(calls.feed, signal).answerEach(watchRequests(requests)));
   const unary = async (input: unknown, context: CallContext): Promise<Answer> => {
     const fields = fieldsOf(input);
-    const caller = { host: context.metadata['host'] ?? '' };
+    const { metadata } = context;
+    const caller = { host: metadata['host'] ?? '', isAnonymous: needsToken && tokenOf(metadata) === undefined };
     try {
       if (!isRetriedInGrpc) return await answer(fields, caller);
       return await retryCall(store, context.signal, async () => answer(fields, caller));

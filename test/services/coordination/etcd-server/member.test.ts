@@ -61,14 +61,14 @@ it('a member lists a client URL for each member, also for one that is away', asy
   expect((await memberAt(null).member.list({ host: 'own' }))['members']).toMatchObject([
     { name: 'a', peerURLs: [], clientURLs: ['http://own'], isLearner: false },
     { name: 'b', peerURLs: ['b:1'], clientURLs: ['http://b:2'], isLearner: false },
-    { name: 'c', peerURLs: ['c:1'], clientURLs: ['http://c:1'], isLearner: true },
+    { name: 'c', peerURLs: ['c:1'], clientURLs: ['http://c.invalid:2379'], isLearner: true },
   ]);
 });
 
 it('a member tells no peer address to a caller without the token', async () => {
   const { member } = memberAt('a:1', 'https://given');
   expect((await member.list({ host: 'own', isAnonymous: true }))['members']).toMatchObject(
-    [['https://given'], ['http://b:2'], []].map((clientURLs) => ({ peerURLs: [], clientURLs })),
+    [['https://given'], ['http://b:2'], ['http://c.invalid:2379']].map((clientURLs) => ({ peerURLs: [], clientURLs })),
   );
 });
 

@@ -148,7 +148,7 @@ describe('the guards of the server', () => {
   it('want the token for calls, streams and JSON', async () => {
     const { client, post } = await serve({ token });
     const [missing, wrong] = ['3 etcdserver: user name is empty', '16 etcdserver: invalid auth token'];
-    for (const name of ['KV/Range', 'Maintenance/Status', 'Cluster/MemberList']) {
+    for (const name of ['KV/Range', 'Maintenance/Status', 'Lease/LeaseLeases']) {
       expect(await client.ask(name, { key })).toBe(missing);
       expect(await client.ask(name, { key }, { token })).toHaveProperty('header');
       expect(await client.ask(name, { key }, { token: `${token}x` })).toBe(wrong);
@@ -157,6 +157,12 @@ describe('the guards of the server', () => {
     for (const name of ['Watch/Watch', 'Lease/LeaseKeepAlive']) expect(await client.open(name).ask({})).toBe(missing);
     const answers = [await post('kv/range', { key }), await post('kv/range', { key }, { authorization: token })];
     expect(answers.map(({ status }) => status)).toEqual([401, 200]);
+  });
+
+  it('list the members for a caller without a token, but not for one with a wrong token', async () => {
+    const { client } = await serve({ token });
+    expect(await client.ask('Cluster/MemberList')).toMatchObject({ members: [{ name: 'a', peerURLs: [] }] });
+    expect(await client.ask('Cluster/MemberList', {}, { token: `${token}x` })).toMatch(/^16 /);
   });
 
   it('take the token as a password, and no other', async () => {
