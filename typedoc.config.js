@@ -36,7 +36,7 @@ export default {
   intentionallyNotExported: [
     'Site', // what kinds of merged values are made with
     ...['Call', 'LocalCall', 'Warn', 'storeState', 'Collection', 'ChangeLog', 'StoredTransaction', 'ErrorEmitter'],
-    ...['Readable', 'Writable', 'WithoutState', 'Expiries', 'PlainFunction', 'PlainParts', 'PlainTest'],
+    ...['Readable', 'Writable', 'WithoutState', 'StateCalls', 'Expiries', 'PlainFunction', 'PlainParts', 'PlainTest'],
     // of the machines of quorate/transaction/commit
     ...['Prepare', 'Voted', 'Begin', 'PromiseReply', 'Propose', 'AcceptedReply', 'Refused', 'End', 'Ended', 'Forget'],
     ...['Transaction', 'Roles', 'Accepted', 'Attempt', 'Coordinated', 'Joined', 'Standing', 'Phase'],

@@ -14,7 +14,6 @@ import type { Coordinator } from '../transaction/coordinator/coordinator.js';
 import type { CoordinatorOptions } from '../transaction/coordinator/options.js';
 import type { AnySaga } from '../transaction/coordinator/saga.js';
 import type { TransactionStore } from '../transaction/store/store.js';
-import './embedded/add-job-type.js';
 
 /** The options of an app that do not depend on its engine. All parts report to `onError` and `log`. */
 export interface AppSettings extends ReportOptions {

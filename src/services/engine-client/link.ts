@@ -122,6 +122,7 @@ export class Link<Engine extends LinkedEngine> {
     return () => void this.#parts.delete(part);
   }
 
+  /** @internal */
   get isClosing(): boolean {
     return this.#closing !== undefined;
   }

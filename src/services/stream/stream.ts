@@ -56,6 +56,7 @@ export interface StreamStatus extends StreamInfo {
 export interface StreamParts {
   readonly appender: Appender;
   readonly schema: StandardSchema | undefined;
+  /** @internal */
   readonly format: Format;
   /** The stream with the dead letters of a group. */
   readonly deadOf: (group: string) => Appender;

@@ -6,6 +6,7 @@ import type { App, AppEngine } from '../app.js';
 import { createApp, noSagas } from '../create-app.js';
 import { APP_KEYS, type AppOptions } from './options.js';
 import { readAppUrl, type AppPlace, type ServerPlace } from './place.js';
+import '../embedded/add-job-type.js';
 
 /**
  * Opens all parts of an application on the engine that a URL names, and loads only that engine. On a server it creates

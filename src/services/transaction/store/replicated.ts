@@ -14,14 +14,18 @@ import {
 } from './store.js';
 import { overdueNamesByCount, suspendByUpdates } from './fallbacks.js';
 
-type StateCalls = Calls<typeof transactionState>;
+type AllCalls = Calls<typeof transactionState>;
+type NewerCall = 'claimable' | 'cleanable' | 'listIds' | 'overdueNames' | 'page' | 'suspend';
+
+/** A program that wraps the calls may have only those of release 0.2.0. */
+type StateCalls = Omit<AllCalls, NewerCall> & Partial<Pick<AllCalls, NewerCall>>;
 
 /**
  * Keeps transactions in a replicated state: they need no database, and go on while a majority of the members is up.
  *
  * @param calls - the `state` property of a member or a client that was opened with {@link transactionState}
  */
-export function replicatedTransactions(calls: Calls<typeof transactionState>): TransactionStore {
+export function replicatedTransactions(calls: StateCalls): TransactionStore {
   const get = async (given: string) => {
     const id = idToFind(given);
     return id === null ? null : ((await histories(calls, [id]))[0] ?? null);
@@ -36,7 +40,7 @@ export function replicatedTransactions(calls: Calls<typeof transactionState>): T
     async claim({ owner, names, leaseMs, limit }) {
       if (limit < 1) return [];
       const most = Math.floor(limit);
-      const count = await orOnOlderMembers(calls.claimable(names, most), () => most);
+      const count = await orOnOlderMembers(calls.claimable?.(names, most), () => most);
       if (count === 0) return [];
       const ids = await calls.claim(owner, names, leaseMs, count);
       return (await histories(calls, ids)).filter((found) => found.owner === owner);
@@ -50,45 +54,57 @@ export function replicatedTransactions(calls: Calls<typeof transactionState>): T
     },
     async suspend(id, token, change, wakeOn) {
       for (const { name } of change.steps ?? []) checkName('step', name);
-      return orOnOlderMembers(calls.suspend(id, token, change, wakeOn), () =>
+      return orOnOlderMembers(calls.suspend?.(id, token, change, wakeOn), () =>
         suspendByUpdates(store, id, token, change, wakeOn),
       );
     },
     overdueNames: (overdueMs) =>
-      orOnOlderMembers(calls.overdueNames(overdueMs), () => overdueNamesByCount(store, overdueMs)),
+      orOnOlderMembers(calls.overdueNames?.(overdueMs), () => overdueNamesByCount(store, overdueMs)),
     count: () => calls.count(),
     list(options = {}) {
       const { stuck = false, limit = 100 } = checkOptionKeys('list', options, LIST_OPTIONS);
       const count = limit > 0 ? Math.floor(limit) : limit;
       if (count === 0) return Promise.resolve([]);
-      return orOnOlderMembers(listInPages(calls, stuck, count), () => calls.list(stuck, count));
+      return orOnOlderMembers(hasPages(calls) ? listInPages(calls, stuck, count) : undefined, () =>
+        calls.list(stuck, count),
+      );
     },
     async clean(olderThanMs, limit = 1000) {
       checkNumber('olderThanMs', olderThanMs, { min: 0 });
       checkNumber('limit', limit, { min: 1 });
-      return (await orOnOlderMembers(calls.cleanable(olderThanMs), () => true)) ? calls.clean(olderThanMs, limit) : 0;
+      return (await orOnOlderMembers(calls.cleanable?.(olderThanMs), () => true)) ? calls.clean(olderThanMs, limit) : 0;
     },
   };
   return store;
 }
 
 /** Falls back if the members run release 0.2.0 or older, which lacks the function that was called. */
-function orOnOlderMembers<Result>(call: Promise<Result>, fallback: () => Result | Promise<Result>): Promise<Result> {
+async function orOnOlderMembers<Result>(
+  call: Promise<Result> | undefined,
+  fallback: () => Result | Promise<Result>,
+): Promise<Result> {
+  if (call === undefined) return fallback();
   return call.catch((error: unknown) => {
     if (isQuorateError(error, 'unknown-function') || isQuorateError(error, 'command-unavailable')) return fallback();
     throw error;
   });
 }
 
+type PageCalls = Pick<AllCalls, 'listIds' | 'page'>;
+
+function hasPages(calls: StateCalls): calls is StateCalls & PageCalls {
+  return calls.page !== undefined && calls.listIds !== undefined;
+}
+
 function histories(calls: StateCalls, ids: readonly string[]): Promise<TransactionHistory[]> {
-  return orOnOlderMembers(readPages(calls, ids, true), async () => {
+  return orOnOlderMembers(hasPages(calls) ? readPages(calls, ids, true) : undefined, async () => {
     const found: TransactionHistory[] = [];
     for (const id of ids) found.push(...(await calls.get([id]))); // several may not fit into a message
     return found;
   });
 }
 
-async function listInPages(calls: StateCalls, stuck: boolean, limit: number): Promise<TransactionRecord[]> {
+async function listInPages(calls: PageCalls, stuck: boolean, limit: number): Promise<TransactionRecord[]> {
   const found = await readPages(calls, await calls.listIds(stuck, limit), false);
   const isStillListed = ({ state, problem }: TransactionRecord): boolean =>
     !hasEnded(state) && (!stuck || problem !== null);
@@ -96,7 +112,7 @@ async function listInPages(calls: StateCalls, stuck: boolean, limit: number): Pr
 }
 
 /** Steps never change, so each history has at least the steps that it had when its record was read. */
-async function readPages(calls: StateCalls, ids: readonly string[], withSteps: boolean): Promise<TransactionHistory[]> {
+async function readPages(calls: PageCalls, ids: readonly string[], withSteps: boolean): Promise<TransactionHistory[]> {
   const found: (TransactionRecord & { readonly steps: StepRecord[] })[] = [];
   let left = ids;
   let fromStep: string | null = null;

@@ -10,6 +10,7 @@ import { simulateGlobals } from './globals.js';
 import { MEMBER_KEYS, SimulatedMember } from './member.js';
 import type { TestApp, TestAppOptions, TestHost, TestProgram } from './test-app.js';
 import { AppWorld } from './world.js';
+import '../../../services/app/embedded/add-job-type.js';
 
 const KEYS = `${MEMBER_KEYS} ${SHARED_KEYS} wallMs onError state sagas program` as const;
 

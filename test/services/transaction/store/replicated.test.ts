@@ -81,3 +81,14 @@ it('a list leaves out what has ended or recovered between its queries', async ()
   const store = over({ listIds: async () => [...'abc'], page: async () => ({ items, next: null }) });
   expect(await store.list({ stuck: true })).toEqual([items[2]]);
 });
+
+it('works on a wrapper that has only the calls of release 0.2.0', async () => {
+  const store = replicatedTransactions({
+    get,
+    claim: async () => ['a'],
+    list: async () => [],
+    clean: async () => 3,
+  } as never);
+  expect(await store.claim({ owner: 'me', names: ['n'], leaseMs: 70, limit: 3 })).toEqual(await get(['a']));
+  expect([await store.list(), await store.clean(0)]).toEqual([[], 3]);
+});
