@@ -36,12 +36,12 @@ export interface SlowStartOptions {
 /** What else to use, for those that cannot start slowly. */
 const REMEDY = 'use EarliestDeadlineFirst, SmoothWeightedRoundRobin, WeightedRandom or LeastConnections';
 
-/** Why a kind of balancer cannot start slowly. */
-const REFUSALS = {
+/** Why a kind of balancer cannot start slowly. A function, since bundlers keep templates at the top level. */
+const refusals = () => ({
   ignored: `it ignores weights; ${REMEDY}`,
   whole: `its weights must be whole numbers; ${REMEDY}`,
   placed: `each change of a weight would move keys to other servers; ${REMEDY}, or leave out SlowStart`,
-} as const;
+});
 
 /**
  * Gradually raises the share of a new or recovered server, so that it can compile code or fill caches. Its weight is
@@ -154,7 +154,7 @@ function refuseWhatCannotStart(inner: Balancer<never>): void {
   for (const inside of withAllInside(inner)) {
     const reason = (inside as Partial<Layer>).judgesHealth
       ? `servers that recover would get their full weight at once; use ${inside.constructor.name} around SlowStart`
-      : inside.weighting && REFUSALS[inside.weighting];
+      : inside.weighting && refusals()[inside.weighting];
     if (reason !== undefined) throw new LayerOrderError(SlowStart.name, inside.constructor.name, reason);
   }
 }
