@@ -17,6 +17,7 @@ afterAll(() => project.close());
 const withoutProgram = [
   'choosing.md',
   'glossary.md',
+  'outgrowing.md',
   'guarantees.md',
   'how-it-is-tested.md',
   'production.md',
