@@ -163,7 +163,12 @@ test('both branches of a transaction may replace the same value in a full store'
 test('small writes pass while large ones wait, up to a share of their own', async () => {
   const local = { size: () => ({ bytes: 0, leases: 0 }), get: () => null };
   const limit = { share: 10_000, allowsLease: () => true, maxBytes: () => MIB };
-  const room = new Room({ local, limit, leads: () => true, callsIn: () => [{ name: 'put', args: ['k', ''] }] } as never);
+  const room = new Room({
+    local,
+    limit,
+    leads: () => true,
+    callsIn: () => [{ name: 'put', args: ['k', ''] }],
+  } as never);
   const admits = (bytes: number): boolean => {
     const propose = vi.fn(() => Promise.resolve(null as never));
     room.admit(new Uint8Array(bytes), propose).catch(() => {});
