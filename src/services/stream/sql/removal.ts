@@ -37,7 +37,7 @@ export async function removeBelow(session: Session, part: string, offset: number
   await session.run`DELETE FROM ${session.table('records')} WHERE part = ${part} AND place < ${offset}`;
 }
 
-/** Two rows of `versions` describe the last trim: the start that it set, and the time of the record before that. */
+/** Two rows of `versions` describe the last trim: the first offset kept, and the time of the last record removed. */
 const trimPath = (part: string, what: 'start' | 'time'): string => `${part}/t${what}`;
 
 /** `null` if a release that keeps no time has trimmed the partition last. */

@@ -139,7 +139,7 @@ export class BulkWrites {
 
   /**
    * Makes the transactions due that have a record of their `wakeOn`. Their rows must be locked by an earlier statement:
-   * whoever adds a record has then committed, or waits.
+   * a concurrent `send` has then either committed its record, or waits for the lock.
    */
   async wake(query: Query, updates: readonly Update[]): Promise<void> {
     const parameters = new Parameters();
