@@ -1,4 +1,5 @@
-import { copyFileSync, cpSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 /** A known bug, planted by replacing one passage of one source file. */
@@ -27,26 +28,26 @@ export function plant(mutant: Mutant): string {
   const isShared = !mutant.file.startsWith('base/core/');
   cpSync(real, copy, { recursive: true, filter: (path) => !isShared || path !== fileURLToPath(shared) });
   if (isShared) symlinkSync(shared, new URL('base/core', copy));
-  edit(mutant);
+  plantIn(fileURLToPath(folderOf(mutant)), mutant);
   return fileURLToPath(copy);
 }
 
-/**
- * Copies all sources, plants the bug there, and copies the tests and their configuration beside them, so that every suite
- * meets the bug, whatever is between them; returns the folder to run it in.
- */
-export function plantWithTests(mutant: Mutant): string {
-  const folder = folderOf(mutant);
-  uproot(mutant);
-  for (const name of ['src/', 'test/']) cpSync(new URL(name, root), new URL(name, folder), { recursive: true });
-  edit(mutant);
-  copyFileSync(new URL('vitest.config.ts', root), new URL('vitest.config.ts', folder));
-  for (const name of ['scripts', 'examples']) symlinkSync(new URL(name, root), new URL(name, folder));
+/** Copies the sources with the tests and their configuration, so that every suite there meets a bug; returns the folder. */
+export function copyProject(name: string): string {
+  const folder = new URL(`.mutants/${name}/`, root);
+  const settings = readdirSync(root).filter((file) => /\.(json|ts|md)$/.test(file));
+  for (const path of ['src', 'test', 'examples', 'scripts', ...settings])
+    cpSync(new URL(path, root), new URL(path, folder), {
+      recursive: true,
+      filter: (from) => !from.endsWith('node_modules'),
+    });
+  for (const path of ['node_modules', 'bench', 'docs']) symlinkSync(new URL(path, root), new URL(path, folder));
   return fileURLToPath(folder);
 }
 
-function edit(mutant: Mutant): void {
-  const file = new URL(`src/${mutant.file}`, folderOf(mutant));
+/** Plants the bug in a copy of the project; returns what takes it out again. */
+export function plantIn(folder: string, mutant: Mutant): () => void {
+  const file = join(folder, 'src', mutant.file);
   const source = readFileSync(file, 'utf8');
   const places = source.split(mutant.find).length - 1;
   if (places !== 1) {
@@ -56,6 +57,7 @@ function edit(mutant: Mutant): void {
     file,
     source.replace(mutant.find, () => mutant.replace),
   );
+  return () => writeFileSync(file, source);
 }
 
 /** Removes what {@link plant} made. */

@@ -1,108 +1,91 @@
-import { spawn } from 'node:child_process';
 import { rmSync } from 'node:fs';
-import { fileURLToPath } from 'node:url';
+import { availableParallelism } from 'node:os';
 import { Command } from 'commander';
 import { allMutants, mutantsIn } from '../all-mutants.js';
-import { plantWithTests, uproot, type Mutant } from '../mutants.js';
+import { copyProject, plantIn, type Mutant } from '../mutants.js';
+import { SuiteRunner } from './suite-runner.js';
 
-const root = fileURLToPath(new URL('../../', import.meta.url));
-/** A suite hangs if it takes this much more than twice its time without a bug. The bug then counts as found. */
-const HANG_MS = 60_000;
+/** A suite hangs if it takes this much more than three times its time without a bug. The bug then counts as found. */
+const HANG_MS = 20_000;
+const LONGEST_SUITE_MS = 1_800_000;
+
+/** `UNTRIED`: the suite fails without any bug, so its failure would say nothing. */
+type Verdict = 'found' | 'hangs' | 'SURVIVES' | 'UNTRIED';
 
 function parse(): { groups: [string, readonly Mutant[]][]; json: boolean } {
   const names = Object.keys(allMutants).join(', ');
   const program = new Command('npm run mutants --')
     .description('Plants known bugs in copies of the sources, one at a time, and requires that a named suite fails.')
-    .argument('[primitive]', `one of: ${names}; by default all`)
+    .argument('[primitives...]', `some of: ${names}; by default all`)
     .option('--folder <path>', 'only the bugs in this folder of src, such as services/jobs')
+    .option('--name <texts...>', 'only the bugs whose names contain one of these texts')
     .option('--json', 'print one JSON object a line', false)
-    .exitOverride((error) => process.exit(error.exitCode === 0 ? 0 : 2));
-  program.parse();
-  const [primitive] = program.args;
-  if (primitive !== undefined && !(primitive in allMutants)) {
-    program.error(`error: unknown primitive "${primitive}"; choose one of: ${names}`, { exitCode: 2 });
-  }
-  const { folder, json } = program.opts<{ folder?: string; json: boolean }>();
-  const inFolder = folder === undefined ? allMutants : mutantsIn(folder);
-  const groups = Object.entries(inFolder).filter(([name]) => primitive === undefined || name === primitive);
-  if (groups.length === 0) program.error(`error: no such bug is planted in src/${folder}; name another folder`);
+    .exitOverride((error) => process.exit(error.exitCode === 0 ? 0 : 2))
+    .parse();
+  const unknown = program.args.find((primitive) => !(primitive in allMutants));
+  if (unknown !== undefined) program.error(`error: unknown primitive "${unknown}"; choose one of: ${names}`);
+  const { folder, name: texts, json } = program.opts<{ folder?: string; name?: string[]; json: boolean }>();
+  const isNamed = ({ name }: Mutant): boolean => texts?.some((text) => name.includes(text)) ?? true;
+  const groups = Object.entries(folder === undefined ? allMutants : mutantsIn(folder))
+    .filter(([primitive]) => program.args.length === 0 || program.args.includes(primitive))
+    .map(([primitive, mutants]): [string, Mutant[]] => [primitive, mutants.filter(isNamed)])
+    .filter(([, mutants]) => mutants.length > 0);
+  if (groups.length === 0) program.error('error: no such bug is planted; give another folder or name');
   return { groups, json };
 }
 
-/** The group of processes that runs suites now. */
-let group: number | undefined;
-
-/** Runs a suite in a folder; whether it passes. In a group of its own, since a worker that hangs outlives its parent. */
-function passes(folder: string, suite: string, timeoutMs?: number): Promise<boolean> {
-  const vitest = `${root}node_modules/vitest/vitest.mjs`;
-  const args = [vitest, 'run', '--bail=1', '--root', folder, suite];
-  const child = spawn(process.execPath, args, {
-    cwd: root,
-    env: { ...process.env, TEST_SUITE: 'all', TEST_BUDGET: 'thorough' },
-    stdio: 'ignore',
-    detached: true,
-    timeout: timeoutMs,
-    killSignal: 'SIGKILL',
-  });
-  group = child.pid;
-  return new Promise((resolve, reject) => {
-    child.on('error', reject);
-    child.on('close', (code) => {
-      killGroup();
-      resolve(code === 0);
-    });
-  });
-}
-
-/** Ends what is left of the group, if anything is. */
-function killGroup(): void {
-  if (group === undefined) return;
-  try {
-    process.kill(-group, 'SIGKILL');
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error;
-  }
-  group = undefined;
-}
-
-/** The time limit of a mutant's suite. The suite must pass without the bug, or its failure would say nothing. */
-async function timeLimitOf(mutant: Mutant): Promise<number> {
-  const harmless: Mutant = { ...mutant, name: 'no bug', replace: mutant.find };
+/** Plants each of the mutants that share a suite, and runs it. */
+async function judge(folder: string, runner: SuiteRunner, mutants: readonly Mutant[]): Promise<void> {
+  const suite = mutants[0]?.suite;
+  if (suite === undefined) return;
   const start = performance.now();
-  const isSound = await passes(plantWithTests(harmless), mutant.suite);
-  uproot(harmless);
-  if (!isSound) throw new Error(`${mutant.suite} fails without any bug`);
-  return Math.ceil(2 * (performance.now() - start)) + HANG_MS;
-}
-
-/** The mutants that their suites do not find. */
-async function survivorsOf(mutants: readonly Mutant[]): Promise<string[]> {
-  const limits = new Map<string, number>();
-  const survivors: string[] = [];
-  for (const mutant of mutants) {
-    if (!limits.has(mutant.suite)) limits.set(mutant.suite, await timeLimitOf(mutant));
-    const found = !(await passes(plantWithTests(mutant), mutant.suite, limits.get(mutant.suite)));
-    uproot(mutant);
-    if (!found) survivors.push(mutant.name);
-    process.stderr.write(`${found ? 'found   ' : 'SURVIVES'} ${mutant.name}\n`);
+  if ((await runner.run(suite, LONGEST_SUITE_MS)) !== 'passes') {
+    for (const mutant of mutants) verdicts.set(mutant, 'UNTRIED');
+    return;
   }
-  return survivors;
+  const timeoutMs = Math.ceil(3 * (performance.now() - start)) + HANG_MS;
+  for (const mutant of mutants) {
+    const uproot = plantIn(folder, mutant);
+    const outcome = await runner.run(suite, timeoutMs);
+    uproot();
+    verdicts.set(mutant, ({ passes: 'SURVIVES', fails: 'found', hangs: 'hangs' } as const)[outcome]);
+  }
 }
 
-for (const [signal, exitCode] of [
-  ['SIGINT', 130],
-  ['SIGTERM', 143],
-] as const) {
-  process.once(signal, () => {
-    killGroup();
-    rmSync(new URL('../../.mutants/', import.meta.url), { recursive: true, force: true });
-    process.exit(exitCode);
+/** Takes suites until none is left. The long budgets are used only for the bugs that the quick ones miss. */
+async function work(lane: number): Promise<void> {
+  const folder = copyProject(`${process.pid}-${lane}`);
+  const quick = new SuiteRunner(folder, 'quick');
+  const thorough = new SuiteRunner(folder, 'thorough');
+  const stop = (): void => [quick, thorough].forEach((runner) => runner.stop());
+  process.once('exit', () => {
+    stop();
+    rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
   });
+  for (let suite = suites.shift(); suite !== undefined; suite = suites.shift()) {
+    const mutants = chosen.filter((mutant) => mutant.suite === suite);
+    await judge(folder, quick, mutants);
+    await judge(folder, thorough, mutants.filter(isMissed));
+    for (const mutant of mutants)
+      process.stderr.write(`${verdicts.get(mutant)!.padEnd(8)} ${mutant.name} (${suite})\n`);
+  }
+  stop();
 }
+
+function isMissed(mutant: Mutant): boolean {
+  return verdicts.get(mutant) !== 'found' && verdicts.get(mutant) !== 'hangs';
+}
+
+process.once('SIGINT', () => process.exit(130));
+process.once('SIGTERM', () => process.exit(143));
 
 const { groups, json } = parse();
+const chosen = groups.flatMap(([, mutants]) => mutants);
+const suites = [...new Set(chosen.map(({ suite }) => suite))];
+const verdicts = new Map<Mutant, Verdict>();
+await Promise.all(Array.from({ length: Math.min(suites.length, availableParallelism()) }, (_, lane) => work(lane)));
 for (const [primitive, mutants] of groups) {
-  const survivors = await survivorsOf(mutants);
+  const survivors = mutants.filter(isMissed).map(({ name }) => name);
   const result = { primitive, planted: mutants.length, killed: mutants.length - survivors.length, survivors };
   if (json) console.log(JSON.stringify(result));
   else console.log(`${primitive}: ${result.killed} of ${result.planted} planted bugs are found`);

@@ -1,6 +1,7 @@
 /** Compiles TypeScript. Workers share the results through files, since each of them loads nearly all sources. */
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { basename } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { transform, version } from 'esbuild';
 
@@ -19,7 +20,8 @@ mkdirSync(cache, { recursive: true });
 /** @param {string} sourcefile @returns {Promise<string>} its JavaScript */
 export async function compile(sourcefile) {
   const source = readFileSync(sourcefile, 'utf8');
-  const options = { ...OPTIONS, sourcefile };
+  // The name alone, so that copies of the project share the results.
+  const options = { ...OPTIONS, sourcefile: basename(sourcefile) };
   const cached =
     cache +
     createHash('sha1')

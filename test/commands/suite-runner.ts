@@ -1,0 +1,54 @@
+import { fork, type ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
+import { fileURLToPath } from 'node:url';
+
+const WORKER = fileURLToPath(new URL('./mutants-worker.ts', import.meta.url));
+
+export type Outcome = 'passes' | 'fails' | 'hangs';
+
+/** Runs suites in a copy of the project. Vitest stays open between them, since it takes longer to start than most suites to run. */
+export class SuiteRunner {
+  readonly #folder: string;
+  readonly #budget: string;
+  #child: ChildProcess | undefined;
+
+  constructor(folder: string, budget: 'quick' | 'thorough') {
+    this.#folder = folder;
+    this.#budget = budget;
+  }
+
+  async run(suite: string, timeoutMs: number): Promise<Outcome> {
+    const child = this.#child ?? (await this.#start());
+    child.send(suite);
+    try {
+      const [passed] = await once(child, 'message', { signal: AbortSignal.timeout(timeoutMs) });
+      return passed === true ? 'passes' : 'fails';
+    } catch (error) {
+      this.stop();
+      if ((error as Error).name === 'AbortError') return 'hangs';
+      throw error;
+    }
+  }
+
+  /** Ends the whole group of processes, since a worker that hangs outlives its parent. The next run starts a new one. */
+  stop(): void {
+    try {
+      if (this.#child !== undefined) process.kill(-this.#child.pid!, 'SIGKILL');
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error;
+    }
+    this.#child = undefined;
+  }
+
+  async #start(): Promise<ChildProcess> {
+    // The configuration looks for `run` among the arguments.
+    this.#child = fork(WORKER, ['run'], {
+      cwd: this.#folder,
+      env: { ...process.env, TEST_SUITE: 'all', TEST_BUDGET: this.#budget },
+      stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
+      detached: true,
+    });
+    await once(this.#child, 'message');
+    return this.#child;
+  }
+}
