@@ -28,6 +28,7 @@ const SOAKS = [
   { folder: 'services/coordination/embedded', args: ['--workload', 'store'] },
   { folder: 'replication/merge', args: ['--workload', 'merge'] },
   { folder: 'services/app', args: ['--workload', 'shop'] },
+  { folder: 'services/app', args: ['--workload', 'shop', '--kills', '1000'] },
 ];
 
 /**

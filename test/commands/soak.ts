@@ -4,12 +4,11 @@ import { Command, InvalidArgumentError, Option } from 'commander';
 import { anomaliesOf } from '../soak/check.js';
 import type { SoakHistory } from '../soak/history.js';
 import { Processes, type Subject } from '../soak/processes.js';
-import { soak, type Soaked } from '../soak/run.js';
+import { soak, type Plan, type Soaked } from '../soak/run.js';
 import { ENGINES, WORKLOADS } from '../soak/workloads.js';
 import { bundledWorker } from './bundled-worker.js';
 
-interface Flags extends Subject {
-  readonly seconds: number;
+interface Flags extends Subject, Plan {
   readonly members: number;
   readonly save?: string;
   readonly check?: string;
@@ -33,6 +32,11 @@ const command = new Command('npm run soak --')
   .addOption(new Option('--workload <name>', 'what they do').choices(Object.keys(WORKLOADS)).default('state'))
   .addOption(new Option('--engine <name>', 'the log of state and store').choices(ENGINES).default('raft'))
   .option('--seconds <count>', 'how long faults are made', number(1, 3600), 60)
+  .addOption(
+    new Option('--kills <count>', 'make no other faults, and end when so many processes were killed')
+      .argParser(number(1, 10_000))
+      .conflicts('seconds'),
+  )
   .option(
     '--seed <number>',
     'chooses faults and calls; their timing differs from run to run',
@@ -60,13 +64,14 @@ function load(path: string): Soaked {
   return { history: { operations, holds, ends }, faults: 0, anomalies: [] };
 }
 
-async function run({ workload, engine, seed, seconds, members, save }: Flags): Promise<Soaked> {
+async function run(flags: Flags): Promise<Soaked> {
+  const { workload, engine, seed, members, save } = flags;
   if (save !== undefined) withFile(save, (path) => writeFileSync(path, '')); // before the time is spent
   const clients = workload === 'merge' ? 0 : CLIENTS;
   const processes = new Processes(await bundledWorker(PROGRAM), { workload, engine, seed }, members, clients);
   try {
     await processes.open();
-    const soaked = await soak(processes, seconds, seed, (line) => process.stderr.write(`${line}\n`));
+    const soaked = await soak(processes, flags, (line) => process.stderr.write(`${line}\n`));
     if (save !== undefined) writeFileSync(save, JSON.stringify(soaked.history));
     return soaked;
   } finally {

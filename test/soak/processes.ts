@@ -74,6 +74,11 @@ export class Processes {
     return this.#diaries.filter((path) => existsSync(path));
   }
 
+  /** How many processes were started in place of killed ones. */
+  get restarts(): number {
+    return this.#diaries.length - this.ids.length;
+  }
+
   async open(): Promise<void> {
     this.#ports = await freePorts(this.members.length);
     for (const from of this.ids) {

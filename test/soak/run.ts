@@ -31,14 +31,26 @@ async function cut({ links }: Processes, ends: readonly string[], heal: 'resume'
   };
 }
 
-const FAULTS: Readonly<Record<string, Fault>> = {
+const KILLS: Readonly<Record<string, Fault>> = {
   'kill VICTIM': (processes, victim) => kill(processes, [victim]),
   'kill all members': (processes) => kill(processes, processes.members),
+  'kill all members and clients': (processes) => kill(processes, processes.ids),
+};
+
+const FAULTS: Readonly<Record<string, Fault>> = {
+  ...KILLS,
   'pause VICTIM': (processes, victim) => freeze(processes.pid(victim)),
   'cut VICTIM off, and deliver late': (processes, victim) => cut(processes, [victim], 'resume'),
   'cut VICTIM off, and reset its connections': (processes, victim) => cut(processes, [victim], 'reset'),
   'cut VICTIM from OTHER': (processes, victim, other) => cut(processes, [victim, other], 'resume'),
 };
+
+/** A soak makes all kinds of faults for a time, or only kills, until it has killed so many processes. */
+export interface Plan {
+  readonly seconds: number;
+  readonly kills?: number;
+  readonly seed: number;
+}
 
 /** What a soak has seen. */
 export interface Soaked {
@@ -51,8 +63,7 @@ export interface Soaked {
 /** Makes one fault after another while the processes work, and then lets them come to rest. */
 export async function soak(
   processes: Processes,
-  seconds: number,
-  seed: number,
+  { seconds, kills, seed }: Plan,
   say: (line: string) => void,
 ): Promise<Soaked> {
   const { ids, members } = processes;
@@ -60,9 +71,12 @@ export async function soak(
   const pick = <Item>(items: readonly Item[]): Item => items[Math.floor(random() * items.length)]!;
   const stuck = await untilAnswered(processes);
   const start = now();
+  const isOver = (): boolean => (kills === undefined ? now() >= start + seconds * 1000 : processes.restarts >= kills);
   let faults = 0;
-  for (; stuck.length + processes.crashes.length === 0 && now() < start + seconds * 1000; faults++) {
-    const [[name, fault], anyone, ms] = [pick(Object.entries(FAULTS)), pick(ids), 200 + random() * 3000];
+  for (; stuck.length + processes.crashes.length === 0 && !isOver(); faults++) {
+    const [name, fault] = pick(Object.entries(kills === undefined ? FAULTS : KILLS));
+    const anyone = pick(ids);
+    const ms = 200 + random() * 3000;
     const victim = (random() < 0.5 ? members.find((id) => processes.news(id).leads) : undefined) ?? anyone;
     const other = pick(members.filter((id) => id !== victim));
     const who = processes.news(victim).leads === true ? `the leader ${victim}` : victim;
