@@ -1,7 +1,7 @@
 import { PROTOBUF_TYPE } from '../codecs.js';
 import { defineService, method, type } from '../contract.js';
 import { describeFiles } from '../protobuf/descriptors/files.js';
-import { extensionsOf, fileDescriptorCodec, symbolsOf, type FileDescriptor } from '../protobuf/descriptors/format.js';
+import { fileDescriptorCodec, symbolsOf, type Descriptor } from '../protobuf/descriptors/format.js';
 import { messageCodec } from '../protobuf/messages.js';
 import { implement, type Implementation, type Route } from '../routes.js';
 import { errorDetailsFiles, healthFile, reflectionFields, reflectionFile } from './standard-files.js';
@@ -30,7 +30,7 @@ export function reflectionServices(routes: ReadonlyMap<string, Route>): Implemen
   const methods = { ServerReflectionInfo: method({ input: type<Question>(), output: type<object>(), stream: 'both' }) };
   let catalog: Catalog | undefined; // most servers are never asked
   async function* ServerReflectionInfo(questions: AsyncIterable<Question>): AsyncGenerator<object> {
-    const sent = new Set<FileDescriptor>();
+    const sent = new Set<Descriptor>();
     for await (const question of questions) {
       catalog ??= new Catalog(routes);
       yield { validHost: question.host, originalRequest: question, ...catalog.answer(question, sent) };
@@ -43,22 +43,23 @@ export function reflectionServices(routes: ReadonlyMap<string, Route>): Implemen
 
 /** The files that describe a server. */
 class Catalog {
-  readonly #files: ReadonlyMap<string, FileDescriptor>;
-  readonly #symbols: ReadonlyMap<string, FileDescriptor>;
+  readonly #files: ReadonlyMap<string, Descriptor>;
+  readonly #symbols = new Map<string, { readonly part: Descriptor; readonly file: Descriptor }>();
 
   constructor(routes: ReadonlyMap<string, Route>) {
     const methods = [...routes.values()].flatMap(({ codecs }) => codecs.get(PROTOBUF_TYPE)?.declared ?? []);
     const files = describeFiles(methods, [healthFile(), ...PACKAGES.map(reflectionFile), ...errorDetailsFiles()]);
     this.#files = new Map(files.map((file) => [file.name, file]));
-    this.#symbols = new Map(files.flatMap((file) => symbolsOf(file).map((symbol) => [symbol, file])));
+    for (const file of files) for (const { symbol, part } of symbolsOf(file)) this.#symbols.set(symbol, { part, file });
   }
 
   /** @param sent - the files that the client has got on this stream */
-  answer(question: Question, sent: Set<FileDescriptor>): object {
+  answer(question: Question, sent: Set<Descriptor>): object {
     const { fileByFilename: name, fileContainingSymbol: symbol, fileContainingExtension: extension } = question;
     const { allExtensionNumbersOfType: extended } = question;
     if (name !== undefined) return this.#withImports(this.#files.get(name), sent) ?? notFound('file', name);
-    if (symbol !== undefined) return this.#withImports(this.#symbols.get(symbol), sent) ?? notFound('symbol', symbol);
+    if (symbol !== undefined)
+      return this.#withImports(this.#symbols.get(symbol)?.file, sent) ?? notFound('symbol', symbol);
     if (extension !== undefined) {
       const { containingType = '', extensionNumber = 0 } = extension;
       const file = this.#extensionsOf(containingType).get(extensionNumber);
@@ -76,21 +77,17 @@ class Catalog {
   }
 
   #services(): { name: string }[] {
-    return [...this.#files.values()].flatMap(({ package: scope, service = [] }) =>
-      service.map(({ name }) => ({ name: scope === undefined ? name : `${scope}.${name}` })),
-    );
+    return [...this.#symbols].filter(([, { part }]) => 'method' in part).map(([name]) => ({ name }));
   }
 
   /** The file of each, by its number. */
-  #extensionsOf(name: string): Map<number, FileDescriptor> {
-    const found = new Map<number, FileDescriptor>();
-    for (const file of this.#files.values())
-      for (const { extendee, number } of extensionsOf(file)) if (extendee === `.${name}`) found.set(number, file);
-    return found;
+  #extensionsOf(name: string): Map<number, Descriptor> {
+    const found = [...this.#symbols.values()].filter(({ part }) => part['extendee'] === `.${name}`);
+    return new Map(found.map(({ part, file }) => [part['number'] as number, file]));
   }
 
   /** A file, and all that it needs and that was not sent before: each before those that it imports. */
-  #withImports(file: FileDescriptor | undefined, sent: Set<FileDescriptor>): object | undefined {
+  #withImports(file: Descriptor | undefined, sent: Set<Descriptor>): object | undefined {
     if (file === undefined) return undefined;
     const needed = new Set([file]);
     for (const one of needed) {

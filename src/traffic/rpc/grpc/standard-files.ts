@@ -4,8 +4,7 @@ import {
   OPTIONAL,
   REPEATED,
   typeNumber,
-  type FileDescriptor,
-  type MessageDescriptor,
+  type Descriptor,
 } from '../protobuf/descriptors/format.js';
 import type { Fields } from '../protobuf/messages.js';
 
@@ -52,7 +51,7 @@ export function reflectionFields(message: string): Fields {
 }
 
 /** @param scope - the package, such as `grpc.reflection.v1` */
-export function reflectionFile(scope: string): FileDescriptor {
+export function reflectionFile(scope: string): Descriptor {
   const info = rpc(scope, 'ServerReflectionInfo', 'ServerReflection');
   const service = { name: 'ServerReflection', method: [{ ...info, clientStreaming: true, serverStreaming: true }] };
   const messageType = Object.entries(REFLECTION).map(([name, fields]) => message(scope, name, fields));
@@ -61,7 +60,7 @@ export function reflectionFile(scope: string): FileDescriptor {
 }
 
 /** Describes what `health.ts` serves. */
-export function healthFile(): FileDescriptor {
+export function healthFile(): Descriptor {
   const scope = 'grpc.health.v1';
   const value = ['UNKNOWN', 'SERVING', 'NOT_SERVING', 'SERVICE_UNKNOWN'].map((name, number) => ({ name, number }));
   const answer = message(scope, 'HealthCheckResponse', { status: [1, 'HealthCheckResponse.ServingStatus'] });
@@ -84,8 +83,8 @@ export function healthFile(): FileDescriptor {
 }
 
 /** Describes the details that `status.ts` writes. Without them, tools show the code of an error as bytes. */
-export function errorDetailsFiles(): FileDescriptor[] {
-  const duration: FileDescriptor = {
+export function errorDetailsFiles(): Descriptor[] {
+  const duration: Descriptor = {
     name: 'google/protobuf/duration.proto',
     package: 'google.protobuf',
     syntax: 'proto3',
@@ -110,7 +109,7 @@ function rpc(scope: string, name: string, stem: string): { name: string; inputTy
 }
 
 /** It may have one oneof. @param scope - the package of the messages that its fields name */
-function message(scope: string, name: string, fields: Messages[string]): MessageDescriptor {
+function message(scope: string, name: string, fields: Messages[string]): Descriptor & { field: object[] } {
   const oneof = Object.values(fields).find(([, , kind = 'repeated']) => kind !== 'repeated')?.[2];
   const field = Object.entries(fields).map(([key, [number, type, kind]]) => ({
     name: key,

@@ -1,4 +1,5 @@
 import type { Codec } from '../../../base/core/codec.js';
+import { writeCount } from '../../../base/core/counts.js';
 import { encoder } from '../../../base/core/utf8.js';
 import { DELIMITED, malformed, VARINT, WireReader } from './wire-reader.js';
 
@@ -85,11 +86,8 @@ class Writer {
     this.message(fields, value);
     const end = this.#length;
     this.#varint(end - start);
-    const after = this.#length;
-    this.#bytes.copyWithin(start + after - end, start, end);
-    this.#length = start;
-    this.#varint(end - start, 0);
-    this.#length = after;
+    this.#bytes.copyWithin(start + this.#length - end, start, end);
+    writeCount(this.#bytes, start, end - start);
   }
 
   #delimited(bytes: Uint8Array | string): void {
@@ -110,9 +108,7 @@ class Writer {
 
   #varint(value: number, room = 10): void {
     this.#reserve(room);
-    let rest = value;
-    for (; rest > 127; rest = Math.floor(rest / 128)) this.#bytes[this.#length++] = (rest % 128) | 128;
-    this.#bytes[this.#length++] = rest;
+    this.#length = writeCount(this.#bytes, this.#length, value);
   }
 
   #reserve(count: number): void {

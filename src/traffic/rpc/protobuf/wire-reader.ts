@@ -1,3 +1,4 @@
+import { numberView } from '../../../base/codec/number-view.js';
 import { decodeAscii, PLATFORM_BYTES } from '../../../base/codec/utf8.js';
 import { MalformedError } from '../../../base/core/errors.js';
 import { createDecoder } from '../../../base/core/utf8.js';
@@ -10,7 +11,6 @@ const END_OF_GROUP = 4;
 export const MAX_DEPTH = 100;
 
 const decoder = /* @__PURE__ */ createDecoder({ fatal: true, ignoreBOM: true });
-const scratch = /* @__PURE__ */ new DataView(/* @__PURE__ */ new ArrayBuffer(8));
 
 /** Reads the parts of a Protobuf message, one after another. Each method throws a `MalformedError` if its part is not there. */
 export class WireReader {
@@ -90,9 +90,7 @@ export class WireReader {
 
   /** The result is valid until the next call. */
   fixed(count: 4 | 8): DataView {
-    const start = this.#pass(count);
-    for (let i = 0; i < count; i++) scratch.setUint8(i, this.#bytes[start + i]!);
-    return scratch;
+    return numberView(this.#bytes, this.#pass(count), count);
   }
 
   int32(): number {

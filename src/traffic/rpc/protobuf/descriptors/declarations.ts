@@ -11,17 +11,7 @@ import {
   type MessageType,
   type ServiceMethod,
 } from '../reflected.js';
-import {
-  mapEntry,
-  OPTIONAL,
-  REPEATED,
-  REQUIRED,
-  typeNumber,
-  type EnumDescriptor,
-  type FieldDescriptor,
-  type MessageDescriptor,
-  type ServiceDescriptor,
-} from './format.js';
+import { mapEntry, OPTIONAL, REPEATED, REQUIRED, typeNumber, type Descriptor } from './format.js';
 
 /** Every edition is described as that of 2023, with the features that differ from it. */
 export type Syntax = 'proto2' | 'proto3' | 'editions';
@@ -30,7 +20,7 @@ export type Syntax = 'proto2' | 'proto3' | 'editions';
 export function describeAll(
   all: readonly Declared[],
   syntax: Syntax,
-): { nestedType: MessageDescriptor[]; enumType: EnumDescriptor[]; extension: FieldDescriptor[] } {
+): { nestedType: Descriptor[]; enumType: Descriptor[]; extension: Descriptor[] } {
   return {
     nestedType: all.filter(isMessage).map((type) => describeMessage(type, syntax)),
     enumType: all.filter((one) => 'valuesById' in one).map((one) => describeEnum(one as Enum, syntax)),
@@ -47,7 +37,7 @@ export function ownFields(type: MessageType): Field[] {
   return prepare(type).fieldsArray.filter(({ declaringField }) => declaringField === null);
 }
 
-function describeMessage(type: MessageType, syntax: Syntax): MessageDescriptor {
+function describeMessage(type: MessageType, syntax: Syntax): Descriptor {
   const fields = ownFields(type);
   const inner = describeAll(type.nestedArray ?? [], syntax);
   // Those that stand for `optional` must come last.
@@ -70,7 +60,7 @@ function describeMessage(type: MessageType, syntax: Syntax): MessageDescriptor {
   };
 }
 
-function entryOf(field: Field): MessageDescriptor {
+function entryOf(field: Field): Descriptor {
   return mapEntry(protoNameOf(field), { type: typeNumber(field.keyType!) }, typeOf(field));
 }
 
@@ -79,7 +69,7 @@ function typeOf({ type, resolvedType }: Field): { type: number; typeName?: strin
   return { type: typeNumber(isMessage(resolvedType) ? 'message' : 'enum'), typeName: resolvedType.fullName };
 }
 
-function describeField(field: Field, syntax: Syntax): FieldDescriptor {
+function describeField(field: Field, syntax: Syntax): Descriptor {
   field.resolve();
   const { id, keyType, repeated, required, packed, extensionField, partOf } = field;
   const common = { name: protoNameOf(field), number: id, jsonName: extensionField ? undefined : jsonNameOf(field) };
@@ -132,7 +122,7 @@ function defaultOf({ type, options, typeDefault }: Field): string | undefined {
   return String(given).replace('Infinity', 'inf').toLowerCase();
 }
 
-function describeEnum(declared: Enum, syntax: Syntax): EnumDescriptor {
+function describeEnum(declared: Enum, syntax: Syntax): Descriptor {
   const { name, values, valuesById } = declared;
   const value = Object.entries(values).map(([key, number]) => ({ name: key, number }));
   const options = ifAny({
@@ -145,7 +135,7 @@ function describeEnum(declared: Enum, syntax: Syntax): EnumDescriptor {
 
 const IDEMPOTENCY_LEVELS: readonly unknown[] = ['NO_SIDE_EFFECTS', 'IDEMPOTENT'];
 
-export function describeService(name: string, methods: readonly ServiceMethod[]): ServiceDescriptor {
+export function describeService(name: string, methods: readonly ServiceMethod[]): Descriptor {
   const method = methods.map((declared) => ({
     name: declared.name,
     inputType: declared.resolve().resolvedRequestType.fullName,

@@ -11,7 +11,7 @@ import {
   type ServiceMethod,
 } from '../reflected.js';
 import { describeAll, describeService, isExtension, ownFields, type Syntax } from './declarations.js';
-import { symbolsOf, type FileDescriptor } from './format.js';
+import { symbolsOf, type Descriptor } from './format.js';
 
 const EDITION_2023 = 1000;
 
@@ -29,13 +29,13 @@ type Graph = ReadonlyMap<string, ReadonlySet<string>>;
  *
  * @param fixed - files that are given: they are among the result, and what they declare is imported from them
  */
-export function describeFiles(methods: readonly ServiceMethod[], fixed: readonly FileDescriptor[]): FileDescriptor[] {
-  const homes = new Map(fixed.flatMap((file) => symbolsOf(file).map((symbol) => [symbol, file.name])));
+export function describeFiles(methods: readonly ServiceMethod[], fixed: readonly Descriptor[]): Descriptor[] {
+  const homes = new Map(fixed.flatMap((file) => symbolsOf(file).map(({ symbol }) => [symbol, file.name])));
   const nodes = nodesOf(methods, homes);
   for (const [name, home] of homesOf(nodes)) homes.set(name, home);
   const imports = importsOf(nodes, (name) => homes.get(name));
   const order = [...fixed.map(({ name }) => name), ...componentsOf(imports).flat()];
-  const described = order.slice(fixed.length).map((name): FileDescriptor => {
+  const described = order.slice(fixed.length).map((name): Descriptor => {
     const all = [...nodes].flatMap(([key, { declared }]) => (homes.get(key) === name ? declared : []));
     const syntax = syntaxOf(all[0]!);
     const { nestedType: messageType, ...others } = describeAll(all, syntax);

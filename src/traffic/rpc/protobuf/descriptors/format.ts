@@ -1,43 +1,14 @@
 import { messageCodec, type Fields } from '../messages.js';
 
-/** A `google.protobuf.FileDescriptorProto`. The parts that nothing here reads have no types of their own. */
-export interface FileDescriptor {
+/** The lists in which a descriptor has what it declares. */
+const LISTS = ['extension', 'messageType', 'nestedType', 'field', 'oneofDecl', 'enumType', 'service', 'method'];
+
+/** A `google.protobuf.FileDescriptorProto`, or a declaration in one. The tables below name all members. */
+export interface Descriptor {
   readonly name: string;
   readonly package?: string | undefined;
   readonly dependency?: readonly string[];
-  readonly messageType: readonly MessageDescriptor[];
-  readonly enumType?: readonly EnumDescriptor[];
-  readonly service?: readonly ServiceDescriptor[];
-  readonly extension?: readonly FieldDescriptor[];
-  readonly syntax: string;
-  readonly edition?: number | undefined;
-}
-
-interface Named {
-  readonly name: string;
   readonly [other: string]: unknown;
-}
-
-export interface MessageDescriptor extends Named {
-  readonly field: readonly FieldDescriptor[];
-  readonly nestedType?: readonly MessageDescriptor[];
-  readonly enumType?: readonly EnumDescriptor[];
-  readonly extension?: readonly FieldDescriptor[];
-  readonly oneofDecl?: readonly Named[];
-}
-
-export interface FieldDescriptor extends Named {
-  readonly number: number;
-  /** Of an extension: the full name of its message, with a leading dot. */
-  readonly extendee?: string | undefined;
-}
-
-export interface EnumDescriptor extends Named {
-  readonly value: readonly Named[];
-}
-
-export interface ServiceDescriptor extends Named {
-  readonly method: readonly Named[];
 }
 
 export const [OPTIONAL, REQUIRED, REPEATED] = [1, 2, 3];
@@ -56,7 +27,7 @@ export function camelCase(name: string): string {
 }
 
 /** The message that stands for an entry of the map with this name. */
-export function mapEntry(name: string, key: object, value: object): MessageDescriptor {
+export function mapEntry(name: string, key: object, value: object): Descriptor {
   const field = [key, value].map((type, i) => {
     const part = i === 0 ? 'key' : 'value';
     return { name: part, jsonName: part, number: i + 1, label: OPTIONAL, ...type };
@@ -115,7 +86,7 @@ const method: Fields = {
   serverStreaming: [6, 'bool'],
 };
 
-export const fileDescriptorCodec = /* @__PURE__ */ messageCodec<FileDescriptor>({
+export const fileDescriptorCodec = /* @__PURE__ */ messageCodec<Descriptor>({
   name,
   package: [2, 'string'],
   dependency: [3, 'string', 'repeated'],
@@ -127,27 +98,12 @@ export const fileDescriptorCodec = /* @__PURE__ */ messageCodec<FileDescriptor>(
   edition: [14, 'int32'],
 });
 
-/** The full names of all that a file declares. */
-export function symbolsOf(file: FileDescriptor): string[] {
-  const inside = (scope: string, parts: Partial<MessageDescriptor>): string[] => {
-    const { field = [], nestedType = [], enumType = [], extension = [], oneofDecl = [] } = parts;
-    const named = [...field, ...nestedType, ...enumType, ...extension, ...oneofDecl];
-    return [
-      ...[...named, ...enumType.flatMap(({ value }) => value)].map((one) => scope + one.name),
-      ...nestedType.flatMap((nested) => inside(`${scope}${nested.name}.`, nested)),
-    ];
-  };
-  const { messageType: nestedType, enumType = [], extension = [], service = [] } = file;
-  const scope = file.package === undefined ? '' : `${file.package}.`;
-  const methods = service.flatMap((one) => [one.name, ...one.method.map((rpc) => `${one.name}.${rpc.name}`)]);
-  return [...inside(scope, { nestedType, enumType, extension }), ...methods.map((one) => scope + one)];
-}
-
-/** The extensions that a file declares, at any depth. */
-export function extensionsOf({
-  messageType,
-  extension = [],
-}: Pick<FileDescriptor, 'messageType' | 'extension'>): FieldDescriptor[] {
-  const nested = messageType.map((one) => ({ messageType: one.nestedType ?? [], extension: one.extension ?? [] }));
-  return [...extension, ...nested.flatMap(extensionsOf)];
+/** All that is declared inside, at any depth, with the full names. The values of an enum are named as its siblings. */
+export function symbolsOf(parent: Descriptor, scope = parent.package): { symbol: string; part: Descriptor }[] {
+  const listOf = (owner: Descriptor, key: string) => (owner[key] ?? []) as readonly Descriptor[];
+  const parts = LISTS.flatMap((key) => listOf(parent, key));
+  return [...parts.flatMap((part) => listOf(part, 'value')), ...parts].flatMap((part) => {
+    const symbol = scope === undefined ? part.name : `${scope}.${part.name}`;
+    return [{ symbol, part }, ...symbolsOf(part, symbol)];
+  });
 }

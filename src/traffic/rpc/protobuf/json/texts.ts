@@ -1,3 +1,5 @@
+import { dateAt } from '../../../../base/core/system.js';
+
 /** A `google.protobuf.Timestamp` or `Duration`. */
 export interface Time {
   readonly seconds: bigint;
@@ -7,23 +9,14 @@ export interface Time {
 /** The years 1 to 9999. */
 const [FIRST_SECOND, LAST_SECOND] = [-62_135_596_800, 253_402_300_799];
 
-const DAY = 86_400;
-const DAYS_BEFORE_MONTH = [0, 31, 59, 90, 120, 151, 181, 212, 243, 273, 304, 334, 365];
-
 /** 10,000 years. */
 const LONGEST = 315_576_000_000;
 
 /** By RFC 3339; `undefined` if it is out of range. */
 export function formatTimestamp({ seconds, nanos }: Time): string | undefined {
   if (seconds < FIRST_SECOND || seconds > LAST_SECOND || nanos < 0 || nanos >= 1e9) return undefined;
-  const sinceFirst = Number(seconds) - FIRST_SECOND;
-  const [days, time] = [Math.floor(sinceFirst / DAY), sinceFirst % DAY];
-  let [year, month] = [Math.floor(days / 366) + 1, 1];
-  while (daysBefore(year + 1, 1) <= days) year++;
-  while (daysBefore(year, month + 1) <= days) month++;
-  const two = (number: number): string => String(Math.floor(number)).padStart(2, '0');
-  const date = [String(year).padStart(4, '0'), two(month), two(days - daysBefore(year, month) + 1)].join('-');
-  return `${date}T${[time / 3600, (time / 60) % 60, time % 60].map(two).join(':')}${fractionOf(nanos)}Z`;
+  const text = dateAt(1000 * Number(seconds)).toISOString();
+  return `${text.slice(0, 19)}${fractionOf(nanos)}Z`;
 }
 
 const TIMESTAMP =
@@ -32,9 +25,10 @@ const TIMESTAMP =
 export function parseTimestamp(text: string): Time | undefined {
   const [, year, month, day, time, fraction, sign, zone = '00:00'] = TIMESTAMP.exec(text) ?? [];
   if (time === undefined) return undefined;
-  const days = daysBefore(Number(year), Number(month)) + Number(day) - 1;
-  const exists = day !== '00' && days < daysBefore(Number(year), Number(month) + 1);
-  const seconds = FIRST_SECOND + days * DAY + secondsOf(time) + (sign === '+' ? -1 : 1) * secondsOf(zone);
+  const date = dateAt(0);
+  const midnightMs = date.setUTCFullYear(Number(year), Number(month) - 1, Number(day));
+  const exists = date.getUTCDate() === Number(day);
+  const seconds = midnightMs / 1000 + secondsOf(time) + (sign === '+' ? -1 : 1) * secondsOf(zone);
   if (seconds < FIRST_SECOND || seconds > LAST_SECOND) return undefined;
   return exists ? { seconds: BigInt(seconds), nanos: nanosOf(fraction) } : undefined;
 }
@@ -42,13 +36,6 @@ export function parseTimestamp(text: string): Time | undefined {
 /** Of `12:30` or `12:30:59`. */
 function secondsOf(time: string): number {
   return time.split(':').reduce((sum, part, i) => sum + Number(part) * 60 ** (2 - i), 0);
-}
-
-/** From the start of the year 1 to that of a month, which may be the 13th. */
-function daysBefore(year: number, month: number): number {
-  const past = month > 2 ? year : year - 1; // the years whose February is over
-  const leapDays = Math.floor(past / 4) - Math.floor(past / 100) + Math.floor(past / 400);
-  return 365 * (year - 1) + leapDays + DAYS_BEFORE_MONTH[month - 1]!;
 }
 
 /** Such as `-1.500s`; `undefined` if it is out of range, or its parts have different signs. */

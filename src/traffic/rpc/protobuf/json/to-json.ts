@@ -38,13 +38,12 @@ function fieldsToJson(slots: readonly Slot[], values: Values, path: string): Val
   return json;
 }
 
-function isSet({ field, hasPresence }: Slot, values: Values): boolean {
+function isSet({ field, hasPresence, initial }: Slot, values: Values): boolean {
   if (hasPresence) return Object.hasOwn(values, field.name);
   const value = values[field.name];
   if (field.repeated || isBytes(value)) return (value as ArrayLike<unknown>).length > 0;
   if (field.keyType !== undefined) return Object.keys(value as Values).length > 0;
-  if (field.resolvedType !== null && 'values' in field.resolvedType)
-    return value !== field.resolvedType.valuesById[field.typeDefault as number];
+  if (field.resolvedType !== null) return value !== initial;
   return !Object.is(value, 0) && value !== 0n && value !== '' && value !== false;
 }
 
