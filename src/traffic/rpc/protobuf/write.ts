@@ -9,7 +9,7 @@ import { layoutOf, type Slot } from './layout.js';
 import { Misfit, refuse } from './misfit.js';
 import { isExtra, isObject, isPlainValue } from './plain-values.js';
 import { setOwn, UNKNOWN_FIELDS, type Values } from './read.js';
-import { isMessage, type MessageType } from './reflected.js';
+import { isMessage, nameOf, type MessageType } from './reflected.js';
 import { isKey } from './scalars.js';
 import { MAX_DEPTH } from './wire-reader.js';
 
@@ -77,7 +77,18 @@ class Fitter {
     const message = this.#fields(slots, fields, source);
     const unknown = isInstance ? given['$unknowns'] : given[UNKNOWN_FIELDS];
     if (unknown !== undefined) message['$unknowns'] = unknown;
+    else if (special === 'Value' && Object.values(message).every((kind) => kind === undefined)) this.#noValue(source);
+    if (layout.sawUnknown && source === 'program') {
+      layout.sawUnknown = false;
+      if (unknown === undefined && slots.length > 0) warnOfErasing(type);
+    }
     return message;
+  }
+
+  /** `null` and `{}` are JSON values too, so the program may have meant to send them. */
+  #noValue(source: Source): void {
+    if (source === 'program')
+      this.#convert('is sent as not set; write { nullValue: 0 } or { structValue: {} }', source);
   }
 
   #json(type: MessageType, json: unknown): Values {
@@ -123,7 +134,8 @@ class Fitter {
     const message: Values = {};
     let choices = 0;
     for (const slot of slots) {
-      const value = fields[slot.name];
+      let value = fields[slot.name];
+      if (typeof value === 'function' && slot.name in {} && !Object.hasOwn(fields, slot.name)) value = undefined;
       if (value === undefined && !slot.required && !slot.repeated) continue;
       this.#keys.push(slot.name);
       if (slot.repeated) message[slot.name] = this.#list(slot, value, source);
@@ -146,6 +158,7 @@ class Fitter {
     const { field, scalar } = slot;
     if (value === undefined) return undefined;
     if (value || source === 'json') return this.#value(slot, value, source);
+    if (value === null && scalar === undefined && layoutOf(slot.message!).special === 'Value') this.#noValue(source);
     if (value === null && (scalar === undefined || field.partOf !== null)) return undefined;
     if (isBlank(slot, value)) this.#convert(scalar?.problem(value) ?? 'must be a plain object', source);
     else if (isOverridden(slot, fields))
@@ -209,6 +222,13 @@ class Fitter {
     const converted = convertScalar(field.type, value);
     return scalar.fit(converted) ?? refuse(scalar.problem(converted));
   }
+}
+
+/** A guess by the type, since the copy of a message does not show where it came from. */
+function warnOfErasing(type: MessageType): void {
+  const problem = `${nameOf(type)} arrived with fields that the .proto file lacks, and is sent without them`;
+  const remedy = 'update the file, or use binary with keepUnknownFields and copy messages only by spreading';
+  warnOnce(problem, 'not-encodable', () => `${problem}; if you write back what you read, ${remedy}`);
 }
 
 /** The same for `user_id` and `userId`. */

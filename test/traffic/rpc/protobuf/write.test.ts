@@ -56,6 +56,16 @@ describe('a well-known type', () => {
     expect(sent(type, value)).toEqual(json);
   });
 
+  it.each([
+    [null, undefined],
+    [{}, {}],
+  ])('Value warns that %o sets nothing', (knownValue, arrived) => {
+    const warnings = catchWarnings();
+    const binary = stock.codec!.of('', 'echoAll')!.input;
+    expect((binary.decode(binary.encode({ knownValue })) as { knownValue?: object }).knownValue).toEqual(arrived);
+    expect(warnings).toMatchObject([{ message: expect.stringContaining('knownValue is sent as not set') }]);
+  });
+
   it.each<[string, unknown, string]>([
     ['Struct', { a: [NaN] }, 'knownStruct must be a JSON value: a[0] is NaN'],
     ['Timestamp', new Date(NaN), 'invalid Date'],
@@ -81,12 +91,42 @@ describe('a reader with an older file', () => {
   });
 
   it.each([true, false])('writes newer fields back only with keepUnknownFields: %s', (keepUnknownFields) => {
+    const warnings = catchWarnings();
     const known = 'optional int32 a = 1; optional Outer inner = 2;';
     const older = codecsOf(known, 'proto3', { keepUnknownFields }).input;
     const newer = codecsOf(`${known} repeated string b = 3;`).input;
     const read = older.decode(newer.encode({ a: 1, b: ['x', 'y'], inner: { b: ['x', 'y'] } })) as object;
     const b = keepUnknownFields ? ['x', 'y'] : [];
     expect(newer.decode(older.encode({ ...read, a: 2 }))).toEqual({ a: 2, b, inner: { b } });
+    expect(warnings).toHaveLength(keepUnknownFields ? 0 : 1);
+  });
+
+  it.each(['binary', 'JSON'])('warns once when it sends a copy without the newer fields that came as %s', (form) => {
+    const warnings = catchWarnings();
+    const { input, json } = codecsOf('int32 a = 1;', 'proto3', { keepUnknownFields: true });
+    const read = () =>
+      form === 'JSON' ? json!.input.decode(Buffer.from('{"b":1}')) : input.decode(Uint8Array.of(16, 1));
+    for (let i = 0; i < 3; i++) read();
+    expect(warnings).toEqual([]);
+    for (let i = 0; i < 3; i++) input.encode(structuredClone(read()));
+    expect(warnings).toMatchObject([{ message: expect.stringContaining('Outer arrived with fields') }]);
+  });
+
+  it('does not warn of a new message after it has sent the newer fields on', () => {
+    const warnings = catchWarnings();
+    const { input } = codecsOf('int32 a = 1;', 'proto3', { keepUnknownFields: true });
+    input.encode(input.decode(Uint8Array.of(16, 1)));
+    input.encode({ a: 1 });
+    expect(warnings).toEqual([]);
+  });
+
+  it('does not take the @type of an Any for a newer field', () => {
+    const warnings = catchWarnings();
+    const { input } = stock.codec!.of('', 'echoAll')!.json!;
+    const value = { knownAny: { '@type': '/shop.Item' } };
+    input.decode(Buffer.from(JSON.stringify(value)));
+    input.encode(value);
+    expect(warnings).toEqual([]);
   });
 });
 
@@ -108,4 +148,12 @@ it('the limit of nesting does not count the items of a list', () => {
   const list = Array.from({ length: 200 }, () => ({ list: [] }));
   const { json } = codecsOf('repeated Outer list = 1;');
   expect(json!.input.decode(Buffer.from(JSON.stringify({ list })))).toEqual({ list });
+});
+
+it('fields with names that every object inherits can be left out', () => {
+  const warnings = catchWarnings();
+  const { input } = codecsOf('string constructor = 1; repeated bool to_string = 2; Outer value_of = 3;');
+  expect(input.encode({})).toHaveLength(0);
+  expect(warnings).toEqual([]);
+  expect(() => input.encode({ constructor: () => 'a' })).toThrow('must be a string');
 });

@@ -10,7 +10,8 @@ import { isInt32 } from '../scalars.js';
 import { parseDuration, parseInteger, parseMask, parseTimestamp, type Time } from './texts.js';
 
 /** The fields of a message in ProtoJSON, by their names. Their values are still JSON. Unknown keys are skipped. */
-export function fieldsFromJson({ special, byId, byJsonKey }: Layout, json: unknown): Values {
+export function fieldsFromJson(layout: Layout, json: unknown): Values {
+  const { special, byId, byJsonKey } = layout;
   const text = typeof json === 'string' ? json : '_';
   if (special === 'Timestamp')
     return timeOf(parseTimestamp(text) ?? refuse('must be a time such as "2030-01-31T12:00:00Z"'));
@@ -20,6 +21,7 @@ export function fieldsFromJson({ special, byId, byJsonKey }: Layout, json: unkno
   const values = Object.create(null) as Values;
   for (const key of Object.keys(objectOf(json))) {
     const field = byJsonKey.get(key)?.field;
+    layout.sawUnknown ||= field === undefined && key !== '@type';
     if (field === undefined) continue;
     if (field.name in values) refuse(`has ${key} twice, under its JSON name and its .proto name`);
     values[field.name] = (json as Values)[key] ?? (holdsNull(field) ? null : undefined);
