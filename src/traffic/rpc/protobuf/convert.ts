@@ -24,10 +24,16 @@ export function isBlank({ field: { type, resolvedType } }: Slot, value: unknown)
   return name !== 'Value' && ((value === '' && name !== 'StringValue') || (value === false && name !== 'BoolValue'));
 }
 
+/** What every object inherits, such as `toString`, does not set a field of that name. */
+export function fieldOf(message: Values, name: string): unknown {
+  const value = message[name];
+  return typeof value === 'function' && name in {} && !Object.hasOwn(message, name) ? undefined : value;
+}
+
 /** Whether a later field of the same `oneof` is set, which a reader would take in place of this one. */
 export function isOverridden({ field, rivals }: Slot, message: Values): boolean {
   const { fields } = field.parent as MessageType;
-  return rivals.some((other) => fields[other]!.id > field.id && (message[other] ?? null) !== null);
+  return rivals.some((other) => fields[other]!.id > field.id && (fieldOf(message, other) ?? null) !== null);
 }
 
 export function convertKey(type: string, key: string): string {

@@ -3,7 +3,15 @@ import { QuorateError } from '../../../base/core/errors.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { warn, warnOnce } from '../../../base/core/report.js';
 import { toJsonText } from '../json.js';
-import { convertKey, convertScalar, isBlank, isEmptyCollection, isOverridden, standsForMessage } from './convert.js';
+import {
+  convertKey,
+  convertScalar,
+  fieldOf,
+  isBlank,
+  isEmptyCollection,
+  isOverridden,
+  standsForMessage,
+} from './convert.js';
 import { anyFromJson, fieldsFromJson, isNewEnumValue, scalarFromJson } from './json/from-json.js';
 import { layoutOf, type Slot } from './layout.js';
 import { Misfit, refuse } from './misfit.js';
@@ -134,8 +142,7 @@ class Fitter {
     const message: Values = {};
     let choices = 0;
     for (const slot of slots) {
-      let value = fields[slot.name];
-      if (typeof value === 'function' && slot.name in {} && !Object.hasOwn(fields, slot.name)) value = undefined;
+      const value = fieldOf(fields, slot.name);
       if (value === undefined && !slot.required && !slot.repeated) continue;
       this.#keys.push(slot.name);
       if (slot.repeated) message[slot.name] = this.#list(slot, value, source);

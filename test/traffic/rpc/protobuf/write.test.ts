@@ -157,3 +157,8 @@ it('fields with names that every object inherits can be left out', () => {
   expect(warnings).toEqual([]);
   expect(() => input.encode({ constructor: () => 'a' })).toThrow('must be a string');
 });
+
+it('an inherited name does not displace a zero in its oneof', () => {
+  const { input } = codecsOf('oneof by { int32 a = 1; string to_string = 2; }');
+  expect(input.decode(input.encode({ a: 0 }))).toEqual({ a: 0 });
+});
