@@ -49,8 +49,8 @@ export const COMMON_CODECS: ReadonlyMap<string, Codec> = new Map([
 ]);
 
 /** What a caller is told whose codec is not among those of a method. */
-export function unsupported(type: string, known: ReadonlyMap<string, unknown>): RequestError {
-  const remedy = `use ${[...known.keys()].join(' or ')}`;
+export function unsupported(type: string, known: Iterable<string>): RequestError {
+  const remedy = `use ${[...known].join(' or ')}`;
   return new RequestError('unsupported-type', `the content type ${type.slice(0, 80)} is not supported; ${remedy}`);
 }
 

@@ -32,7 +32,21 @@ export function tooLarge(maxBytes: number, remedy: string): QuorateError {
 }
 
 /** Finds the messages in bytes that arrive in pieces of any size. */
-export class EnvelopeReader {
+export interface Framing {
+  /** The room that the message that is being read needs. */
+  readonly awaitedBytes: number;
+  /**
+   * Takes the next piece, and gives `found` each message that is whole now. Messages may share their memory with the piece.
+   *
+   * @throws QuorateError with code `too-large` as soon as that is known
+   */
+  push(piece: Uint8Array, found: (envelope: Envelope) => void): void;
+  /** No more comes. @throws MalformedError when a message is incomplete */
+  end(found: (envelope: Envelope) => void): void;
+}
+
+/** Finds the envelopes of gRPC and Connect. */
+export class EnvelopeReader implements Framing {
   readonly #maxBytes: number;
   readonly #remedy: string;
   readonly #gathered = new Gathered();
@@ -46,16 +60,10 @@ export class EnvelopeReader {
     this.#remedy = remedy;
   }
 
-  /** The whole length of the message or prefix that is being read. */
   get awaitedBytes(): number {
     return this.#awaited;
   }
 
-  /**
-   * Takes the next piece, and gives `found` each message that is whole now. Messages may share their memory with the piece.
-   *
-   * @throws QuorateError with code `too-large` as soon as a prefix says so
-   */
   push(piece: Uint8Array, found: (envelope: Envelope) => void): void {
     for (let at = 0; ;) {
       const missing = this.#awaited - this.#gathered.length;
@@ -71,7 +79,6 @@ export class EnvelopeReader {
     }
   }
 
-  /** No more comes. @throws MalformedError when a message was begun */
   end(): void {
     if (this.#flags !== -1 || this.#gathered.length > 0)
       throw new MalformedError('the stream ended in the middle of a message');

@@ -62,3 +62,9 @@ export function notEncodable(what: string, cause: unknown): RequestError {
   const message = `the handler returned a value that ${what} cannot hold: ${reasonOf(cause)}`;
   return new RequestError('internal', message, { outcome: 'unknown', cause });
 }
+
+/** What a client is told of an error: all of one of this library, and nothing of others. */
+export function toldOf(error: unknown): QuorateError {
+  if (isQuorateError(error)) return error;
+  return new RequestError('internal', 'the server could not answer', { outcome: 'unknown' });
+}

@@ -47,3 +47,6 @@ export function checkedFields(fields: Record<string, unknown>, metadata: Metadat
 export function unlessInvalid(metadata: Metadata): Metadata {
   return unlessThrown(() => withMetadata({}, metadata)) === undefined ? {} : metadata;
 }
+
+/** Header fields, in which a name may come several times. */
+export type HeaderList = [name: string, value: string][];

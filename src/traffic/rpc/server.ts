@@ -238,7 +238,7 @@ export class RpcServer implements AsyncDisposable {
       if (call.type === undefined) return { deliver: endpoint.deliver, input: call.input, streams: accept() };
       const { stream, codecs: all } = this.route(call.path);
       const codecs = all.get(call.type);
-      if (codecs === undefined) throw unsupported(call.type, all);
+      if (codecs === undefined) throw unsupported(call.type, all.keys());
       const deliver: Deliver = (output, ...more) =>
         endpoint.deliver(streamsOutput(stream) ? output : encodeOutput(codecs.output, output), ...more);
       return { deliver, input: decodeValue(codecs.input, call.input), streams: accept(codecs) };

@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import { VirtualClock } from 'quorate/testing';
-import { BodyReader, BodyWriter } from '../../../src/traffic/rpc/http/bodies.js';
-import { LineReader, LineWriter } from '../../../src/traffic/rpc/http/lines.js';
+import { BodyWriter } from '../../../src/traffic/rpc/http/bodies.js';
+import { EMPTY_LINE, lineOf, linesIn, parseLine } from '../../../src/traffic/rpc/http/lines.js';
 
 async function linesOf(pieces: string[], cancel = (): void => {}): Promise<unknown[]> {
   const start = (controller: ReadableStreamDefaultController<Uint8Array>): void => {
@@ -9,7 +9,8 @@ async function linesOf(pieces: string[], cancel = (): void => {}): Promise<unkno
     controller.close();
   };
   const values: unknown[] = [];
-  for await (const value of new LineReader(new ReadableStream({ start, cancel }), 3)) values.push(value);
+  const lines = linesIn(new ReadableStream({ start, cancel }), 3);
+  for (let line; (line = await lines.next()) !== undefined;) values.push(parseLine(line));
   return values;
 }
 
@@ -24,12 +25,10 @@ describe('lines', () => {
     expect(cancel).toHaveBeenCalledOnce();
   });
 
-  it('are written up to the limit, also those that are falsy', async () => {
-    const writer = new LineWriter(new VirtualClock(), () => {});
-    for (const value of [123, 0, '']) await writer.write(value, 3);
-    await expect(writer.write(1234, 3)).rejects.toMatchObject({ code: 'too-large' });
-    writer.end(false);
-    expect(await new Response(writer.body).text()).toBe('123\n0\n""\nfalse\n');
+  it('are written up to the limit, also those that are falsy', () => {
+    expect(() => lineOf(1234, 3)).toThrow(expect.objectContaining({ code: 'too-large' }));
+    const lines = [...[123, 0, ''].map((value) => lineOf(value, 3)), lineOf(false)];
+    expect(Buffer.concat(lines).toString()).toBe('123\n0\n""\nfalse\n');
   });
 });
 
@@ -49,9 +48,9 @@ describe('a body', () => {
 
   it('gathers no fillers while nobody reads', async () => {
     const clock = new VirtualClock();
-    const writer = new LineWriter(clock, () => {});
+    const writer = new BodyWriter(clock, () => {});
     for (let i = 0; i < 3; i++) {
-      writer.touch();
+      writer.touch(EMPTY_LINE);
       await clock.run(0);
     }
     writer.end();
@@ -59,8 +58,8 @@ describe('a body', () => {
   });
 
   it('that fails gives a waiting reader the first reason, and no end', async () => {
-    const reader = new BodyReader(new ReadableStream());
-    const read = reader.read();
+    const reader = linesIn(new ReadableStream(), 3);
+    const read = reader.next();
     for (const text of ['first', 'second']) reader.fail(new Error(text));
     await expect(read).rejects.toThrow('first');
   });

@@ -1,23 +1,22 @@
 import { expect, test } from 'vitest';
 import { VirtualClock } from '../../../src/entries/testing.js';
-import { Uploads } from '../../../src/traffic/rpc/http/uploads.js';
+import { scene } from './connect/scene.js';
 
 function setUp(stalled: number) {
   const clock = new VirtualClock();
-  const uploads = new Uploads(clock);
+  const server = scene({ one: (bytes) => bytes }, {}, { clock, log() {} });
   const results: unknown[] = [];
   const send = (bytes: number, ends: boolean, headers = {}): void => {
     const body = new ReadableStream<Uint8Array>({
       start(controller) {
-        controller.enqueue(new Uint8Array(bytes));
+        controller.enqueue(Buffer.alloc(bytes, ' ').fill(String(bytes), 0, 5));
         if (ends) controller.close();
       },
     });
-    const init = { method: 'POST', body, headers, duplex: 'half' as const };
-    uploads.read(new Request('http://localhost/', init), 8 << 20).then(
-      ({ length }) => results.push(length),
-      (error: unknown) => results.push((error as { code: string }).code),
-    );
+    void server.send('echo/one', body, { 'content-type': 'application/json', ...headers }).then(async (response) => {
+      const value: unknown = await response.json();
+      results.push(response.ok ? value : (value as { code: string }).code);
+    });
   };
   for (let i = 0; i < stalled; i++) send(70_000, false);
   const after = async (ms: number) => {

@@ -34,7 +34,7 @@ const bugs: Readonly<Record<string, readonly (readonly [string, string, string, 
   'promises/gateways': [
     ['a gateway can say that a call had no effect', 'http/wire.ts', 'status !== 502 && status !== 504', 'true'],
     ['an error after a redirect had no effect', 'http/wire.ts', 'isSure && !redirected', 'isSure'],
-    ['a body that is gone is null', 'http/handler.ts', 'if (hasLength(request) || (', 'if (('],
+    ['a body that is gone is null', 'http/bodies.ts', 'gathered.length === 0 && lengthOf(request) > 0', 'false'],
     ['a server is asked before its time', 'attempts.ts', 'onNoneLeft, leastPauseMs }', 'onNoneLeft }'],
   ],
   'promises/values': [
@@ -257,12 +257,12 @@ const bugs: Readonly<Record<string, readonly (readonly [string, string, string, 
   'connect/unary': [
     ['a codec of the user loses its type to Connect', 'http/handler.ts', "if (ownTypes.has(type)) return 'own';", ''],
     ['an idempotent method is called by GET', 'http/connect/wire.ts', "=== 'NO_SIDE_EFFECTS'", '!== undefined'],
-    ['a call of Connect that timed out says failed', 'http/connect/call.ts', 'this.#hasBegun = true;', ''],
-    ['a body in gzip may grow without a limit', 'http/connect/input.ts', 'plain, maxBytes', 'plain, Infinity'],
+    ['a call of Connect that timed out says failed', 'incoming-call.ts', 'this.#hasBegun = true;', ''],
+    ['a body in gzip may grow without a limit', 'http/bodies.ts', ')), maxBytes,', ')), Infinity,'],
   ],
   'connect/streams': [
-    ['half a message of Connect is none', 'http/connect/input.ts', 'this.#envelopes.end()', '0'],
-    ['a stream of Connect outlives its reader', 'http/connect/streams.ts', 'this.#call.cancel()', '{}'],
+    ['half a message of Connect is none', 'messages.ts', 'this.#framing.end(this.#add);', ''],
+    ['a stream of Connect outlives its reader', 'http/serving.ts', 'this.end(cancelled())', '{}'],
   ],
   'open-api': [
     [
@@ -279,16 +279,16 @@ const bugs: Readonly<Record<string, readonly (readonly [string, string, string, 
     ],
   ],
   'grpc/backpressure': [
-    ['a large message is read without room', 'grpc/messages.ts', 'if (this.#needsRoom) stream.pause();', ''],
-    ['a slow reader counts as stalled', 'grpc/incoming-call.ts', 'sending.moved(this, SMALL_BYTES);', ''],
+    ['a large message is read without room', 'messages.ts', ' || this.#needsRoom', ''],
+    ['a slow reader counts as stalled', 'incoming-call.ts', 'sending.moved(this, SMALL_BYTES);', ''],
     ['one connection takes all room', 'budget.ts', 'whole * HEAVY_LIMIT', 'whole'],
   ],
   'grpc/server': [
-    ['a stream that ends inside a message is whole', 'grpc/messages.ts', '      this.#reader.end();\n', ''],
+    ['a stream that ends inside a message is whole', 'messages.ts', 'this.#framing.end(this.#add);', ''],
     ['gzip may grow without a limit', 'grpc/messages.ts', ', { maxOutputLength: maxBytes }', ''],
-    ['a client is never held back', 'grpc/messages.ts', 'if (this.#arrived.length > 0) stream.pause();', ''],
+    ['a client is never held back', 'messages.ts', 'isBehind || ', ''],
     ['cancelled calls do not count', 'grpc/calls.ts', ' || this.#running >= this.#maxCalls', ''],
-    ['a call that is cut at the close says failed', 'grpc/incoming-call.ts', 'this.#hasBegun = true;', ''],
+    ['a call that is cut at the close says failed', 'incoming-call.ts', 'this.#hasBegun = true;', ''],
     ['the health says SERVING during the close', 'grpc/health.ts', ' && this.#isOpen()', ''],
   ],
   attempts: [

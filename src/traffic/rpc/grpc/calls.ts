@@ -4,26 +4,22 @@ import type { QuorateError } from '../../../base/core/errors.js';
 import type { Report } from '../../../base/core/report.js';
 import { Deadlines } from '../../../base/waiting/index.js';
 import { RequestError } from '../../../io/requests/request.js';
-import { toldOf } from '../http/wire.js';
+import { toldOf } from '../errors.js';
+import { BUDGET_BYTES, Memory } from '../memory.js';
 import type { RpcServer } from '../server.js';
-import { AnswerSizes } from './answer-sizes.js';
-import { Budget } from '../budget.js';
 import { parseTimeout } from './fields.js';
-import { IncomingCall, type CallSettings } from './incoming-call.js';
+import { GrpcCall, type CallSettings } from './incoming-call.js';
 
 /** The limits of a server. */
 export interface CallLimits extends Pick<CallSettings, 'maxMessageBytes' | 'compresses'> {
   readonly maxCalls: number;
 }
 
-/** The memory for large messages in each direction, unless four of the largest message need more. */
-const BUDGET_BYTES = 256 << 20;
-
 /** The open calls of a gRPC server, with their deadlines and buffered bytes. */
 export class Calls {
-  readonly #open = new Set<IncomingCall>();
+  readonly #open = new Set<GrpcCall>();
   readonly #clock: Clock;
-  readonly #deadlines: Deadlines<IncomingCall>;
+  readonly #deadlines: Deadlines<GrpcCall>;
   readonly #settings: CallSettings;
   readonly #maxCalls: number;
   /** Calls whose handlers have not ended. A client that cancels at once could else begin any number. */
@@ -33,13 +29,7 @@ export class Calls {
     const maxBytes = Math.max(budgetBytes, 4 * settings.maxMessageBytes);
     this.#clock = clock;
     this.#maxCalls = maxCalls;
-    this.#settings = {
-      ...settings,
-      report,
-      receiving: new Budget(maxBytes, clock, (call) => call.inputStalled()),
-      sending: new Budget(maxBytes, clock, (call) => call.outputStalled()),
-      answerSizes: new AnswerSizes(),
-    };
+    this.#settings = { ...settings, report, memory: new Memory(clock, maxBytes) };
     this.#deadlines = new Deadlines({
       clock,
       count: () => this.#open.size,
@@ -54,11 +44,12 @@ export class Calls {
 
   /** Handles the call that arrives on an HTTP/2 stream. */
   take(stream: ServerHttp2Stream, fields: IncomingHttpHeaders, from: string, server: RpcServer): void {
-    const call = new IncomingCall(stream, fields, from, server, this.#settings);
+    const call = new GrpcCall(stream, fields, from, server, this.#settings);
     this.#open.add(call);
     stream.on('close', () => {
       this.#open.delete(call);
-      call.closed();
+      call.callerLeft();
+      this.#settings.memory.sending.release(call); // its write may never end
     });
     try {
       if (this.#open.size > this.#maxCalls || this.#running >= this.#maxCalls) throw tooMany(this.#maxCalls);
@@ -66,10 +57,10 @@ export class Calls {
     } catch (error) {
       return call.end(toldOf(error));
     }
-    const deadline = this.#clock.now() + call.timeoutMs;
-    if (deadline < Infinity) this.#deadlines.add(call, deadline);
+    call.deadline = this.#clock.now() + call.timeoutMs;
+    if (call.deadline < Infinity) this.#deadlines.add(call, call.deadline);
     this.#running++;
-    void call.answer(deadline).then(() => this.#running--);
+    void call.answer().then(() => this.#running--);
   }
 
   /** Ends all open calls, even if their handlers are still running. */

@@ -1,6 +1,10 @@
-import { Gathered } from '../../../base/core/body.js';
+import { Gathered, readBody } from '../../../base/core/body.js';
 import type { Clock } from '../../../base/core/clock.js';
+import { QuorateError } from '../../../base/core/errors.js';
 import { soon } from '../../../base/waiting/index.js';
+import { SMALL_BYTES } from '../budget.js';
+import type { Envelope, Framing } from '../envelopes.js';
+import { Messages, type MessageLimits } from '../messages.js';
 
 /** How much of a stream may wait to be read from a body, in bytes. One item may exceed it. */
 const BUFFERED_BYTES = 1 << 16;
@@ -8,10 +12,11 @@ const BUFFERED_BYTES = 1 << 16;
 /** A body that is written as fast as it is read. All that is written in one turn of the event loop is one piece. */
 export class BodyWriter {
   readonly body: ReadableStream<Uint8Array<ArrayBuffer>>;
+  /** Whether it has ended, or its reader has left. */
+  isOver = false;
   readonly #clock: Clock;
   readonly #waiting = new Gathered();
   #controller!: ReadableStreamDefaultController<Uint8Array>;
-  #isOver = false;
   #isFlushing = false;
   #wake: () => void = () => {};
 
@@ -22,7 +27,7 @@ export class BodyWriter {
       start: (controller) => void (this.#controller = controller),
       pull: () => this.#flushSoon(),
       cancel: () => {
-        this.#isOver = true;
+        this.isOver = true;
         this.#wake();
         onLeft();
       },
@@ -33,7 +38,7 @@ export class BodyWriter {
   /** Writes bytes, and waits until there is room for more. */
   async write(bytes: Uint8Array): Promise<void> {
     this.#add(bytes);
-    while (this.#waiting.length >= BUFFERED_BYTES && !this.#isOver)
+    while (this.#waiting.length >= BUFFERED_BYTES && !this.isOver)
       await new Promise<void>((resolve) => (this.#wake = resolve));
   }
 
@@ -44,15 +49,22 @@ export class BodyWriter {
 
   /** Ends the body, after the last bytes if there are any. */
   end(last?: Uint8Array): void {
-    if (this.#isOver) return;
+    if (this.isOver) return;
     if (last !== undefined) this.#waiting.add(last);
     if (this.#waiting.length > 0) this.#controller.enqueue(this.#waiting.take());
-    this.#isOver = true;
+    this.isOver = true;
     this.#controller.close();
   }
 
+  /** Drops what was not read. The reader gets the error. */
+  reset(reason: Error): void {
+    this.isOver = true;
+    this.#controller.error(reason);
+    this.#wake();
+  }
+
   #add(bytes: Uint8Array): void {
-    if (this.#isOver) return;
+    if (this.isOver) return;
     this.#waiting.add(bytes);
     this.#flushSoon();
   }
@@ -65,61 +77,74 @@ export class BodyWriter {
 
   readonly #flush = (): void => {
     this.#isFlushing = false;
-    if (this.#isOver || this.#waiting.length === 0 || this.#controller.desiredSize! <= 0) return;
+    if (this.isOver || this.#waiting.length === 0 || this.#controller.desiredSize! <= 0) return;
     this.#controller.enqueue(this.#waiting.take());
     this.#wake();
   };
 }
 
-/** The pieces of a body, each read when it is asked for. */
-export class BodyReader {
+/** The messages in a body, which is read when they are asked for. */
+export class BodyMessages extends Messages {
   readonly #reader: ReadableStreamDefaultReader<Uint8Array> | undefined;
-  #failure: { readonly reason: unknown } | undefined;
 
-  constructor(body: ReadableStream<Uint8Array> | null) {
+  constructor(body: ReadableStream<Uint8Array> | null, framing: Framing, limits: MessageLimits, encoding?: string) {
+    super(framing, limits, encoding);
     this.#reader = body?.getReader();
   }
 
-  /** The next piece; `undefined` after the last. @throws what it has failed with */
-  async read(): Promise<Uint8Array | undefined> {
-    const read = await this.#reader?.read();
-    if (this.#failure !== undefined) throw this.#failure.reason;
-    return read?.value;
+  protected resume(): void {
+    Promise.resolve(this.#reader?.read()).then(
+      (read) => (read?.value === undefined ? this.end() : this.push(read.value)),
+      (error: unknown) => this.fail(error),
+    );
   }
 
-  /** Ends the reading, also while it waits for a piece. */
-  fail(reason: unknown): void {
-    this.#failure ??= { reason };
-    this.cancel();
-  }
-
-  /** Tells the sender that no more is wanted. */
-  cancel(): void {
+  protected discard(): void {
     void this.#reader?.cancel().catch(() => {});
   }
+
+  protected async gunzip(bytes: Uint8Array, maxBytes: number): Promise<Uint8Array> {
+    if (bytes.length === 0) return bytes;
+    return readBody(streamOf(bytes).pipeThrough(new DecompressionStream('gzip')), maxBytes, '');
+  }
+}
+
+/** Bytes as a body. */
+export function streamOf(bytes: Uint8Array): ReadableStream<Uint8Array<ArrayBuffer>> {
+  return new Blob([bytes as Uint8Array<ArrayBuffer>]).stream();
+}
+
+/** The body of a request as one message. */
+export function wholeBody(request: Request, { maxBytes, remedy }: MessageLimits, flags = 0): Framing {
+  const gathered = new Gathered();
+  const framing = {
+    awaitedBytes: 0,
+    push(piece: Uint8Array): void {
+      const length = gathered.length + piece.length;
+      if (length > maxBytes) throw new QuorateError('too-large', `the body has more than ${maxBytes} bytes; ${remedy}`);
+      gathered.add(piece);
+      if (length <= SMALL_BYTES) return;
+      framing.awaitedBytes = lengthOf(request) >= length ? Math.min(lengthOf(request), maxBytes) : maxBytes;
+    },
+    end(found: (envelope: Envelope) => void): void {
+      if (gathered.length === 0 && lengthOf(request) > 0) throw bodyIsGone();
+      found({ flags, bytes: gathered.take() });
+    },
+  };
+  return framing;
 }
 
 /** The body of a request. @throws TypeError when something else has read it */
 export function bodyOf(request: Request): Request['body'] {
-  if (request.bodyUsed || (request.body === null && hasLength(request))) throw bodyIsGone();
+  if (request.bodyUsed || (request.body === null && lengthOf(request) > 0)) throw bodyIsGone();
   return request.body;
 }
 
-/** Whether a request says that its body is not empty. */
-export function hasLength({ headers }: Request): boolean {
-  return Number(headers.get('content-length')) > 0;
+function lengthOf({ headers }: Request): number {
+  return Number(headers.get('content-length'));
 }
 
 /** A mistake of the program and not of its client, so that `onError` gets it. */
 export function bodyIsGone(): TypeError {
   return new TypeError('the body of the request was read already; call httpHandler before any body parser');
-}
-
-/** Keep nginx and middleware that compresses from holding items back. */
-export const UNBUFFERED = { 'x-accel-buffering': 'no', 'cache-control': 'no-transform' };
-
-/** With its length: nginx asks by HTTP/1.0, where a body that was cut would otherwise look whole. */
-export function respond(status: number, body: Uint8Array, type: string): Response {
-  const headers = { 'content-type': type, 'content-length': String(body.length) };
-  return new Response(body as Uint8Array<ArrayBuffer>, { status, headers });
 }

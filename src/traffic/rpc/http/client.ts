@@ -22,7 +22,8 @@ import { Negotiation } from '../negotiation.js';
 import type { OutgoingCall } from '../outgoing-call.js';
 import { serviceClient, type ServiceClient } from '../service-client.js';
 import { sendEach } from '../streams/send-each.js';
-import { LIMITED_LINES, LineReader, LINES_TYPE, LineWriter, MAX_ITEM_BYTES } from './lines.js';
+import { BodyWriter } from './bodies.js';
+import { LIMITED_LINES, lineOf, LINES_TYPE, linesIn, MAX_ITEM_BYTES, parseLine } from './lines.js';
 import {
   callError,
   errorOf,
@@ -244,9 +245,9 @@ function linesOf(
   const sending = new Interruptible();
   const stopped = new ClosedError('the stream');
   const stop = (): void => sending.end(stopped);
-  const lines = new LineWriter(clock, stop);
+  const lines = new BodyWriter(clock, stop);
   onAbort(over.signal, stop);
-  sendEach(items, sending, (item) => sending.wait(() => lines.write(mapping.toJson(item)))).then(
+  sendEach(items, sending, (item) => sending.wait(() => lines.write(lineOf(mapping.toJson(item))))).then(
     () => lines.end(),
     (error: unknown) => error !== stopped && over.abort(afterEffect(error)), // a server that has read enough still answers
   );
@@ -285,10 +286,11 @@ async function* itemsOf(
   ended: () => void,
   failed: (error: unknown) => void,
 ): AsyncGenerator<unknown, void, undefined> {
+  const lines = linesIn(response.body, MAX_ITEM_BYTES);
   let count = 0;
   try {
-    for await (const line of new LineReader(response.body, MAX_ITEM_BYTES)) {
-      const { result, error, end } = Object(line) as Readonly<Record<string, unknown>>;
+    for (let line; (line = await lines.next()) !== undefined;) {
+      const { result, error, end } = Object(parseLine(line)) as Readonly<Record<string, unknown>>;
       if (end === count) return ended();
       if (end !== undefined) break;
       if (result === undefined) throw readError(error) ?? foreign(response, clock);
@@ -300,5 +302,7 @@ async function* itemsOf(
     const error = callError(cause, signal);
     failed(error);
     throw error;
+  } finally {
+    lines.fail(undefined); // frees the connection
   }
 }

@@ -1,12 +1,20 @@
-import { InvalidOptionError, type QuorateError } from '../../../base/core/errors.js';
+import type { Cancel } from '../../../base/core/clock.js';
+import { meaningOf } from '../../../base/core/error-meaning.js';
+import { InvalidOptionError, isQuorateError, type QuorateError } from '../../../base/core/errors.js';
 import { retryAfterOf } from '../../../base/core/reason.js';
+import { deferred, watchLimit } from '../../../base/waiting/index.js';
 import { RequestError } from '../../../io/requests/request.js';
 import { ERROR_FIELD, formatErrorField } from '../../http/failed-calls.js';
+import { SMALL_BYTES } from '../budget.js';
 import { cancelled } from '../errors.js';
+import type { HeaderList } from '../header-metadata.js';
+import { IncomingCall, type Serving } from '../incoming-call.js';
+import type { MessageLimits } from '../messages.js';
 import type { RpcServer } from '../server.js';
+import { BodyWriter } from './bodies.js';
 
 /** What to do about an input that is too large. */
-export const SEND_LESS = 'send less, or raise maxBodyBytes of httpHandler';
+const SEND_LESS = 'send less, or raise maxBodyBytes of httpHandler';
 
 /** The option `prefix`. @throws InvalidOptionError */
 export function checkPrefix(prefix = ''): string {
@@ -26,22 +34,113 @@ export function pathOf(request: Request, prefix: string): string {
   return `${service}/${method}`;
 }
 
-/** Records a request that ended before it reached the middleware. */
-export function recordRefusal(server: RpcServer, path: string, { headers, signal }: Request, error: unknown): void {
-  server.recordRefusal(
-    path,
-    { from: 'http', metadata: Object.fromEntries(headers) },
-    signal.aborted ? cancelled() : error,
-  );
+/** Keep nginx and middleware that compresses from holding items back. */
+const UNBUFFERED = { 'x-accel-buffering': 'no', 'cache-control': 'no-transform' };
+
+/** What the calls of an `httpHandler` share. */
+export interface HttpSettings extends Serving {
+  readonly server: RpcServer;
+  readonly prefix: string;
+  readonly maxBodyBytes: number;
+  readonly challenge: string;
 }
 
-/** Adds the header fields that say what an error means. @param allowed - the methods of HTTP that the path takes */
-export function asRefusal(response: Response, error: QuorateError, challenge: string, allowed: string): Response {
-  const { status, headers } = response;
-  const retryAfterMs = retryAfterOf(error);
-  headers.set(ERROR_FIELD, formatErrorField(error));
-  if (retryAfterMs !== undefined) headers.set('retry-after', String(Math.ceil(retryAfterMs / 1000)));
-  if (status === 401) headers.set('www-authenticate', challenge);
-  if (status === 405) headers.set('allow', allowed);
-  return response;
+/** A call that comes as a `Request`, and is answered with a `Response`. */
+export abstract class FetchCall extends IncomingCall {
+  readonly from = 'http';
+  protected readonly request: Request;
+  protected readonly settings: HttpSettings;
+  protected readonly limits: MessageLimits;
+  /** The body of a response that is written piece by piece. */
+  protected output: BodyWriter | undefined;
+  /** The methods of HTTP that the path takes. */
+  protected abstract allowed: readonly string[];
+  readonly #response = deferred<Response>();
+  #unwatch: Cancel | undefined;
+
+  constructor(request: Request, settings: HttpSettings) {
+    super(settings.server, settings, request); // a Request does not tell its connection
+    this.request = request;
+    this.settings = settings;
+    this.limits = { maxBytes: settings.maxBodyBytes, remedy: SEND_LESS, room: this.room };
+  }
+
+  /** Runs the call, and resolves as soon as its response begins. */
+  run(): Promise<Response> {
+    if (!this.isOver) this.answer().catch(this.#response.reject);
+    return this.#response.promise;
+  }
+
+  /** Ends the call after this time, or calls `onLeft` when the client leaves. */
+  protected watch(timeoutMs: number, onLeft: (reason: unknown) => void): void {
+    const { clock } = this.server;
+    const limit = { clock, timeoutMs, signal: this.request.signal, letsProcessEnd: timeoutMs === Infinity };
+    this.deadline = clock.now() + timeoutMs;
+    this.#unwatch = watchLimit(limit, () => this.expire(timeoutMs), onLeft);
+  }
+
+  /** Reports the errors that are the fault of the program. */
+  protected override refuse(error: unknown): void {
+    const hasLeft = this.request.signal.aborted;
+    if (!isQuorateError(error) && !hasLeft && meaningOf(error).kind === 'other') this.settings.report(error);
+    super.refuse(hasLeft ? cancelled() : error);
+  }
+
+  /** Responds with a length: nginx asks by HTTP/1.0, where a body that was cut would otherwise look whole. */
+  protected respond(status: number, bytes: Uint8Array, type: string, fields: HeaderList = []): void {
+    const isLarge = status === 200 && bytes.length > SMALL_BYTES;
+    const headers: HeaderList = [['content-type', type], ['content-length', String(bytes.length)], ...fields];
+    this.#response.resolve(new Response(isLarge ? this.#open() : (bytes as BodyInit), { status, headers }));
+    if (isLarge) void this.writeLarge(bytes);
+    this.finish();
+  }
+
+  /** Responds with the header fields that say what an error means, in place of the handler's own of those names. */
+  protected respondError(error: QuorateError, status: number, bytes: Uint8Array, type: string, own?: HeaderList): void {
+    const headers = new Headers(own);
+    const retryAfterMs = retryAfterOf(error);
+    headers.set(ERROR_FIELD, formatErrorField(error));
+    if (retryAfterMs !== undefined) headers.set('retry-after', String(Math.ceil(retryAfterMs / 1000)));
+    if (status === 401) headers.set('www-authenticate', this.settings.challenge);
+    if (status === 405) headers.set('allow', this.allowed.join(', '));
+    this.respond(status, bytes, type, [...headers]);
+  }
+
+  /** Responds with a body that stays open until `finish`. */
+  protected respondStream(type: string, fields: HeaderList = []): void {
+    const headers = [...Object.entries({ 'content-type': type, ...UNBUFFERED }), ...fields];
+    this.#response.resolve(new Response(this.#open(), { headers }));
+  }
+
+  #open(): BodyInit {
+    this.output = new BodyWriter(this.server.clock, () => this.end(cancelled()));
+    return this.output.body;
+  }
+
+  /** Ends the response, after the message that is being written. */
+  protected finish(last?: Uint8Array): void {
+    this.#unwatch?.();
+    if (this.writing === undefined) this.output?.end(last);
+    else void this.writing.then(() => this.output!.end(last));
+  }
+
+  protected get isOpen(): boolean {
+    return !this.output!.isOver;
+  }
+
+  protected frame(bytes: Uint8Array): Uint8Array {
+    return bytes;
+  }
+
+  protected writeSmall(bytes: Uint8Array): Promise<void> {
+    return this.output!.write(this.frame(bytes));
+  }
+
+  protected writePiece(piece: Uint8Array): Promise<void> {
+    return this.output!.write(piece);
+  }
+
+  protected reset(reason: Error): void {
+    this.output!.reset(reason);
+  }
 }

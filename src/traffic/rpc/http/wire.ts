@@ -19,12 +19,6 @@ export interface ErrorBody {
   readonly retryAfterMs: number | undefined;
 }
 
-/** What a client is told of an error: all of one of this library, and nothing of others. */
-export function toldOf(error: unknown): QuorateError {
-  if (isQuorateError(error)) return error;
-  return new RequestError('internal', 'the server could not answer', { outcome: 'unknown' });
-}
-
 /** Writes an error; without its details when they cannot be written. */
 export function writeError<T>(error: QuorateError, write: (body: ErrorBody) => T): T {
   const { code, outcome, details } = error as RequestError;

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { ClosedError } from '../../../../src/entries/core.js';
 import { VirtualClock } from '../../../../src/entries/testing.js';
-import { AnswerSizes } from '../../../../src/traffic/rpc/grpc/answer-sizes.js';
+import { AnswerSizes } from '../../../../src/traffic/rpc/memory.js';
 import { LARGE, MemoryCalls } from './memory-calls.js';
 
 let clock: VirtualClock;

@@ -5,9 +5,8 @@ import { messagePackCodec } from 'quorate/codec';
 import { implement, rpcServer } from 'quorate/rpc';
 import { VirtualClock } from 'quorate/testing';
 import { envelope } from '../../../../src/traffic/rpc/envelopes.js';
-import { AnswerSizes } from '../../../../src/traffic/rpc/grpc/answer-sizes.js';
-import { Budget } from '../../../../src/traffic/rpc/budget.js';
-import { IncomingCall } from '../../../../src/traffic/rpc/grpc/incoming-call.js';
+import { Memory } from '../../../../src/traffic/rpc/memory.js';
+import { GrpcCall } from '../../../../src/traffic/rpc/grpc/incoming-call.js';
 import { handlers, math } from '../guards-fixtures.js';
 
 /** A call whose input has come, but not its end. */
@@ -18,17 +17,16 @@ function setUp() {
   const server = rpcServer({ services: [implement(math, { ...handlers, echo })], clock });
   const stream = Object.assign(new PassThrough(), { respond: vi.fn(), close: vi.fn(), end: vi.fn() });
   const fields = { ':path': '/math/echo', 'content-type': 'application/grpc+msgpack' };
-  const call = new IncomingCall(stream as unknown as ServerHttp2Stream, fields, 'ann', server, {
+  const call = new GrpcCall(stream as unknown as ServerHttp2Stream, fields, 'ann', server, {
     maxMessageBytes: 9,
     compresses: true,
-    receiving: new Budget(99, clock, () => {}),
-    sending: new Budget(99, clock, () => {}),
-    answerSizes: new AnswerSizes(),
+    memory: new Memory(clock),
     report() {},
   });
   stream.emit('data', envelope(0, messagePackCodec().encode(1)));
   const answer = (afterMs = 0): Promise<void> => {
-    const answered = call.answer(70);
+    call.deadline = 70;
+    const answered = call.answer();
     clock.advance(afterMs);
     stream.emit('end');
     return answered;

@@ -105,10 +105,10 @@ export class MemoryCalls {
   }
 
   /** Opens a call on the named connection, or on one of its own. */
-  open(method: string, connection?: string): MemoryStream {
+  open(method: string, connection?: string, more = {}): MemoryStream {
     const stream = new MemoryStream().on('error', () => {});
     stream.session = connection === undefined ? {} : (this.#sessions[connection] ??= {});
-    const fields = { ':path': `/s/${method}`, 'content-type': 'application/grpc+json' };
+    const fields = { ':path': `/s/${method}`, 'content-type': 'application/grpc+json', ...more };
     this.calls.take(stream as never, fields, 'ann', this.#server);
     return stream;
   }

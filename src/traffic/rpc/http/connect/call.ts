@@ -1,102 +1,173 @@
-import { TimeoutError, type QuorateError } from '../../../../base/core/errors.js';
-import { onAbort, onDeadline, unlessAborted } from '../../../../base/waiting/index.js';
-import type { ArrivedCall, Deliver, ServedStreams } from '../../call-context.js';
-import type { MethodCodecs } from '../../codecs.js';
-import { cancelled } from '../../errors.js';
-import { metadataOf } from '../../header-metadata.js';
-import type { AnswerMetadata, Metadata } from '../../metadata.js';
-import type { Route } from '../../routes.js';
-import type { RpcServer } from '../../server.js';
-import { recordRefusal } from '../serving.js';
-import type { Uploads } from '../uploads.js';
-import { parseTimeout } from '../wire.js';
-import { CONNECT_TIMEOUT } from './wire.js';
+import { fromBase64 } from '../../../../base/core/binary-text.js';
+import { MalformedError, type QuorateError } from '../../../../base/core/errors.js';
+import { encoder } from '../../../../base/core/utf8.js';
+import { RequestError } from '../../../../io/requests/request.js';
+import { SMALL_BYTES } from '../../budget.js';
+import { JSON_TYPE, PROTOBUF_TYPE, unsupported } from '../../codecs.js';
+import { streamsInput } from '../../contract.js';
+import { COMPRESSED, envelope, EnvelopeReader } from '../../envelopes.js';
+import { cancelled, toldOf } from '../../errors.js';
+import { checkedFields, metadataOf, unlessInvalid, type HeaderList } from '../../header-metadata.js';
+import { ENDED } from '../../incoming-call.js';
+import { json } from '../../json.js';
+import { checkEncoding, onlyMessage } from '../../messages.js';
+import type { Metadata } from '../../metadata.js';
+import { standardCodecsOf, type Route } from '../../routes.js';
+import { BodyMessages, bodyOf, streamOf, wholeBody } from '../bodies.js';
+import { FetchCall, pathOf } from '../serving.js';
+import { parseTimeout, typeOf } from '../wire.js';
+import {
+  allowsGet,
+  codecNameOf,
+  codecTypeOf,
+  CONNECT_TIMEOUT,
+  connectErrorOf,
+  httpStatusOfConnect,
+  STREAM_TYPES,
+  UNARY_TYPES,
+  VERSION,
+  type ConnectError,
+} from './wire.js';
 
-/** What the calls of an `httpHandler` share. */
-export interface ConnectSettings {
-  readonly server: RpcServer;
-  readonly prefix: string;
-  readonly maxBodyBytes: number;
-  readonly uploads: Uploads;
-  readonly challenge: string;
-  /** What the client is told of an error. Reports those that are the fault of the program. */
-  readonly tell: (error: unknown, request: Request) => QuorateError;
-}
+/** How requests are refused that are not calls: with a status of HTTP, and the code that clients take it for. */
+const NOT_CALLS: Readonly<Record<string, readonly [status: number, code: string]>> = {
+  malformed: [400, 'invalid_argument'],
+  'unknown-method': [404, 'unimplemented'],
+  'method-not-allowed': [405, 'unknown'],
+  'unsupported-type': [415, 'unknown'],
+};
 
-/** What a request asks for. */
-export interface Target {
-  /** `service/method` as the caller named it. */
-  readonly path: string;
-  readonly route: Route;
-  readonly codecs: MethodCodecs;
-  /** The content type of the answer. */
-  readonly type: string;
-}
+/** One call of Connect. With streams, the response has status 200, and its last message says how the call ended. */
+export class ConnectCall extends FetchCall {
+  readonly metadata = Object.assign(metadataOf(Object.fromEntries(this.request.headers)), {
+    host: this.request.headers.get('host') ?? new URL(this.request.url).host,
+  });
+  protected allowed = ['POST'];
+  readonly #query = this.request.method === 'GET' ? new URL(this.request.url).searchParams : undefined;
 
-/** One call of Connect. It ends at its deadline and when its caller leaves, whatever its handler does. */
-export class ConnectCall implements ArrivedCall {
-  readonly from = 'http';
-  readonly metadata: Metadata;
-  readonly caller = new AbortController();
-  readonly answerMetadata: AnswerMetadata = { headers: {}, trailers: {} };
-  timeoutMs = Infinity;
-  streams?: ServedStreams;
-  readonly #request: Request;
-  readonly #server: RpcServer;
-  readonly #path: string;
-  #hasBegun = false;
-
-  constructor(request: Request, server: RpcServer, path: string) {
-    this.metadata = metadataOf(Object.fromEntries(request.headers));
-    this.metadata['host'] = request.headers.get('host') ?? new URL(request.url).host;
-    this.#request = request;
-    this.#server = server;
-    this.#path = path;
+  protected async read(): Promise<Uint8Array | null> {
+    const { request, limits } = this;
+    this.path = pathOf(request, this.settings.prefix);
+    const route = this.server.route(this.path);
+    this.kind = route.stream;
+    if (allowsGet(this.kind, route.codecs.get(PROTOBUF_TYPE))) this.allowed = ['GET', 'POST'];
+    if (!this.allowed.includes(request.method)) throw notAllowed(request.method, route);
+    this.#chooseCodecs(route);
+    this.watch(parseTimeout(request.headers.get(CONNECT_TIMEOUT), CONNECT_TIMEOUT), () => this.end(cancelled()));
+    if (this.kind === 'none') return this.#readBody(route);
+    const encoding = checkEncoding(request.headers.get('connect-content-encoding'));
+    const envelopes = new EnvelopeReader(limits.maxBytes, limits.remedy);
+    this.input = new BodyMessages(bodyOf(request), envelopes, limits, encoding);
+    return streamsInput(this.kind) ? null : onlyMessage(this.input);
   }
 
-  /** Reads the input, and has the server answer. Resolves with what `write` makes of the output. */
-  async answer<Written>(read: () => unknown, write: (output: unknown) => Written): Promise<Written> {
-    try {
-      return await this.#answer(read, write);
-    } catch (error) {
-      if (!this.#hasBegun) recordRefusal(this.#server, this.#path, this.#request, error);
-      throw error;
+  /** @throws MalformedError; RequestError with code `unsupported-type` */
+  #chooseCodecs(route: Route): void {
+    const { request } = this;
+    const query = this.#query;
+    if ((request.headers.get(VERSION) ?? '1') !== '1' || (query?.get('connect') ?? 'v1') !== 'v1') {
+      throw new MalformedError(`this server speaks version 1 of Connect; send ${VERSION}: 1`);
+    }
+    const start = route.stream === 'none' ? UNARY_TYPES : STREAM_TYPES;
+    const type = query ? start + (query.get('encoding') ?? '') : (typeOf(request) ?? 'none');
+    const codecs = type.startsWith(start) ? standardCodecsOf(route, codecTypeOf(type.slice(start.length))) : undefined;
+    const typeFor = (codecType: string): string => start + codecNameOf(codecType);
+    if (codecs === undefined) throw unsupported(type, [...route.codecs.keys()].map(typeFor));
+    this.codecs = codecs;
+    this.type = type;
+  }
+
+  /** The message of a call without streams: its body, or a part of its URL. */
+  async #readBody({ takesInput }: Route): Promise<Uint8Array | null> {
+    const { request, limits } = this;
+    const query = this.#query;
+    const encoding = checkEncoding(query ? query.get('compression') : request.headers.get('content-encoding'));
+    const framing = wholeBody(request, limits, encoding === 'gzip' ? COMPRESSED : 0);
+    this.input = new BodyMessages(query ? streamOf(messageIn(query)) : bodyOf(request), framing, limits, encoding);
+    const bytes = (await this.input.next())!;
+    return bytes.length === 0 && !takesInput ? null : bytes;
+  }
+
+  sendHeaders(metadata = this.answerMetadata.headers): void {
+    if (this.output !== undefined) return;
+    this.respondStream(this.type, [['connect-accept-encoding', 'gzip'], ...fieldsOf(metadata)]);
+  }
+
+  protected override frame(bytes: Uint8Array): Uint8Array {
+    return this.kind === 'none' ? bytes : envelope(0, bytes);
+  }
+
+  protected succeed(output: Uint8Array | undefined): void {
+    const { headers, trailers } = this.answerMetadata;
+    if (this.kind === 'none') return this.respond(200, output!, this.type, unaryFields(headers, trailers));
+    const last = endMessage(trailers);
+    this.sendHeaders();
+    if (output !== undefined) void (output.length > SMALL_BYTES ? this.writeLarge(output) : this.writeSmall(output));
+    this.#endStreams(last);
+  }
+
+  protected sendError(error: unknown): void {
+    const told = toldOf(error);
+    const written = connectErrorOf(told, this.path);
+    const headers = unlessInvalid(this.answerMetadata.headers);
+    const trailers = unlessInvalid(this.answerMetadata.trailers);
+    if (this.type === '') {
+      const [status, code] = NOT_CALLS[told.code] ?? [500, 'internal'];
+      this.respondError(told, status, json.encode({ ...written, code }), JSON_TYPE);
+    } else if (this.kind === 'none') {
+      // gRPC says `internal`. As a 500, a bad request would count against the server in proxies.
+      const body =
+        told.code === 'malformed' && told.outcome === 'failed' ? { ...written, code: 'invalid_argument' } : written;
+      this.respondError(told, httpStatusOfConnect(body), json.encode(body), JSON_TYPE, unaryFields(headers, trailers));
+    } else {
+      this.sendHeaders(headers);
+      this.#endStreams(endMessage(trailers, written));
     }
   }
 
-  async #answer<Written>(read: () => unknown, write: (output: unknown) => Written): Promise<Written> {
-    const [{ clock }, { headers, signal: left }, { signal }] = [this.#server, this.#request, this.caller];
-    const timeoutMs = parseTimeout(headers.get(CONNECT_TIMEOUT), CONNECT_TIMEOUT);
-    const deadline = clock.now() + timeoutMs;
-    const deliver: Deliver = (output, _, context) => {
-      if (signal.aborted) throw context.givenUp();
-      return write(output);
-    };
-    const run = async (): Promise<Written> => {
-      const input = await read();
-      this.timeoutMs = deadline - clock.now();
-      if (this.timeoutMs <= 0) this.#expire(timeoutMs);
-      if (left.aborted) this.cancel();
-      signal.throwIfAborted();
-      this.#hasBegun = true;
-      return this.#server.answerBy(deliver, this.#path, input, this) as Written;
-    };
-    const unwatch = onAbort(left, () => this.cancel());
-    const stopTimer = timeoutMs < Infinity ? onDeadline(clock, timeoutMs, () => this.#expire(timeoutMs)) : undefined;
-    try {
-      return await unlessAborted(run(), signal);
-    } finally {
-      unwatch();
-      stopTimer?.();
-    }
+  #endStreams(last: Uint8Array): void {
+    this.finish(last);
+    this.input?.fail(ENDED);
   }
+}
 
-  /** The caller has left. */
-  cancel(): void {
-    this.caller.abort(cancelled());
-  }
+function notAllowed(method: string, { stream }: Route): QuorateError {
+  const needs =
+    method === 'GET' && stream === 'none' ? '; GET needs idempotency_level = NO_SIDE_EFFECTS in the .proto file' : '';
+  return new RequestError('method-not-allowed', `calls must be POST requests${needs}`);
+}
 
-  #expire(timeoutMs: number): void {
-    this.caller.abort(new TimeoutError(this.#path, timeoutMs, { outcome: this.#hasBegun ? 'unknown' : 'failed' }));
+function messageIn(query: URLSearchParams): Uint8Array {
+  const text = query.get('message');
+  if (text === null) throw new MalformedError('the URL lacks the parameter message');
+  if (query.get('base64') !== '1') {
+    // It stands for each byte that is not UTF-8.
+    if (text.includes('\uFFFD')) throw new MalformedError('the parameter message is not text; send it with base64=1');
+    return encoder.encode(text);
   }
+  try {
+    return fromBase64(text.replaceAll('-', '+').replaceAll('_', '/'));
+  } catch (cause) {
+    throw new MalformedError('the parameter message is not base64', { cause });
+  }
+}
+
+function unaryFields(headers: Metadata, trailers: Metadata): HeaderList {
+  const own = fieldsOf(headers).filter(([name]) => name !== 'accept-encoding');
+  return [...own, ...fieldsOf(trailers, 'trailer-'), ['accept-encoding', 'gzip']];
+}
+
+/** @throws RequestError with code `internal` for metadata that is not valid */
+function fieldsOf(metadata: Metadata, prefix = ''): HeaderList {
+  const fields = Object.entries(checkedFields({}, metadata));
+  return fields.flatMap(([name, values]): HeaderList => [values].flat().map((value) => [prefix + name, value]));
+}
+
+/** The flag of the message that ends an answer. */
+const END = 2;
+
+/** The last message of an answer with streams. @throws RequestError with code `internal` for trailers that are not valid */
+function endMessage(trailers: Metadata, error?: ConnectError): Uint8Array {
+  const fields = Object.entries(checkedFields({}, trailers)).map(([name, values]) => [name, [values].flat()] as const);
+  return envelope(END, json.encode({ error, metadata: fields.length > 0 ? Object.fromEntries(fields) : undefined }));
 }

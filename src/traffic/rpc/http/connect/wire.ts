@@ -2,10 +2,6 @@ import { toBase64 } from '../../../../base/core/binary-text.js';
 import type { QuorateError } from '../../../../base/core/errors.js';
 import { PROTOBUF_TYPE, type MethodCodecs } from '../../codecs.js';
 import type { StreamKind } from '../../contract.js';
-import { envelope } from '../../envelopes.js';
-import { checkedFields } from '../../header-metadata.js';
-import { json } from '../../json.js';
-import type { Metadata } from '../../metadata.js';
 import { STATUSES, statusOf } from '../../status.js';
 
 /** The header fields with the version of the protocol, and with the time that the caller gives. */
@@ -52,20 +48,4 @@ export function connectErrorOf(error: QuorateError, path: string): ConnectError 
 /** The status of HTTP for an error of a method without streams. */
 export function httpStatusOfConnect({ code }: ConnectError): number {
   return HTTP_STATUSES[STATUSES.findIndex(([name]) => name === code)]!;
-}
-
-/** The flag of the message that ends an answer. */
-const END = 2;
-
-/** The last message of an answer with streams. @throws RequestError with code `internal` for trailers that are not valid */
-export function endMessage(trailers: Metadata, error?: ConnectError): Uint8Array {
-  const fields = Object.entries(checkedFields({}, trailers)).map(([name, values]) => [name, [values].flat()] as const);
-  return envelope(END, json.encode({ error, metadata: fields.length > 0 ? Object.fromEntries(fields) : undefined }));
-}
-
-/** Adds metadata to header fields. @throws RequestError with code `internal` for metadata that is not valid */
-export function addFields(headers: Headers, metadata: Metadata, prefix = ''): void {
-  for (const [name, values] of Object.entries(checkedFields({}, metadata))) {
-    for (const value of [values].flat()) headers.append(prefix + name, value);
-  }
 }

@@ -1,0 +1,116 @@
+import type { Cancel } from '../../../base/core/clock.js';
+import { httpStatusOf } from '../../../base/core/error-meaning.js';
+import type { Report } from '../../../base/core/report.js';
+import { RequestError } from '../../../io/requests/request.js';
+import { COMMON_CODECS, JSON_TYPE, unsupported } from '../codecs.js';
+import { streamsInput, streamsOutput } from '../contract.js';
+import { cancelled, notEncodable, toldOf } from '../errors.js';
+import { ENDED } from '../incoming-call.js';
+import { mappingOf } from '../json.js';
+import type { Metadata } from '../metadata.js';
+import { bodyIsGone, BodyMessages, bodyOf, wholeBody } from './bodies.js';
+import { EMPTY_LINE, lineOf, LINES_TYPE, linesIn, maxItemBytesOf, parseLine } from './lines.js';
+import { FetchCall, pathOf } from './serving.js';
+import { answerType, hasNoValue, parseTimeout, TIMEOUT, typeOf, writeError, writeValue } from './wire.js';
+
+/** How often an answer has at least an empty line: proxies often give up after a minute of silence. */
+const TOUCH_MS = 15_000;
+
+/** A call in the handler's own protocol. The items of its streams are lines of JSON. */
+export class PlainCall extends FetchCall {
+  readonly metadata: Metadata = Object.fromEntries(this.request.headers);
+  protected allowed = ['POST', 'PUT'];
+  #maxItemBytes = Infinity;
+  #stopTouching: Cancel | undefined;
+
+  protected async read(): Promise<Uint8Array | null> {
+    const { request } = this;
+    this.path = pathOf(request, this.settings.prefix);
+    if (!this.allowed.includes(request.method))
+      throw new RequestError('method-not-allowed', 'calls must be POST requests');
+    const { stream, codecs, takesInput } = this.server.route(this.path);
+    const timeoutMs = parseTimeout(request.headers.get(TIMEOUT));
+    const type = typeOf(request);
+    const known = streamsInput(stream) ? new Map([[LINES_TYPE, codecs.get(JSON_TYPE)!]]) : codecs;
+    const input = known.get(type ?? JSON_TYPE)?.input;
+    if (input === undefined) throw unsupported(type ?? 'none', known.keys());
+    this.kind = stream;
+    this.type = streamsOutput(stream) ? JSON_TYPE : answerType(request, codecs);
+    this.codecs = { input, output: codecs.get(this.type)!.output };
+    if (streamsInput(stream)) this.input = linesIn(bodyOf(request), this.limits.maxBytes, this.room);
+    const bytes = streamsInput(stream) ? null : await this.#readBody(type ?? JSON_TYPE, takesInput);
+    // Pages of other sites can have a browser send a body without a type, and with the cookies of this one.
+    if (bytes !== null && type === undefined) throw unsupported('none', codecs.keys());
+    if (request.signal.aborted) this.abort(cancelled(), request.signal.reason);
+    else this.watch(timeoutMs, (reason) => this.end(cancelled(), reason));
+    return bytes;
+  }
+
+  async #readBody(type: string, takesInput: boolean): Promise<Uint8Array | null> {
+    const { request, limits } = this;
+    this.input = new BodyMessages(bodyOf(request), wholeBody(request, limits), limits);
+    const bytes = (await this.input.next())!;
+    if (bytes.length > 0) return bytes;
+    if (hasNoValue(request)) return null;
+    if (!COMMON_CODECS.has(type)) return bytes; // a message of Protobuf may take no bytes
+    if (takesInput && request.headers.has('transfer-encoding')) throw bodyIsGone();
+    return null;
+  }
+
+  /** A request that has arrived whole reaches its handler, also without time, or after its client has left. */
+  protected override isTooLate(): boolean {
+    return false;
+  }
+
+  protected override decodeItem(line: Uint8Array): unknown {
+    return mappingOf(this.codecs.input).fromJson(parseLine(line));
+  }
+
+  protected override stopReading(): void {
+    this.input!.fail(ENDED);
+  }
+
+  protected override encode(value: unknown): Uint8Array {
+    const { output } = this.codecs;
+    if (streamsOutput(this.kind))
+      return lineOf({ result: mappingOf(output).toJson(value) ?? null }, this.#maxItemBytes);
+    try {
+      const { type, bytes } = writeValue(value, this.type, output);
+      this.type = type;
+      return bytes;
+    } catch (cause) {
+      throw notEncodable(this.type, cause);
+    }
+  }
+
+  /** Does nothing: until the handler returns its items, an error still gets a status of its own. */
+  sendHeaders(): void {}
+
+  override sendAll(items: AsyncIterable<unknown> | Iterable<unknown>, report?: Report): Promise<void> {
+    this.#maxItemBytes = maxItemBytesOf(this.request);
+    if (this.output === undefined) this.respondStream(LINES_TYPE);
+    this.#touchLater();
+    return super.sendAll(items, report).finally(() => this.#stopTouching!());
+  }
+
+  #touchLater(): void {
+    this.#stopTouching = this.server.clock.after(TOUCH_MS, () => {
+      if (this.writing === undefined) this.output!.touch(EMPTY_LINE);
+      this.#touchLater();
+    });
+  }
+
+  protected succeed(output: Uint8Array | undefined): void {
+    if (output !== undefined) return this.respond(200, output, this.type);
+    if (this.output === undefined) this.respondStream(LINES_TYPE); // middleware has answered
+    this.finish(lineOf({ end: this.sent }));
+  }
+
+  protected sendError(error: unknown): void {
+    const told = toldOf(error);
+    if (this.output !== undefined) return this.finish(writeError(told, (body) => lineOf({ error: body })));
+    const type = answerType(this.request, COMMON_CODECS);
+    const bytes = writeError(told, (body) => COMMON_CODECS.get(type)!.encode(body));
+    this.respondError(told, httpStatusOf(told), bytes, type);
+  }
+}

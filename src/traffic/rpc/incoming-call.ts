@@ -1,0 +1,271 @@
+import type { Cancel } from '../../base/core/clock.js';
+import { TimeoutError, type QuorateError } from '../../base/core/errors.js';
+import type { Report } from '../../base/core/report.js';
+import { Interruptible, onDeadline } from '../../base/waiting/index.js';
+import { RequestError } from '../../io/requests/request.js';
+import { SMALL_BYTES } from './budget.js';
+import type { ArrivedCall, Deliver, ServedStreams } from './call-context.js';
+import { decodeValue, type MethodCodecs } from './codecs.js';
+import { streamsOutput, type StreamKind } from './contract.js';
+import { afterEffect, notEncodable } from './errors.js';
+import { buffersFull, InputRoom, keyOf, type Memory } from './memory.js';
+import type { Messages } from './messages.js';
+import type { AnswerMetadata, Metadata } from './metadata.js';
+import type { RpcServer } from './server.js';
+import { sendEach } from './streams/send-each.js';
+
+/** What all calls of a gRPC server, or of an HTTP handler, share. */
+export interface Serving {
+  readonly memory: Memory;
+  readonly report: Report;
+}
+
+/** What the input of a call fails with after its status. */
+export const ENDED = new RequestError('cancelled', 'the call is over', { outcome: 'unknown' });
+
+/** How long a handler keeps the room for its expected answer. Slow ones, such as long polls, must not hold up others. */
+const RESERVED_MS = 100;
+
+/**
+ * One call over gRPC, Connect or plain HTTP. It holds room for its large messages, and ends at its deadline and when
+ * its caller leaves, whatever its handler does. Subclasses read and write their protocol.
+ */
+export abstract class IncomingCall implements ArrivedCall, ServedStreams {
+  abstract readonly from: string;
+  abstract readonly metadata: Metadata;
+  readonly caller = this;
+  readonly answerMetadata: AnswerMetadata = { headers: {}, trailers: {} };
+  timeoutMs = Infinity;
+  streams?: ServedStreams;
+  sent = 0;
+  /** `service/method`. */
+  path = '';
+  readonly connection: object;
+  /** Why the call was ended without its handler. */
+  endedWith: QuorateError | undefined;
+  /** On the clock of the server. */
+  deadline = Infinity;
+  protected readonly server: RpcServer;
+  protected readonly room: InputRoom;
+  protected input: Messages | undefined;
+  protected kind: StreamKind = 'none';
+  protected codecs!: MethodCodecs;
+  /** The content type of the answer. */
+  protected type = '';
+  /** Whether the status was sent, or can no longer be. */
+  protected isOver = false;
+  /** Defined while a large message is being written. */
+  protected writing: Promise<void> | undefined;
+  readonly #serving: Serving;
+  #sending: Interruptible | undefined;
+  #controller: AbortController | undefined;
+  #hasBegun = false;
+  /** The only input, until it is decoded. */
+  #message: Uint8Array | null = null;
+  /** The key of a call without streams in `answerSizes`. */
+  #key: string | undefined;
+
+  constructor(server: RpcServer, serving: Serving, connection: object) {
+    this.server = server;
+    this.#serving = serving;
+    this.connection = connection;
+    this.room = new InputRoom(serving.memory, connection, (error) => this.end(error));
+  }
+
+  /** Whether the client can still get bytes. */
+  protected abstract readonly isOpen: boolean;
+  /** Checks the request, and sets `kind`, `codecs`, `type` and `input`. Returns the only input, if there is one. */
+  protected abstract read(): Promise<Uint8Array | null> | null;
+  abstract sendHeaders(): void;
+  /** A message as it is sent. */
+  protected abstract frame(bytes: Uint8Array): Uint8Array | Promise<Uint8Array>;
+  /** Sends a small message, and waits while the client is behind. */
+  protected abstract writeSmall(bytes: Uint8Array): Promise<void>;
+  /** The same for a piece of a frame. */
+  protected abstract writePiece(piece: Uint8Array): Promise<unknown>;
+  /** Ends the answer, after the output if that is not a stream. The call ends with the promise, if one is returned. */
+  protected abstract succeed(output: Uint8Array | undefined): Promise<void> | void;
+  /** Ends the answer with an error, after the message that is being written. */
+  protected abstract sendError(error: unknown): void;
+  /** Breaks the answer off. */
+  protected abstract reset(reason: Error): void;
+
+  /** Aborts when the call ends without its handler. Made when it is first asked for. */
+  get signal(): AbortSignal {
+    return (this.#controller ??= new AbortController()).signal;
+  }
+
+  /** Has the server answer the call. Resolves when the handler has ended. */
+  async answer(): Promise<void> {
+    const { server } = this;
+    let cancelRelease: Cancel | undefined;
+    try {
+      const reading = this.read()?.then((bytes) => void (this.#message = bytes));
+      if (reading !== undefined) await reading;
+      if (this.kind === 'none') this.#key = this.#message === null ? this.path : keyOf(this.path, this.#message);
+      else this.streams = this;
+      const expectedBytes = this.#expectedBytes();
+      if (expectedBytes !== undefined) await this.#serving.memory.sending.reserve(this, expectedBytes);
+      this.room.release();
+      if (this.isOver) return;
+      const input = decodeValue(this.codecs.input, this.#message);
+      this.#message = null;
+      this.timeoutMs = this.deadline - server.clock.now();
+      if (this.isTooLate()) return this.expire();
+      this.#hasBegun = true;
+      if (expectedBytes !== undefined)
+        cancelRelease = onDeadline(server.clock, RESERVED_MS, () => this.#releaseUnused());
+      await server.answerBy(this.#deliver, this.path, input, this);
+    } catch (error) {
+      this.room.release();
+      this.refuse(error);
+    }
+    cancelRelease?.();
+    this.#releaseUnused();
+  }
+
+  /** Whether the handler is not to run any more. */
+  protected isTooLate(): boolean {
+    return this.timeoutMs <= 0;
+  }
+
+  /** The room to wait for before the handler runs: if the request is known for a large answer, or its connection is behind. */
+  #expectedBytes(): number | undefined {
+    const { sending, answerSizes } = this.#serving.memory;
+    if (this.#key === undefined || this.isOver) return undefined;
+    const isBehind = sending.isHeavy(this) && !sending.hasRoom(this);
+    return answerSizes.get(this.#key) ?? (isBehind ? answerSizes.last : undefined);
+  }
+
+  #releaseUnused(): void {
+    if (this.writing === undefined) this.#serving.memory.sending.release(this);
+  }
+
+  /** Ends the call, whatever its handler does. @param abortReason - for the signal of the handler */
+  end(reason: QuorateError, abortReason: unknown = reason): void {
+    if (this.isOver && this.writing === undefined) return;
+    this.fail(abortReason);
+    this.refuse(this.#hasBegun ? afterEffect(reason) : reason);
+    this.abort(reason, abortReason);
+    this.#releaseUnused();
+  }
+
+  /** The deadline has passed. */
+  expire(timeoutMs = Math.max(0, Math.round(this.timeoutMs))): void {
+    this.end(new TimeoutError(this.path.slice(0, 128), timeoutMs, { outcome: this.#hasBegun ? 'unknown' : 'failed' }));
+  }
+
+  /** The client does not read a large message, and others need its room. No status can follow half a message. */
+  stalled(): void {
+    if (this.writing === undefined) return; // the answer turned out small
+    const reason = buffersFull(`a client stopped reading a large answer of ${this.path}`);
+    this.end(reason);
+    this.reset(reason);
+    this.#serving.report(reason);
+  }
+
+  protected refuse(error: unknown): void {
+    if (this.isOver) return;
+    this.isOver = true;
+    if (!this.#hasBegun) this.server.recordRefusal(this.path, this, error);
+    this.sendError(error);
+  }
+
+  protected abort(reason: QuorateError, abortReason: unknown): void {
+    this.endedWith ??= reason;
+    (this.#controller ??= new AbortController()).abort(abortReason);
+  }
+
+  fail(reason: unknown): void {
+    this.sending.end(reason);
+    this.input?.fail(reason);
+  }
+
+  protected get sending(): Interruptible {
+    return (this.#sending ??= new Interruptible());
+  }
+
+  /** Nothing to do: the request is read when its items are. */
+  accept(): void {}
+
+  async *[Symbol.asyncIterator](): AsyncGenerator<unknown, void> {
+    try {
+      for (let bytes; (bytes = await this.input!.next()) !== undefined;) {
+        this.room.release();
+        yield this.decodeItem(bytes);
+      }
+    } finally {
+      this.stopReading();
+    }
+  }
+
+  protected decodeItem(bytes: Uint8Array): unknown {
+    return decodeValue(this.codecs.input, bytes);
+  }
+
+  /** The handler reads no more items. */
+  protected stopReading(): void {
+    this.room.release();
+  }
+
+  sendAll(items: AsyncIterable<unknown> | Iterable<unknown>, report?: (error: unknown) => void): Promise<void> {
+    const send = async (item: unknown): Promise<void> => {
+      await this.sending.wait(() => this.#sendItem(item));
+      this.sent++;
+    };
+    return sendEach(items, this.sending, send, report);
+  }
+
+  /** A large item that must wait is encoded again later: many streams may share one item, but each has its own bytes. */
+  #sendItem(item: unknown, hasWaited = false): Promise<void> {
+    const { sending } = this.#serving.memory;
+    const bytes = this.encode(item);
+    this.sendHeaders();
+    if (!hasWaited && bytes.length <= SMALL_BYTES) return this.writeSmall(bytes);
+    if (hasWaited || sending.hasRoom(this)) return this.writeLarge(bytes);
+    return sending.reserve(this, bytes.length).then(() => (this.isOver ? undefined : this.#sendItem(item, true)));
+  }
+
+  protected writeLarge(bytes: Uint8Array): Promise<void> {
+    this.#serving.memory.sending.take(this, bytes.length);
+    return (this.writing = this.#writePieces(this.frame(bytes)));
+  }
+
+  /** Writes piece by piece, to tell a slow client from a stalled one. May never end if the stream closes. */
+  async #writePieces(framing: Uint8Array | Promise<Uint8Array>): Promise<void> {
+    const { sending } = this.#serving.memory;
+    const frame = await framing;
+    for (let at = 0; at < frame.length && this.isOpen; at += SMALL_BYTES) {
+      await this.writePiece(frame.subarray(at, at + SMALL_BYTES));
+      sending.moved(this, SMALL_BYTES);
+    }
+    this.writing = undefined;
+    sending.release(this);
+  }
+
+  readonly #deliver: Deliver = (output, _, context) => {
+    if (this.endedWith !== undefined) throw context.givenUp();
+    const ended = this.succeed(streamsOutput(this.kind) ? undefined : this.#encodeOnly(output));
+    this.isOver = true;
+    return ended;
+  };
+
+  /** The handler has run, so its output cannot wait for room. */
+  #encodeOnly(output: unknown): Uint8Array {
+    const bytes = this.encode(output);
+    const { sending, answerSizes } = this.#serving.memory;
+    if (this.#key !== undefined) answerSizes.set(this.#key, bytes.length);
+    if (bytes.length > SMALL_BYTES && !sending.mayOverdraw(this))
+      throw afterEffect(buffersFull(`an answer of ${bytes.length} bytes was dropped`));
+    return bytes;
+  }
+
+  /** An output or item as a message. Protobuf has no `null`, so it gets an empty one. @throws QuorateError */
+  protected encode(value: unknown): Uint8Array {
+    try {
+      return this.codecs.output.encode(value ?? (this.codecs.path === undefined ? null : {}));
+    } catch (cause) {
+      throw notEncodable(this.type, cause);
+    }
+  }
+}

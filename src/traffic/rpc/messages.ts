@@ -1,0 +1,156 @@
+import { isQuorateError, MalformedError, type QuorateError } from '../../base/core/errors.js';
+import { deferred, type Deferred } from '../../base/waiting/index.js';
+import { RequestError } from '../../io/requests/request.js';
+import { SMALL_BYTES } from './budget.js';
+import { COMPRESSED, tooLarge, type Envelope, type Framing } from './envelopes.js';
+import type { InputRoom } from './memory.js';
+
+/** What limits the messages that arrive. */
+export interface MessageLimits {
+  readonly maxBytes: number;
+  /** What to do about a larger message, for the error. */
+  readonly remedy: string;
+  /** Without it, large messages do not wait. */
+  readonly room?: InputRoom | undefined;
+}
+
+/** The messages that a peer sends, in any protocol over HTTP. The peer is held back while they are not read. */
+export abstract class Messages {
+  readonly #framing: Framing;
+  readonly #encoding: string;
+  readonly #limits: MessageLimits;
+  readonly #arrived: Envelope[] = [];
+  /** How many of them were read. */
+  #read = 0;
+  #state: 'open' | 'ended' | { readonly reason: unknown } = 'open';
+  /** The first reason given to `fail`. */
+  #failure: { readonly reason: unknown } | undefined;
+  #change: Deferred | undefined;
+  readonly #add = (found: Envelope): void => void this.#arrived.push(found);
+
+  /** @param encoding - the compression that the headers name */
+  constructor(framing: Framing, limits: MessageLimits, encoding = 'identity') {
+    this.#framing = framing;
+    this.#encoding = encoding;
+    this.#limits = limits;
+  }
+
+  /** Asks the source for a call of `push` or `end`. */
+  protected abstract resume(): void;
+  /** Tells the source that no more is wanted. */
+  protected abstract discard(): void;
+  /** @throws RangeError or QuorateError as soon as the result is too large */
+  protected abstract gunzip(bytes: Uint8Array, maxBytes: number): Promise<Uint8Array>;
+
+  /** Takes the next piece. Returns false if the source must pause. */
+  protected push(piece: Uint8Array): boolean {
+    const isBehind = this.#arrived.length > 0;
+    this.#limits.room?.moved(piece.length);
+    this.#step(() => this.#framing.push(piece, this.#add));
+    return this.#state !== 'open' || !(isBehind || this.#needsRoom);
+  }
+
+  /** No more comes. */
+  end(): void {
+    this.#step(() => {
+      this.#framing.end(this.#add);
+      this.#state = 'ended';
+    });
+  }
+
+  /**
+   * The next message; `undefined` after the last. For one reader at a time. A stream that is reset may seem to end, so its owner must look
+   * at that, and call `fail`.
+   *
+   * @throws MalformedError; QuorateError with code `too-large`; the reason of `fail`
+   */
+  async next(): Promise<Uint8Array | undefined> {
+    while (this.#arrived.length === 0) {
+      if (this.#state === 'ended') return undefined;
+      if (this.#state !== 'open') throw this.#state.reason;
+      if (this.#needsRoom) {
+        await this.#limits.room!.reserve('receiving', this.#framing.awaitedBytes);
+        continue;
+      }
+      this.resume();
+      await (this.#change ??= deferred()).promise;
+    }
+    const { flags, bytes } = this.#arrived[this.#read++]!;
+    if (this.#read === this.#arrived.length) this.#arrived.length = this.#read = 0;
+    return flags === 0 ? bytes : this.#decompress(flags, bytes);
+  }
+
+  /** Drops what was not read and all that comes: `next` throws the reason. */
+  fail(reason: unknown): void {
+    this.#arrived.length = this.#read = 0;
+    this.#state = this.#failure ??= { reason };
+    this.#limits.room?.release();
+    this.discard();
+    this.#changed();
+  }
+
+  get #needsRoom(): boolean {
+    return this.#framing.awaitedBytes > SMALL_BYTES && this.#limits.room?.isReserved === false;
+  }
+
+  /** Messages that came before an error are still read. */
+  #step(action: () => void): void {
+    if (this.#state !== 'open') return;
+    try {
+      action();
+    } catch (reason) {
+      this.#state = { reason };
+      this.discard();
+    }
+    this.#changed();
+  }
+
+  #changed(): void {
+    this.#change?.resolve();
+    this.#change = undefined;
+  }
+
+  async #decompress(flags: number, bytes: Uint8Array): Promise<Uint8Array> {
+    const { maxBytes, remedy, room } = this.#limits;
+    if (flags !== COMPRESSED) throw new MalformedError(`a message has the flags ${flags}, which are invalid here`);
+    if (this.#encoding !== 'gzip')
+      throw new MalformedError(`a message is compressed, but its encoding is ${this.#encoding.slice(0, 40)}; use gzip`);
+    const seemsSmall = !bytes.at(-1) && !bytes.at(-2); // gzip ends with the plain size, which may be a lie
+    const small = seemsSmall ? await this.#upTo(Math.min(SMALL_BYTES, maxBytes), bytes) : undefined;
+    if (small !== undefined) return small;
+    await room?.reserve('decompressing', maxBytes);
+    const large = await this.#upTo(maxBytes, bytes);
+    if (large === undefined) throw tooLarge(maxBytes, remedy);
+    return large;
+  }
+
+  /** Decompresses a message; `undefined` if the result is larger. */
+  async #upTo(maxBytes: number, bytes: Uint8Array): Promise<Uint8Array | undefined> {
+    if (this.#failure !== undefined) throw this.#failure.reason;
+    try {
+      return await this.gunzip(bytes, maxBytes);
+    } catch (cause) {
+      if (cause instanceof RangeError || isQuorateError(cause)) return undefined;
+      throw new MalformedError('a message is not valid gzip', { cause });
+    }
+  }
+}
+
+/** The input of a method that takes no stream. @throws RequestError with code `not-supported` unless there is one message */
+export async function onlyMessage(messages: Messages): Promise<Uint8Array> {
+  const bytes = await messages.next();
+  if (bytes === undefined) throw wrongCount('none');
+  if ((await messages.next()) !== undefined) throw wrongCount('several');
+  return bytes;
+}
+
+function wrongCount(count: string): QuorateError {
+  return new RequestError('not-supported', `this method takes one message, and got ${count}`);
+}
+
+/** The compression that a request names. @throws RequestError with code `unsupported-type` */
+export function checkEncoding(encoding: string | null | undefined): string {
+  const name = encoding ? encoding.toLowerCase() : 'identity';
+  if (name === 'identity' || name === 'gzip') return name;
+  throw new RequestError('unsupported-type', `the compression ${name.slice(0, 40)} is not supported; use gzip`);
+}

@@ -1,0 +1,172 @@
+import { once } from 'node:events';
+import { gzipSync } from 'node:zlib';
+import { describe, expect, it, vi } from 'vitest';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { envelope } from '../../../src/traffic/rpc/envelopes.js';
+import { ConnectCall } from '../../../src/traffic/rpc/http/connect/call.js';
+import { PlainCall } from '../../../src/traffic/rpc/http/plain-call.js';
+import { InputRoom, Memory } from '../../../src/traffic/rpc/memory.js';
+import { openBody, scene } from './connect/scene.js';
+import { MemoryCalls } from './grpc/memory-calls.js';
+
+/** The server has room for four messages of this size. */
+const LARGE = 300_000;
+
+const text = (bytes: unknown): string => 'x'.repeat(Number(bytes) - 2);
+const times = <Item>(length: number, make: (index: number) => Item) => Array.from({ length }, (_, i) => make(i));
+
+function setUp(Call: typeof PlainCall | typeof ConnectCall) {
+  const clock = new VirtualClock();
+  const one = vi.fn(text);
+  const report = vi.fn();
+  const { server } = scene({ one, down: (bytes) => times(3, () => text(bytes)) }, {}, { clock, log() {} });
+  const memory = new Memory(clock, 4 * LARGE);
+  const settings = { server, prefix: '', maxBodyBytes: LARGE, challenge: 'Bearer', memory, report };
+  const send = (name: string, body: unknown, more = {}, signal?: AbortSignal) => {
+    const headers = { 'content-type': 'application/json', ...more };
+    const init = { method: 'POST', body, headers, signal, duplex: 'half' } as RequestInit;
+    return new Call(new Request(`http://api/echo/${name}`, init), settings).run();
+  };
+  const pass = async (ms = 0) => {
+    await new Promise((resolve) => setImmediate(resolve));
+    await clock.run(ms);
+  };
+  const isPending = async (promise: Promise<unknown>) => {
+    const settled = vi.fn();
+    void promise.then(settled);
+    await pass();
+    return settled.mock.calls.length === 0;
+  };
+  const fill = () => Promise.all(times(4, () => send('one', LARGE)));
+  return { one, report, memory, send, pass, isPending, fill };
+}
+
+const read = async (response: Response | Promise<Response>) => (await response).text();
+const ENVELOPES = { 'content-type': 'application/connect+json' };
+
+describe.each([
+  {
+    name: 'plain HTTP',
+    Call: PlainCall,
+    frame: (item: string) => Buffer.from(`${item}\n`),
+    down: {},
+    up: { 'content-type': 'application/x-ndjson' },
+    timeout: 'timeout-ms',
+  },
+  {
+    name: 'Connect',
+    Call: ConnectCall,
+    frame: (item: string) => envelope(0, Buffer.from(item)),
+    down: ENVELOPES,
+    up: ENVELOPES,
+    timeout: 'connect-timeout-ms',
+  },
+])('$name', ({ Call, frame, down, up, timeout }) => {
+  it('holds back a request whose large answers are unread, and no other', async () => {
+    const { one, send, pass, fill } = setUp(Call);
+    const calls = [...(await fill()), ...times(3, () => send('one', LARGE))];
+    await pass();
+    expect(one).toHaveBeenCalledTimes(4);
+    expect(await read(send('one', 65_536))).toHaveLength(65_536);
+    for (const body of await Promise.all(calls.map(read))) expect(body).toBe(`"${text(LARGE)}"`);
+  });
+
+  it('gives a large answer its length', async () => {
+    expect((await setUp(Call).send('one', LARGE)).headers.get('content-length')).toBe(String(LARGE));
+  });
+
+  it('passes on the room of a client that leaves', async () => {
+    const { send, fill, isPending } = setUp(Call);
+    const [first] = await fill();
+    const waiting = send('one', LARGE);
+    expect(await isPending(waiting)).toBe(true);
+    await first!.body!.cancel();
+    expect(await isPending(waiting)).toBe(false);
+  });
+
+  it('runs no handler for a waiting call that times out or is cancelled', async () => {
+    const { one, send, pass, fill } = setUp(Call);
+    const unread = await fill();
+    const caller = new AbortController();
+    const calls = [send('one', LARGE, { [timeout]: '50' }), send('one', LARGE, {}, caller.signal)];
+    await pass(50);
+    caller.abort();
+    await Promise.all(unread.map(read));
+    const errors = (await Promise.all(calls)).map(({ headers }) => headers.get('quorate-error'));
+    expect([errors, one.mock.calls.length]).toEqual([['timeout; failed', 'cancelled; unknown'], 4]);
+  });
+
+  it('breaks off the answer of a stalled reader, but not of a slow one', async () => {
+    const { report, send, pass, fill } = setUp(Call);
+    const [slow, stalled] = await fill();
+    const waiting = send('one', LARGE);
+    await pass(3000);
+    await slow!.body!.getReader().read();
+    await pass(3000);
+    await expect(stalled!.text()).rejects.toMatchObject({ code: 'overloaded' });
+    expect(await read(waiting)).toHaveLength(LARGE);
+    expect(report.mock.calls).toMatchObject([[{ code: 'overloaded' }]]);
+  });
+
+  it('lets answers of unforeseen size fill four budgets', async () => {
+    const { send } = setUp(Call);
+    const responses = await Promise.all(times(17, (more) => send('one', LARGE + more)));
+    expect(responses.slice(-2).map(({ headers }) => headers.get('quorate-error'))).toEqual([
+      null,
+      'overloaded; unknown',
+    ]);
+  });
+
+  it('holds back large items, and no small ones', async () => {
+    const { send, isPending } = setUp(Call);
+    const watch = (bytes: number) => send('down', frame(String(bytes)), down);
+    const unread = await Promise.all(times(4, () => watch(LARGE)));
+    const large = read(watch(LARGE));
+    expect([await isPending(large), await isPending(read(watch(65_000)))]).toEqual([true, false]);
+    for (const body of await Promise.all([large, ...unread.map(read)]))
+      expect(body.split(`"${text(LARGE)}"`)).toHaveLength(4);
+  });
+
+  it('sends an error after the whole item that it has begun', async () => {
+    const { send, pass } = setUp(Call);
+    const response = await send('down', frame(String(LARGE)), { ...down, [timeout]: '50' });
+    await pass(50);
+    expect((await read(response)).split(`"${text(LARGE)}"`)[1]).toContain('"error"');
+  });
+
+  it('reads a large item only when a stalled one is ended', async () => {
+    const { send, pass, isPending } = setUp(Call);
+    const item = frame('1'.padEnd(LARGE));
+    const [first] = times(4, () => send('up', openBody(item.subarray(0, 70_000)).body, up));
+    await pass();
+    const large = send('both', openBody(item.subarray(0, 70_000), item.subarray(70_000)).body, up);
+    const echoed = large.then(({ body }) => body!.getReader().read());
+    expect([await isPending(echoed), await isPending(send('up', frame('1'), up))]).toEqual([true, false]);
+    await pass(6000);
+    expect(await isPending(echoed)).toBe(false);
+    expect(await read(first!)).toContain('made no progress');
+  });
+});
+
+describe('a compressed message', () => {
+  it('waits for room only if it is large once decompressed', async () => {
+    const { one, memory, send } = setUp(ConnectCall);
+    const others = times(4, () => new InputRoom(memory, {}, () => {}));
+    for (const room of others) await room.reserve('decompressing', LARGE);
+    const post = (bytes: number) => send('one', gzipSync('3'.padEnd(bytes)), { 'content-encoding': 'gzip' });
+    const large = times(3, () => post(65_537));
+    for (let i = 0; i < 3; i++) await post(65_535);
+    expect(one).toHaveBeenCalledTimes(3);
+    others[0]!.release();
+    expect(await Promise.all(large.map(read))).toEqual(['"x"', '"x"', '"x"']);
+  });
+
+  it('is read whole if its last member has a small size', async () => {
+    const members = Buffer.concat([gzipSync('3'.padEnd(70_000)), gzipSync(' ')]);
+    const call = new MemoryCalls(new VirtualClock()).open('get', 'a', { 'grpc-encoding': 'gzip' }).readAll();
+    call.push(envelope(1, members));
+    call.push(null);
+    await once(call, 'finish');
+    expect(call.status).toBe('0');
+  });
+});
