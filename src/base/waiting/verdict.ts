@@ -85,9 +85,10 @@ export function verdictOf(thrown: unknown, attempt: number, rules: RetryRules, r
   const { isFinal, retryAfterMs = 0, laterMs, isCutOff = false } = wishesOf(thrown);
   const plannedMs = pausesMs?.[Math.min(attempt, pausesMs.length) - 1] ?? backOffMs(rules, attempt, random);
   if (isCutOff && !isFinal) return { isDead: false, pauseMs: CUT_OFF_PAUSE_MS, putOffMs: CUT_OFF_PAUSE_MS };
+  const askedMs = retryAfterMs < UNIX_TIME_MS ? retryAfterMs : 0; // some services send a Unix time as Retry-After
   return {
     isDead: (isFinal && !retriesFinal) || attempt >= maxAttempts,
-    pauseMs: Math.min(Math.ceil(Math.max(plannedMs, retryAfterMs)), MAX_PAUSE_MS),
+    pauseMs: Math.min(Math.ceil(Math.max(plannedMs, askedMs)), MAX_PAUSE_MS),
     // At least 1 ms, or a job that is always put off could keep its worker in a busy loop.
     putOffMs: isFinal || laterMs === undefined ? undefined : Math.max(1, Math.ceil(laterMs)),
   };

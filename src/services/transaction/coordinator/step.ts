@@ -1,6 +1,6 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { backOffMs } from '../../../base/waiting/index.js';
-import { UNIX_TIME_MS, verdictOf } from '../../../base/waiting/verdict.js';
+import { verdictOf } from '../../../base/waiting/verdict.js';
 import type { Branch, RecallingBranch } from '../branch.js';
 import type { FunctionStepOptions, SagaOptions, StepContext } from './saga.js';
 
@@ -91,8 +91,7 @@ export const HELD_PAUSE_MS = 1000;
 
 /** The pause that an error asks for with `retryAfterMs`, or 0. */
 export function askedMsOf(error: unknown): number {
-  const { pauseMs } = verdictOf(error, 1, { backoffMs: 0, maxBackoffMs: 0, pausesMs: [0] });
-  return pauseMs < UNIX_TIME_MS ? pauseMs : 0; // some services send a Unix time as Retry-After
+  return verdictOf(error, 1, { backoffMs: 0, maxBackoffMs: 0, pausesMs: [0] }).pauseMs;
 }
 
 /** The pause after so many failed attempts. */
