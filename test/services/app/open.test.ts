@@ -32,6 +32,7 @@ describe('the URL of an app', () => {
 
   it.each([
     [undefined, 'set that variable'],
+    [new URL('postgres://me:hidden@one'), 'url.href'],
     ['', 'found an empty string'],
     ['etcd://me:hidden@one', 'found etcd://'],
     ['memory:one', 'must be like memory:'],

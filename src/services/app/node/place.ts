@@ -31,9 +31,9 @@ const FORMS = 'memory:, quorate://a=HOST:PORT, sqlite:FILE, postgres://, mysql:/
 export async function readAppUrl(given: unknown, source = ARGUMENT): Promise<AppPlace> {
   if (typeof given !== 'string' || given === '') {
     const found = given === '' ? 'an empty string' : typeof given;
-    throw source.error(
-      `${source.name} must be like ${FORMS}, found ${found}; if you pass QUORATE_URL, set that variable`,
-    );
+    const remedy =
+      found === 'object' ? 'pass a string, such as url.href' : 'if you pass QUORATE_URL, set that variable';
+    throw source.error(`${source.name} must be like ${FORMS}, found ${found}; ${remedy}`);
   }
   const text = given.trim();
   if (/^memory:(\/\/)?$/.test(text)) return { engine: 'memory' };
