@@ -23,13 +23,14 @@ type Decrypt = (frame: Frame, position: number) => Uint8Array;
 /** Treats a record as damaged if it cannot be decrypted, or is plain where all records were encrypted. */
 export function decrypting(cipher: Cipher, stream: StoredStream, number: number): Decrypt {
   const partition = partitionOf(stream, number);
-  const group = cipherGroup(stream.info, number);
+  const { versioned } = stream.info;
   return (frame, position) => {
     const { ciphertext, offset } = frame;
     if (ciphertext === undefined) {
-      if (position >= stream.plainEnds[number]! && !frame.isErased) throw partition.damaged(position);
+      if (position >= stream.plainEnds[number]! && !(versioned && frame.isErased)) throw partition.damaged(position);
       return frame.bytes.subarray(frame.at, frame.end);
     }
+    const group = cipherGroup(stream.info, number, frame.time, versioned ? frame.links : null);
     try {
       return frame.withBody(cipher.open({ group, index: offset, data: ciphertext }).data);
     } catch {

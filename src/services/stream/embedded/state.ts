@@ -236,7 +236,7 @@ export class StreamsState {
       return;
     }
     const plain = {
-      group: cipherGroup(info, number),
+      group: cipherGroup(info, number, this.time, links),
       index: partition.end.offset,
       data: bytes.subarray(record.body, record.end),
     };
@@ -282,9 +282,10 @@ export function withLimits(info: Seam.StreamInfo, definition: Seam.StreamDefinit
   return { ...info, maxBytes, maxAgeMs: info.versioned ? null : maxAgeMs };
 }
 
-/** The cipher authenticates this text and the offset, so a record cannot be decrypted in another place. */
-export function cipherGroup({ id }: Seam.StreamInfo, partition: number): string {
-  return `${id}/${partition}`;
+/** The cipher authenticates this text and the offset, so a record cannot be decrypted in another place, or with another head. */
+export function cipherGroup({ id }: Seam.StreamInfo, partition: number, time: number, links: Links | null): string {
+  const linked = links === null ? '' : `/${links.version}/${links.previous}/${links.leap}`;
+  return `${id}/${partition}/${time}${linked}`;
 }
 
 /** How many bytes a partition may have. */

@@ -1,7 +1,8 @@
 import { Readable } from 'node:stream';
 import { expect, it } from 'vitest';
 import { Disk } from '../../../../src/services/stream/embedded/disk.js';
-import { encryptedBody, Frame } from '../../../../src/services/stream/embedded/frames.js';
+import { encryptedBody, Frame, viewOf } from '../../../../src/services/stream/embedded/frames.js';
+import { decrypting } from '../../../../src/services/stream/embedded/read.js';
 import { StreamsState } from '../../../../src/services/stream/embedded/state.js';
 import { collect } from '../world.js';
 import { bareMember } from './bare-member.js';
@@ -68,7 +69,7 @@ it('uses each nonce once, and writes the same bytes on each member', async () =>
   expect(await follower.file(1)).toEqual(await leader.file(1));
 });
 
-it.each(['changed', 'of another offset', 'of another partition', 'plain'] as const)(
+it.each(['changed', 'of another offset', 'of another partition', 'plain', 'erased'] as const)(
   'takes a record for damaged that is %s, though its checksum holds',
   async (how) => {
     const { append, rekey, frames, files, machine, data } = await open();
@@ -82,12 +83,29 @@ it.each(['changed', 'of another offset', 'of another partition', 'plain'] as con
       'of another offset': bodyOf(second!),
       'of another partition': bodyOf((await frames(1))[0]!),
       plain: bodyOf((await frames(2))[0]!),
+      erased: first!.erasedBody(),
     }[how];
     expect(body).toHaveLength(bodyOf(first!).length);
     await files.write('1-0-0.records', first!.headBytes, body);
     await expect(data()).rejects.toMatchObject({ code: 'journal-corrupt' });
   },
 );
+
+it.each([
+  ['time', 20],
+  ['version', 28],
+  ['previous record', 36],
+  ['leap', 44],
+])('does not decrypt a record with a changed %s', async (_, at) => {
+  const { append, rekey, frames, machine, info } = await open(true);
+  await rekey('a 1');
+  await append(0, 'k', '1');
+  const frame = (await frames())[0]!;
+  const decrypt = decrypting(machine.state.dataKeys.cipher!, machine.state.streams.get(info.name)!, 0);
+  expect(() => decrypt(frame, 0)).not.toThrow();
+  viewOf(frame.bytes).setFloat64(at, 77, true);
+  expect(() => decrypt(frame, 0)).toThrow(expect.objectContaining({ code: 'journal-corrupt' }));
+});
 
 it.each([5, 70, 100])('repairs damage at byte %d from the encrypted copy of another member', async (at) => {
   const { append, rekey, file, files, machine, sources, data } = await open();
