@@ -140,7 +140,7 @@ export class Aggregate<State, Command, Written, Event = Written> {
     this.#schema = schema;
     this.#decide = checkFunction('decide', options.decide);
     this.#maxAttempts = checkNumber('maxAttempts', maxAttempts, { min: 1 });
-    this.#snapshots = new Snapshots(log, options.snapshots, cacheBytes);
+    this.#snapshots = new Snapshots(log, options.snapshots, cacheBytes, () => options.initial());
     this.#histories = new Histories(log, schema, this.#snapshots, options);
   }
 

@@ -81,6 +81,7 @@ export class Snapshots {
   readonly #log: Log;
   readonly #shared: Required<SnapshotOptions> | undefined;
   readonly #maxBytes: number;
+  readonly #initial: () => unknown;
   readonly #report: Report;
   /** The one that was used last comes last. */
   readonly #kept = new Map<string, { readonly snapshot: Snapshot; readonly bytes: number }>();
@@ -89,9 +90,10 @@ export class Snapshots {
   #hasWarned = false;
 
   /** @throws InvalidOptionError */
-  constructor(log: Log, options: SnapshotOptions | undefined, maxBytes: number) {
+  constructor(log: Log, options: SnapshotOptions | undefined, maxBytes: number, initial: () => unknown) {
     const { clock, reporting } = log.link;
     this.#log = log;
+    this.#initial = initial;
     this.#shared = options === undefined ? undefined : checkSnapshotOptions(options);
     this.#maxBytes = checkNumber('cacheBytes', maxBytes, { min: 0 });
     this.#report = reporter(
@@ -186,7 +188,8 @@ export class Snapshots {
     const log = this.#log;
     const { version, last, commands, stored, state } = snapshot;
     const packed = { version, last, commands, stored, state: toStateText(state.copy()) };
-    const body = JSON.stringify({ format: FORMAT, schemaVersion: this.#shared!.schemaVersion, snapshot: packed });
+    const { schemaVersion } = this.#shared!;
+    const body = JSON.stringify({ format: FORMAT, schemaVersion, fields: this.#fields(), snapshot: packed });
     await this.#ask(key, undefined, (store, name, options) => store.set(name, `${checksumOf(body)} ${body}`, options));
     // Another process may have erased the key, and deleted its snapshot before this one arrived.
     const look = (signal: AbortSignal): Promise<unknown> =>
@@ -204,10 +207,20 @@ export class Snapshots {
     const body = text.slice(text.indexOf(' ') + 1);
     if (text !== `${checksumOf(body)} ${body}`)
       throw new QuorateError('state-damaged', `the snapshot of ${JSON.stringify(key)} is damaged; it will be replaced`);
-    const { format, schemaVersion, snapshot } = JSON.parse(body) as Record<string, unknown>;
+    const { format, schemaVersion, fields, snapshot } = JSON.parse(body) as Record<string, unknown>;
     if (format !== FORMAT || schemaVersion !== this.#shared!.schemaVersion) return undefined;
+    if (fields !== undefined && fields !== this.#fields()) return undefined;
     const packed = snapshot as History & { readonly state: string };
     return this.take(packed, parseState(packed.state));
+  }
+
+  /** A checksum of the initial state's field names. It differs for most other aggregates, and after a field was added. */
+  #fields(): number {
+    return checksumOf(
+      Object.keys(this.#initial() ?? {})
+        .sort()
+        .join(),
+    );
   }
 
   #ask<Result>(

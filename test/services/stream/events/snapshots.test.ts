@@ -60,6 +60,17 @@ describe('snapshots', () => {
     expect(world.reports.map(({ code = 'other' }) => code)).toEqual(reports);
   });
 
+  it('of a state with other fields are ignored, though the schemaVersion is the same', async () => {
+    const { world, snapshots } = await prepared();
+    const counts = new Aggregate(accountsIn(world.open()), {
+      initial: () => ({ count: 0 }),
+      decide: () => [],
+      evolve: ({ count }) => ({ count: count + 1 }),
+      snapshots,
+    });
+    expect((await world.end(counts.load('a'))).state).toEqual({ count: 10 });
+  });
+
   it('that cannot be stored fail no command', async () => {
     const world = new World();
     const store = { get: () => null, set: () => Promise.reject(new Error('full')), delete: () => {} };
