@@ -21,7 +21,12 @@ function open(death: string | null = null, offsets = [3, 5, 8]) {
   const batching = new Batching(clock, report);
   const run = {
     assignment: { partition: 0, seek: null, requireValid() {} },
-    source: { opened: { info: infoOf() }, log: { link: { clock, newId: () => 'me' } } },
+    source: {
+      origin: infoOf(),
+      until: Infinity,
+      opened: { info: infoOf() },
+      log: { link: { clock, newId: () => 'me' } },
+    },
     handling: {
       parts: { group: 'g', batching, onClaim() {} },
       counts: { handled: 0 },
@@ -49,6 +54,7 @@ function open(death: string | null = null, offsets = [3, 5, 8]) {
     write: async (_query: unknown, _claim: unknown, { offset, death }: StoredOffset) =>
       written.push(`${death === null ? 'to' : 'dying'} ${offset}`),
     database: {
+      retryConflicts: async () => [], // no rows of repeats
       async transaction(work: () => Promise<void>) {
         written = [];
         await work();

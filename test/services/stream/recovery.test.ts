@@ -157,6 +157,62 @@ describe('a database that goes back', () => {
     expect(options.log.mock.calls).toEqual([['warn', expect.stringContaining('replayDead'), expect.anything()]]);
   });
 
+  describe('to before its dead letters', () => {
+    /** The records 0 to 2 die before the backup, and 3 to 5 after it. */
+    async function restored() {
+      const books = await ledger();
+      const { world, stream, options } = books;
+      const fail = async () => {
+        const broken = stream.consume('g', () => Promise.reject(new Error('bug')), { ...options, maxAttempts: 1 });
+        await books.caughtUp();
+        await world.end(broken.close());
+      };
+      await fail();
+      books.backUp();
+      await books.append(3, 6);
+      await fail();
+      books.restore();
+      return { ...books, fail };
+    }
+
+    it('does not replay those that it has handled again', async () => {
+      const { world, start, caughtUp, rows } = await restored();
+      const consumer = start();
+      await caughtUp();
+      await world.end(consumer.close());
+      await world.end(start().replayDead());
+      expect(rows()).toEqual([3, 4, 5, 0, 1, 2]);
+    });
+
+    it('does not handle again those that it has replayed', async () => {
+      const { world, group, start, caughtUp, rows } = await restored();
+      await world.end(group.pause());
+      await world.end(start().replayDead());
+      await world.end(group.resume());
+      await caughtUp();
+      expect(rows()).toEqual(range(6));
+    });
+
+    it('replays once those that have died twice', async () => {
+      const { world, start, fail, rows } = await restored();
+      await world.run(300_000); // the engine forgets the ids of the first letters
+      await fail();
+      expect(await world.end(start().replayDead())).toBe(9);
+      expect(rows()).toEqual(range(6));
+    });
+
+    it('repeats only those that a seek asks for', async () => {
+      const { world, start, caughtUp, seek, rows } = await restored();
+      const consumer = start();
+      await caughtUp();
+      await seek(4);
+      await caughtUp();
+      expect(rows()).toEqual([3, 4, 5, 4, 5]);
+      await world.end(consumer.replayDead());
+      expect(rows().slice(5)).toEqual([0, 1, 2]);
+    });
+  });
+
   it.each<[number, Note, number, number[][]]>([
     [9, { at: 8 }, 3, [[8, 9]]],
     [8, { at: 8 }, 8, [[3, 8]]],

@@ -29,6 +29,7 @@ import { handleInTransactions } from './in-transactions.js';
 import { PartitionRun, type Source } from './partition-run.js';
 import { rowName, type PositionTable } from './position-table.js';
 import { addLocal, hasGoneBack } from './progress.js';
+import { Repeats } from './repeats.js';
 import { rulesOf, type ConsumeOptions, type FailedRecord } from './rules.js';
 
 /** How long a wait gives the database to confirm positions, in milliseconds. */
@@ -271,6 +272,7 @@ export class Consumer implements AsyncDisposable {
     const [origin, opened] = await link.call(signal, (signal) =>
       Promise.all([this.#parts.appender.log.open(signal), dead.log.open(signal)]),
     );
+    await this.#addRepeats(origin.info, signal);
     const source = { ...sourceOf(dead.log, opened, 'start'), origin: origin.info, originalOf: openLetter };
     await this.#serve({ ...source, skipsTrimmed: true, until }, signal, (signal) =>
       untilAt({ log: dead.log, group }, new Map([[0, until]]), signal),
@@ -278,6 +280,16 @@ export class Consumer implements AsyncDisposable {
     if (link.engine.caps.administers)
       await dead.log.call(signal, (info, signal) => link.engine.trim(info, 0, until, { signal }));
     return count;
+  }
+
+  /** A replay may come before the partitions have noticed a restore, as in a paused group. */
+  async #addRepeats(info: StreamInfo, signal: AbortSignal): Promise<void> {
+    const { link, group, dead, rules } = this.#handling.parts;
+    const { table } = rules;
+    if (table === undefined || !(await hasGoneBack({ log: this.#parts.appender.log, group, table }, signal))) return;
+    const applied = await link.call(signal, () => table.read(info, group));
+    const positions = new Map(Array.from({ length: info.partitions }, (_, at) => [at, applied.get(at) ?? 0]));
+    await new Repeats(table, info, group).add(dead.log, positions, signal);
   }
 
   /** Is a member of the group on a source until `wait` ends, whose signal also aborts when that stream was deleted. */
@@ -322,7 +334,7 @@ export class Consumer implements AsyncDisposable {
 
 function wentBack(stream: string, group: string): string {
   const found = `the database lacks records that the group ${group} of the stream ${stream} has handled`;
-  return `${found}, so they are handled again, also those among its dead letters; unless it is new or restored, check that all consumers use the same database`;
+  return `${found}, so they are handled again; unless it is new or restored, check that all consumers use the same database`;
 }
 
 function lostReplay(stream: string, group: string): string {

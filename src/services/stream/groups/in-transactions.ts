@@ -9,7 +9,8 @@ import type { Death } from './dead-letters.js';
 import type { Verdict } from './handling.js';
 import type { PartitionRun } from './partition-run.js';
 import { rowName, type Claim, type PositionTable } from './position-table.js';
-import { isIn } from './resume.js';
+import { Repeats } from './repeats.js';
+import { isIn, newSeekOf } from './resume.js';
 
 /** A transaction takes no further record after so many, or after so many milliseconds. */
 const [MAX_RECORDS, MAX_MS] = [100, 50];
@@ -28,7 +29,9 @@ export async function handleInTransactions(run: PartitionRun, table: PositionTab
   assignment.requireValid();
   const first = (): Promise<number> => source.first(partition, run.releasing);
   const { offset, death, last, skips } = await table.claim(claim, assignment, first, handover.note);
-  await handling.parts.onClaim(assignment.isCopy && offset < (assignment.offset ?? 0), run.releasing);
+  const isBehind = assignment.isCopy && offset < (assignment.offset ?? 0);
+  await handling.parts.onClaim(isBehind, run.releasing);
+  const repeats = await repeatsOf(run, table, offset, isBehind);
   if (assignment.seek !== null) {
     handover.note.seek = assignment.seek.id;
     handover.note.skips = skips;
@@ -36,7 +39,7 @@ export async function handleInTransactions(run: PartitionRun, table: PositionTab
   }
   run.begin(offset, last);
   if (last !== undefined) await run.requireLast(last);
-  const transactions = new Transactions(run, table, claim);
+  const transactions = new Transactions(run, table, claim, repeats);
   if (death !== null) transactions.failure = { offset, attempts: 0, verdict: { death: JSON.parse(death) as Death } };
   for (;;) {
     const page = await run.read(run.offset!);
@@ -45,19 +48,35 @@ export async function handleInTransactions(run: PartitionRun, table: PositionTab
   }
 }
 
+/** Must come before the engine's copy of the position changes, since only that copy shows a restore. */
+async function repeatsOf(run: PartitionRun, table: PositionTable, offset: number, isBehind: boolean): Promise<Repeats> {
+  const { assignment, source } = run;
+  const { group, dead } = run.handling.parts;
+  const repeats = new Repeats(table, source.origin, group);
+  const isReplay = source.until !== Infinity;
+  if (isBehind && !isReplay) await repeats.add(dead.log, new Map([[assignment.partition, offset]]), run.releasing);
+  await repeats.load(isReplay ? undefined : assignment.partition);
+  if (isReplay) return repeats;
+  const anewFrom = assignment.offset === null ? offset : newSeekOf(assignment, run.handover.note)?.offset;
+  if (anewFrom !== undefined) await repeats.reset(anewFrom);
+  return repeats;
+}
+
 class Transactions {
   /** The record that failed last, until it is finished. */
   failure: { readonly offset: number; readonly attempts: number; readonly verdict: Verdict } | undefined;
   readonly #run: PartitionRun;
   readonly #table: PositionTable;
   readonly #claim: Claim;
+  readonly #repeats: Repeats;
   /** Records below it get a transaction each, since one of them made a commit fail. */
   #aloneUntil = 0;
 
-  constructor(run: PartitionRun, table: PositionTable, claim: Claim) {
+  constructor(run: PartitionRun, table: PositionTable, claim: Claim, repeats: Repeats) {
     this.#run = run;
     this.#table = table;
     this.#claim = claim;
+    this.#repeats = repeats;
   }
 
   /** @throws the reason of `releasing` */
@@ -113,6 +132,7 @@ class Transactions {
       const goesOn = (): boolean => clock.now() < until && !run.releasing.aborted && !statementsOf(query)?.hasFailed;
       for (done = 0; done === 0 || (done < batch.length && goesOn() && batching.extend(this)); done++) {
         current = batch[done]!;
+        if (!(await this.#repeats.take(query, run.originalOf(current)))) continue;
         await run.attempt(current, { attempt: this.#attemptsOf(current) + 1, query });
       }
       current = undefined;

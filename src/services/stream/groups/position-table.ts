@@ -63,6 +63,10 @@ export class PositionTable {
     this.#table = checkTable('table', name);
   }
 
+  get name(): string {
+    return this.#table;
+  }
+
   /**
    * Takes a row over, so that its earlier owner can commit nothing more, and moves it as {@link resume} says.
    *
@@ -75,7 +79,7 @@ export class PositionTable {
     note: Note = {},
   ): Promise<StoredOffset & Resumption> {
     const { database } = this;
-    if (!this.#isThere) await this.#prepare();
+    if (!this.#isThere) await this.prepare();
     const table = this.#table;
     this.#isThere = false; // until the statements show it
     const owner = database.dialect === 'mysql' ? `CONCAT($2, ${LAST})` : `$2 || ${LAST}`;
@@ -89,10 +93,8 @@ export class PositionTable {
     const found = await writeAlone(database, take);
     let row = found;
     if (row === undefined) {
-      const [ignore, unlessThere] = database.dialect === 'mysql' ? [' IGNORE', ''] : ['', ' ON CONFLICT DO NOTHING'];
-      const insert = `INSERT${ignore} INTO ${table} (name, owner, place, seek) VALUES ($1, $2, $3, '')${unlessThere}`;
       const offset = await startOf(assignment, note, first);
-      row = await writeAlone(database, async (query) => (await this.#run(query, insert, claim, offset), take(query)));
+      row = await writeAlone(database, async (query) => (await this.insert(query, claim, offset), take(query)));
     }
     if (row === undefined) throw taken(claim);
     const before = { offset: Number(row['place']), seek: textOf(row['seek']) };
@@ -170,7 +172,15 @@ export class PositionTable {
     if (rows.length === 0) throw taken(claim);
   }
 
-  async #prepare(): Promise<void> {
+  /** Adds a row, unless it exists. */
+  async insert(query: Query, claim: Claim, offset: number): Promise<void> {
+    const [ignore, unlessThere] = this.database.dialect === 'mysql' ? [' IGNORE', ''] : ['', ' ON CONFLICT DO NOTHING'];
+    const insert = `INSERT${ignore} INTO ${this.#table} (name, owner, place, seek) VALUES ($1, $2, $3, '')${unlessThere}`;
+    await this.#run(query, insert, claim, offset);
+  }
+
+  /** Creates the table if it is missing, and finds its schema. */
+  async prepare(): Promise<void> {
     const name = this.#table;
     const { qualifier } = await prepareLocated(this.database, positionSchemaOf(this.database.dialect, name));
     if (this.#table === name) this.#table = qualifier + name;

@@ -123,6 +123,19 @@ export function exactlyOnceCases(here: DatabasesHere): void {
     expect(await done()).toBe('abc');
   });
 
+  it('handles a dead letter once if a restored database also reads its record again', async () => {
+    const { name, stream, write, done } = await setUp();
+    const options = { database: here.database, table: `at_${name}`, maxAttempts: 1, log: () => {} };
+    const broken = stream.consume('g', () => Promise.reject(new Error('bug')), options);
+    await done();
+    await broken.close();
+    await here.database.connection((query) => query(`DELETE FROM ${options.table}`));
+    await stream.consume('g', write, options).replayDead();
+    expect(await done()).toBe('abc');
+    await stream.group('g').seek('start');
+    expect(await done()).toBe('aabbcc');
+  });
+
   it('lets an old owner neither commit nor apply an old seek', async () => {
     const table = new PositionTable(here.database, 'quorate_stream_positions');
     const name = newName();

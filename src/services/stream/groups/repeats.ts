@@ -1,0 +1,90 @@
+import { writeAlone } from '../../../io/sql/autocommit.js';
+import type { Query, Row } from '../../../io/sql/query.js';
+import { statement } from '../../../io/sql/statement.js';
+import { textOf } from '../../../io/sql/template.js';
+import type { StreamInfo } from '../engine.js';
+import type { Log } from '../log.js';
+import type { Offsets } from '../position.js';
+import { fingerprintOf } from '../trail.js';
+import { openLetter, type Original } from './dead-letters.js';
+import { deadLogOf } from './group.js';
+import { rowName, type PositionTable } from './position-table.js';
+
+/** The width of the column `name`. The longest names lose their offset, which the fingerprint includes. */
+const NAME_WIDTH = 128;
+
+/**
+ * The records that can reach a restored database twice: from the stream, and from a dead letter that is newer than the
+ * backup. Each gets a row in the table of positions. The first transaction that applies it sets `seek` of that row.
+ */
+export class Repeats {
+  readonly #table: PositionTable;
+  readonly #stream: StreamInfo;
+  readonly #group: string;
+  /** The offsets of the records, by the names of their rows. */
+  readonly #known = new Map<string, number>();
+
+  constructor(table: PositionTable, stream: StreamInfo, group: string) {
+    this.#table = table;
+    this.#stream = stream;
+    this.#group = group;
+  }
+
+  /** Adds a row for each dead letter whose record the database has yet to reach. */
+  async add(dead: Log, positions: Offsets, signal: AbortSignal): Promise<void> {
+    const range = await deadLogOf(dead, this.#group, signal);
+    if (range === undefined) return;
+    await this.#table.prepare();
+    for (let { from } = range; from < range.until;) {
+      const page = await dead.call(signal, (info, signal) => dead.read(info, 0, from, signal));
+      for (const letter of page.records.map(openLetter)) {
+        signal.throwIfAborted();
+        const { offset } = letter.record;
+        if (offset < (positions.get(letter.partition) ?? Infinity)) continue;
+        const row = { name: this.#nameOf(letter), owner: '' };
+        await writeAlone(this.#table.database, (query) => this.#table.insert(query, row, offset));
+      }
+      from = page.next > from ? page.next : range.until;
+    }
+  }
+
+  /** Reads the rows of one partition, or of all. */
+  async load(partition?: number): Promise<void> {
+    const { database, name } = this.#table;
+    const prefix = `${this.#stream.id}/${this.#group}/${partition === undefined ? '' : `${partition}/`}`;
+    const select = `SELECT name, place FROM ${name} WHERE substr(name, 1, ${prefix.length}) = $1`;
+    const rows = await database.retryConflicts(() => database.connection((query) => this.#run(query, select, prefix)));
+    for (const row of rows) this.#known.set(textOf(row['name']), Number(row['place']));
+  }
+
+  /** Lets the loaded records from an offset on be applied once more, as a seek asks. */
+  async reset(from: number): Promise<void> {
+    for (const [name, offset] of this.#known)
+      if (offset >= from) await writeAlone(this.#table.database, (query) => this.#mark(query, name, ''));
+  }
+
+  /** Whether this transaction is to apply a record. */
+  async take(query: Query, original: Original): Promise<boolean> {
+    if (this.#known.size === 0) return true;
+    const name = this.#nameOf(original);
+    if (!this.#known.has(name)) return true;
+    const lock = this.#table.database.dialect === 'sqlite' ? '' : ' FOR UPDATE';
+    const [row] = await this.#run(query, `SELECT seek FROM ${this.#table.name} WHERE name = $1${lock}`, name);
+    if (row !== undefined && textOf(row['seek']) !== '') return false;
+    await this.#mark(query, name, 'applied');
+    return true;
+  }
+
+  #mark(query: Query, name: string, mark: '' | 'applied'): Promise<unknown> {
+    return this.#run(query, `UPDATE ${this.#table.name} SET seek = '${mark}' WHERE name = $1`, name);
+  }
+
+  #nameOf({ record, partition }: Original): string {
+    const { offset, print } = fingerprintOf(record);
+    return `${rowName(this.#stream, this.#group, partition)}/${print}:${offset}`.slice(0, NAME_WIDTH);
+  }
+
+  #run(query: Query, text: string, name: string): Promise<readonly Row[]> {
+    return statement(this.#table.database.dialect, text)(query, name);
+  }
+}
