@@ -2,6 +2,8 @@ import { checkBytes } from '../core/bytes.js';
 import type { Clock } from '../core/clock.js';
 import { InvalidOptionError, MalformedError, QuorateError } from '../core/errors.js';
 import { checkFunction, checkNumber, checkFewKeys, checkOptions } from '../core/options.js';
+import { warnOnce } from '../core/report.js';
+import { isPromise } from '../core/returned.js';
 import { checkClock, systemClock } from '../core/system.js';
 
 /** The largest count within a millisecond: 16 bits. */
@@ -11,6 +13,8 @@ const MAX_COUNTER = 0xffff;
 const MAX_MS = 2 ** 48 - 1;
 
 const TIMESTAMP_BYTES = 8;
+
+const ASYNC_BOUND = 'storeBound is not awaited, so timestamps can go back after a crash; write the bound synchronously';
 
 const LOWEST: HybridTimestamp = /* @__PURE__ */ Object.freeze({ ms: 0, counter: 0 });
 
@@ -145,7 +149,8 @@ export class HybridClock {
   #raiseBound(): void {
     // The next run may begin as far ahead as this, and others must accept its timestamps.
     const ms = this.#ms + Math.ceil(this.#maxOffsetMs / 2);
-    this.#storeBound!({ ms, counter: 0 });
+    const returned: unknown = this.#storeBound!({ ms, counter: 0 });
+    if (isPromise(returned)) warnOnce(ASYNC_BOUND, 'invalid-option', () => ASYNC_BOUND);
     this.#boundMs = ms;
   }
 }

@@ -1,3 +1,4 @@
+import { warnOnce } from '../core/report.js';
 import { createDecoder, encoder } from '../core/utf8.js';
 
 /** From here on the decoder of the platform is faster than a loop. */
@@ -11,6 +12,8 @@ const MAX_SURROGATE_TEXT = 50;
 const MAX_SURROGATE_BYTES = 3 * MAX_SURROGATE_TEXT;
 
 const LONE_SURROGATE = /\p{Surrogate}/u;
+
+const REPLACED = 'a lone surrogate was encoded as U+FFFD; cut strings between characters, or send them as bytes';
 
 const SURROGATE_LEAD = 0xed;
 
@@ -37,7 +40,11 @@ export function encodeText(text: string, bytes: Uint8Array, start: number): numb
 /** As {@link encodeText}, but for lone surrogates in short texts. */
 export function encodeKeepingSurrogates(text: string, bytes: Uint8Array, start: number): number {
   const written = encodeText(text, bytes, start);
-  if (written === text.length || text.length > MAX_SURROGATE_TEXT || !LONE_SURROGATE.test(text)) return written;
+  if (written === text.length || isWellFormed(text)) return written;
+  if (text.length > MAX_SURROGATE_TEXT) {
+    warnOnce(REPLACED, 'not-encodable', () => REPLACED);
+    return written;
+  }
   let at = start;
   for (const character of text) {
     const code = character.charCodeAt(0);

@@ -1,3 +1,4 @@
+import { isWithin } from '../core/options.js';
 import type { StandardSchema } from '../core/standard-schema.js';
 import { ConfigError, sentence, type ConfigProblem } from './config-error.js';
 import { pastFallbacks } from './fallbacks.js';
@@ -50,8 +51,20 @@ export async function build<Value>(
   const dropped = empty.filter((path) => !names.declares(path) && valueAt(read, path) === undefined);
   const paths = new Map([...names.unknown(read), ...replaced, ...dropped].map((path) => [keyOf(path), path]));
   const ignored = Array.from(paths.values(), (path) => `${path.join('.')} (${placeOf(layers, path)})`);
+  for (const path of names.unknown(read)) checkTypo(path, read, value, noteIn(doubts, layers));
   const warnings = new Set([...layers.flatMap((layer) => layer.warnings ?? []), ...doubts.map(sentence)]);
   return { value: freeze(value), ignored, warnings: [...warnings] };
+}
+
+/** Warns of an unknown name that is one typo from a setting left at its default. Others may be for other programs. */
+function checkTypo(path: Path, read: unknown, value: unknown, warn: Refuse): void {
+  const parent = path.slice(0, -1);
+  const settings = valueAt(value, parent);
+  if (!isGroup(settings) || valueAt(value, path) !== undefined) return;
+  const plain = (name: unknown): string => String(name).toLowerCase().replace(/[-_]/g, '');
+  const unset = Object.keys(settings).filter((name) => valueAt(read, [...parent, name]) === undefined);
+  const meant = unset.find((name) => name.length > 2 && isWithin(plain(path.at(-1)), plain(name), 1));
+  if (meant !== undefined) warn(path, `is not a setting, and is ignored; did you mean ${meant}?`);
 }
 
 /** What a schema says of the settings, with the names that are known so far. */

@@ -273,7 +273,7 @@ export function nearest(name: string, known: readonly string[]): string | undefi
 }
 
 /** Whether two texts differ by at most so many letters that are missing, extra, wrong or swapped with the next. */
-function isWithin(a: string, b: string, typos: number): boolean {
+export function isWithin(a: string, b: string, typos: number): boolean {
   if (a === b || typos === 0) return a === b;
   let i = 0;
   while (a[i] === b[i]) i++;

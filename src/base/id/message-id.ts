@@ -46,6 +46,16 @@ const SAME_IDS = 'messageIds was called twice for one gpid, and both generators 
 /** The first id of the latest generator. One is enough to remember, since a process has one gpid. */
 let latestFirstId = '';
 
+const SHARED_GPID =
+  'worker threads share the gpid of their process, so their message ids repeat; pass nonce: true to localGpid';
+
+let sharedPrefix = '';
+
+/** Notes a gpid that other threads can have too, so that {@link messageIds} warns of it. */
+export function noteSharedGpid(gpid: Gpid): void {
+  sharedPrefix = `${formatGpid(gpid)}/`;
+}
+
 /**
  * Creates a generator of globally unique ids. Each id is the gpid plus a counter:
  * `10.0.0.7:4100:1700000000000000:4242/1`. Create only one generator per gpid, or give each its own `nonce`: two
@@ -59,6 +69,7 @@ export function messageIds(gpid: Gpid | string, options: MessageIdsOptions = {})
   const prefix = `${formatGpid(gpid)}/`;
   let next = checkNumber('first', checkOptions('options', options).first ?? 1, { min: 1 });
   if (prefix + next === latestFirstId) warnOnce(SAME_IDS, 'invalid-option', () => SAME_IDS);
+  if (prefix === sharedPrefix && next === 1) warnOnce(SHARED_GPID, 'invalid-option', () => SHARED_GPID);
   latestFirstId = prefix + next;
   return {
     next() {

@@ -25,10 +25,10 @@ export interface ChannelDriverOptions<Message, Command, Output, Write, State> ex
   readonly holds?: (to: NodeId, message: Message) => boolean;
   /** Adds to each message that is sent, and decides which received messages the machine gets. @internal */
   readonly gate?: {
-    stamp(to: NodeId, message: Message): unknown;
-    admits(from: NodeId, message: Message, received: unknown): boolean;
+    stamp(to: NodeId, message: NoInfer<Message>): unknown;
+    admits(from: NodeId, message: NoInfer<Message>, received: unknown): boolean;
     /** Called when a peer connects or disconnects. */
-    forget(id: NodeId): void;
+    forget?(id: NodeId): void;
   };
   /** Called when a message is handed to the channel. Default: none. */
   readonly sent?: (to: NodeId, message: Message) => void;
@@ -92,7 +92,7 @@ export class ChannelDriver<Message, Command, Output, Write, State> {
     this.#stopListening = channel.listen({
       message: (from, value) => this.#receive(from, value),
       peer: (id, up) => {
-        gate?.forget(id);
+        gate?.forget?.(id);
         peerChanged?.();
         this.#driver.input({ type: 'peer', id, up });
       },

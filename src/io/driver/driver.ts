@@ -51,6 +51,8 @@ export class Driver<Message, Command, Output, Write, State> {
   #over = false;
   #written = 0;
   #stored = 0;
+  /** The calls of `store` from the oldest unfinished one on. A write counts only once all before it are durable. */
+  readonly #storeCalls: { storedUpTo: number; readonly end: number }[] = [];
   /** When the disk last completed a write, or got a new write while idle. */
   #storedAt = 0;
   #heldMessages: Outgoing<Message>[] = [];
@@ -171,7 +173,14 @@ export class Driver<Message, Command, Output, Write, State> {
 
   #store(writes: readonly Write[]): void {
     const before = this.#written;
-    const stored = (count: number): void => this.#onStored(before + count);
+    const call = { storedUpTo: before, end: before + writes.length };
+    const calls = this.#storeCalls;
+    calls.push(call);
+    const stored = (count: number): void => {
+      call.storedUpTo = before + count;
+      while (calls[0] !== undefined && calls[0].storedUpTo >= calls[0].end) calls.shift();
+      this.#onStored(calls[0]?.storedUpTo ?? this.#written);
+    };
     if (before === this.#stored) this.#storedAt = this.#options.clock.now();
     this.#written += writes.length;
     this.#options.store(writes, stored).then(

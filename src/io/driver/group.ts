@@ -43,8 +43,9 @@ export function notOwn(member: NodeId): QuorateError {
   return new QuorateError('journal-mismatch', `the journal belongs to another member, not to ${member}; ${remedy}`);
 }
 
-function checksumOf(member: NodeId): string {
-  return hex(crc32(encoder.encode(member)));
+/** The CRC-32 of a text, as eight hexadecimal digits. */
+export function checksumOf(text: string): string {
+  return hex(crc32(encoder.encode(text)));
 }
 
 function hex(word: number): string {

@@ -2,6 +2,7 @@ import type { Clock } from '../../base/core/clock.js';
 import { QuorateError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import type { Report } from '../../base/core/report.js';
+import { MemberListCheck, type NodeWithList } from '../../io/driver/member-list-check.js';
 import { idsOf, type Member } from '../../io/driver/members.js';
 import { ClusterId, showClusterId, type ClusterIdOptions, type Stamp } from './cluster-id.js';
 import { seePage } from './log-errors.js';
@@ -24,8 +25,7 @@ export interface Senders<Message> {
   readonly provesLoss: (message: Message) => boolean;
 }
 
-interface GatedNode<Message> {
-  readonly transport: { readonly id: NodeId };
+interface GatedNode<Message> extends NodeWithList {
   readonly clock: Clock;
   readonly identity: string;
   readonly electionTimeoutMs: number;
@@ -58,6 +58,7 @@ export class ClusterGate<Message> {
   readonly id: ClusterId;
   readonly #node: GatedNode<Message>;
   readonly #report: Report;
+  readonly #founders: MemberListCheck;
   readonly #heard = new Map<NodeId, Heard>();
 
   constructor(node: GatedNode<Message>, report: Report, save: ClusterIdOptions['save']) {
@@ -66,11 +67,15 @@ export class ClusterGate<Message> {
     this.id = new ClusterId({ state: machine.state(), identity, reign: evidence.reign, others, save });
     this.#node = node;
     this.#report = report;
+    this.#founders = new MemberListCheck(node);
   }
 
   /** The message with the stamp, in a form that the receiver's version can read. */
   stamp(to: NodeId, message: Message): Message {
     const $clusterId = this.id.stamp;
+    // Without `$compact` it goes as MessagePack, which keeps the mark.
+    if ($clusterId === 0 && (message as { readonly type: string }).type === 'introduction')
+      return this.#founders.mark({ $clusterId, ...message });
     const heard = this.#heardWithin(to, 1);
     if (heard?.stamp !== undefined) return { $clusterId, $compact: true, ...message };
     const { type, entries = [] } = message as { readonly type: string; readonly entries?: readonly unknown[] };
@@ -90,6 +95,7 @@ export class ClusterGate<Message> {
       this.#refuse(from, stamp!);
       return false;
     }
+    if (this.id.final === undefined) this.#founders.compare(received, from); // later, the members may have changed
     // An introduction may lack the stamp in any version, so only replication shows that a version is older.
     if (stamp !== undefined || senders.isFollower(message) || senders.isLeader(message)) this.#note(from, stamp);
     if (!stamp || this.id.final !== undefined) return true;

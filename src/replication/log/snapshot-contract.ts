@@ -3,7 +3,7 @@ import { describeValue, QuorateError } from '../../base/core/errors.js';
 import { warn, warnOnce, type LogOptions } from '../../base/core/report.js';
 import { isGenerator, isPromise } from '../../base/core/returned.js';
 import { wrongReturn, type AnyStateMachine } from './state-machine.js';
-import { givesNoBytes, ignoresArgument } from './stubs.js';
+import { givesNoBytes, ignoresArgument, returnsAssignment } from './stubs.js';
 
 /* All calls of a user's `snapshot` and `restore` go through this file. */
 
@@ -162,6 +162,9 @@ const MISTAKE = /^(Type|Syntax|Range|Reference)Error$/;
 const RESTORE_REMEDY =
   'restore must read all chunks with `for await` before it resolves, even those that it does not need, and they may be split differently than snapshot wrote them';
 
+const RETURNED_STATE =
+  "the state machine's restore returned a value, which the node ignores. If that is the state, it is missing now, and the next snapshot loses it for good; restore must set the state itself, and return nothing";
+
 /** As {@link restoreWhole}, and adds a remedy to the error of a bug in `restore`. */
 export async function restoreFrom(machine: AnyStateMachine, chunks: AsyncIterable<Uint8Array>): Promise<void> {
   try {
@@ -203,8 +206,10 @@ export async function restoreWhole(machine: AnyStateMachine, chunks: AsyncIterab
       hasLeftLoop = true;
     }
   }
-  await machine.restore(watched());
+  const returned: unknown = await machine.restore(watched());
   hasReturned = true;
+  if (returned !== undefined && returned !== machine && !returnsAssignment(machine.restore))
+    warn({}, 'state-machine', RETURNED_STATE);
   openRead ??= source.next();
   for (let next = await openRead; next.done !== true; next = await source.next()) {
     if (next.value.length === 0) continue;

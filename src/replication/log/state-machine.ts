@@ -84,6 +84,7 @@ export interface StateMachine<Result = unknown> {
   /**
    * Replaces the whole state with the data from {@link StateMachine.snapshot}. The data may be split into different
    * chunks than `snapshot` returned. The node fails if this method resolves before it has read all data.
+   * It must set the state itself: a returned value is ignored, with a warning.
    */
   restore(chunks: AsyncIterable<Uint8Array>): void | Promise<void>;
   /**

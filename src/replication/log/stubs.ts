@@ -10,6 +10,7 @@ const NO_PARAMETER = /^[\w$]*\(\)/;
 const HEAD = /^[\w$*]*(\([\w$]*\)(=>)?|=>)/;
 const NO_WORK = /^(|undefined|void0|null|Promise\.resolve\(\))$/;
 const NO_BYTES = /^\[?(|newUint8Array(\(0?\))?|Buffer\.alloc\(0\))\]?$/;
+const RETURNED_ASSIGNMENT = /(=>|return)\(?([\w$.#]+=[^=>]|Object\.assign\([\w$.#]+,)/;
 
 function sourceOf(method: Method): string {
   return Function.prototype.toString.call(method);
@@ -31,4 +32,9 @@ export function ignoresArgument(method: Method): boolean {
 /** Whether a function certainly gives no bytes, as `snapshot: () => []`. */
 export function givesNoBytes(method: Method): boolean {
   return NO_BYTES.test(bodyOf(method));
+}
+
+/** Whether a function seems to return a value only because it assigns it, as `async (c) => (state = await json(c))`. */
+export function returnsAssignment(method: Method): boolean {
+  return RETURNED_ASSIGNMENT.test(sourceOf(method).replace(/\s/g, ''));
 }

@@ -87,6 +87,7 @@ export function withSessions<Result>(
   const { resultCodec } = checkOptionKeys('withSessions', options, 'resultCodec');
   return new WrappedMachine(stateMachine, resultCodec ?? messagePackCodec(), {
     isSmall: (result) => resultCodec === undefined && isSmall(result),
+    onMalformed: () => warnOnce(NOT_APPLIED, 'malformed', () => NOT_APPLIED),
   });
 }
 
@@ -96,6 +97,8 @@ export interface SessionTraits<Result> {
   readonly startOf?: (data: Uint8Array) => number;
   /** Whether MessagePack can encode a result in {@link SMALL_BYTES} or less, and it never changes. */
   readonly isSmall: (result: Result) => boolean;
+  /** Called for each entry that is skipped because it is not a command of a session. */
+  readonly onMalformed?: () => void;
 }
 
 /** The encoded size of `{ value: number }`. */
@@ -117,6 +120,9 @@ interface Batch<Result> {
 
 const NOT_BYTES = 'resultCodec.encode must return a Uint8Array; otherwise snapshots lose the results of sessions';
 
+const NOT_APPLIED =
+  'a command in the log is not a command of a session, so it is not applied; propose through openSession or plainCommand, and use withSessions from the first entry of a log';
+
 const DONE: SessionAnswer<never> = { type: 'done' };
 
 /** The answer to commands that return nothing, as most do. */
@@ -132,6 +138,7 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
   readonly #codec: Codec;
   readonly #startOf: (data: Uint8Array) => number;
   readonly #isSmall: (result: Result) => boolean;
+  readonly #onMalformed: (() => void) | undefined;
   #table = new SessionTable();
   /** That of the state machine inside, if it has one. */
   declare readonly restoredFromBackup?: NonNullable<StateMachine['restoredFromBackup']>;
@@ -141,6 +148,7 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
     this.#codec = codec;
     this.#startOf = traits.startOf ?? (() => 0);
     this.#isSmall = traits.isSmall;
+    this.#onMalformed = traits.onMalformed;
     if (machine.restoredFromBackup !== undefined) this.restoredFromBackup = machine.restoredFromBackup.bind(machine);
     noteWrapper(this, { inner: machine, wrap: (chunks) => this.#withTable(chunks) });
   }
@@ -239,6 +247,7 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
         table.follow(command.rules);
         return command.payload === null ? DONE : add(batch, { index, data: command.payload }, null);
       case undefined:
+        this.#onMalformed?.();
         return refused('malformed');
     }
   }

@@ -268,3 +268,17 @@ it('a reload does not fail with the reload that it waits for', async () => {
     { value: { port: 2 } },
   ]);
 });
+
+it.each([
+  [{ prot: 2 }, ['prot (changing): is not a setting, and is ignored; did you mean port?']],
+  [{ prot: 2, port: 1 }, []],
+  [{ reporting: true }, []],
+])('a config warns only of a typo that leaves a setting at its default: %j', async (values, expected) => {
+  const logged: string[] = [];
+  await using _ = await openConfig({
+    schema: z.object({ port: z.number().default(80) }),
+    sources: [new ChangingSource(values)],
+    log: (_level, message) => logged.push(message),
+  });
+  expect(logged).toEqual(expected);
+});

@@ -1,10 +1,12 @@
 import { execFileSync } from 'node:child_process';
+import { text } from 'node:stream/consumers';
+import { Worker } from 'node:worker_threads';
 import { expect, it } from 'vitest';
 import { formatGpid, isRestartOf, parseGpid } from 'quorate/id';
 import { localGpid } from 'quorate/id/node';
 import { bundledForTests } from '../../process/bundle.js';
 
-const program = bundledForTests(['test/base/id/print-gpid.ts']);
+const program = bundledForTests(['test/base/id/print-gpid.ts', 'test/base/id/thread-ids.ts']);
 const address = { ip: '10.0.0.7', port: 4100 };
 
 it('the gpid differs in each run, and the later run is a restart', () => {
@@ -12,6 +14,14 @@ it('the gpid differs in each run, and the later run is a restart', () => {
   expect(isRestartOf(second!, first!)).toBe(true);
   expect(isRestartOf(parseGpid(formatGpid(localGpid({ ...address, nonce: false }))), second!)).toBe(false);
 });
+
+it.each([false, true])(
+  'a worker thread warns that its message ids repeat, unless it has a nonce: %s',
+  async (nonce) => {
+    const { stderr } = new Worker(program('thread-ids'), { workerData: nonce, stderr: true, execArgv: [] });
+    expect((await text(stderr)).includes('message ids repeat')).toBe(!nonce);
+  },
+);
 
 /** Starts a process that prints its gpid, waits for its end, and returns what it printed. */
 function startedProcess(): string {

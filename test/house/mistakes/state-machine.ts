@@ -167,6 +167,7 @@ export default {
       }),
       { warns: 'unread' },
     ],
+    ['returns its state', restoring((chunks) => buffer(chunks)), { warns: 'restore returned a value' }],
     ['does not await its reading', restoring((chunks) => void buffer(chunks)), { refused: 'unread' }],
   ],
   checkCommand: [
@@ -180,6 +181,7 @@ export default {
     ['is async', proposing({ firstCommand: () => Promise.resolve(bytes) }), { refused: 'firstCommand' }],
   ],
   'the command of propose': notBytes((value) => onLog(whole, (node) => node.propose(value)), 'command'),
+  'a log with sessions': [['gets bare bytes', () => onLog(withSessions({ apply })), { warns: 'plainCommand' }]],
   'the payload of plainCommand': notBytes(plainCommand, 'Uint8Array'),
   'the resultCodec of withSessions': [
     ['encodes to a text', encodingResults(JSON.stringify), { warns: 'resultCodec' }],

@@ -32,3 +32,14 @@ it('fails when any piece does', async () => {
   const loose = records(800, 800).map((record) => ({ ...record, index: 0 }));
   await expect(appendRecords(journal, loose, () => {})).rejects.toThrow('no space');
 });
+
+it('tells of no piece while an earlier one is not durable', async () => {
+  const journal = new WatchedJournal();
+  const ends: (() => void)[] = [];
+  journal.append = () => new Promise((resolve) => ends.push(resolve));
+  const told: number[] = [];
+  const appended = appendRecords(journal, records(800, 800, 800), (count) => told.push(count));
+  for (const end of ends.reverse()) end();
+  await appended;
+  expect(told).toEqual([1, 2]);
+});

@@ -218,18 +218,20 @@ describe('effects that wait for the disk', () => {
     expect(stage.left.slice(4)).toEqual(['m2 to b', 'o2']);
   });
 
-  it('leave when a later write is durable: that covers all before it', async () => {
+  it('wait for all earlier writes, in whichever order the disk ends them', async () => {
     const stage = new Stage();
-    stage.command({ writes: ['one'], messages: [message('m1', 1)] });
-    await stage.rest();
-    stage.command({ writes: ['two'], messages: [message('m2', 2)] });
-    await stage.rest();
-    stage.disk[1]!.done();
-    await stage.rest();
-    expect(stage.left.slice(2)).toEqual(['m1 to b', 'm2 to b']);
-    stage.disk[0]!.done();
-    await stage.rest();
-    expect(stage.left).toHaveLength(4);
+    for (const n of [1, 2, 3]) {
+      stage.command({ writes: [`w${n}`], messages: [message(`m${n}`, n)] });
+      await stage.rest();
+    }
+    const sent: string[][] = [];
+    for (const at of [2, 0, 1]) {
+      stage.disk[at]!.done();
+      await stage.rest();
+      sent.push(stage.left.splice(3));
+    }
+    expect(sent).toEqual([[], ['m1 to b'], ['m2 to b', 'm3 to b']]);
+    expect(stage.puppet.steps.flatMap(({ upTo }) => upTo ?? [])).toEqual([1, 3]);
   });
 
   it('leave before the machine hears of it', async () => {

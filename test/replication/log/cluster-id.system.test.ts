@@ -165,6 +165,7 @@ describe('the gate of a member', () => {
     const gate = new ClusterGate<{ type: string; entries?: unknown[] }>(
       {
         transport: { id: 'a' },
+        members: [],
         clock,
         identity: '000000000007ff',
         electionTimeoutMs: 100,

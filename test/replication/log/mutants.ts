@@ -60,8 +60,8 @@ export const hostMutants: readonly Mutant[] = [
     name: 'what was appended in pieces counts as durable when the last one is',
     suite: 'test/io/driver/append-records.test.ts',
     file: 'io/driver/append-records.ts',
-    find: 'return Promise.all(appends).then(() => undefined);',
-    replace: 'return Promise.race([appends.at(-1)!, Promise.allSettled(appends).then(() => undefined)]);',
+    find: "return Promise.all([earlier, checkWrite('append',",
+    replace: "return Promise.all([void earlier?.catch(() => {}), checkWrite('append',",
   },
   {
     name: 'a node that cannot have its channel runs all the same',

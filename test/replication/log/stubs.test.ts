@@ -1,6 +1,6 @@
 import { runInThisContext } from 'node:vm';
 import { expect, it } from 'vitest';
-import { givesNoBytes, ignoresArgument } from '../../../src/replication/log/stubs.js';
+import { givesNoBytes, ignoresArgument, returnsAssignment } from '../../../src/replication/log/stubs.js';
 
 /** From text, since the compiler would rewrite it. */
 const method = (source: string) => runInThisContext(`({ ${source} }).m`) as () => unknown;
@@ -29,4 +29,15 @@ it.each([
   ['m: (() => list).bind(null)', false],
 ])('%j gives no bytes: %s', (source, expected) => {
   expect(givesNoBytes(method(source))).toBe(expected);
+});
+
+it.each([
+  ['m: async (c) => (state = await json(c))', true],
+  ['async m(c) { return this.state = await json(c); }', true],
+  ['m: (c) => json(c).then((read) => Object.assign(state, read))', true],
+  ['m: (c) => json(c)', false],
+  ['async m(c) { const state = await json(c); return state; }', false],
+  ['m: async (c) => (await json(c)).filter((one) => one.kind === 1)', false],
+])('%j returns an assignment: %s', (source, expected) => {
+  expect(returnsAssignment(method(source))).toBe(expected);
 });

@@ -3,6 +3,7 @@ import { MalformedError } from '../../../base/core/errors.js';
 import type { Journal, JournalRecord } from '../../../base/core/journal.js';
 import { blocksIn } from '../../../io/driver/blocks.js';
 import { notOwn } from '../../../io/driver/group.js';
+import type { MemberListCheck } from '../../../io/driver/member-list-check.js';
 import { recordChunks } from '../../../io/driver/record-checkpoints.js';
 import { replayGroup } from '../../../io/driver/replay-group.js';
 import type { RegisterOptions } from './options.js';
@@ -15,9 +16,18 @@ import { initialRegisterState, recordsOf, replayRegister, type RegisterRecord, t
  */
 const codec = messagePackCodec();
 
+/** Only reservations name the members: they are rare, and each journal and checkpoint has one. */
+function encode(record: RegisterRecord, list?: MemberListCheck): Uint8Array {
+  return codec.encode(list !== undefined && record.type === 'reserved' ? list.mark(record) : record);
+}
+
 /** Encodes records for the journal of a group. */
-export function encodeRecords(group: string, records: readonly RegisterRecord[]): JournalRecord[] {
-  return records.map((record) => ({ group, index: 0, data: codec.encode(record) }));
+export function encodeRecords(
+  group: string,
+  records: readonly RegisterRecord[],
+  list?: MemberListCheck,
+): JournalRecord[] {
+  return records.map((record) => ({ group, index: 0, data: encode(record, list) }));
 }
 
 /**
@@ -25,9 +35,11 @@ export function encodeRecords(group: string, records: readonly RegisterRecord[])
  *
  * @throws MalformedError if the data is not a register record
  */
-export function decodeRecord(data: Uint8Array): RegisterRecord {
-  const record = parseRecord(codec.decode(data));
+export function decodeRecord(data: Uint8Array, list?: MemberListCheck): RegisterRecord {
+  const decoded = codec.decode(data);
+  const record = parseRecord(decoded);
   if (record === undefined) throw new MalformedError('a journal record was not written by a RegisterNode');
+  list?.compare(decoded);
   return record;
 }
 
@@ -41,9 +53,10 @@ export async function recoverRegisters(
   journal: Journal,
   group: string,
   options: RegisterOptions,
+  list?: MemberListCheck,
 ): Promise<RegisterState> {
   const state = initialRegisterState(options);
-  const replay = (data: Uint8Array): void => replayRegister(state, decodeRecord(data));
+  const replay = (data: Uint8Array): void => replayRegister(state, decodeRecord(data, list));
   const replayRecord = ({ data }: JournalRecord): void => replay(data);
   await replayGroup(journal, group, replayRecord, async (chunks) => {
     for await (const data of blocksIn(chunks, 'a checkpoint of registers')) replay(data);
@@ -56,10 +69,10 @@ export async function recoverRegisters(
  * Yields a fuzzy checkpoint: the state may change meanwhile, so each register is captured at the time of the call or
  * later. The journal keeps the records appended during the checkpoint. Replaying them never overwrites newer state.
  */
-export function checkpointOf(state: RegisterState): AsyncGenerator<Uint8Array> {
-  return recordChunks(encodedRecords(state));
+export function checkpointOf(state: RegisterState, list?: MemberListCheck): AsyncGenerator<Uint8Array> {
+  return recordChunks(encodedRecords(state, list));
 }
 
-function* encodedRecords(state: RegisterState): Generator<Uint8Array> {
-  for (const record of recordsOf(state)) yield codec.encode(record);
+function* encodedRecords(state: RegisterState, list?: MemberListCheck): Generator<Uint8Array> {
+  for (const record of recordsOf(state)) yield encode(record, list);
 }

@@ -8,6 +8,8 @@ import { ChannelDriver, type NodeStatus } from '../../../io/driver/channel-drive
 import { Emitter, type NodeEmitter } from '../../../io/driver/emitter.js';
 import { fittedSize, maxPayloadBytes } from '../../../io/driver/group.js';
 import { setAddresses } from '../../../io/driver/member-addresses.js';
+import { MemberListCheck } from '../../../io/driver/member-list-check.js';
+import type { Member } from '../../../io/driver/members.js';
 import { tell, tellFailure } from '../../../io/driver/node-events.js';
 import { checkReporting, resolveNodeOptions, type NodeOptions } from '../../../io/driver/node-options.js';
 import { RecordCheckpoints } from '../../../io/driver/record-checkpoints.js';
@@ -65,6 +67,7 @@ const KEYS = `transport journal clock group onError log members changes callTime
 
 /** {@link RegisterNodeOptions} after validation, with the defaults filled in. */
 interface ResolvedRegisterNodeOptions extends Required<NodeOptions>, ReportOptions {
+  readonly members: readonly Member[];
   readonly registers: ResolvedRegisterOptions;
   readonly channel: Channel;
   readonly checkpointEveryBytes: number;
@@ -180,10 +183,11 @@ export class RegisterNode<Changes extends ChangeFunctions = ChangeFunctions>
   ): Promise<RegisterNode<Changes>> {
     const resolved = resolveRegisterNodeOptions(options);
     const { journal, group, registers } = resolved;
-    return new RegisterNode<Changes>(resolved, await recoverRegisters(journal, group, registers));
+    const list = new MemberListCheck(resolved);
+    return new RegisterNode<Changes>(resolved, await recoverRegisters(journal, group, registers, list), list);
   }
 
-  private constructor(options: ResolvedRegisterNodeOptions, state: RegisterState) {
+  private constructor(options: ResolvedRegisterNodeOptions, state: RegisterState, list: MemberListCheck) {
     super();
     this.#options = options;
     this.#state = state;
@@ -193,15 +197,16 @@ export class RegisterNode<Changes extends ChangeFunctions = ChangeFunctions>
       journal,
       group,
       everyBytes: checkpointEveryBytes,
-      chunks: () => checkpointOf(state),
+      chunks: () => checkpointOf(state, list),
       report: reporter(options, 'a checkpoint of the registers failed'),
     });
     this.#driver = new ChannelDriver({
       ...options,
       machine: new RegisterMachine(registers, state),
+      gate: list,
       parse: parseRegisterMessage,
       store: (writes) => {
-        const records = encodeRecords(group, writes);
+        const records = encodeRecords(group, writes, list);
         const stored = journal.append(records);
         checkpoints.appended(records);
         return stored;

@@ -10,6 +10,7 @@ import { ChannelDriver, type NodeStatus } from '../../../io/driver/channel-drive
 import { Emitter, type NodeEmitter } from '../../../io/driver/emitter.js';
 import { maxPayloadBytes, newIdentity, requireOwn } from '../../../io/driver/group.js';
 import { setAddresses } from '../../../io/driver/member-addresses.js';
+import { MemberListCheck } from '../../../io/driver/member-list-check.js';
 import type { Member } from '../../../io/driver/members.js';
 import { tell, tellFailure } from '../../../io/driver/node-events.js';
 import {
@@ -143,17 +144,18 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
     const resolved = resolveNodeOptions(options);
     const { journal, group, paxos, newCluster } = resolved;
     const state = initialPaxosState(paxos);
-    await replayGroup(journal, group, (record) => replayPaxos(state, decodeRecord(record)));
+    const list = new MemberListCheck(resolved);
+    await replayGroup(journal, group, (record) => replayPaxos(state, decodeRecord(record, list)));
     requireOwn(state.identity, paxos.id);
     if (state.identity === null) {
       const record: PaxosRecord = { type: 'identity', identity: newIdentity(paxos.id), admitted: newCluster };
-      await journal.append([encodeRecord(group, record)]);
+      await journal.append([encodeRecord(group, list.mark(record))]);
       replayPaxos(state, record);
     }
-    return new PaxosNode(resolved, state);
+    return new PaxosNode(resolved, state, list);
   }
 
-  private constructor(options: ResolvedNodeOptions, state: PaxosState) {
+  private constructor(options: ResolvedNodeOptions, state: PaxosState, list: MemberListCheck) {
     super();
     const { paxos, transport, journal, group, clock, callTimeoutMs, members } = options;
     this.#options = options;
@@ -164,6 +166,7 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
     this.#driver = new ChannelDriver({
       ...options,
       machine: createPaxos(paxos, state),
+      gate: list,
       parse: parsePaxosMessage,
       store: (writes) => journal.append(writes.map((record) => encodeRecord(group, record))),
       deliver: (output) => this.#deliver(output),

@@ -1,6 +1,7 @@
 import { messagePackCodec } from '../../../base/codec/messagepack.js';
 import { MalformedError } from '../../../base/core/errors.js';
 import type { JournalRecord } from '../../../base/core/journal.js';
+import type { MemberListCheck } from '../../../io/driver/member-list-check.js';
 import { bytes, identity, nodeId, parseKind, truth, type Kinds } from '../../consensus/fields.js';
 import { parseBallot } from '../ballot.js';
 import type { PaxosRecord } from './messages.js';
@@ -25,8 +26,10 @@ export function encodeRecord(group: string, record: PaxosRecord): JournalRecord 
  *
  * @throws MalformedError if the data is not a record of single-decree Paxos
  */
-export function decodeRecord({ group, data }: JournalRecord): PaxosRecord {
-  const record = parseKind(codec.decode(data), KINDS);
+export function decodeRecord({ group, data }: JournalRecord, list?: MemberListCheck): PaxosRecord {
+  const decoded = codec.decode(data);
+  const record = parseKind(decoded, KINDS);
   if (record === undefined) throw new MalformedError(`group ${group} of the journal was not written by a PaxosNode`);
+  list?.compare(decoded);
   return record;
 }

@@ -1,0 +1,53 @@
+import type { NodeId } from '../../base/core/node-id.js';
+import { warn, type LogOptions } from '../../base/core/report.js';
+import { checksumOf } from './group.js';
+import { idsOf, type Member } from './members.js';
+
+/** The options of a node that a {@link MemberListCheck} reads. */
+export interface NodeWithList extends LogOptions {
+  readonly transport: { readonly id: NodeId };
+  readonly members: readonly Member[];
+}
+
+/**
+ * Warns once if a peer, or an earlier start, had another option `members`. Messages and records carry a checksum of the
+ * ids, in a field that versions up to 0.2.0 ignore. Nothing is refused, since the quorums may still overlap.
+ */
+export class MemberListCheck {
+  readonly #node: NodeWithList;
+  readonly #ids: string;
+  readonly #checksum: string;
+  #hasWarned = false;
+
+  constructor(node: NodeWithList) {
+    this.#node = node;
+    this.#ids = [...idsOf(node.members)].sort().join(', ');
+    this.#checksum = checksumOf(this.#ids);
+  }
+
+  /** A copy of a message or record, with the checksum. */
+  mark<Value>(value: Value): Value {
+    return this.#ids === '' ? value : { ...value, $members: this.#checksum };
+  }
+
+  /** Compares the checksum of a peer's message, or else of a stored record. */
+  compare(value: unknown, source = 'an earlier start'): void {
+    const { $members = this.#checksum } = value as { readonly $members?: unknown };
+    if ($members === this.#checksum || this.#ids === '' || this.#hasWarned) return;
+    this.#hasWarned = true;
+    const found = `the option members of ${this.#node.transport.id} (${this.#ids}) differs from that of ${source}`;
+    const remedy = 'give all members the same list, and if the cluster has no data yet, empty journals';
+    warn(this.#node, 'invalid-option', `${found}, so acknowledged writes can be lost; ${remedy}`);
+  }
+
+  /** As the `gate` of a `ChannelDriver`: marks each message. */
+  stamp<Message>(_to: NodeId, message: Message): Message {
+    return this.mark(message);
+  }
+
+  /** As the `gate` of a `ChannelDriver`: compares each message, and lets it pass. */
+  admits(from: NodeId, _message: unknown, received: unknown): boolean {
+    this.compare(received, from);
+    return true;
+  }
+}

@@ -1,0 +1,12 @@
+import { HybridClock } from 'quorate/clock';
+import { untyped, type Mistakes } from '../mistake.js';
+
+export default {
+  'the storeBound of a HybridClock': [
+    [
+      'is async',
+      () => new HybridClock({ storeBound: untyped(() => Promise.resolve()) }).now(),
+      { warns: 'storeBound' },
+    ],
+  ],
+} satisfies Mistakes;

@@ -1,0 +1,59 @@
+import { describe, expect, it } from 'vitest';
+import { MultiPaxosNode, PaxosNode, RegisterNode } from 'quorate/paxos';
+import { RaftNode } from 'quorate/raft';
+import { MemoryJournal } from 'quorate/storage/memory';
+import { VirtualClock } from 'quorate/testing';
+import { MemoryNetwork } from 'quorate/transport/memory';
+import { ZabNode } from 'quorate/zab';
+
+type Parts = Pick<Parameters<typeof PaxosNode.open>[0], 'transport' | 'journal' | 'members' | 'clock' | 'log'>;
+type Open = (parts: Parts) => Promise<{ close(): Promise<void> }>;
+
+const stateMachine = { apply: (commands: readonly unknown[]) => commands };
+const fixed: Record<string, Open> = {
+  Paxos: (parts) => PaxosNode.open(parts),
+  registers: (parts) => RegisterNode.open({ ...parts, changes: {} }),
+  'registers with checkpoints': (parts) => RegisterNode.open({ ...parts, changes: {}, checkpointEveryBytes: 1 }),
+};
+const logs: Record<string, Open> = {
+  Raft: (parts) => RaftNode.open({ ...parts, stateMachine }),
+  Zab: (parts) => ZabNode.open({ ...parts, stateMachine }),
+  'Multi-Paxos': (parts) => MultiPaxosNode.open({ ...parts, stateMachine }),
+};
+
+/** Makes a function that runs a, b and c with these lists, always on the same journals, and returns their warnings. */
+function cluster(open: Open): (...lists: string[]) => Promise<string[]> {
+  const journals = [0, 1, 2].map(() => new MemoryJournal());
+  return async (...lists) => {
+    const clock = new VirtualClock();
+    const network = new MemoryNetwork({ clock });
+    const lines: string[] = [];
+    const log = (_level: string, line: string): void => void lines.push(line);
+    const opening = lists.map((list, at) => {
+      const members = Object.fromEntries(Array.from(list, (id) => [id, null]));
+      return open({ transport: network.transport('abc'[at]!), journal: journals[at]!, members, clock, log });
+    });
+    const nodes = await Promise.all(opening);
+    await clock.run(300);
+    for (const node of nodes) await node.close();
+    return lines.filter((line) => line.includes('differs from'));
+  };
+}
+
+describe.each(Object.entries({ ...fixed, ...logs }))('members of %s', (_, open) => {
+  it('warn once of a member that starts with another list', async () => {
+    const lines = await cluster(open)('abc', 'abc', 'abcd');
+    expect(lines.filter((line) => line.includes('of a (a, b, c) differs from that of c'))).toHaveLength(1);
+  });
+
+  it('take their list in any order, at each start', async () => {
+    const run = cluster(open);
+    expect([await run('abc', 'bca', 'cab'), await run('cba', 'abc', 'abc')]).toEqual([[], []]);
+  });
+});
+
+it.each(Object.entries(fixed))('a member of %s warns when it restarts with another list', async (_, open) => {
+  const run = cluster(open);
+  await run('abc', 'abc', 'abc');
+  expect(await run('a')).toEqual([expect.stringContaining('of a (a) differs from that of an earlier start')]);
+});
