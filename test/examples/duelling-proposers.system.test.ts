@@ -7,10 +7,12 @@ import { bundledForTests } from '../process/bundle.js';
 
 const program = bundledForTests(['examples/duelling-proposers/main.ts']);
 
-it('duelling proposers do what the guide shows', () => {
+it('duelling proposers do what their README shows', () => {
   const output = execFileSync(process.execPath, [program('main')], { encoding: 'utf8' });
   expect(output).toContain('coffee is chosen');
-  expect(readFileSync(resolve('docs/guide/paxos.md'), 'utf8')).toContain(`\`\`\`text\n${output}\`\`\`\n`);
+  expect(readFileSync(resolve('examples/duelling-proposers/README.md'), 'utf8')).toContain(
+    `\`\`\`text\n${output}\`\`\`\n`,
+  );
 });
 
 it('a diagram has a column for each node, and a row for each line', () => {
