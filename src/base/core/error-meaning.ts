@@ -52,10 +52,13 @@ export function meaningOf(error: unknown): ErrorMeaning {
   return causes.some(({ code }) => LOST.test(String(code))) ? ERRORS['connection-lost'] : ERRORS.failed;
 }
 
-function meaningOfOwn({ name, code, outcome }: QuorateError): ErrorMeaning {
+function meaningOfOwn({ name, code, outcome, details }: QuorateError & { readonly details?: unknown }): ErrorMeaning {
   const row = Object.hasOwn(ERRORS, code) ? ERRORS[code as ErrorCode] : OTHER;
   // This process could not read what it got. A server that cannot read a call answers with a `RequestError`.
   if (name === 'MalformedError') return { ...row, outcome, kind: 'broken', duration: 'unsure', fault: 'server' };
+  // The answer met a full send queue, which drains.
+  if (code === 'reply-dropped' && (Object(details) as { readonly reason?: unknown }).reason === 'queue-full')
+    return { ...row, outcome, duration: 'temporary' };
   // These two classes come from limits of this process. The same codes from a server come as a `RequestError`.
   const isOwnLimit = name === 'OverloadedError' || name === 'RefusedError';
   return { ...row, outcome, ...(isOwnLimit && { fault: 'caller' }) };

@@ -32,7 +32,8 @@ export interface Session<Result = unknown> extends AsyncDisposable {
   readonly number: number;
   /**
    * Applies a command exactly once, and resolves with its result. Retries until there is an answer. Commands beyond
-   * `maxOutstanding` wait for their turn. Concurrent commands may be applied in any order; see `maxOutstanding`.
+   * `maxOutstanding`, or beyond 6 MiB, wait for their turn. Concurrent commands may be applied in any order; see
+   * `maxOutstanding`.
    *
    * @throws SessionExpiredError when the log has forgotten the session: open another one. With outcome `unknown` when
    * an earlier attempt at this command may have been applied. A log with the session rules of the first build of 0.1.0 (see
@@ -67,6 +68,13 @@ const KEEP_ALIVES = 20;
 
 /** Where sequence numbers may begin: they fit into four bytes for a hundred million commands. */
 const OFFSETS = 2 ** 27;
+
+/** A session sends no more while this much is unanswered. More would fill the send queue, and be sent again and again. */
+const WINDOW_BYTES = 6 * 1024 ** 2;
+
+/** Commands up to `SMALL_BYTES` go ahead of a queue of more than `BACKLOG_BYTES`. In a shorter one, all keep their order. */
+const SMALL_BYTES = 4096;
+const BACKLOG_BYTES = 16 * 1024 ** 2;
 
 /** How long closing waits for the log, in milliseconds. Without a majority there is no answer, and the session expires. */
 const CLOSE_WITHIN_MS = 1000;
@@ -218,6 +226,8 @@ class ClientSession<Result> implements Session<Result> {
   readonly #offset: number;
   #opened!: Opened;
   #nextSequence = 1;
+  #outstandingBytes = 0;
+  #waitingBytes = 0;
   #idleSince = 0;
   #expired = false;
   /** Gives up opening the session anew; `null` when that is not under way. */
@@ -257,15 +267,15 @@ class ClientSession<Result> implements Session<Result> {
       if (this.#expired && !this.#opensAnew) throw new SessionExpiredError('failed');
       const signal = checkSignal(options?.signal);
       const { maxWaiting } = this.#options;
-      const mayBegin = this.#mayBegin();
-      if (!mayBegin && this.#waiting.size >= maxWaiting) {
+      if (this.#waiting.size >= maxWaiting + this.#freePlaces) {
         throw new OverloadedError('the command queue of the session', maxWaiting);
       }
       const call = new Call(this.#owner, payload, options, resolve, reject);
       call.unwatch = signal && onAbort(signal, () => this.#reject(call, signal.reason));
-      if (mayBegin) return this.#begin(call);
+      if (this.#mayBegin(call)) return this.#begin(call);
       call.payload = copyBytes(payload);
       this.#waiting.set(call, call);
+      this.#waitingBytes += call.length;
       this.#admit();
     });
   }
@@ -297,17 +307,28 @@ class ClientSession<Result> implements Session<Result> {
     return this.#opened.rules === undefined;
   }
 
-  /** Whether the next command need not wait. */
-  #mayBegin(): boolean {
+  /** How many more commands may be outstanding. */
+  get #freePlaces(): number {
     const most = Math.min(this.#options.maxOutstanding, this.#opened.limits.maxOutstanding);
-    return !this.#expired && this.#nextSequence - this.#lowest < most;
+    return this.#expired ? 0 : Math.max(most - (this.#nextSequence - this.#lowest), 0);
+  }
+
+  #mayBegin(call: Call<Result>): boolean {
+    if (this.#freePlaces === 0) return false;
+    const isNext = (this.#waiting.first ?? call) === call;
+    if (call.length <= SMALL_BYTES) return isNext || this.#waitingBytes > BACKLOG_BYTES;
+    return isNext && this.#outstandingBytes < WINDOW_BYTES;
+  }
+
+  #dequeue(call: Call<Result>): void {
+    if (this.#waiting.delete(call)) this.#waitingBytes -= call.length;
   }
 
   /** Sends queued commands while there is room. */
   #admit(): void {
     if (this.#expired) return this.#openAnew();
-    for (let next = this.#waiting.first; next !== undefined && this.#mayBegin(); next = this.#waiting.first) {
-      this.#waiting.delete(next);
+    for (let next = this.#waiting.first; next !== undefined && this.#mayBegin(next); next = this.#waiting.first) {
+      this.#dequeue(next);
       this.#begin(next);
     }
   }
@@ -315,6 +336,7 @@ class ClientSession<Result> implements Session<Result> {
   #begin(call: Call<Result>): void {
     call.sequence = this.#nextSequence++;
     this.#outstanding.set(call.sequence, call);
+    this.#outstandingBytes += call.length;
     call.attempts.start();
   }
 
@@ -353,15 +375,16 @@ class ClientSession<Result> implements Session<Result> {
     call.unwatch?.();
     call.attempts.cancel();
     if (!this.#takeBack(call)) {
-      this.#waiting.delete(call);
+      this.#dequeue(call);
       this.#postponed.delete(call);
     }
     this.#admit();
   }
 
   /** Whether it was under way. */
-  #takeBack({ sequence }: Call<Result>): boolean {
+  #takeBack({ sequence, length }: Call<Result>): boolean {
     const isUnderWay = this.#outstanding.delete(sequence);
+    if (isUnderWay) this.#outstandingBytes -= length;
     while (this.#lowest < this.#nextSequence && this.#outstanding.get(this.#lowest) === undefined) this.#lowest++;
     return isUnderWay;
   }
@@ -402,7 +425,7 @@ class ClientSession<Result> implements Session<Result> {
 
   #rejectWaiting(toReason: () => unknown): void {
     const waiting = [...this.#postponed, ...this.#waiting.values()];
-    for (const call of waiting) this.#waiting.delete(call); // so that none of them gets its turn when another one ends
+    for (const call of waiting) this.#dequeue(call); // so that none of them gets its turn when another one ends
     for (const call of waiting) this.#reject(call, toReason());
   }
 

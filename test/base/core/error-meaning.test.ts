@@ -171,3 +171,9 @@ describe('that nothing was sent', () => {
     expect(await byFetch(`http://127.0.0.1:${plain}`)).toBe(false);
   });
 });
+
+it('a dropped answer is temporary only if the send queue was full', () => {
+  const dropped = (details: unknown) => Object.assign(coded('reply-dropped', 'unknown'), { details });
+  const errors = [{ reason: 'queue-full' }, { reason: 'too-large' }, undefined].map(dropped);
+  expect(errors.map(isTemporary)).toEqual([true, false, false]);
+});

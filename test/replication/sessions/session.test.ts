@@ -863,3 +863,44 @@ it('an error is worth repeating by its cause, when a proposer has wrapped it', (
   const causes = [new NotLeaderError(null), new QuorateError('too-large', 'no'), new Error('other')];
   expect(causes.map((cause) => isWorthRepeating(new Error('wrapped', { cause })))).toEqual([true, false, false]);
 });
+
+describe('a session with large commands', () => {
+  const LARGE = new Uint8Array(2 * 1024 ** 2);
+
+  /** Proposes large commands that get no answer, and can be given up. */
+  async function sending(count: number, options?: SessionOptions) {
+    const way = new Way();
+    const session = await way.open(options);
+    const propose = (payload: Uint8Array): AbortController => {
+      const over = new AbortController();
+      way.fates = ['pending'];
+      session.propose(payload, { signal: over.signal }).catch(() => {});
+      way.fates = [];
+      return over;
+    };
+    return { session, propose, calls: Array.from({ length: count }, () => propose(LARGE)) };
+  }
+
+  it('sends 6 MiB at a time, and refuses none for that', async () => {
+    const { session, calls } = await sending(5, { maxWaiting: 0 });
+    expect(session.status()).toMatchObject({ outstanding: 3, waiting: 2 });
+    calls[0]!.abort();
+    expect(session.status()).toMatchObject({ outstanding: 3, waiting: 1 });
+  });
+
+  it('lets a small command go first only while more than 16 MiB wait', async () => {
+    const { session, propose, calls } = await sending(12);
+    propose(new Uint8Array(4096));
+    propose(new Uint8Array(4097)).abort();
+    expect(session.status()).toMatchObject({ outstanding: 4, waiting: 9 });
+    calls[11]!.abort();
+    propose(bytes('small'));
+    expect(session.status()).toMatchObject({ outstanding: 4, waiting: 9 });
+  });
+
+  it('keeps the order with maxOutstanding 1', async () => {
+    const { session, propose } = await sending(10, { maxOutstanding: 1 });
+    propose(bytes('small'));
+    expect(session.status()).toMatchObject({ outstanding: 1, waiting: 10 });
+  });
+});

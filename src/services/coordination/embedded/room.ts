@@ -4,6 +4,7 @@ import type { Answer } from '../../../replication/state/call-result.js';
 import type { StateCall } from '../../../replication/state/command.js';
 import type { LocalQueries } from '../../../replication/state/define.js';
 import { ROW_BYTES } from './history.js';
+import { lanesBySize, TINY_BYTES, type Lane } from './lanes.js';
 import type { SizeLimit } from './size-limit.js';
 import type { storeState } from './state.js';
 import type { Operation, Transaction } from './transaction.js';
@@ -31,8 +32,10 @@ export function checkMaxBytes({ maxBytes = MAX_BYTES }: StoreLimits): number {
 /** No command adds more than this for each of its own bytes: the shortest `put` has 20. */
 const MOST_GROWTH = 6;
 
-/** Commands up to this size wait for larger ones only if those might fill the store. */
-const SMALL_BYTES = 4096;
+/** How much of a lane is ahead of smaller commands. One session sends less, so a single client keeps its order. */
+const WINDOW_BYTES = 8 * 1024 ** 2;
+
+const EMPTY: Local = { get: () => null };
 
 /** What a {@link Room} needs. */
 export interface RoomOptions {
@@ -50,15 +53,16 @@ export interface RoomOptions {
  */
 export class Room {
   readonly #options: RoomOptions;
-  /** The bytes of the commands that were let in, and have no answer yet. */
-  #pending = 0;
-  /** Those of small commands among them. */
-  #pendingSmall = 0;
+  readonly #laneOf: (bytes: number) => Lane;
+  /** The most that the proposed commands without an answer may add to the store. */
+  #promised = 0;
   /** `null` when something was applied since the last look. */
   #size: { readonly bytes: number; readonly leases: number } | null = null;
 
   constructor(options: RoomOptions) {
+    const windowBytes = Math.min(WINDOW_BYTES, options.limit.share);
     this.#options = options;
+    this.#laneOf = lanesBySize(windowBytes, windowBytes);
   }
 
   /** To be called each time that the member has applied something. */
@@ -68,46 +72,61 @@ export class Room {
 
   /** Proposes a command or a batch of clients, or rejects with `store-full` or `overloaded`. */
   admit(command: Uint8Array, propose: () => Promise<Answer>): Promise<Answer> {
-    const refusal = this.#refusalOf(command);
-    if (refusal !== null && this.#options.leads()) return Promise.reject(refusal);
-    const { length } = command;
+    const { limit, leads, callsIn } = this.#options;
+    const lane = this.#laneOf(command.length);
+    const isFull = lane.bytes >= limit.share;
+    if (!isFull) return lane.run(command.length, () => this.#propose(command, propose));
+    return leads() && callsIn(command).some(mayStore)
+      ? Promise.reject(mustWait(limit.share))
+      : this.#propose(command, propose);
+  }
+
+  #propose(command: Uint8Array, propose: () => Promise<Answer>): Promise<Answer> {
+    const claim = this.#claimOf(command);
+    if (typeof claim !== 'number') return this.#options.leads() ? Promise.reject(claim) : propose();
     const answer = propose();
-    const ended = (): void => this.#count(-length);
-    this.#count(length);
+    const ended = (): void => void (this.#promised -= claim);
+    this.#promised += claim;
     answer.then(ended, ended);
     return answer;
   }
 
-  #count(change: number): void {
-    this.#pending += change;
-    if (Math.abs(change) <= SMALL_BYTES) this.#pendingSmall += change;
-  }
-
-  #refusalOf(command: Uint8Array): QuorateError | null {
+  /** The most that a command may add to the store, or why it is refused. Only near the limit is it decoded. */
+  #claimOf(command: Uint8Array): number | QuorateError {
     const { local, limit, callsIn } = this.#options;
     const { bytes, leases } = (this.#size ??= local.size());
     const allowsLease = limit.allowsLease(leases);
-    const isBusy = (command.length <= SMALL_BYTES ? this.#pendingSmall : this.#pending) >= limit.share;
-    const promised = bytes + MOST_GROWTH * this.#pending;
-    if (!isBusy && allowsLease && promised + MOST_GROWTH * command.length <= limit.maxBytes(bytes)) return null; // as most are
+    const estimate = MOST_GROWTH * command.length;
+    // The estimates of larger commands must not take the room of tiny ones.
+    const spare = command.length > TINY_BYTES ? limit.share : 0;
+    if (allowsLease && bytes + this.#promised + estimate + spare <= limit.maxBytes(bytes)) return estimate;
     const calls = callsIn(command);
     if (!allowsLease && calls.some(({ name }) => name === 'grant')) {
       const remedy = 'close sessions, or raise maxBytes and the heap of the members';
       return new QuorateError('store-full', `the store has ${leases} leases, the most that maxBytes allows; ${remedy}`);
     }
-    const growth = calls.reduce((sum, call) => sum + Math.max(growthOf(local, call), 0), 0);
-    const maxBytes = limit.maxBytes(bytes, promised - bytes + growth);
+    const growth = growthOfAll(local, calls);
+    const maxBytes = limit.maxBytes(bytes, this.#promised + growth);
     if (growth > 0 && bytes + growth > maxBytes) {
       const found = `the store holds ${bytes} bytes, and ${growth} more exceed its limit of ${maxBytes}`;
       return new QuorateError('store-full', `${found}; delete keys, or raise maxBytes and the heap of the members`);
     }
-    // Those under way may take the room, and what they replace stays until it is compacted. The client sends this one again.
-    const mustWait = (growth > 0 && promised + growth > maxBytes) || (isBusy && calls.some(mayStore));
-    return mustWait ? new OverloadedError('the size of pending writes in bytes', this.#pending) : null;
+    if (growth > 0 && bytes + this.#promised + growth > maxBytes) return mustWait(maxBytes - bytes);
+    return Math.min(growthOfAll(EMPTY, calls), estimate); // commands before it may delete what it replaces
   }
 }
 
-type Local = RoomOptions['local'];
+type Local = Pick<RoomOptions['local'], 'get'>;
+
+/** The client sends the command again. */
+function mustWait(limitBytes: number): QuorateError {
+  return new OverloadedError('the size of pending writes in bytes', limitBytes);
+}
+
+/** Arguments of a wrong type give `NaN`, which must not get into a sum that lasts. */
+function growthOfAll(local: Local, calls: readonly StateCall[]): number {
+  return calls.reduce((sum, call) => sum + Math.max(growthOf(local, call) || 0, 0), 0);
+}
 
 function mayStore({ name }: StateCall): boolean {
   return name === 'put' || name === 'enqueue' || name === 'transact';

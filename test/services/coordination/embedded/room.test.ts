@@ -179,3 +179,42 @@ test('small writes pass while large ones wait, up to a share of their own', asyn
     await Promise.resolve();
   }
 });
+
+/** The room of an empty store, in which each command puts as many bytes as it has. */
+function emptyRoom(maxBytes: number) {
+  const room = new Room({
+    local: { size: () => ({ bytes: 0, leases: 0 }), get: () => null } as never,
+    limit: new SizeLimit(maxBytes, {}),
+    leads: () => true,
+    callsIn: ({ length }) => [{ name: 'put', args: ['k', taking(length)] }],
+  });
+  const proposed: { bytes: number; answer: () => void }[] = [];
+  const send = (bytes: number) =>
+    room.admit(
+      new Uint8Array(bytes),
+      () => new Promise((resolve) => proposed.push({ bytes, answer: () => resolve({ type: 'done' }) })),
+    );
+  return { proposed, send };
+}
+
+test('a small write that grows the store passes beside large ones that fit', () => {
+  const { proposed, send } = emptyRoom(4 * MIB);
+  for (const bytes of [300_000, 300_000, 300_000, 200]) void send(bytes);
+  expect(proposed).toHaveLength(4);
+});
+
+test('large writes beyond 8 MiB wait on the leader, and smaller ones go ahead', async () => {
+  const { proposed, send } = emptyRoom(64 * MIB);
+  const [first] = [4 * MIB, 4 * MIB, 4 * MIB + 1, 4 * MIB + 2, 65_536, 200].map(send);
+  await expect(send(65_537)).rejects.toMatchObject({ code: 'overloaded' });
+  proposed[0]!.answer();
+  await first;
+  expect(proposed.map(({ bytes }) => bytes)).toEqual([4 * MIB, 4 * MIB, 65_536, 200, 4 * MIB + 1]);
+});
+
+test('a put with a value of the wrong type does not lift the limit', async () => {
+  const { verdictOn } = openRoom();
+  await verdictOn(['put', 'b', 7]);
+  const together = [verdictOn(['put', 'b', taking(300)]), verdictOn(['put', 'c', taking(300)])];
+  expect(await Promise.all(together)).toEqual(['admitted', 'overloaded']);
+});
