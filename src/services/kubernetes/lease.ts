@@ -83,13 +83,16 @@ export function recordOf({ metadata, spec }: Lease): string {
   return JSON.stringify([metadata.uid, holderIdentity, leaseDurationSeconds, acquireTime, renewTime, leaseTransitions]);
 }
 
+/** A `resourceVersion` that can be a fencing token. */
+export const TOKEN = /^[1-9]\d{0,19}$/;
+
 /**
  * The fencing token of the write that acquired a Lease. `leaseTransitions` cannot serve: it starts again after a delete.
  *
  * @throws QuorateError with code `no-fencing`
  */
 export function tokenOf(key: string, { metadata: { resourceVersion } }: Lease): bigint {
-  if (/^[1-9]\d{0,19}$/.test(resourceVersion)) return BigInt(resourceVersion);
+  if (TOKEN.test(resourceVersion)) return BigInt(resourceVersion);
   const found = `the Lease ${key} has the resourceVersion ${describeValue(resourceVersion)}`;
   const remedy = 'use an API server that keeps its objects in etcd, or a Mutex of quorate/coordination';
   throw new QuorateError('no-fencing', `${found}, but a fencing token needs a number of up to 20 digits; ${remedy}`);

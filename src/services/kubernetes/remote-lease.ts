@@ -3,7 +3,8 @@ import { isQuorateError } from '../../base/core/errors.js';
 import type { ApiCall } from '../../traffic/kubernetes/calls.js';
 import type { KubernetesClient } from '../../traffic/kubernetes/client.js';
 import { KubernetesError } from '../../traffic/kubernetes/errors.js';
-import { checkStored, holderOf, parseLease, recordOf, type Lease, type LeaseHolder } from './lease.js';
+import { Revisions } from '../coordination/revisions.js';
+import { checkStored, holderOf, parseLease, recordOf, TOKEN, type Lease, type LeaseHolder } from './lease.js';
 import type { LeaseSettings } from './options.js';
 
 /** What a read has found. */
@@ -34,6 +35,7 @@ export class RemoteLease {
   readonly key: string;
   readonly settings: LeaseSettings;
   readonly #client: KubernetesClient;
+  readonly #revisions: Revisions;
   /** The last record that was read, and when it was first read, by the local clock. */
   #seen = { record: '', at: 0 };
   readonly #verbsThatWorked = new Set<Verb>();
@@ -43,6 +45,7 @@ export class RemoteLease {
     this.key = `${settings.namespace}/${settings.name}`;
     this.settings = settings;
     this.#client = client;
+    this.#revisions = new Revisions(`the Lease ${this.key}`, settings.report);
   }
 
   /**
@@ -93,9 +96,12 @@ export class RemoteLease {
     const { namespace, renewDeadlineMs } = this.settings;
     // A request that hangs leaves time for another one.
     const limit = { signal, timeoutMs: Math.min(renewDeadlineMs / 2, this.#client.timeoutMs), letsProcessEnd: true };
+    const see = this.#revisions.expect();
     let lease: Lease | null = null;
     try {
       lease = parseLease(this.key, await this.#client.request({ ...call, resource: LEASES, namespace }, limit));
+      const { resourceVersion } = lease.metadata;
+      if (TOKEN.test(resourceVersion)) see(BigInt(resourceVersion));
     } catch (error) {
       signal?.throwIfAborted();
       if (!isQuorateError(error) || error.code === 'closed') throw error;

@@ -1,4 +1,7 @@
 import type { NodeId } from '../../base/core/node-id.js';
+import { resilience } from '../../base/quorum/analysis/availability.js';
+import { isQuorum } from '../../base/quorum/decide.js';
+import { isSystem, makeSystem, type QuorumSystem } from '../../base/quorum/system.js';
 import type { MemberProblem } from '../../replication/log/problems.js';
 import type { MemberEvent } from './events.js';
 import type { Verdict } from './part.js';
@@ -83,6 +86,8 @@ export interface LogStatus {
   readonly isChanging: boolean;
   /** Of a primary and its backups, which need no majority: who is in sync, and how many of these may fail. */
   readonly inSync?: { readonly members: readonly NodeId[]; readonly mayFail: number };
+  /** Of Multi-Paxos with quorums of its own: those of both phases. Otherwise none. */
+  readonly quorums: readonly QuorumSystem[];
   /** On leaders: how many entries each other one lacks, and whether it is sent a snapshot. */
   readonly peers: ReadonlyMap<NodeId, { readonly lag: number; readonly getsSnapshot: boolean }>;
   readonly version: string | null;
@@ -112,10 +117,13 @@ export function viewOf(part: string, own: LogStatus, others: readonly LogStatus[
   const seen = seeing.find(({ id }) => id === leader) ?? seeing[0] ?? own;
   const ids = [...new Set([...Object.keys(seen.addresses), ...seen.voters, ...seen.learners])].sort();
   const members = ids.map((id) => memberOf(id, leader, seen, all));
-  const well = members.filter(({ id, state }) => seen.voters.includes(id) && state === 'well').length;
-  const mayFail = leader === null || seen.isChanging ? 0 : mayFailOf(seen, members, well);
+  const well = members.filter(({ id, state }) => seen.voters.includes(id) && state === 'well').map(({ id }) => id);
+  const { quorums } = own; // all members have the same, and those from outside are not checked
+  const mayFail = leader === null || seen.isChanging ? 0 : mayFailOf({ ...seen, quorums }, members, well);
   const store = seen.store ?? own.store;
-  const verdict = isBlind(seen) ? cannotSee(own) : judge({ all, leader, seen, well, mayFail, members, store });
+  const verdict = isBlind(seen)
+    ? cannotSee(own)
+    : judge({ all, leader, seen: { ...seen, quorums }, well, mayFail, members, store });
   const isOutside = !isBlind(seen) && !ids.includes(own.id);
   return {
     part,
@@ -127,8 +135,36 @@ export function viewOf(part: string, own: LogStatus, others: readonly LogStatus[
   };
 }
 
-function mayFailOf({ inSync, voters }: LogStatus, members: readonly MemberView[], well: number): number {
-  if (inSync === undefined) return howManyMayFail(well, voters.length);
+function hasQuorum({ quorums, voters }: LogStatus, well: readonly NodeId[]): boolean {
+  return quorums.length === 0 ? 2 * well.length > voters.length : quorums.every((system) => isQuorum(system, well));
+}
+
+/** What is left of a system in which these members are a quorum. */
+function among({ threshold, parts, weights }: QuorumSystem, well: readonly NodeId[]): QuorumSystem {
+  const isLeft = parts.map((part) => (isSystem(part) ? isQuorum(part, well) : well.includes(part)));
+  const left = parts.filter((_, at) => isLeft[at]).map((part) => (isSystem(part) ? among(part, well) : part));
+  return makeSystem(
+    threshold,
+    left,
+    weights.filter((_, at) => isLeft[at]),
+  );
+}
+
+function mayFailIn(system: QuorumSystem, well: readonly NodeId[]): number {
+  try {
+    return isQuorum(system, well) ? resilience(among(system, well)) : 0;
+  } catch {
+    return 0; // too complex to tell
+  }
+}
+
+function mayFailOf(
+  { inSync, voters, quorums }: LogStatus,
+  members: readonly MemberView[],
+  well: readonly NodeId[],
+): number {
+  if (quorums.length > 0) return Math.min(...quorums.map((system) => mayFailIn(system, well)));
+  if (inSync === undefined) return howManyMayFail(well.length, voters.length);
   const missing = members.filter(({ id, state }) => inSync.members.includes(id) && state !== 'well');
   return Math.max(inSync.mayFail - missing.length, 0);
 }
@@ -202,8 +238,8 @@ interface Findings extends Pick<ClusterView, 'leader' | 'mayFail' | 'members'> {
   readonly seen: LogStatus;
   readonly all: readonly LogStatus[];
   readonly store: StoreView | null;
-  /** How many voters are well. */
-  readonly well: number;
+  /** The voters that are well. */
+  readonly well: readonly NodeId[];
 }
 
 /** From this share of its limit on, a store is worth a warning: as in the alert `QuorateStoreNearlyFull`. */
@@ -211,9 +247,12 @@ const NEARLY_FULL = 0.8;
 
 function judge({ all, leader, seen, well, mayFail, members, store }: Findings): Verdict {
   const total = seen.voters.length;
-  if (seen.inSync === undefined && well < Math.floor(total / 2) + 1) {
-    const are = well === 1 ? 'is' : 'are';
-    return { level: 'down', verdict: `The cluster is down: only ${well} of ${total} voting members ${are} well.` };
+  if (seen.inSync === undefined && !hasQuorum(seen, well)) {
+    const are = well.length === 1 ? 'is' : 'are';
+    return {
+      level: 'down',
+      verdict: `The cluster is down: only ${well.length} of ${total} voting members ${are} well.`,
+    };
   }
   if (leader === null) return { level: 'down', verdict: 'The cluster is down: there is no leader.' };
   const left = mayFail === 1 ? '1 more member may fail' : `${mayFail} more members may fail`;

@@ -1,4 +1,5 @@
 import { isNodeId, type NodeId } from '../../base/core/node-id.js';
+import { isSystem } from '../../base/quorum/system.js';
 import type { LogStatus } from './cluster.js';
 import type { Json } from './to-json.js';
 
@@ -16,7 +17,8 @@ const idsOf = (value: unknown): NodeId[] => listOf(value).filter(isNodeId);
  */
 export function readLogStatus(parts: Json, part: string): LogStatus | null {
   const { status, version, awaySince, contents } = fieldsOf(fieldsOf(parts)[part]);
-  const { id, leader, members, learners, addresses, problems, joint, peers, inSync, mayFail } = fieldsOf(status);
+  const { id, leader, members, learners, addresses, problems, joint, peers, inSync, mayFail, quorums } =
+    fieldsOf(status);
   if (!isNodeId(id) || !Array.isArray(members)) return null;
   return {
     id,
@@ -33,6 +35,7 @@ export function readLogStatus(parts: Json, part: string): LogStatus | null {
     version: textOr(version, null),
     awaySince: new Map(Object.entries(fieldsOf(awaySince)).flatMap(readTime)),
     store: readStore(contents),
+    quorums: Object.values(fieldsOf(quorums)).filter(isSystem),
     isChanging: joint === true,
     ...(typeof mayFail === 'number' && { inSync: { members: idsOf(inSync), mayFail } }),
     peers: new Map(listOf(peers).flatMap(readPeer)),

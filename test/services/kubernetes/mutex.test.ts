@@ -203,3 +203,18 @@ it('tryLock does not repeat a write that was forbidden', async () => {
   a.once('POST', { answer: forbidden('create') });
   await expect(world.settled(a.mutex().tryLock())).rejects.toThrow('create');
 });
+
+it('reports once that tokens went back, after a restore of etcd', async () => {
+  const world = new World();
+  const a = world.pod('a');
+  const mutex = a.mutex();
+  const use = () => world.settled(mutex.run(() => {}));
+  await use();
+  const { lease, revision } = world.server;
+  await use();
+  expect(a.errors).toEqual([]);
+  Object.assign(world.server, { lease, revision });
+  await use();
+  await use();
+  expect(a.errors).toMatchObject([{ code: 'went-back' }]);
+});

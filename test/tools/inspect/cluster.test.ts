@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { and, choose, flexible, or, weighted } from '../../../src/entries/quorum.js';
 import { howManyMayFail, viewOf, type LogStatus } from '../../../src/tools/inspect/cluster.js';
 import { readLogStatus } from '../../../src/tools/inspect/log-status.js';
 
@@ -211,4 +212,17 @@ it('reads what is valid of the times, peers and sizes that a member sends', () =
     peers: new Map([['b', { lag: 0, getsSnapshot: false }]]),
     store: { keys: 3, bytes: 9, maxBytes: null },
   });
+});
+
+it.each([
+  ['all', choose(3, ...members), '', 'well', 0],
+  ['all', choose(3, ...members), 'c', 'down', 0],
+  ['any two', choose(2, ...members), '', 'well', 1],
+  ['any pair', or(and('a', 'b'), and('a', 'c'), and('b', 'c')), 'c', 'warning', 0],
+  ['a heavy member', weighted({ a: 3, b: 1, c: 1 }), '', 'well', 0],
+  ['a heavy member', weighted({ a: 3, b: 1, c: 1 }), 'bc', 'warning', 0],
+])('judges by quorums of %s, case %#', (_, phase2, missing, level, mayFail) => {
+  const problems = Array.from(missing, (member) => ({ member, reason: 'not-listening' }));
+  const own = says('a', 'a', { problems, quorums: flexible({ phase2 }) });
+  expect(viewOf('log', own, [])).toMatchObject({ level, mayFail });
 });

@@ -13,7 +13,7 @@ export class FakeOpenTelemetry {
   readonly errors: unknown[] = [];
   readonly recorded: (readonly [name: string, value: number, attributes: object])[] = [];
   readonly #provider = {};
-  #collect = (): void => {};
+  readonly #callbacks = new Map<string, () => void>();
   #active: Context = {};
 
   readonly api: UsedApi = {
@@ -25,11 +25,12 @@ export class FakeOpenTelemetry {
         createHistogram: (name: string) => ({
           record: (value: number, attributes: object) => this.recorded.push([name, value, attributes]),
         }),
-        addBatchObservableCallback: (read: (result: object) => void) => {
+        addBatchObservableCallback: (read: (result: object) => void, names: readonly string[]) => {
           const observe = (name: string, value: number, attributes: object) =>
-            this.recorded.push([name, value, attributes]);
-          this.#collect = () => read({ observe });
+            names.includes(name) && this.recorded.push([name, value, attributes]);
+          this.#callbacks.set(names.join(), () => read({ observe }));
         },
+        removeBatchObservableCallback: (_: unknown, names: readonly string[]) => this.#callbacks.delete(names.join()),
       }),
     },
     trace: {
@@ -75,6 +76,6 @@ export class FakeOpenTelemetry {
 
   /** As an exporter does. */
   collect(): void {
-    this.#collect();
+    for (const callback of this.#callbacks.values()) callback();
   }
 }

@@ -123,13 +123,15 @@ it('callSpans record the seconds and the error of a call that fails', async () =
   expect(telemetry.errors).toEqual(['sold out', error]);
 });
 
-it('exportMetrics gives every series of a metric, and skips metrics that were added later', () => {
+it('exportMetrics gives every series once, also of metrics that were added later', () => {
   const metrics = new Metrics();
   const add = (name: string) =>
     metrics.add(collector(() => [2, 3, 5], [counter(name, 'X.', ['n'], (all) => all.map((n) => [`${n}`, n]))]));
   add('x_total');
   exportMetrics(metrics, telemetry.api);
   add('y_total');
+  add('z_total');
   telemetry.collect();
-  expect(telemetry.recorded.slice(0, -2)).toEqual([2, 3, 5].map((n) => ['x_total', n, { n: `${n}` }]));
+  const series = ['x_total', 'y_total', 'z_total'].flatMap((name) => [2, 3, 5].map((n) => [name, n, { n: `${n}` }]));
+  expect(telemetry.recorded.slice(0, -2)).toEqual(series);
 });

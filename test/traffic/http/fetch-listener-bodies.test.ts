@@ -6,6 +6,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { deferred } from '../../../src/base/waiting/index.js';
 import { fetchListener, type FetchHandler } from '../../../src/entries/http/node.js';
 import { MAX_DRAINED_BYTES } from '../../../src/traffic/http/node/upload.js';
+import { catchWarnings } from '../../warnings.js';
 import { send, serveListener } from './serve-listener.js';
 
 /** Posts on the one connection of an agent. */
@@ -117,6 +118,17 @@ describe('behind a middleware that has read the body', () => {
     expect((await post(url, sent, headers)).status).toBe(500);
     expect(onError.mock.calls.join()).toMatch(/^Error: a middleware has read the body.*rawBody$/);
     expect(onError).toHaveBeenCalledOnce();
+  });
+
+  it.each([
+    ['9007199254740991', 0],
+    ['0.5', 0],
+    ['-9007199254740993', 1],
+  ])('the parsed number %s gets %i warnings of lost digits', async (number, count) => {
+    const warnings = catchWarnings();
+    const url = await behind({ body: [Number(number)] }, async (asked) => new Response(await asked.text()));
+    expect((await post(url, `[${number}]`, json)).status).toBe(200);
+    expect(warnings).toHaveLength(count);
   });
 
   it('a handler that does not need the body answers', async () => {

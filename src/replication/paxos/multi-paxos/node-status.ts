@@ -1,5 +1,6 @@
 import type { NodeId } from '../../../base/core/node-id.js';
 import { isQuorum } from '../../../base/quorum/decide.js';
+import type { FlexibleSystem } from '../../../base/quorum/pairs.js';
 import { idsOf } from '../../../io/driver/members.js';
 import type { HostStatus } from '../../log/log-host.js';
 import type { ProtocolStanding } from '../../log/problems.js';
@@ -7,7 +8,7 @@ import type { LogNodeStatus } from '../../log/replicated-log.js';
 import type { Ballot } from '../ballot.js';
 import type { MultiPaxosRole } from './commands.js';
 import { quorumsOf } from './context.js';
-import type { ResolvedMultiPaxosOptions } from './options.js';
+import { majorities, type ResolvedMultiPaxosOptions } from './options.js';
 import { currentMembership, type MultiPaxosState, type PeerState } from './state.js';
 import { isWaiting } from './too-large.js';
 import { lastIndex } from './vote-log.js';
@@ -25,6 +26,8 @@ export interface MultiPaxosNodeStatus extends LogNodeStatus {
   /** On leaders: the replication progress of each other member. */
   readonly peers: readonly MultiPaxosPeerStatus[];
   readonly queues: MultiPaxosQueues;
+  /** The quorums of the current voters. @defaultValue missing without the option `quorums` */
+  readonly quorums?: FlexibleSystem;
 }
 
 /** The queue sizes of a {@link MultiPaxosNode}. Each queue has a limit in the options. */
@@ -86,6 +89,12 @@ export function machineStatus(id: NodeId, state: MultiPaxosState, now: number): 
     snapshotIndex: log.snapshotIndex,
     peers: state.peers.map(peerStatus),
   };
+}
+
+/** The status field `quorums`. */
+export function ownQuorums(options: ResolvedMultiPaxosOptions, state: MultiPaxosState): Pick<MachineStatus, 'quorums'> {
+  const quorums = options.quorums === majorities ? null : quorumsOf(options, currentMembership(state).data);
+  return quorums === null ? {} : { quorums };
 }
 
 /** The facts from the machine's state that the host needs to explain why the log makes no progress. */

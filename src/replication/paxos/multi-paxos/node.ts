@@ -30,7 +30,7 @@ import { canReach } from './membership.js';
 import type { MultiPaxosMessage } from './messages.js';
 import { evidenceOf, noteApplied, replacedBy, Samples, sendersOf, takeCommitNote } from './node-evidence.js';
 import { resolveNodeOptions, type MultiPaxosNodeOptions, type ResolvedNodeOptions } from './node-options.js';
-import { machineStatus, standing, type MultiPaxosNodeStatus } from './node-status.js';
+import { machineStatus, ownQuorums, standing, type MultiPaxosNodeStatus } from './node-status.js';
 import { parseMultiPaxosMessage } from './parse.js';
 import { decodeEntry, encodeRecords, snapshotHeader } from './record-codec.js';
 import { currentMembership, type MultiPaxosState } from './state.js';
@@ -200,7 +200,8 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
   status(): MultiPaxosNodeStatus {
     const state = this.#state;
     const { paxos, clock } = this.#options;
-    return this.#host.status(machineStatus(paxos.id, state, clock.now()), {
+    const own = { ...machineStatus(paxos.id, state, clock.now()), ...ownQuorums(paxos, state) };
+    return this.#host.status(own, {
       openBytes: state.openBytes,
       unappliedEntries: state.chosenIndex - this.#host.log.index,
       logBytes: state.log.bytes,

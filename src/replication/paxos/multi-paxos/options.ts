@@ -38,7 +38,7 @@ export function resolveOptions(options: MultiPaxosOptions): ResolvedMultiPaxosOp
 }
 
 /** Any two majorities intersect, so this skips the check of `flexible`, which would enlarge the machine's bundle. */
-function majorities(voters: readonly NodeId[]): FlexibleSystem {
+export function majorities(voters: readonly NodeId[]): FlexibleSystem {
   const system = majority(voters);
   return { phase1: system, phase2: system };
 }

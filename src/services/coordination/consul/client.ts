@@ -71,6 +71,7 @@ export class ConsulClient {
   readonly #waits: EngineCalls;
   readonly #common = new Lane(16);
   readonly #deletions = new Lane(8);
+  #hidesKeys = false;
 
   constructor(options: ConsulSettings) {
     const { endpoints, callTimeoutMs, clock } = options;
@@ -116,6 +117,7 @@ export class ConsulClient {
       const url = `${endpoint}/v1/${path}`;
       try {
         const response = await fetch(url, { method, headers, signal, ...(body && { body: JSON.stringify(body) }) });
+        if (/^(kv|txn)/.test(path)) this.#noteHiddenKeys(response);
         return readAnswer(request, await readAnswerText(response), response, url);
       } catch (error) {
         throw networkError('Consul', url, error, signal);
@@ -127,6 +129,14 @@ export class ConsulClient {
         return withAnySignal([signal, silence], (either) => send(endpoint, either));
       }),
     );
+  }
+
+  /** Newer versions of Consul say so; 1.7 does not. */
+  #noteHiddenKeys({ headers }: Response): void {
+    if (this.#hidesKeys || headers.get('x-consul-results-filtered-by-acls') !== 'true') return;
+    this.#hidesKeys = true;
+    const found = 'Consul leaves out keys that the token may not read, so listings, watches and locks miss them';
+    this.#options.warn(new QuorateError('unauthorized', `${found}; deny nothing below the prefix`));
   }
 
   /** Rejects calls under way, and later ones. */

@@ -4,6 +4,7 @@ import { unavailableError } from '../../../io/client/errors.js';
 import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../engine.js';
 import type { Entry } from '../entry.js';
 import { conflictError, notHeldError } from '../errors.js';
+import { Revisions } from '../revisions.js';
 import { USUAL_CAPS, type Guard, type Listing, type StoreCapabilities } from '../store.js';
 import { ConsulClient, type ConsulSettings } from './client.js';
 import { chooseKeys } from './choose-keys.js';
@@ -41,6 +42,7 @@ export class ConsulEngine implements StoreEngine {
   readonly #reader: Reader;
   readonly #waits: Waits;
   readonly #sessions: Sessions;
+  readonly #revisions: Revisions;
 
   private constructor(client: ConsulClient, keys: Keys, settings: ConsulSettings) {
     this.clock = settings.clock;
@@ -50,6 +52,7 @@ export class ConsulEngine implements StoreEngine {
     this.#reader = new Reader(client, keys);
     this.#waits = new Waits(this.#reader, settings.clock);
     this.#sessions = new Sessions(client, settings);
+    this.#revisions = new Revisions(this.name, settings.report);
   }
 
   /** Asks Consul only if the prefix can be stored in two ways. */
@@ -107,7 +110,7 @@ export class ConsulEngine implements StoreEngine {
       ...this.#conditions(key, conditions),
       this.#step(key, { Verb: 'delete' }), // else the key would stay with the session that it has
       this.#step(key, write),
-    ]);
+    ]).then(this.#revisions.expect());
   }
 
   async delete(key: string, conditions: WriteConditions, signal?: AbortSignal): Promise<boolean> {

@@ -1,4 +1,4 @@
-import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
+import { isQuorateError } from '../../../base/core/errors.js';
 import { linkAbort, onAbort } from '../../../base/waiting/index.js';
 import { EngineCalls } from '../../../io/client/engine-calls.js';
 import { unavailableError } from '../../../io/client/errors.js';
@@ -6,6 +6,7 @@ import type { User } from '../checks.js';
 import { Endpoints } from '../requests/endpoints.js';
 import { isInBrowser, networkError, readAnswerText, readLines } from '../requests/fetch.js';
 import type { HttpSettings } from '../requests/settings.js';
+import { Revisions } from '../revisions.js';
 import { readAnswer, type Header } from './answers.js';
 
 /** The settings of a store on etcd. */
@@ -48,8 +49,7 @@ type Read<Result> = (response: Response, url: string, endpoint: string) => Promi
 export class EtcdClient {
   /** The id of the cluster that last answered about keys. */
   cluster: string | undefined;
-  /** The highest revision in these answers. */
-  #highest = 0n;
+  readonly #revisions: Revisions;
   readonly #options: EtcdSettings;
   readonly #endpoints: Endpoints;
   readonly #calls: EngineCalls;
@@ -59,6 +59,7 @@ export class EtcdClient {
   constructor(options: EtcdSettings) {
     const { endpoints, callTimeoutMs: timeoutMs, clock } = options;
     this.#options = options;
+    this.#revisions = new Revisions('etcd', options.report);
     this.#endpoints = new Endpoints(endpoints);
     this.#calls = new EngineCalls({ engine: 'etcd', clock, timeoutMs });
   }
@@ -75,26 +76,18 @@ export class EtcdClient {
 
   #call<Answer, Result>(request: EtcdRequest<Answer, Result>, isRepeatable: boolean): Promise<Result> {
     const { path, body } = request;
-    const seen = this.#highest;
+    const see = this.#revisions.expect();
     const decode = (answer: Answer): Result => {
-      if (path.startsWith('kv/')) this.#learn((answer as { readonly header: Header }).header, seen); // others may be behind
+      if (path.startsWith('kv/')) {
+        const { header } = answer as { readonly header: Header }; // those of other paths may be behind
+        see(BigInt(header.revision ?? 0));
+        this.cluster = header.cluster_id;
+      }
       return request.decode(answer);
     };
     return this.#calls.run(request.signal, (signal) =>
       this.#authorized({ path, body, signal, isRepeatable }, readWhole(decode)),
     );
-  }
-
-  /** @param seen - the highest revision from before the request was sent */
-  #learn({ cluster_id: cluster, revision: text = '0' }: Header, seen: bigint): void {
-    const revision = BigInt(text);
-    const wentBack = revision < seen && seen <= this.#highest; // unless another answer has shown it meanwhile
-    if (wentBack) {
-      const lost = `etcd went back from revision ${seen} to ${revision}, so tokens and ids may repeat`;
-      this.#options.report(new QuorateError('went-back', `${lost}; create a new Fence, and check for duplicate ids`));
-    }
-    if (wentBack || revision > this.#highest) this.#highest = revision;
-    this.cluster = cluster;
   }
 
   /** Opens a stream of answers, which lasts until the signal aborts or its server falls silent, and resolves when the first one is there. */

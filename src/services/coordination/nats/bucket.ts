@@ -43,7 +43,7 @@ export interface BucketOptions {
 const NANOS_PER_MS = 1_000_000;
 
 /** Whether it is a cluster before 2.9.21, which takes several writes that expect one sequence at the same moment, but not two with one id. */
-function missesRaces(server: ServerInfo | undefined): boolean {
+export function missesRaces(server: ServerInfo | undefined): boolean {
   return server?.cluster !== undefined && /^2\.9\.(1?\d|20)\b/.test(server.version);
 }
 

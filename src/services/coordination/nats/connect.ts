@@ -5,6 +5,7 @@ import { warn } from '../../../base/core/report.js';
 import { checkServerOptions, type ServerSettings } from '../../../io/client/settings.js';
 import { SERVER_KEYS, startStore, type ServerStoreOptions } from '../server.js';
 import type { CoordinationStore } from '../store.js';
+import { missesRaces } from './bucket.js';
 import { NatsLink, type NatsLinkOptions } from './connection.js';
 import { dial } from './dial.js';
 import { NatsEngine } from './engine.js';
@@ -84,6 +85,7 @@ export async function connectNats(options: NatsOptions): Promise<CoordinationSto
     replicas,
     pollMs,
     maxPayloadBytes,
+    missesRaces: missesRaces(connection.info),
     warn: unsafe,
   });
   return startStore(engine, options, async () => {

@@ -26,6 +26,8 @@ export interface NatsEngineOptions extends ServerSettings {
   readonly pollMs: number;
   /** What the server takes in one message. */
   readonly maxPayloadBytes: number;
+  /** Whether the servers may let two racing writes to a replicated key pass. */
+  readonly missesRaces?: boolean;
   /** Gets settings of buckets that put their data at risk. */
   readonly warn: (message: string) => void;
 }
@@ -92,6 +94,10 @@ export class NatsEngine implements StoreEngine {
     const maxValueBytes = Math.min(MAX_VALUE_BYTES, bytes - Math.min(HEADER_BYTES, Math.ceil(bytes / 2)));
     this.caps = { ...this.caps, maxValueBytes };
     this.#warnOfRisks(state.config, this.#options.replicas);
+    if (this.#options.missesRaces && state.config.num_replicas > 1)
+      this.#options.warn(
+        'with replicas, NATS before 2.9.21 can let a write with ifRevision replace a simultaneous write without it; upgrade NATS',
+      );
   }
 
   #warnOfRisks(config: StreamConfig, replicas: number): void {

@@ -52,6 +52,12 @@ export async function connectRedis(options: RedisOptions): Promise<CoordinationS
   });
   return startStore(engine, options, async () => {
     await engine.look();
+    if (await engine.isReplica())
+      warn(
+        options,
+        'unsafe-setting',
+        'this Redis is a replica, so reads and watches may get old data; connect to the primary',
+      );
     const policy = await engine.evictionPolicy();
     if (policy === null) return;
     const what = `Redis has maxmemory-policy ${policy}, so it throws away locks and entries when it is full`;

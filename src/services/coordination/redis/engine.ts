@@ -71,6 +71,12 @@ export class RedisEngine implements StoreEngine {
     return this.#calls.run(undefined, (until) => this.#connections.evictionPolicy(until));
   }
 
+  async isReplica(): Promise<boolean> {
+    return /^role:slave/m.test(
+      await this.#calls.run(undefined, (until) => this.#connections.info('replication', until)),
+    );
+  }
+
   async openSession(ttlMs: number, signal?: AbortSignal): Promise<EngineSession> {
     const id = newIdentity();
     const ttl = `${Math.ceil(ttlMs)}`;

@@ -8,6 +8,7 @@ import { unlessAway } from '../background.js';
 import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../engine.js';
 import type { Entry } from '../entry.js';
 import { conflictError, notHeldError, SessionLostError } from '../errors.js';
+import { Revisions } from '../revisions.js';
 import { USUAL_CAPS, type Listing, type StoreCapabilities } from '../store.js';
 import { Connection, type ConnectionOptions } from './connection.js';
 import { isDisposable } from './empty-folders.js';
@@ -70,6 +71,7 @@ export class ZooKeeperEngine implements StoreEngine {
   };
   readonly #owners = new Map<string, Connection>();
   readonly #predecessors = new Predecessors();
+  readonly #revisions: Revisions;
   #connection: Connection;
   #cluster: string | undefined;
 
@@ -78,6 +80,7 @@ export class ZooKeeperEngine implements StoreEngine {
     this.#options = options;
     this.clock = clock;
     this.#paths = paths;
+    this.#revisions = new Revisions(this.name, options.report);
     this.#access = user === null ? library.ACL.OPEN_ACL_UNSAFE : library.ACL.CREATOR_ALL_ACL;
     this.#calls = new EngineCalls({ engine: this.name, clock, timeoutMs: callTimeoutMs });
     this.#connection = this.#connect();
@@ -214,7 +217,8 @@ export class ZooKeeperEngine implements StoreEngine {
         .setData(this.#paths.folder(key), EMPTY, -1);
     };
     const write = { ...conditions, key, isDeletion: false, add };
-    return (await this.#run(given, (nodes) => this.#write(nodes, write), owner))!;
+    const see = this.#revisions.expect();
+    return see((await this.#run(given, (nodes) => this.#write(nodes, write), owner))!);
   }
 
   async delete(key: string, conditions: WriteConditions, given?: AbortSignal): Promise<boolean> {

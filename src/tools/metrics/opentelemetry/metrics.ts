@@ -7,19 +7,20 @@ interface Instrument {
   readonly addCallback: unknown;
 }
 
+type Described = Omit<MetricFamily, 'samples'>;
+type Read = (result: { observe(instrument: Instrument, value: number, attributes: Attributes): void }) => void;
+
 interface Meter {
   createObservableGauge(name: string, options: object): Instrument;
   createObservableCounter(name: string, options: object): Instrument;
-  addBatchObservableCallback(
-    read: (result: { observe(instrument: Instrument, value: number, attributes: Attributes): void }) => void,
-    instruments: readonly Instrument[],
-  ): void;
+  addBatchObservableCallback(read: Read, instruments: readonly Instrument[]): void;
+  removeBatchObservableCallback(read: Read, instruments: readonly Instrument[]): void;
 }
 
 /**
  * Exports all metrics to OpenTelemetry, under their Prometheus names. The OpenTelemetry API does not accept aggregated
- * histograms, so each histogram becomes counters that end in `_bucket`, `_sum` and `_count`. Call it once, after you
- * have added all collectors and the SDK has started.
+ * histograms, so each histogram becomes counters that end in `_bucket`, `_sum` and `_count`. Call it once, after the
+ * SDK has started. Collectors that you add later are exported too.
  *
  * @throws InvalidOptionError
  */
@@ -27,27 +28,31 @@ export function exportMetrics(metrics: Metrics, api: OpenTelemetryApi, options?:
   checkOptionKeys('exportMetrics', options, 'log onWarning');
   const meter = checkOpenTelemetry(api, 'metrics', options).metrics.getMeter('quorate') as Meter;
   const instruments = new Map<string, Instrument>();
-  const add = (name: string, { type, help: description }: MetricFamily): void => {
+  const add = (name: string, { type, help: description }: Described): void => {
     const unit = /_seconds(_|$)/.test(name) ? 's' : /_bytes(_|$)/.test(name) ? 'By' : '1';
     const create = type === 'gauge' ? 'createObservableGauge' : 'createObservableCounter';
     if (!instruments.has(name)) instruments.set(name, meter[create](name, { description, unit }));
   };
-  for (const family of metrics.collect()) for (const name of namesOf(family)) add(name, family);
-  meter.addBatchObservableCallback(
-    (result) => {
-      for (const { name, samples } of metrics.collect()) {
-        for (const sample of samples) {
-          for (const [part, value, labels] of seriesOf(name, sample)) {
-            const instrument = instruments.get(part);
-            if (instrument !== undefined) result.observe(instrument, value, labels);
-          }
+  const read: Read = (result) => {
+    for (const { name, samples } of metrics.collect()) {
+      for (const sample of samples) {
+        for (const [part, value, labels] of seriesOf(name, sample)) {
+          const instrument = instruments.get(part);
+          if (instrument !== undefined) result.observe(instrument, value, labels);
         }
       }
-    },
-    [...instruments.values()],
-  );
+    }
+  };
+  metrics.follow((families) => {
+    const before = [...instruments.values()];
+    for (const family of families.values()) for (const name of namesOf(family)) add(name, family);
+    if (instruments.size === before.length) return;
+    // A callback may observe only the instruments that it was added with.
+    if (before.length > 0) meter.removeBatchObservableCallback(read, before);
+    meter.addBatchObservableCallback(read, [...instruments.values()]);
+  });
 }
 
-function namesOf({ type, name }: MetricFamily): readonly string[] {
+function namesOf({ type, name }: Described): readonly string[] {
   return type === 'histogram' ? [`${name}_bucket`, `${name}_sum`, `${name}_count`] : [name];
 }

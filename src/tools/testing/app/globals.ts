@@ -27,6 +27,7 @@ export function simulateGlobals(world: AppWorld): Cancel {
   if (worlds.push(world) === 1) {
     replaceTimers();
     replaceClocks();
+    replaceDateFormats();
     replaceRandomness();
     detectRealIo(replacements);
     syncBuiltinESMExports();
@@ -103,6 +104,22 @@ function replaceClocks(): void {
     apply: (Real) => new Real(Real.now()).toString(),
   });
   replacements.set(globalThis, 'Date', date);
+}
+
+/** Without a date, they read the real clock. */
+function replaceDateFormats(): void {
+  const { prototype } = Intl.DateTimeFormat;
+  const format = Object.getOwnPropertyDescriptor(prototype, 'format');
+  if (format?.get === undefined) return; // fake timers have their own, which ask their clock
+  const dated = (real: PlatformFunction): PlatformFunction =>
+    new Proxy(real, { apply: (_, self, [date = Date.now()]: unknown[]) => real.call(self, date) });
+  replacements.set(prototype, 'formatToParts', dated(Reflect.get(prototype, 'formatToParts') as PlatformFunction));
+  Object.defineProperty(prototype, 'format', {
+    get(this: object) {
+      return dated(format.get!.call(this) as PlatformFunction);
+    },
+  });
+  replacements.onUndo(() => Object.defineProperty(prototype, 'format', format));
 }
 
 function replaceRandomness(): void {

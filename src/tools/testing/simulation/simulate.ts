@@ -2,6 +2,7 @@ import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { checkList, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { nextRandom, seedRandom } from '../../../base/core/random.js';
+import { warn } from '../../../base/core/report.js';
 import type { ClusterModel } from '../cluster-model.js';
 import { show } from '../compare.js';
 import { nemesis, type NemesisWeights, type TimedFault } from './faults.js';
@@ -173,6 +174,10 @@ function settingsOf(options: SimulateOptions): Settings {
     Object.fromEntries(data.filter(([, value]) => typeof value !== 'function')),
     KEYS as never,
   );
+  for (const [name, rules] of data) {
+    if ((name === 'eventually' || name === 'properties') && rules !== undefined)
+      warn({}, 'invalid-option', `simulate does not check ${name}; use always or healed, or run exploreMachines`);
+  }
   const positive = { min: 0, integer: false };
   const nodes = checkList('nodes', options.nodes, 'node ids');
   if (nodes.length === 0) throw new InvalidOptionError('nodes', nodes, 'a list of at least one node id');

@@ -1,5 +1,6 @@
 import type { IncomingMessage } from 'node:http';
 import { isBytes } from '../../../base/core/bytes.js';
+import { warn } from '../../../base/core/report.js';
 
 /** What body parsers add to a request. */
 interface ParsedRequest extends IncomingMessage {
@@ -10,6 +11,7 @@ interface ParsedRequest extends IncomingMessage {
   readonly _body?: boolean;
 }
 
+const REMEDY = 'mount the listener before the body parser, or keep the bytes as request.rawBody';
 const JSON_TYPE = /^[^;]*[/+]json\s*(;|$)/i;
 const FORM_TYPE = /^application\/x-www-form-urlencoded\s*(;|$)/i;
 
@@ -28,9 +30,8 @@ export function restoreBody(incoming: ParsedRequest, headers: Headers): Uint8Arr
   if (bytes === undefined) {
     const text = textOf(incoming, type, plainLength);
     if (text === undefined) {
-      const remedy = 'mount the listener before the body parser, or keep the bytes as request.rawBody';
       throw new Error(
-        `a middleware has read the body of the request, and it cannot be rebuilt from request.body; ${remedy}`,
+        `a middleware has read the body of the request, and it cannot be rebuilt from request.body; ${REMEDY}`,
       );
     }
     bytes = Buffer.from(text);
@@ -67,12 +68,15 @@ function isJson(text: string): boolean {
 
 /** Nothing for a number such as 1e999, which would become null. */
 function jsonOf(body: unknown): string | undefined {
-  let isExact = true;
+  let largest = 0;
   const text = JSON.stringify(body, (_, value: unknown) => {
-    if (typeof value === 'number' && !Number.isFinite(value)) isExact = false;
+    if (typeof value === 'number') largest = Math.max(largest, Math.abs(value));
     return value;
   }) as string | undefined;
-  return isExact ? text : undefined;
+  if (!Number.isFinite(largest)) return undefined;
+  if (largest > Number.MAX_SAFE_INTEGER)
+    warn({}, 'unsafe-setting', `a body parser has read a number beyond 2^53, and may have rounded it; ${REMEDY}`);
+  return text;
 }
 
 /** Nothing for nested fields, whose names can be written in several ways. */

@@ -119,6 +119,12 @@ describe('a node of Multi-Paxos', () => {
     await expect(startCluster({ quorums: () => strangers })).rejects.toMatchObject({ code: 'invalid-option' });
   });
 
+  it('shows the quorums that it was given in its status', async () => {
+    const quorums = flexible({ phase2: choose(3, 'a', 'b', 'c') });
+    const { node } = await (await startCluster({ quorums: () => quorums })).leader();
+    expect(node.status()).toMatchObject({ quorums });
+  });
+
   it('refuses what does not fit into a message', async () => {
     const cluster = await startCluster({ maxOpenBytes: 1000 });
     const { node } = await cluster.leader();

@@ -61,3 +61,27 @@ it('does not take the keys for deleted when the token loses its right to read th
   await expect(store.list('a/')).rejects.toMatchObject({ code: 'unauthorized' });
   await expect(store.list('a/', { limit: 1 })).rejects.toMatchObject({ code: 'unauthorized' });
 });
+
+it('reports once that a policy hides keys, if Consul says so', async () => {
+  const headers = new Headers({ 'x-consul-index': '1' });
+  const errors: unknown[] = [];
+  const fetch = async (): Promise<Response> => new Response('', { status: 404, headers });
+  await using store = await connectConsul({ fetch, onError: (error) => void errors.push(error) });
+  await store.list('a/');
+  expect(errors).toEqual([]);
+  headers.set('X-Consul-Results-Filtered-By-ACLs', 'true');
+  for (const prefix of ['a/', 'b/', 'c/']) await store.list(prefix);
+  expect(errors).toMatchObject([{ code: 'unauthorized' }]);
+});
+
+it('reports each restore that sets revisions back once', async () => {
+  const revisions = [7, 9, 4, 5, 6, 2];
+  const errors: string[] = [];
+  const fetch = async (url: string): Promise<Response> =>
+    url.endsWith('txn')
+      ? Response.json({ Results: [{ KV: { ModifyIndex: revisions.shift() } }] })
+      : new Response('', { status: 404, headers: { 'x-consul-index': '1' } });
+  await using store = await connectConsul({ fetch, onError: (error) => void errors.push(String(error)) });
+  while (revisions.length > 0) await store.put('a', '');
+  expect(errors).toEqual([expect.stringContaining('revision 9 to 4'), expect.stringContaining('revision 6 to 2')]);
+});

@@ -313,3 +313,13 @@ it('a long list goes on when its first thousand keys are gone', async () => {
   stream.messages.splice(0, 1000);
   expect(await keysOf(store, 'q/', 50)).toEqual(['q/3000', 'q/3001', 'q/3002']);
 });
+
+it.each([
+  [3, true, 1],
+  [1, true, 0],
+  [3, false, 0],
+])('%i replicas on servers that miss races (%s) give %i warnings', async (replicas, missesRaces, count) => {
+  const warn = vi.fn();
+  await open({ replicas, missesRaces, warn });
+  expect(warn).toHaveBeenCalledTimes(count);
+});

@@ -2,8 +2,9 @@ import { describe, expect, it } from 'vitest';
 import { pauseInBackground } from '../../../../src/base/waiting/index.js';
 import { LeastOutstanding } from '../../../../src/entries/balancer.js';
 import { followEndpoints } from '../../../../src/entries/balancer/layers.js';
-import { Registry } from '../../../../src/entries/coordination.js';
+import { memoryStore, Registry } from '../../../../src/entries/coordination.js';
 import type { Endpoint } from '../../../../src/entries/health.js';
+import { catchWarnings } from '../../../warnings.js';
 import { Owners } from '../owners.js';
 
 /** The lists that a source has yielded. */
@@ -272,4 +273,18 @@ it('a registration comes back after each outage', async () => {
     await owners.clock.run(3000);
     expect(await count()).toBe(1);
   }
+});
+
+it.each([
+  ['0.0.0.0:80', 1],
+  ['[::]:80', 1],
+  [':::80', 1],
+  ['http://0.0.0.0', 1],
+  ['10.0.0.0:80', 0],
+  ['[::1]:80', 0],
+])('the address %s is registered with %i warnings', async (address, count) => {
+  const warnings = catchWarnings();
+  await using store = memoryStore();
+  await (await new Registry(store).register('api', { address })).deregister();
+  expect(warnings).toHaveLength(count);
 });

@@ -51,6 +51,15 @@ describe.runIf(isInstalled('redis'))('access to Redis', () => {
     expect(await store.get('a')).toBeNull();
   });
 
+  it('warns of a replica, and not of its primary', async () => {
+    const primary = await start();
+    const replica = await start(`replicaof 127.0.0.1 ${primary.port}`);
+    const lines: string[] = [];
+    for (const { port } of [primary, replica])
+      await (await connectRedis({ url: `redis://127.0.0.1:${port}`, log: (_, line) => void lines.push(line) })).close();
+    expect(lines).toEqual([expect.stringContaining('is a replica')]);
+  });
+
   it('warns of a server that would evict its keys', async () => {
     const { port } = await start('maxmemory 100mb', 'maxmemory-policy allkeys-lru');
     const lines: unknown[] = [];

@@ -133,13 +133,16 @@ describe.runIf(isInstalled('zookeeper'))('a store on ZooKeeper', () => {
 
   it('goes on when the server has lost its data, and refuses sessions that have seen more', async () => {
     const servers = `127.0.0.1:${server.port}`;
-    const store = await connectZooKeeper({ servers, root: '/lost/data', callTimeoutMs: 3000 });
+    const errors: unknown[] = [];
+    const onError = (error: unknown): void => void errors.push(error);
+    const store = await connectZooKeeper({ servers, root: '/lost/data', callTimeoutMs: 3000, onError });
     stores.push(store);
-    await store.put('a', '1');
+    for (let n = 0; n < 30; n++) await store.put('a', '1');
     await rm(`${server.folder}/version-2`, { recursive: true });
     await server.restart();
     await until(async () => (await store.put('b', '2')) > 0n);
     expect((await store.list('')).entries.map(({ key }) => key)).toEqual(['b']);
+    expect(errors).toContainEqual(expect.objectContaining({ code: 'went-back' }));
   });
 });
 

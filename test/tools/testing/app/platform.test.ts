@@ -114,3 +114,13 @@ it('real I/O in a handler ends the wait of a client', async () => {
   expect(failure).toMatchObject({ code: 'closed' });
   expect(warnings).toContainEqual(expect.stringContaining('because a failed: a uses real I/O'));
 });
+
+it('Intl.DateTimeFormat reads the virtual clock, unless it gets a date', async () => {
+  const years = new Intl.DateTimeFormat('en', { year: 'numeric', timeZone: 'UTC' });
+  const read = () => [years.format(), years.formatToParts()[0]!.value, years.format(0)];
+  const real = read();
+  const world = await openTestApp(one);
+  const virtual = read();
+  await world.close();
+  expect([virtual, read()]).toEqual([['2025', '2025', '1970'], real]);
+});

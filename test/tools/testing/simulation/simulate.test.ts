@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { NOTHING } from '../../../../src/entries/core.js';
 import {
+  always,
   calmConditions,
   simulate,
   SimulationError,
@@ -8,6 +9,7 @@ import {
   type SimulateOptions,
   type TimedFault,
 } from '../../../../src/entries/testing.js';
+import { catchWarnings } from '../../../warnings.js';
 
 type Options = SimulateOptions & ClusterModel<never, bigint, never, bigint, { restored: bigint[] }>;
 
@@ -96,3 +98,14 @@ it('reports the events before a failure, also those with a bigint', () => {
   const { recent } = failureOf(() => simulate({ ...model, nodes: ['a'], always: { never: () => false } }));
   expect(recent).toBe('0.000 a {"type":"start"}\n0.000 a {"type":"command","command":"0"}');
 });
+
+it.each([{ eventually: { never: () => false } }, { properties: [always('never', () => false)] }])(
+  'warns of rules that only the explorer checks: %j',
+  (rules) => {
+    const warnings = catchWarnings();
+    simulate({ ...model, ...rules });
+    expect(warnings).toMatchObject([
+      { message: expect.stringContaining(`not check ${Object.keys(rules).join()}`) as string },
+    ]);
+  },
+);
