@@ -1,4 +1,5 @@
 import type { Clock } from '../../base/core/clock.js';
+import { isQuorateError } from '../../base/core/errors.js';
 import { checkNumber, checkOptions } from '../../base/core/options.js';
 import { reporter, type Report, type ReportOptions } from '../../base/core/report.js';
 import { checkClock } from '../../base/core/system.js';
@@ -20,7 +21,7 @@ export interface ServerSettings {
   /** `null`: as the address says. */
   readonly tls: EngineTls | null;
   readonly random?: (() => number) | undefined;
-  /** Gets what the driver says outside of calls. Reports once a minute at most. */
+  /** Gets what the driver says outside of calls. Reports once a minute at most, but lost data each time. */
   readonly report: Report;
 }
 
@@ -28,7 +29,9 @@ export interface ServerSettings {
 export function checkServerOptions(options: ServerOptions): ServerSettings {
   const { callTimeoutMs = 5000, random } = checkOptions('options', options);
   const clock = checkClock(options.clock);
-  const report = whenLasting(clock, reporter(options, 'a connection to the store failed'), 0);
+  const always = reporter(options, 'a connection to the store failed');
+  const seldom = whenLasting(clock, always, 0);
+  const report: Report = (error) => (isQuorateError(error, 'went-back') ? always : seldom)(error);
   checkNumber('callTimeoutMs', callTimeoutMs, { min: 1 });
   return { clock, callTimeoutMs, tls: checkEngineTls(options.tls), random, report };
 }

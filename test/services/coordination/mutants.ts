@@ -253,8 +253,8 @@ export const coordinationMutants: readonly Mutant[] = [
     name: 'labels tokens with the first cluster of etcd that it has met',
     suite: 'test/services/coordination/etcd/answers.test.ts',
     file: 'services/coordination/etcd/client.ts',
-    find: 'this.cluster = cluster;',
-    replace: 'this.cluster ??= cluster;',
+    find: 'this.cluster = header.cluster_id;',
+    replace: 'this.cluster ??= header.cluster_id;',
   },
   {
     name: 'goes on with a watch in the history of another etcd',

@@ -1,0 +1,11 @@
+import { expect, it } from 'vitest';
+import { QuorateError } from '../../../src/base/core/errors.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { checkServerOptions } from '../../../src/io/client/settings.js';
+
+it('a broken connection does not hide the lost data that follows it', () => {
+  const errors: unknown[] = [];
+  const { report } = checkServerOptions({ clock: new VirtualClock(), onError: (error) => void errors.push(error) });
+  for (const code of ['unavailable', 'unavailable', 'went-back'] as const) report(new QuorateError(code, ''));
+  expect(errors).toMatchObject([{ code: 'unavailable' }, { code: 'went-back' }]);
+});
