@@ -27,6 +27,17 @@ export function choosePort(
   return named(before?.name) ?? numbered(before?.number) ?? onlyOf(tcp) ?? onlyOf(ports);
 }
 
+/** The number of the chosen port in one slice. A renamed port reaches the slices one at a time, so its number counts too. */
+export function numberIn(
+  ports: readonly Port[],
+  wanted: string | number | undefined,
+  chosen: Port,
+): number | undefined {
+  const named = ports.find(({ name }) => name === chosen.name);
+  if (named !== undefined || typeof wanted === 'string') return named?.number;
+  return ports.find(({ number, isTcp }) => number === chosen.number && isTcp === chosen.isTcp)?.number;
+}
+
 /** Why {@link choosePort} found none, and the remedy. */
 export function portFault(ports: readonly Port[], wanted: string | number | undefined): string {
   const names = [...new Set(ports.map(({ name }) => name))].sort();

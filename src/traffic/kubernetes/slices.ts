@@ -3,7 +3,7 @@ import { describeValue, MalformedError, QuorateError } from '../../base/core/err
 import type { Endpoint } from '../health/endpoint.js';
 import { fieldsOf, type Fields } from './answers.js';
 import type { Copy } from './list-watch.js';
-import { choosePort, portFault, type Port } from './ports.js';
+import { choosePort, numberIn, portFault, type Port } from './ports.js';
 
 /** Which servers are wanted of a Service. */
 export interface Wanted {
@@ -90,8 +90,7 @@ export class Slices implements Copy {
     if (ports.length === 0 && typeof wanted === 'number') return { servers: serversOf(slices, () => wanted), faults };
     const port = choosePort(ports, wanted, before);
     if (port === undefined) return { servers: undefined, faults: [...faults, portFault(ports, wanted)] };
-    const numberIn = (slice: Slice): number | undefined => slice.ports.find(({ name }) => name === port.name)?.number;
-    return { servers: serversOf(slices, numberIn), faults, port };
+    return { servers: serversOf(slices, (slice) => numberIn(slice.ports, wanted, port)), faults, port };
   }
 }
 

@@ -116,6 +116,15 @@ describe('the port', () => {
     expect([nodes(), errors]).toEqual([['10.0.0.2:8080'], []]);
   });
 
+  it('keeps all pods while it is renamed in one slice after the other', async () => {
+    const named = (port: string) => [1, 2, 3].map((n) => withPorts(`s${n}`, [`10.0.0.${n}`], { [port]: 80 }));
+    const { api, nodes } = await follow(named('web'));
+    for (const renamed of named('http')) {
+      await api.emit('MODIFIED', renamed);
+      expect(nodes()).toEqual(['10.0.0.1:80', '10.0.0.2:80', '10.0.0.3:80']);
+    }
+  });
+
   const udp = { name: 'dns', port: 53, protocol: 'UDP' };
   it.each([
     ['the only one of TCP', [udp, { name: 'http', port: 80, protocol: 'TCP' }], undefined, 80],
