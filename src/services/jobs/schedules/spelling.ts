@@ -1,18 +1,16 @@
 /** Times that mean one thing to their writer and another here. Only new definitions are checked: stored ones run on. */
-import { InvalidOptionError } from '../../../base/core/errors.js';
+import { describeValue, InvalidOptionError } from '../../../base/core/errors.js';
 import { warn, type LogOptions } from '../../../base/core/report.js';
-import type { When } from './timing.js';
+import { isZone, type When } from './timing.js';
 
 /** What BullMQ, pg-boss, node-cron and Kubernetes call the option `zone`. */
 const ZONE_ALIASES = ['tz', 'timezone', 'timeZone'];
 
 /** Abbreviations that the platform reads as a far-away zone, each with the zone that people mean. */
 const MISREAD_ZONES: Readonly<Record<string, string>> = {
-  ACT: 'Australia/Sydney',
   ART: 'America/Buenos_Aires',
   AST: 'America/Halifax',
   BST: 'Europe/London',
-  ECT: 'America/Guayaquil',
   NST: 'America/St_Johns',
   SST: 'Pacific/Pago_Pago',
 };
@@ -21,15 +19,22 @@ const MISREAD_ZONES: Readonly<Record<string, string>> = {
 const UNCLEAR_ZONES: readonly (readonly [RegExp, string])[] = [
   [/^[EM]ST$/i, 'has no summer time'],
   [/^CST$/i, 'is read as America/Chicago'],
+  [/^ACT$/i, 'is read as Australia/Darwin'],
+  [/^ECT$/i, 'is read as Europe/Paris'],
   [/^IST$/i, 'is read as Asia/Kolkata'],
   [/^Etc\/GMT[+-][1-9]/i, 'has a reversed sign (Etc/GMT+2 is two hours behind UTC)'],
 ];
 
-/** The zone that a definition gives under the name that another library has for the option. */
+/** The zone that a definition gives under the name that another library has for the option. A guess, so it never throws. */
 export function aliasedZone(given: object, logging: LogOptions): string | undefined {
   for (const alias of ZONE_ALIASES) {
     const zone: unknown = Reflect.get(given, alias);
     if (typeof zone !== 'string' || zone === '') continue;
+    if (!isZone(zone) || zone.toUpperCase() in MISREAD_ZONES) {
+      const remedy = 'set zone to a full name such as America/New_York';
+      warn(logging, 'unknown-option', `the ${alias} ${describeValue(zone)} of a schedule is ignored; ${remedy}`);
+      continue;
+    }
     warn(logging, 'unknown-option', `the ${alias} of a schedule is used as its zone; rename the option to zone`);
     return zone;
   }

@@ -97,7 +97,7 @@ function parse(cron: string, zone: string): Cron {
   }
 }
 
-function isZone(timeZone: string): boolean {
+export function isZone(timeZone: string): boolean {
   try {
     return typeof timeZone === 'string' && Boolean(new Intl.DateTimeFormat('en-US', { timeZone }));
   } catch {
