@@ -50,9 +50,26 @@ it.each(parts)('a directory of %s is refused to other parts, groups and clusters
     await expect(openOther(place)).rejects.toMatchObject(refusal(`holds .*${part}.*opened for .*${other}`));
   await expect(open({ ...place, cluster: 'staging' })).rejects.toMatchObject(refusal('staging'));
   await rm(join(directory, 'part.json')); // as after a restore, or from version 0.2
-  await expect(open(placeIn(directory, 'mail'))).rejects.toMatchObject(refusal('group shop.*group mail'));
+  const { group: _, ...unnamed } = place;
+  await expect(open(unnamed as Place)).rejects.toMatchObject(refusal('group shop.*opened for'));
   await writeFile(join(directory, 'part.json'), '{"pa');
   await (await open(place)).close();
+});
+
+it.each(parts)('a new group of %s is named on a used directory', async (part, open) => {
+  const directory = await temporaryDirectory();
+  const { group: _, ...unnamed } = placeIn(directory);
+  const first = await open(unnamed as Place);
+  await ('member' in first ? first.member : first).ready();
+  await first.close();
+  for (const group of ['labelled', 'unlabelled']) {
+    const place = { ...placeIn(directory, group), log: vi.fn() };
+    for (const [, openOther] of parts.filter(([name]) => name !== part || name === 'streams'))
+      await expect(openOther(place)).rejects.toMatchObject(refusal(group));
+    if (part !== 'streams') await (await open(place)).close();
+    expect(place.log.mock.calls.some(([, text]) => /begins empty/.test(text as string))).toBe(part !== 'streams');
+    await rm(join(directory, 'part.json'), { force: true });
+  }
 });
 
 it('a member that shares its journal starts again before it was added', async () => {

@@ -9,6 +9,15 @@ import { describeGroup, isPartGroup, type PartGroup } from '../cluster/groups.js
 /** Names the part that began a directory. Old and restored directories lack it: then only their groups are compared. */
 const LABEL_NAME = 'part.json';
 
+/** The part of each default group. */
+const DEFAULT_GROUPS = /* @__PURE__ */ new Map([
+  ['raft', 'state'],
+  ['store', 'store'],
+  ['jobs', 'jobs'],
+  ['streams', 'streams'],
+  ['quorate-app', 'app'],
+]);
+
 /**
  * Labels a new directory, and refuses one of another part or group. Further groups beside the member's own are
  * allowed, since a program may share `member.journal`.
@@ -21,12 +30,19 @@ export async function claimDirectory(journal: FileJournal, own: PartGroup): Prom
   if (groups.length === 0) return writeLabel(directory, own);
   const label = await readLabel(directory);
   if (label?.group === own.group ? label.part === own.part : groups.includes(own.group)) return;
+  if (isNamedAfresh(own, groups, label)) return; // its node warns that it begins empty
   const found = groups.map((group) => (group === label?.group ? describeGroup(label) : `the group ${group}`));
   const remedy = [own.part, label?.part].includes('app')
     ? 'openApp cannot share a directory with another opener: open it as before, or use an empty directory'
     : 'Check the directory and the option group (--group); a new part needs an empty directory';
   const message = `${directory} holds ${found.join(' and ')}, but was opened for ${describeGroup(own)}. Nothing was changed. ${remedy}`;
   throw new JournalError('journal-mismatch', message, { path: directory });
+}
+
+/** Whether the user has named a new group, and nothing shows another part. Two groups cannot share the files of streams. */
+function isNamedAfresh({ part, group }: PartGroup, stored: readonly string[], label: PartGroup | null): boolean {
+  if (DEFAULT_GROUPS.has(group) || part === 'streams' || part === 'app') return false;
+  return label === null ? stored.every((one) => (DEFAULT_GROUPS.get(one) ?? part) === part) : label.part === part;
 }
 
 /** Without fsync: a label that a power cut damages counts as missing. */
