@@ -3,7 +3,7 @@ import { describeValue, QuorateError } from '../../base/core/errors.js';
 import { warn, warnOnce, type LogOptions } from '../../base/core/report.js';
 import { isGenerator, isPromise } from '../../base/core/returned.js';
 import { wrongReturn, type AnyStateMachine } from './state-machine.js';
-import { givesNoBytes, ignoresArgument, returnsAssignment } from './stubs.js';
+import { givesNoBytes, givesPlaceholder, ignoresArgument, mayReturnBeforeLoop, returnsAssignment } from './stubs.js';
 
 /* All calls of a user's `snapshot` and `restore` go through this file. */
 
@@ -31,6 +31,11 @@ function innermost(machine: AnyStateMachine): AnyStateMachine {
 /** Whether a state machine has `snapshot` and `restore`. Without them, its log is kept. */
 export function hasSnapshots(machine: AnyStateMachine): boolean {
   return innermost(machine).snapshot !== undefined;
+}
+
+function hasPlaceholder(machine: AnyStateMachine): boolean {
+  const { snapshot } = innermost(machine);
+  return snapshot !== undefined && givesPlaceholder(snapshot);
 }
 
 const STUB_REMEDY =
@@ -65,7 +70,7 @@ export function snapshotOf(machine: AnyStateMachine): Chunks {
 /** As {@link snapshotOf}, for a snapshot that replaces the log. It fails if it has data that `restore` cannot read. */
 export function snapshotToStore(machine: AnyStateMachine): Chunks {
   const { restore } = innermost(machine);
-  if (restore === undefined || !ignoresArgument(restore)) return snapshotOf(machine);
+  if (restore === undefined || !ignoresArgument(restore) || hasPlaceholder(machine)) return snapshotOf(machine);
   const wrapping = wrappers.get(machine);
   return wrapping === undefined ? requireEmpty(snapshotOf(machine)) : wrapping.wrap(snapshotToStore(wrapping.inner));
 }
@@ -178,7 +183,7 @@ export async function restoreFrom(machine: AnyStateMachine, chunks: AsyncIterabl
 
 /**
  * Restores a state machine, and checks that it took all bytes. It need not ask for more after the last one. Leaving
- * its loop early only gets a warning: the first chunk may have shown that its own database has that state already.
+ * its loop early, or returning before it, only gets a warning: its own database may have that state already.
  *
  * @throws QuorateError with code `state-machine`, and what `restore` or the chunks throw
  */
@@ -189,10 +194,11 @@ export async function restoreWhole(machine: AnyStateMachine, chunks: AsyncIterab
   }
   const source = chunks[Symbol.asyncIterator]();
   let hasReturned = false;
-  let hasLeftLoop = false;
+  let maySkip = hasPlaceholder(machine) || mayReturnBeforeLoop(machine.restore);
   // A read whose result `restore` has not got: it is still under way, or has failed.
   let openRead: Promise<IteratorResult<Uint8Array>> | undefined;
   async function* watched(): AsyncGenerator<Uint8Array> {
+    maySkip = false;
     try {
       for (;;) {
         openRead ??= source.next();
@@ -203,7 +209,7 @@ export async function restoreWhole(machine: AnyStateMachine, chunks: AsyncIterab
         yield next.value;
       }
     } finally {
-      hasLeftLoop = true;
+      maySkip = true;
     }
   }
   const returned: unknown = await machine.restore(watched());
@@ -214,7 +220,7 @@ export async function restoreWhole(machine: AnyStateMachine, chunks: AsyncIterab
   for (let next = await openRead; next.done !== true; next = await source.next()) {
     if (next.value.length === 0) continue;
     const message = `the state machine left a part of the snapshot unread; ${RESTORE_REMEDY}`;
-    if (!hasLeftLoop) throw new QuorateError('state-machine', message);
+    if (!maySkip) throw new QuorateError('state-machine', message);
     warn({}, 'state-machine', message);
   }
 }

@@ -11,6 +11,8 @@ const HEAD = /^[\w$*]*(\([\w$]*\)(=>)?|=>)/;
 const NO_WORK = /^(|undefined|void0|null|Promise\.resolve\(\))$/;
 const NO_BYTES = /^\[?(|newUint8Array(\(0?\))?|Buffer\.alloc\(0\))\]?$/;
 const RETURNED_ASSIGNMENT = /(=>|return)\(?([\w$.#]+=[^=>]|Object\.assign\([\w$.#]+,)/;
+const LITERAL_BYTES =
+  /^(yield|\[)?(newUint8Array|Uint8Array\.of|Buffer\.(from|alloc)|newTextEncoder\(\)\.encode)\((\d+|\[\d+\]|'[^']+'|"[^"]+")\)\]?$/;
 
 function sourceOf(method: Method): string {
   return Function.prototype.toString.call(method);
@@ -37,4 +39,14 @@ export function givesNoBytes(method: Method): boolean {
 /** Whether a function seems to return a value only because it assigns it, as `async (c) => (state = await json(c))`. */
 export function returnsAssignment(method: Method): boolean {
   return RETURNED_ASSIGNMENT.test(sourceOf(method).replace(/\s/g, ''));
+}
+
+/** Whether a function gives a literal, as `snapshot: () => [Buffer.from('{}')]`. Such bytes hold no state. */
+export function givesPlaceholder(method: Method): boolean {
+  return LITERAL_BYTES.test(bodyOf(method)) && !givesNoBytes(method);
+}
+
+/** Whether an async function has a `return` before it looks at its argument, and a `for await` after that. */
+export function mayReturnBeforeLoop(method: Method): boolean {
+  return /^async\b[^(]*\(\s*(\w+)\s*\)(?:(?!\b\1\b)[^])*\breturn\b[^]*\bfor\s+await\b/.test(sourceOf(method));
 }
