@@ -50,6 +50,9 @@ export function unescapeValue(text: string): Value {
   return values.length === 1 ? values[0]! : text;
 }
 
+/** Marks a new record whose data is JSON's `null`, which has the same text as no value. No engine stores a symbol. */
+export const JSON_NULL = /* @__PURE__ */ Symbol('JSON null');
+
 /** The `data` of a record with this value. */
 export function toData(value: Uint8Array | null): string {
   if (value === null) return NO_VALUE;

@@ -6,13 +6,13 @@ import { warnOnce } from '../../base/core/report.js';
 import { describeIssues, type StandardSchema } from '../../base/core/standard-schema.js';
 import { JSON_TOKENS } from '../../traffic/rpc/json.js';
 import { checkLabel, encode } from '../engine-client/texts.js';
-import { textOfData, withoutExact } from './bytes.js';
+import { JSON_NULL, textOfData, withoutExact } from './bytes.js';
 import { recordBytes, type NewRecord, type StoredRecord } from './engine.js';
 import type { Position } from './position.js';
 
 /** A record to append. */
 export interface RecordDraft<Data = unknown> {
-  /** The record's data, stored as JSON unless the stream has another `format`. On Kafka, `null` is a tombstone. */
+  /** The record's data, stored as JSON unless the stream has another `format`. In a compacted Kafka topic, `null` is a tombstone. */
   readonly data: Data;
   /**
    * The record's key, up to 255 bytes. Records with the same key go to the same partition, and are handled in order.
@@ -93,12 +93,13 @@ export const JSON_FORMAT: Format = {
   keyOf: (key) => checkLabel('key', key),
   encode({ key = null, data, headers }, id) {
     if (key === '') throw new InvalidOptionError('key', key, `a string that is not empty${TO_COPY}`);
-    return {
+    const record = {
       id,
       key: key === null ? null : checkLabel('key', key),
       data: encode('the data of a record', data, MAX_RECORD_BYTES),
       headers: headers === undefined ? NO_HEADERS : checkHeaders(headers),
     };
+    return record.data === 'null' ? Object.assign(record, { [JSON_NULL]: true }) : record;
   },
   decode({ key, data, headers }) {
     const json = textOfData(data);

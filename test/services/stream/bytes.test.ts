@@ -154,6 +154,29 @@ describe('on Kafka', () => {
       for (const { key } of messages) expect((murmur2(key!) & 0x7fff_ffff) % 7).toBe(partition);
   });
 
+  const policy = (configValue: string) => async () => ({ resources: [{ configEntries: [{ configValue }] }] });
+  const denied = () => Promise.reject(Object.assign(new Error('no'), { type: 'TOPIC_AUTHORIZATION_FAILED' }));
+
+  for (const [how, describeConfigs, keyed] of [
+    ['is not compacted', policy('delete'), 'null'],
+    ['is compacted', policy('compact,delete'), undefined],
+    ['may not be described', denied, undefined],
+    ['has a client that cannot ask', undefined, 'null'],
+  ] as const)
+    onKafka(`the null of JSON in a topic that ${how}`, async ({ streams, kafka }) => {
+      const warnings = spyOnWarnings();
+      const admin = kafka.admin.bind(kafka);
+      kafka.admin = () => Object.assign(admin(), describeConfigs && { describeConfigs });
+      const stream = streams.stream('s', { partitions: 1 });
+      for (const key of ['a', null, 'b']) await stream.append({ key, data: null });
+      expect(kafka.partitionsOf('s')[0]!.messages.map(({ value }) => value?.toString())).toEqual([
+        keyed,
+        'null',
+        keyed,
+      ]);
+      expect(warnings().includes('DescribeConfigs')).toBe(describeConfigs === denied);
+    });
+
   it('JSON writes null as a tombstone, and warns of a key that stands for bytes', () => {
     const warnings = spyOnWarnings();
     const key = 'base64:/w==';
@@ -161,6 +184,7 @@ describe('on Kafka', () => {
       toMessage(
         0,
         toNewRecord({ key, data: null }, () => 'i'),
+        true,
       ),
     ).toMatchObject({ key, value: null });
     expect(warnings()).toContain("format: 'bytes'");

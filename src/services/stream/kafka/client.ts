@@ -50,6 +50,11 @@ export interface KafkaAdmin extends KafkaConnection {
     groupId: string;
     topics: string[];
   }) => Promise<{ partitions: { partition: number; offset: string; metadata: string | null }[] }[]>;
+  /** Tells whether a topic is compacted. Without it, JSON's `null` is never written as a tombstone. */
+  readonly describeConfigs?: (options: {
+    resources: { type: number; name: string; configNames: string[] }[];
+    includeSynonyms: boolean;
+  }) => Promise<{ resources: { configEntries: { configValue: string }[] }[] }>;
   /** Creates topics. Used when a stream is missing. */
   readonly createTopics: (options: {
     topics: { topic: string; numPartitions: number; configEntries: { name: string; value: string }[] }[];

@@ -31,9 +31,15 @@ export function partitionOf(key: string, partitions: number, headers: NewRecord[
   return (murmur2(bytesOf(exact)) & 0x7fff_ffff) % partitions;
 }
 
-export function toMessage(partition: number, record: NewRecord): OutgoingMessage {
+/** Whether a record is JSON's `null` for a key, which deletes that key in a compacted topic. */
+export function mayDelete(record: NewRecord): boolean {
+  return Bytes.JSON_NULL in record && record.key !== null;
+}
+
+export function toMessage(partition: number, record: NewRecord, isCompacted = false): OutgoingMessage {
   const { key, headers } = keyAndHeaders(record);
-  const value = toSent(Bytes.fromData(record.data));
+  const isText = Bytes.JSON_NULL in record && !(isCompacted && mayDelete(record));
+  const value = isText ? record.data : toSent(Bytes.fromData(record.data));
   return { partition, key, value, headers: { ...headers, [ID_HEADER]: record.id } };
 }
 

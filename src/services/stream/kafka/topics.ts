@@ -21,6 +21,9 @@ const BELIEVED_MS = 5000;
 /** How long a call waits for that number to be checked again, in milliseconds. */
 const RECHECK_MS = 1000;
 
+/** Kafka's number for this type of resource. */
+const TOPIC = 2;
+
 const NO_TOPIC = /^UNKNOWN_TOPIC_OR_PARTITION/;
 
 /** A topic of dead letters has them in partition 0, also if the broker has given it more. */
@@ -41,7 +44,10 @@ export class Topics {
   readonly groupIds: GroupIds;
   readonly admin: Connection<KafkaAdmin>;
   /** When each was last seen with its partitions, the oldest first. */
-  readonly #seen = new Map<string, { readonly partitions: number; readonly at: number }>();
+  readonly #seen = new Map<
+    string,
+    { readonly partitions: number; readonly at: number; isCompacted?: boolean | null }
+  >();
   #leaders: Leaders | null | undefined;
 
   constructor(kafka: KafkaClient, clock: Clock, groupIds = new GroupIds()) {
@@ -156,6 +162,20 @@ export class Topics {
     this.#seen.delete(name);
   }
 
+  /** `null` if Kafka does not tell. Believed as long as the number of partitions. */
+  async isCompacted(name: string, signal?: AbortSignal): Promise<boolean | null> {
+    const seen = this.#seen.get(name);
+    if (seen?.isCompacted !== undefined) return seen.isCompacted;
+    const resources = [{ type: TOPIC, name, configNames: ['cleanup.policy'] }];
+    const asking = this.#askController(async (admin) => {
+      const answer = await admin.describeConfigs?.({ resources, includeSynonyms: false });
+      return answer?.resources[0]?.configEntries[0]?.configValue.includes('compact') ?? false;
+    }, signal);
+    const isCompacted = await unlessKafka(/DoesNotSupportApiKey|AUTHORIZATION_FAILED/, asking);
+    if (seen !== undefined) seen.isCompacted = isCompacted;
+    return isCompacted;
+  }
+
   /** A request of the admin for a stream. */
   ask<Result>(
     stream: StreamInfo,
@@ -204,8 +224,11 @@ export class Topics {
   }
 
   /** A cluster without a controller is electing one, or has no admin calls at all. Listing groups tells which. */
-  #askController(request: (admin: KafkaAdmin) => Promise<unknown>, signal: AbortSignal | undefined): Promise<unknown> {
-    const ask = (admin: KafkaAdmin): Promise<unknown> =>
+  #askController<Result>(
+    request: (admin: KafkaAdmin) => Promise<Result>,
+    signal: AbortSignal | undefined,
+  ): Promise<Result> {
+    const ask = (admin: KafkaAdmin): Promise<Result> =>
       request(admin).catch(async (error: unknown) => {
         if (findKafkaError(error, /BrokerNotFound/) !== undefined) await admin.listGroups();
         throw error;

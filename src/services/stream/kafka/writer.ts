@@ -1,16 +1,19 @@
 import { isTemporary, withUnknownOutcome } from '../../../base/core/error-meaning.js';
-import { warn, type LogOptions } from '../../../base/core/report.js';
+import { warn, warnOnce, type LogOptions } from '../../../base/core/report.js';
 import { KeyTurns } from '../../../base/waiting/index.js';
 import { unavailableError } from '../../../io/client/errors.js';
 import { MAX_APPEND_BYTES, recordBytes, type Append, type Appended, type StreamInfo } from '../engine.js';
 import type { KafkaProducer } from './client.js';
 import { connected, Connection } from './connection.js';
 import { unlessKafka } from './errors.js';
-import { toMessage } from './record.js';
+import { mayDelete, toMessage } from './record.js';
 import type { Topics } from './topics.js';
 
 /** Why a cluster gives out no producer id: it names no controller, is too old, or the user lacks `IdempotentWrite`. */
 const NO_PRODUCER_ID = /BrokerNotFound|DoesNotSupportApiKey|^CLUSTER_AUTHORIZATION_FAILED/;
+
+const UNKNOWN_POLICY =
+  'Kafka does not tell whether a topic is compacted, so the data null is written as a tombstone; grant the ACL DescribeConfigs';
 
 /** Appends. A topic has one request under way, also after its caller has given up, so that a late one overtakes nothing. */
 export class Writer {
@@ -35,10 +38,13 @@ export class Writer {
   append(stream: StreamInfo, appends: readonly Append[], signal?: AbortSignal): Promise<Appended[]> {
     return this.#turns.run(stream.name, signal, () =>
       this.#topics.checked(stream, signal, async () => {
+        const hasNull = appends.some(({ records }) => records.some(mayDelete));
+        const isCompacted = hasNull && (await this.#topics.isCompacted(stream.name, signal));
+        if (isCompacted === null) warnOnce(UNKNOWN_POLICY, 'unsafe-setting', () => UNKNOWN_POLICY);
         const answers = new Map<Append, Appended>();
         for (let left = appends; left.length > 0; left = left.filter((append) => !answers.has(append))) {
           signal?.throwIfAborted();
-          await this.#send(stream.name, nextRequest(left), answers).catch((error: unknown) => {
+          await this.#send(stream.name, nextRequest(left), answers, isCompacted ?? true).catch((error: unknown) => {
             throw appends.length === 1 || isTemporary(error) ? error : withUnknownOutcome(error);
           });
         }
@@ -52,8 +58,15 @@ export class Writer {
   }
 
   /** Some appends may stay without an answer: kafkajs leaves out a partition that moves to a broker which has answered already. */
-  #send(topic: string, appends: readonly Append[], answers: Map<Append, Appended>): Promise<void> {
-    const messages = appends.flatMap(({ partition, records }) => records.map((one) => toMessage(partition, one)));
+  #send(
+    topic: string,
+    appends: readonly Append[],
+    answers: Map<Append, Appended>,
+    isCompacted: boolean,
+  ): Promise<void> {
+    const messages = appends.flatMap(({ partition, records }) =>
+      records.map((one) => toMessage(partition, one, isCompacted)),
+    );
     return this.#producer.use(async (producer) => {
       const written = await producer.send({ topic, messages });
       const offsets = new Map(written.map(({ partition, baseOffset }) => [partition, Number(baseOffset)]));
