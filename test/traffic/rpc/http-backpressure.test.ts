@@ -71,6 +71,15 @@ describe.each([
     for (const body of await Promise.all(calls.map(read))) expect(body).toBe(`"${text(LARGE)}"`);
   });
 
+  it.each([
+    [256 << 10, false],
+    [(256 << 10) + 1, true],
+  ])('counts unread answers of %i bytes: %s', async (bytes, counts) => {
+    const { send, isPending } = setUp(Call);
+    for (let i = 0; i < 5; i++) await send('one', bytes);
+    expect(await isPending(send('one', bytes))).toBe(counts);
+  });
+
   it('gives a large answer its length', async () => {
     expect((await setUp(Call).send('one', LARGE)).headers.get('content-length')).toBe(String(LARGE));
   });

@@ -5,7 +5,6 @@ import { retryAfterOf } from '../../../base/core/reason.js';
 import { deferred, watchLimit } from '../../../base/waiting/index.js';
 import { RequestError } from '../../../io/requests/request.js';
 import { ERROR_FIELD, formatErrorField } from '../../http/failed-calls.js';
-import { SMALL_BYTES } from '../budget.js';
 import { cancelled } from '../errors.js';
 import type { HeaderList } from '../header-metadata.js';
 import { IncomingCall, type Serving } from '../incoming-call.js';
@@ -36,6 +35,9 @@ export function pathOf(request: Request, prefix: string): string {
 
 /** Keep nginx and middleware that compresses from holding items back. */
 const UNBUFFERED = { 'x-accel-buffering': 'no', 'cache-control': 'no-transform' };
+
+/** Smaller answers are handed over whole. In pieces, as much would wait in buffers that no budget counts. */
+const MAX_WHOLE_BYTES = 256 << 10;
 
 /** What the calls of an `httpHandler` share. */
 export interface HttpSettings extends Serving {
@@ -88,7 +90,7 @@ export abstract class FetchCall extends IncomingCall {
 
   /** Responds with a length: nginx asks by HTTP/1.0, where a body that was cut would otherwise look whole. */
   protected respond(status: number, bytes: Uint8Array, type: string, fields: HeaderList = []): void {
-    const isLarge = status === 200 && bytes.length > SMALL_BYTES;
+    const isLarge = status === 200 && bytes.length > MAX_WHOLE_BYTES;
     const headers: HeaderList = [['content-type', type], ['content-length', String(bytes.length)], ...fields];
     this.#response.resolve(new Response(isLarge ? this.#open() : (bytes as BodyInit), { status, headers }));
     if (isLarge) void this.writeLarge(bytes);
