@@ -56,9 +56,12 @@ export class Budget<Call extends Holder> {
     return (this.#byConnection.get(connection) ?? 0) >= this.#maxBytes * HEAVY_SHARE;
   }
 
-  /** Any room is enough for a message of any size, so that smaller ones cannot starve it. */
-  hasRoom(call: Call): boolean {
-    return this.#bytes < this.#limit(call, this.#maxBytes);
+  /**
+   * Any room is enough for a message of any size, so that smaller ones cannot starve it. The last part is for
+   * connections that hold nothing, so that one that keeps up does not wait for a crowd that is behind.
+   */
+  hasRoom({ connection }: Call): boolean {
+    return this.#bytes < this.#maxBytes * (this.#byConnection.get(connection) ? HEAVY_LIMIT : 1);
   }
 
   mayOverdraw(call: Call): boolean {

@@ -281,7 +281,7 @@ const bugs: Readonly<Record<string, readonly (readonly [string, string, string, 
   'grpc/backpressure': [
     ['a large message is read without room', 'messages.ts', ' || this.#needsRoom', ''],
     ['a slow reader counts as stalled', 'incoming-call.ts', 'sending.moved(this, SMALL_BYTES);', ''],
-    ['one connection takes all room', 'budget.ts', 'whole * HEAVY_LIMIT', 'whole'],
+    ['one connection takes all room', 'budget.ts', '? HEAVY_LIMIT : 1', '? 1 : 1'],
   ],
   'grpc/server': [
     ['a stream that ends inside a message is whole', 'messages.ts', 'this.#framing.end(this.#add);', ''],

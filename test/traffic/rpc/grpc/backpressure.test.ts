@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { ClosedError } from '../../../../src/entries/core.js';
 import { VirtualClock } from '../../../../src/entries/testing.js';
-import { AnswerSizes } from '../../../../src/traffic/rpc/memory.js';
+import { AnswerSizes, Memory } from '../../../../src/traffic/rpc/memory.js';
 import { LARGE, MemoryCalls } from './memory-calls.js';
 
 let clock: VirtualClock;
@@ -123,6 +123,14 @@ describe('stream items', () => {
   it('do not delay headers that the handler sends', async () => {
     expect((await many(1, () => server.open('chat')))[0]!.headersSent).toBe(true);
   });
+});
+
+it('connections that each hold little leave room for one that holds nothing', () => {
+  const { sending } = new Memory(clock, 1000);
+  const callOn = (connection: object) => ({ connection, stalled() {} });
+  const stalled = Array.from({ length: 40 }, () => ({}));
+  for (let round = 0; round < 9; round++) for (const one of stalled) void sending.reserve(callOn(one), 7);
+  expect([stalled[0]!, {}].map((one) => sending.hasRoom(callOn(one)))).toEqual([false, true]);
 });
 
 describe('answers', () => {
