@@ -1,12 +1,12 @@
 import { tell } from '../../base/core/call-listener.js';
-import type { Clock } from '../../base/core/clock.js';
 import { isQuorateError, TimeoutError, type QuorateError } from '../../base/core/errors.js';
 import type { Report } from '../../base/core/report.js';
-import { Deadlines, onAbort } from '../../base/waiting/index.js';
+import { onAbort } from '../../base/waiting/index.js';
 import type { StreamKind } from './contract.js';
 import { cancelled, isCallError } from './errors.js';
 import { parseMetadata, type AnswerMetadata, type Metadata } from './metadata.js';
 import type { Call, Ended, Observable } from './middleware.js';
+import type { OpenCalls } from './open-calls.js';
 
 /** Information about the call that a handler is serving. Pass it to nested calls: `{ within: context }`. */
 export interface CallContext extends Call {
@@ -67,35 +67,7 @@ export interface ArrivedCall {
 export type Deliver = (output: unknown, call: ArrivedCall, context: ServedCall) => unknown;
 
 /** Those calls of a server whose handlers have asked for their signal. */
-export class Signals {
-  readonly clock: Clock;
-  readonly #calls = new Set<ServedCall>();
-  readonly #deadlines: Deadlines<ServedCall>;
-
-  constructor(clock: Clock) {
-    this.clock = clock;
-    this.#deadlines = new Deadlines({
-      clock,
-      count: () => this.#calls.size,
-      isOpen: (call) => this.#calls.has(call),
-      expire: (call) => call.expire(),
-    });
-  }
-
-  add(call: ServedCall, deadline: number): void {
-    this.#calls.add(call);
-    if (deadline < Infinity) this.#deadlines.add(call, deadline);
-  }
-
-  delete(call: ServedCall): void {
-    this.#calls.delete(call);
-  }
-
-  abortAll(reason: unknown): void {
-    this.#deadlines.close();
-    for (const call of this.#calls) call.abort(reason);
-  }
-}
+export type Signals = OpenCalls<ServedCall>;
 
 /** A deadline this near counts as reached: timers count whole milliseconds, and can fire a few too early. */
 const EARLY_MS = 5;
@@ -113,8 +85,8 @@ export class ServedCall implements CallContext, Observable {
   isLogged = false;
   /** Whether its signal has aborted at the deadline. */
   hasExpired = false;
+  readonly deadline: number;
   readonly #call: ArrivedCall;
-  readonly #deadline: number;
   readonly #signals: Signals;
   readonly #report: Report<[CallContext]>;
   #metadata: Metadata | null = null;
@@ -128,7 +100,7 @@ export class ServedCall implements CallContext, Observable {
     this.method = method;
     this.stream = stream;
     this.#call = call;
-    this.#deadline = signals.clock.now() + call.timeoutMs;
+    this.deadline = signals.clock.now() + call.timeoutMs;
     this.#signals = signals;
     this.#report = report;
   }
@@ -156,7 +128,7 @@ export class ServedCall implements CallContext, Observable {
   }
 
   get timeLeftMs(): number {
-    return Math.max(0, this.#deadline - this.#signals.clock.now());
+    return Math.max(0, this.deadline - this.#signals.clock.now());
   }
 
   /** Made when it is first asked for: most handlers never do, and a signal with a deadline costs more than the rest of a call. */
@@ -171,7 +143,7 @@ export class ServedCall implements CallContext, Observable {
     if (signal.aborted) controller.abort(signal.reason);
     if (signal.aborted || this.#isOver) return controller;
     this.#unwatch = onAbort(signal, () => controller.abort(signal.reason));
-    this.#signals.add(this, this.#deadline);
+    this.#signals.add(this);
     return controller;
   }
 

@@ -83,6 +83,11 @@ export function encodeValue(codec: Codec, value: unknown): Uint8Array | null {
   return value === undefined || value === null ? null : codec.encode(value);
 }
 
+/** The same for gRPC and Connect, which always send bytes. In Protobuf, no value is the empty message. */
+export function encodeMessage(codecs: MethodCodecs, side: 'input' | 'output', value: unknown): Uint8Array {
+  return codecs[side].encode(value ?? (codecs.path === undefined ? null : {}));
+}
+
 /** @throws MalformedError */
 export function decodeValue(codec: Codec, value: unknown): unknown {
   if (value === null) return null;

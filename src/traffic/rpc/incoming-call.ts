@@ -5,7 +5,7 @@ import { Interruptible, onDeadline } from '../../base/waiting/index.js';
 import { RequestError } from '../../io/requests/request.js';
 import { SMALL_BYTES } from './budget.js';
 import type { ArrivedCall, Deliver, ServedStreams } from './call-context.js';
-import { decodeValue, type MethodCodecs } from './codecs.js';
+import { decodeValue, encodeMessage, type MethodCodecs } from './codecs.js';
 import { streamsOutput, type StreamKind } from './contract.js';
 import { afterEffect, notEncodable } from './errors.js';
 import { buffersFull, InputRoom, keyOf, type Memory } from './memory.js';
@@ -260,10 +260,10 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
     return bytes;
   }
 
-  /** An output or item as a message. Protobuf has no `null`, so it gets an empty one. @throws QuorateError */
+  /** An output or item as a message. @throws QuorateError */
   protected encode(value: unknown): Uint8Array {
     try {
-      return this.codecs.output.encode(value ?? (this.codecs.path === undefined ? null : {}));
+      return encodeMessage(this.codecs, 'output', value);
     } catch (cause) {
       throw notEncodable(this.type, cause);
     }

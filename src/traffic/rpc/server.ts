@@ -4,18 +4,19 @@ import { ClosedError, MalformedError, type QuorateError } from '../../base/core/
 import type { NodeId } from '../../base/core/node-id.js';
 import { checkList, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { onErrorIn, reporter, warn, type LogOptions, type Report } from '../../base/core/report.js';
+import { isPromise } from '../../base/core/returned.js';
 import { checkClock } from '../../base/core/system.js';
 import type { Transport } from '../../base/core/transport.js';
 import { deferred, waitAtMost, type Deferred } from '../../base/waiting/index.js';
-import { isPromise } from '../../base/core/returned.js';
 import { RequestError } from '../../io/requests/request.js';
 import type { RequestContext } from '../../io/requests/serve.js';
-import { ServedCall, Signals, type ArrivedCall, type CallContext, type Deliver } from './call-context.js';
+import { ServedCall, type ArrivedCall, type CallContext, type Deliver, type Signals } from './call-context.js';
 import { checkCodecs, decodeValue, encodeOutput, unsupported, type CallCodec, type MethodCodecs } from './codecs.js';
 import { streamsOutput } from './contract.js';
 import { Endpoint, LEAVING } from './endpoint.js';
 import { errorForCaller } from './errors.js';
 import { compose, isRecorder, type Middleware } from './middleware.js';
+import { OpenCalls } from './open-calls.js';
 import { routesOf, type Implementation, type Route } from './routes.js';
 import type { Link } from './streams/link.js';
 import { parseCall, type ParsedCall } from './wire.js';
@@ -126,7 +127,7 @@ export class RpcServer implements AsyncDisposable {
     this.#logOptions = { log: options.log };
     this.middleware = checkList('middleware', options.middleware ?? [], 'functions');
     this.routes = routesOf(services, this.middleware, checkCodecs(options.codecs));
-    this.#signals = new Signals(this.clock);
+    this.#signals = new OpenCalls(this.clock);
   }
 
   /** Returns the current state and the number of running calls. */
@@ -309,7 +310,7 @@ export class RpcServer implements AsyncDisposable {
     this.#state = 'closed';
     this.#idle = deferred();
     if (this.#running > 0) await waitAtMost({ clock: this.clock, timeoutMs }, this.#idle.promise);
-    this.#signals.abortAll(new ClosedError('the RPC server', { outcome: 'unknown' }));
+    this.#signals.close((call) => call.abort(new ClosedError('the RPC server', { outcome: 'unknown' })));
     for (const { endpoint, id, hasAnswered } of first) {
       if (hasAnswered && this.#callers.get(endpoint)!.has(id)) this.#told.get(endpoint)!.delete(id);
     }

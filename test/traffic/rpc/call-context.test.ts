@@ -1,12 +1,13 @@
 import { getEventListeners } from 'node:events';
 import { describe, expect, it } from 'vitest';
 import { VirtualClock } from 'quorate/testing';
-import { ServedCall, Signals } from '../../../src/traffic/rpc/call-context.js';
+import { ServedCall } from '../../../src/traffic/rpc/call-context.js';
+import { OpenCalls } from '../../../src/traffic/rpc/open-calls.js';
 
 function setUp(timeoutMs = 70) {
   const clock = new VirtualClock(1234);
   const caller = new AbortController();
-  const signals = new Signals(clock);
+  const signals = new OpenCalls<ServedCall>(clock);
   const arrived = { from: 'ann', metadata: 'a:1:2\n', timeoutMs, caller };
   const call = new ServedCall({ service: 's', method: 'm', stream: 'none' }, arrived, signals, () => {});
   return { clock, caller, signals, call };
@@ -26,7 +27,7 @@ describe('the context of a handler', () => {
   it('is aborted by a server that closes, also without a deadline', () => {
     const { signals, call } = setUp(Infinity);
     const { signal } = call;
-    signals.abortAll('closed');
+    signals.close((open) => open.abort('closed'));
     expect(signal.reason).toBe('closed');
   });
 

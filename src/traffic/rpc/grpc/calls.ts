@@ -2,10 +2,10 @@ import type { IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2';
 import type { Clock } from '../../../base/core/clock.js';
 import type { QuorateError } from '../../../base/core/errors.js';
 import type { Report } from '../../../base/core/report.js';
-import { Deadlines } from '../../../base/waiting/index.js';
 import { RequestError } from '../../../io/requests/request.js';
 import { toldOf } from '../errors.js';
 import { BUDGET_BYTES, Memory } from '../memory.js';
+import { OpenCalls } from '../open-calls.js';
 import type { RpcServer } from '../server.js';
 import { parseTimeout } from './fields.js';
 import { GrpcCall, type CallSettings } from './incoming-call.js';
@@ -17,9 +17,7 @@ export interface CallLimits extends Pick<CallSettings, 'maxMessageBytes' | 'comp
 
 /** The open calls of a gRPC server, with their deadlines and buffered bytes. */
 export class Calls {
-  readonly #open = new Set<GrpcCall>();
-  readonly #clock: Clock;
-  readonly #deadlines: Deadlines<GrpcCall>;
+  readonly #open: OpenCalls<GrpcCall>;
   readonly #settings: CallSettings;
   readonly #maxCalls: number;
   /** Calls whose handlers have not ended. A client that cancels at once could else begin any number. */
@@ -27,15 +25,9 @@ export class Calls {
 
   constructor({ maxCalls, ...settings }: CallLimits, clock: Clock, report: Report, budgetBytes = BUDGET_BYTES) {
     const maxBytes = Math.max(budgetBytes, 4 * settings.maxMessageBytes);
-    this.#clock = clock;
+    this.#open = new OpenCalls(clock);
     this.#maxCalls = maxCalls;
     this.#settings = { ...settings, report, memory: new Memory(clock, maxBytes) };
-    this.#deadlines = new Deadlines({
-      clock,
-      count: () => this.#open.size,
-      isOpen: (call) => this.#open.has(call),
-      expire: (call) => call.expire(),
-    });
   }
 
   get size(): number {
@@ -45,28 +37,27 @@ export class Calls {
   /** Handles the call that arrives on an HTTP/2 stream. */
   take(stream: ServerHttp2Stream, fields: IncomingHttpHeaders, from: string, server: RpcServer): void {
     const call = new GrpcCall(stream, fields, from, server, this.#settings);
-    this.#open.add(call);
     stream.on('close', () => {
       this.#open.delete(call);
       call.callerLeft();
       this.#settings.memory.sending.release(call); // its write may never end
     });
     try {
-      if (this.#open.size > this.#maxCalls || this.#running >= this.#maxCalls) throw tooMany(this.#maxCalls);
+      if (this.#open.size >= this.#maxCalls || this.#running >= this.#maxCalls) throw tooMany(this.#maxCalls);
       call.timeoutMs = parseTimeout(fields['grpc-timeout']);
+      call.deadline = this.#open.clock.now() + call.timeoutMs;
     } catch (error) {
       return call.end(toldOf(error));
+    } finally {
+      this.#open.add(call);
     }
-    call.deadline = this.#clock.now() + call.timeoutMs;
-    if (call.deadline < Infinity) this.#deadlines.add(call, call.deadline);
     this.#running++;
     void call.answer().then(() => this.#running--);
   }
 
   /** Ends all open calls, even if their handlers are still running. */
   close(reason: QuorateError): void {
-    this.#deadlines.close();
-    for (const call of this.#open) call.end(reason);
+    this.#open.close((call) => call.end(reason));
   }
 }
 

@@ -1,17 +1,19 @@
 import { AsyncResource } from 'node:async_hooks';
 import { constants, type ClientHttp2Session, type ClientHttp2Stream, type IncomingHttpHeaders } from 'node:http2';
 import { tell } from '../../../base/core/call-listener.js';
-import type { Cancel, Clock } from '../../../base/core/clock.js';
+import type { Cancel } from '../../../base/core/clock.js';
 import { QuorateError, TimeoutError } from '../../../base/core/errors.js';
-import { deferred, onAbort } from '../../../base/waiting/index.js';
+import { systemClock } from '../../../base/core/system.js';
+import { deferred, holdProcess, onAbort } from '../../../base/waiting/index.js';
 import { RequestError } from '../../../io/requests/request.js';
 import { LEAST_MS, type Attempt } from '../attempts.js';
 import { decodeOutput, type MethodCodecs } from '../codecs.js';
 import { afterEffect } from '../errors.js';
 import { metadataOf } from '../header-metadata.js';
+import type { OpenCalls } from '../open-calls.js';
 import { errorOfStatus, type Status } from '../status.js';
 import type { GrpcSettings } from './client-options.js';
-import type { Carried, Connection } from './connection.js';
+import type { Connection } from './connection.js';
 import { formatTimeout, parseStatus } from './fields.js';
 import { framed, IncomingMessages, writeMessage } from './messages.js';
 import { errorOfEnd, errorOfHead, refusalOf } from './no-status.js';
@@ -35,21 +37,15 @@ export interface Request {
   readonly connection: Connection;
 }
 
-/** What the streams of a client share. */
-export interface StreamOwner {
-  readonly settings: GrpcSettings;
-  readonly clock: Clock;
-  /** Called once for each, when it needs its connection no more. */
-  release(stream: ClientStream): void;
-}
-
 const REMEDY = 'request less data, or raise maxMessageBytes of the client';
 
 /** One attempt of a call on a stream of HTTP/2, from its wait for a connection to its status. */
-export class ClientStream implements Carried {
+export class ClientStream {
   readonly deadline: number;
   readonly #request: Request;
-  readonly #owner: StreamOwner;
+  readonly #settings: GrpcSettings;
+  readonly #open: OpenCalls<ClientStream>;
+  readonly #letProcessEnd = holdProcess(systemClock); // the sockets are real, whatever the clock is
   readonly #output = deferred<unknown>();
   /** That of the caller, for its source and its listener: the events of a connection have the context of the call that made it. */
   readonly #context: AsyncResource | undefined;
@@ -64,11 +60,12 @@ export class ClientStream implements Carried {
   /** What Node.js destroyed the stream with. */
   #cause: unknown;
 
-  constructor(request: Request, owner: StreamOwner) {
+  constructor(request: Request, settings: GrpcSettings, open: OpenCalls<ClientStream>) {
     const { leftMs, signal, call } = request.attempt;
     this.#request = request;
-    this.#owner = owner;
-    this.deadline = owner.clock.now() + leftMs;
+    this.#settings = settings;
+    this.#open = open;
+    this.deadline = open.clock.now() + leftMs;
     if (call.onMetadata !== undefined || request.body instanceof OutgoingItems)
       this.#context = new AsyncResource('GrpcCall');
     this.#unwatch = signal && onAbort(signal, () => this.#cancel(signal.reason));
@@ -79,12 +76,13 @@ export class ClientStream implements Carried {
     return this.#output.promise;
   }
 
+  /** Its turn has come: it opens its stream, and returns the id. */
   start(session: ClientHttp2Session): number | undefined {
     const { fields, body } = this.#request;
-    const { clock, settings } = this.#owner;
+    const { clock } = this.#open;
     const timeout = formatTimeout(Math.max(LEAST_MS, this.deadline - clock.now()));
     if (timeout !== undefined) fields['grpc-timeout'] = timeout;
-    const whole = body instanceof OutgoingItems ? body : framed(body, settings.compresses);
+    const whole = body instanceof OutgoingItems ? body : framed(body, this.#settings.compresses);
     if (!(whole instanceof Uint8Array)) this.#reset = new AbortController();
     try {
       this.#stream = session.request(fields, this.#reset && { signal: this.#reset.signal });
@@ -104,6 +102,7 @@ export class ClientStream implements Carried {
     return stream.id;
   }
 
+  /** @param reason - says `failed`, which holds if it has not started */
   stop(reason: QuorateError): void {
     this.#cancel(this.#stream === undefined ? reason : afterEffect(reason));
   }
@@ -134,7 +133,7 @@ export class ClientStream implements Carried {
       const bytes = await this.#context!.runInAsyncScope(() => body.at(index));
       if (this.#isOver) return;
       if (bytes === undefined) return void stream.end();
-      await writeMessage(stream, bytes, this.#owner.settings.compresses);
+      await writeMessage(stream, bytes, this.#settings.compresses);
     }
   }
 
@@ -147,7 +146,7 @@ export class ClientStream implements Carried {
     if (status !== undefined && status.code !== 0 && (isLast || wrong !== undefined))
       return this.#takeStatus(status, head);
     if (wrong !== undefined) return this.#end(wrong);
-    const limits = { maxBytes: this.#owner.settings.maxMessageBytes, remedy: REMEDY };
+    const limits = { maxBytes: this.#settings.maxMessageBytes, remedy: REMEDY };
     const answer = (this.#answer = new IncomingMessages(this.#stream!, head['grpc-encoding'], limits));
     const { call } = attempt;
     if (call.reader !== undefined) call.reader.onItems(this.#items(answer));
@@ -172,7 +171,7 @@ export class ClientStream implements Carried {
     const status = isEmpty && !connection.isLost ? parseStatus(head) : undefined;
     if (status !== undefined) return this.#takeStatus(status, head!);
     const refusal = head === undefined ? refusalOf(stream, connection) : undefined;
-    const isLate = this.#owner.clock.now() >= this.deadline; // servers reset the stream then
+    const isLate = this.#open.clock.now() >= this.deadline; // servers reset the stream then
     this.#end(refusal ?? (isLate ? this.#timeout() : errorOfEnd(stream, connection, this.#cause)));
   }
 
@@ -239,7 +238,8 @@ export class ClientStream implements Carried {
     const stream = this.#stream;
     if (hasStatus && stream!.writableFinished) stream!.resume();
     else if (stream !== undefined) setImmediate(() => this.#resetStream(stream));
-    this.#owner.release(this);
+    this.#letProcessEnd();
+    this.#open.delete(this);
     this.#request.connection.remove(this);
   }
 

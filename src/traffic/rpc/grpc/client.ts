@@ -1,21 +1,23 @@
 import { parseAddress } from '../../../base/core/address.js';
-import { ClosedError, InvalidOptionError } from '../../../base/core/errors.js';
+import { ClosedError, InvalidOptionError, OverloadedError } from '../../../base/core/errors.js';
 import { checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { reporter, type Report } from '../../../base/core/report.js';
 import { skipsInvalid } from '../../balancer/endpoints/follow-endpoints.js';
-import { Attempts, type AttemptsOptions } from '../attempts.js';
+import { Attempts, type Attempt, type AttemptsOptions } from '../attempts.js';
 import { checkClientOptions, type ClientRules } from '../client-options.js';
-import { preferredCodecs, type CallCodec } from '../codecs.js';
+import { encodeMessage, preferredCodecs, type CallCodec } from '../codecs.js';
 import { streamsInput, type Methods, type ServiceDefinition } from '../contract.js';
+import { withMetadata } from '../header-metadata.js';
+import { OpenCalls } from '../open-calls.js';
 import type { OutgoingCall } from '../outgoing-call.js';
 import { Servers, type Addresses } from '../servers.js';
 import { serviceClient, type ServiceClient } from '../service-client.js';
 import { messagePack } from '../whole-texts.js';
 import { checkGrpcOptions, secureContextOf, type GrpcClientOptions, type GrpcSettings } from './client-options.js';
-import type { Target } from './client-stream.js';
-import { ClientStreams, encodeInput } from './client-streams.js';
+import { ClientStream, type Target } from './client-stream.js';
 import { Connections, type GrpcConnectionStatus } from './connections.js';
 import { grpcTypeOf } from './fields.js';
+import { ENCODINGS } from './messages.js';
 import { OutgoingItems } from './outgoing-items.js';
 import type { GrpcTlsOptions } from './tls.js';
 
@@ -40,7 +42,7 @@ export class GrpcClient implements AsyncDisposable {
   readonly #settings: GrpcSettings;
   readonly #report: Report;
   readonly #connections: Connections;
-  readonly #streams: ClientStreams;
+  readonly #streams: OpenCalls<ClientStream>;
   readonly #servers: Servers;
   #closing: Promise<void> | undefined;
 
@@ -52,7 +54,7 @@ export class GrpcClient implements AsyncDisposable {
     const settings = (this.#settings = checkGrpcOptions(options));
     const report = (this.#report = reporter(options, 'the gRPC client has a problem'));
     this.#connections = new Connections({ settings, clock, report }, random);
-    this.#streams = new ClientStreams(this.#connections, settings, clock);
+    this.#streams = new OpenCalls(clock);
     this.#servers = new Servers(options, addressesOf(servers, this.#connections), balancer, clock);
   }
 
@@ -67,7 +69,7 @@ export class GrpcClient implements AsyncDisposable {
     const targets = new Map(Object.keys(methods).map((method) => [method, targetOf(codecs, name, method)]));
     const options: AttemptsOptions = {
       ...rules,
-      sender: { request: (attempt) => this.#streams.request(attempt, targets.get(attempt.call.method)!) },
+      sender: { request: (attempt) => this.#request(attempt, targets.get(attempt.call.method)!) },
       onNoServer: () => this.#checkOpen(), // which ends a call that waits for a server
     };
     const send = this.#servers.explaining((input, call) => this.#send(options, targets.get(call.method)!, input, call));
@@ -101,6 +103,23 @@ export class GrpcClient implements AsyncDisposable {
     return this.close();
   }
 
+  /** Sends an attempt, and resolves with its output. @throws synchronously if the attempt cannot be sent */
+  #request(attempt: Attempt, target: Target): Promise<unknown> {
+    const { to, input, call, signal } = attempt;
+    const { maxCalls, authority, compresses } = this.#settings;
+    signal?.throwIfAborted();
+    if (this.#streams.size >= maxCalls)
+      throw new OverloadedError('the gRPC client', `${maxCalls} open calls (maxCalls)`);
+    const fields = withMetadata(headOf(target, authority?.text ?? to), call.metadata);
+    if (compresses) fields['grpc-encoding'] = 'gzip';
+    const body = input instanceof OutgoingItems ? input : encodeMessage(target.codecs, 'input', input);
+    const connection = this.#connections.to(to);
+    const stream = new ClientStream({ attempt, target, fields, body, connection }, this.#settings, this.#streams);
+    this.#streams.add(stream);
+    connection.add(stream);
+    return stream.output;
+  }
+
   #checkOpen(): void {
     if (this.#closing !== undefined) throw new ClosedError('the gRPC client');
   }
@@ -109,7 +128,7 @@ export class GrpcClient implements AsyncDisposable {
     this.#checkOpen();
     if (call.onMetadata !== undefined) checkFunction('onMetadata', call.onMetadata);
     const items = streamsInput(call.stream)
-      ? new OutgoingItems(input, (item) => encodeInput(target, item), call)
+      ? new OutgoingItems(input, (item) => encodeMessage(target.codecs, 'input', item), call)
       : undefined;
     try {
       return await new Attempts(options, items ?? input, call).send();
@@ -139,6 +158,18 @@ function addressesOf(servers: unknown, connections: Connections): Addresses {
       if (!skipsInvalid(servers)) for (const address of addresses) check('a server of the source', address);
       connections.keep(addresses);
     },
+  };
+}
+
+function headOf({ path, contentType }: Target, authority: string): Record<string, string> {
+  return {
+    ':method': 'POST',
+    ':path': `/${path}`,
+    ':authority': authority,
+    'content-type': contentType,
+    te: 'trailers',
+    'grpc-accept-encoding': ENCODINGS,
+    'user-agent': 'grpc-node-quorate',
   };
 }
 

@@ -8,6 +8,7 @@ import { reasonOf } from '../../../base/core/reason.js';
 import type { Report } from '../../../base/core/report.js';
 import { onDeadline } from '../../../base/waiting/index.js';
 import type { GrpcSettings } from './client-options.js';
+import type { ClientStream } from './client-stream.js';
 import { keepAlive, TCP_KEEP_ALIVE_MS } from './keep-alive.js';
 import { CONNECTION_WINDOW, MAX_FIELDS, SESSION_MEMORY, STREAM_WINDOW } from './sessions.js';
 
@@ -16,14 +17,6 @@ export interface ConnectionOptions {
   readonly settings: GrpcSettings;
   readonly clock: Clock;
   readonly report: Report;
-}
-
-/** What a {@link Connection} carries. Each calls `remove` when it is over. */
-export interface Carried {
-  /** Its turn has come: it opens its stream, and returns the id. */
-  start(session: ClientHttp2Session): number | undefined;
-  /** @param reason - says `failed`, which holds if it has not started */
-  stop(reason: QuorateError): void;
 }
 
 /** The highest id of a stream. */
@@ -58,8 +51,8 @@ export class Connection {
   readonly #session: ClientHttp2Session;
   readonly #keepAliveMs: number;
   readonly #cancelConnectLimit: Cancel;
-  readonly #waiting = new Set<Carried>();
-  readonly #running = new Set<Carried>();
+  readonly #waiting = new Set<ClientStream>();
+  readonly #running = new Set<ClientStream>();
   #maxStreams = 0;
   #isRetired = false;
   #isStarting = false;
@@ -104,13 +97,13 @@ export class Connection {
   }
 
   /** Starts a call, now or in its turn. */
-  add(call: Carried): void {
+  add(call: ClientStream): void {
     this.#waiting.add(call);
     this.#startWaiting();
   }
 
   /** A call is over. */
-  remove(call: Carried): void {
+  remove(call: ClientStream): void {
     if (!this.#running.delete(call)) return void this.#waiting.delete(call);
     this.check();
     if (this.#isRetired) this.#closeIfIdle();

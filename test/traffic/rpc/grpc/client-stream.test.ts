@@ -1,6 +1,6 @@
 import { getEventListeners } from 'node:events';
 import { PassThrough } from 'node:stream';
-import { expect, it, vi } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { jsonCodec } from 'quorate/rpc';
 import { VirtualClock } from 'quorate/testing';
 import { ClientStream } from '../../../../src/traffic/rpc/grpc/client-stream.js';
@@ -14,7 +14,7 @@ function setUp() {
   const call = { stream: 'none', timeoutMs: 70, onMetadata: vi.fn() };
   const connection = { isLost: false, probe: vi.fn(), remove: vi.fn(), answered() {}, countReset() {} };
   const target = { path: 's/m', contentType: HEAD['content-type'], codecs: jsonCodec().of('s', 'm') };
-  const owner = { clock, settings: { maxMessageBytes: 99 }, release: vi.fn() };
+  const owner = { clock, delete: vi.fn() };
   const sent = {
     attempt: { to: 'a', leftMs: 70, call, signal },
     target,
@@ -22,7 +22,8 @@ function setUp() {
     fields: {},
     body: Uint8Array.of(1),
   };
-  const attempt = new ClientStream(sent as never, owner as never);
+  const attempt = new ClientStream(sent as never, { maxMessageBytes: 99 } as never, owner as never);
+  onTestFinished(() => attempt.expire());
   const stream = Object.assign(new PassThrough(), { end() {}, close: vi.fn() });
   const request = vi.fn((_fields: object) => stream);
   const start = () => attempt.start({ request } as never);
@@ -46,7 +47,7 @@ it('fails without effect, and holds nothing, when its stream cannot be opened', 
   });
   start();
   expect(await result).toMatchObject({ code: 'unreachable', outcome: 'failed' });
-  expect(owner.release).toHaveBeenCalledOnce();
+  expect(owner.delete).toHaveBeenCalledOnce();
   expect(connection.remove).toHaveBeenCalledOnce();
   expect(getEventListeners(signal, 'abort')).toEqual([]);
 });
