@@ -11,7 +11,7 @@ import { parseTimeout } from './fields.js';
 import { GrpcCall, type CallSettings } from './incoming-call.js';
 
 /** The limits of a server. */
-export interface CallLimits extends Pick<CallSettings, 'maxMessageBytes' | 'compresses'> {
+interface CallLimits extends Pick<CallSettings, 'maxMessageBytes' | 'compresses'> {
   readonly maxCalls: number;
 }
 

@@ -5,7 +5,7 @@ import { checkNumber } from '../../../base/core/options.js';
 import type { Endpoint } from '../../health/endpoint.js';
 import type { RpcClientOptions } from '../client.js';
 import type { CallCodec } from '../codecs.js';
-import { checkSharedOptions, TIME } from './server-options.js';
+import { checkSharedOptions, TIME, type SharedSettings } from './server-options.js';
 import { checkGrpcTls, type GrpcTlsOptions } from './tls.js';
 
 /** Options of {@link grpcClient}. Options shared with `rpcClient` have the same meaning. */
@@ -80,15 +80,11 @@ export interface GrpcClientOptions extends Omit<RpcClientOptions, 'transport' | 
 }
 
 /** The options of gRPC among {@link GrpcClientOptions}, checked. Those that can change hold for the connections to come. */
-export interface GrpcSettings {
+export interface GrpcSettings extends SharedSettings {
   secureContext: SecureContext | undefined;
   keepAliveMs: number;
   readonly authority: { readonly text: string; readonly host: string } | undefined;
-  readonly compresses: boolean;
-  readonly maxMessageBytes: number;
-  readonly maxCalls: number;
   readonly connectTimeoutMs: number;
-  readonly keepAliveTimeoutMs: number;
 }
 
 /** @throws InvalidOptionError */

@@ -10,7 +10,7 @@ import { onDeadline } from '../../../base/waiting/index.js';
 import type { GrpcSettings } from './client-options.js';
 import type { ClientStream } from './client-stream.js';
 import { keepAlive, TCP_KEEP_ALIVE_MS } from './keep-alive.js';
-import { CONNECTION_WINDOW, MAX_FIELDS, SESSION_MEMORY, STREAM_WINDOW } from './sessions.js';
+import { CONNECTION_WINDOW, sessionOptions } from './sessions.js';
 
 /** What the connections of a client share. */
 export interface ConnectionOptions {
@@ -24,12 +24,6 @@ const MAX_STREAM_ID = 2 ** 31 - 1;
 
 /** How many resets a connection may have at once, and the milliseconds after which one is forgotten: below the limits of Node.js 20. */
 const [MAX_RESETS, RESET_MS] = [900, 35];
-
-const SESSION_OPTIONS = {
-  maxSessionMemory: SESSION_MEMORY,
-  maxHeaderListPairs: MAX_FIELDS,
-  settings: { enablePush: false, initialWindowSize: STREAM_WINDOW },
-};
 
 /**
  * One connection of HTTP/2 to a server. Calls wait here until the server has sent its settings, and while it takes no more streams: so it
@@ -72,7 +66,7 @@ export class Connection {
     socket.on('error', lost).on('close', () => lost());
     this.closed = new Promise((resolve) => socket.once('close', () => resolve()));
     const origin = settings.secureContext === undefined ? 'http://server' : 'https://server'; // each call names the authority
-    this.#session = connect(origin, { ...SESSION_OPTIONS, createConnection: () => socket })
+    this.#session = connect(origin, { ...sessionOptions({ enablePush: false }), createConnection: () => socket })
       .on('error', lost)
       .on('remoteSettings', (given: Settings) => this.#takeSettings(given))
       .on('goaway', (code: number, lastStreamId: number, data?: Buffer) => this.#goAway(code, lastStreamId, data));

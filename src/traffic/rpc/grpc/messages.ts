@@ -4,9 +4,6 @@ import { gunzip, gzip } from 'node:zlib';
 import { COMPRESSED, envelope, EnvelopeReader } from '../envelopes.js';
 import { Messages, type MessageLimits } from '../messages.js';
 
-/** The largest message that is taken by default, as in all of gRPC. */
-export const MAX_MESSAGE_BYTES = 4 << 20;
-
 /** The value of `grpc-accept-encoding`. */
 export const ENCODINGS = 'identity,gzip';
 

@@ -10,8 +10,6 @@ import {
 import type { ReportOptions } from '../../../base/core/report.js';
 import { checkListen } from '../../../io/transport/tcp/address.js';
 import type { FetchHandler } from '../../http/node/fetch-listener.js';
-import type { CallLimits } from './calls.js';
-import { MAX_MESSAGE_BYTES } from './messages.js';
 import { checkGrpcTls, type GrpcTlsOptions, type TlsContext } from './tls.js';
 
 /** Options of {@link openGrpcServer}. */
@@ -86,17 +84,13 @@ export interface GrpcServerOptions extends ReportOptions {
 }
 
 /** {@link GrpcServerOptions}, checked. */
-export interface ServerSettings extends CallLimits {
-  readonly listen: HostPort;
+export interface ServerSettings extends Required<Omit<GrpcServerOptions, 'tls' | 'compression' | keyof ReportOptions>> {
   readonly tls: TlsContext | undefined;
-  readonly http: FetchHandler | undefined;
-  readonly reflection: boolean;
-  readonly keepAliveMs: number;
-  readonly keepAliveTimeoutMs: number;
-  readonly maxConnectionAgeMs: number;
-  readonly delayMs: number;
-  readonly timeoutMs: number;
+  readonly compresses: boolean;
 }
+
+/** Those that clients have too. */
+export type SharedSettings = Pick<ServerSettings, 'maxMessageBytes' | 'maxCalls' | 'compresses' | 'keepAliveTimeoutMs'>;
 
 /** The range of an option in milliseconds. */
 export const TIME = { min: 1, max: Infinity, integer: false };
@@ -124,8 +118,8 @@ export function checkServerOptions(options: GrpcServerOptions): ServerSettings {
 /** Checks the options that servers and clients share. @throws InvalidOptionError */
 export function checkSharedOptions(
   options: Pick<GrpcServerOptions, 'maxMessageBytes' | 'maxCalls' | 'compression' | 'keepAliveTimeoutMs'>,
-): CallLimits & Pick<ServerSettings, 'keepAliveTimeoutMs'> {
-  const { maxMessageBytes = MAX_MESSAGE_BYTES } = options;
+): SharedSettings {
+  const { maxMessageBytes = 4 << 20 } = options;
   return {
     maxMessageBytes: checkNumber('maxMessageBytes', maxMessageBytes, { min: 1, max: 2 ** 31 - 1 }),
     maxCalls: checkNumber('maxCalls', options.maxCalls ?? 10_000, { min: 1 }),

@@ -1,5 +1,5 @@
 import { createServer, Http2ServerRequest, Http2ServerResponse } from 'node:http2';
-import type { IncomingHttpHeaders, ServerHttp2Session, ServerHttp2Stream } from 'node:http2';
+import type { IncomingHttpHeaders, ServerHttp2Session, ServerHttp2Stream, SessionOptions, Settings } from 'node:http2';
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { systemRandom } from '../../../base/core/system.js';
@@ -18,14 +18,17 @@ export interface SessionsOptions {
   readonly onRequest: (request: Http2ServerRequest, response: Http2ServerResponse) => void;
 }
 
-/** How much a peer may send ahead: on one stream, and on a connection. The defaults of 64 KiB are slow between regions. */
-export const [STREAM_WINDOW, CONNECTION_WINDOW] = [256 << 10, 8 << 20];
+/** How much a peer may send ahead on a connection. The default of 64 KiB is slow between regions, as it is for a stream. */
+export const CONNECTION_WINDOW = 8 << 20;
 
-/** In MB, and so no limit: Node.js would count what was reset for ever, and refuse all streams one day. We count for ourselves. */
-export const SESSION_MEMORY = 2 ** 32 - 1;
-
-/** How many header fields are taken: more than 8 KiB of metadata can have. Node.js would take 128. */
-export const MAX_FIELDS = 4096;
+/** The options of HTTP/2 that servers and clients share, with the settings of one side. */
+export function sessionOptions(settings: Settings): SessionOptions {
+  return {
+    maxSessionMemory: 2 ** 32 - 1, // in MB, so no limit: Node.js counts reset streams for ever. We count for ourselves.
+    maxHeaderListPairs: 4096, // more than 8 KiB of metadata can have
+    settings: { initialWindowSize: 256 << 10, ...settings },
+  };
+}
 
 /** More streams wait in the client. */
 const MAX_STREAMS = 10_000;
@@ -37,12 +40,7 @@ const RESETS = { streamResetBurst: 10 * MAX_STREAMS, streamResetRate: MAX_STREAM
 export class Sessions {
   readonly #options: SessionsOptions;
   readonly #open = new Set<ServerHttp2Session>();
-  readonly #server = createServer({
-    maxSessionMemory: SESSION_MEMORY,
-    maxHeaderListPairs: MAX_FIELDS,
-    ...RESETS,
-    settings: { initialWindowSize: STREAM_WINDOW, maxConcurrentStreams: MAX_STREAMS },
-  });
+  readonly #server = createServer({ ...sessionOptions({ maxConcurrentStreams: MAX_STREAMS }), ...RESETS });
   #isDraining = false;
 
   constructor(options: SessionsOptions) {
