@@ -47,7 +47,7 @@ export class TransportSender implements Sender {
     const answer =
       stream === 'none'
         ? endpoint.requests.request(to, body, options)
-        : endpoint.streams.request(endpoint.requests, to, { body, input, call, options, codecs });
+        : endpoint.streams.request(endpoint.requests, attempt, body, codecs);
     if (codecs === undefined) return answer;
     const deadline = this.#clock.now() + leftMs;
     return answer.then(

@@ -2,7 +2,14 @@ import type { Clock } from '../../../base/core/clock.js';
 import { ClosedError, InvalidOptionError, QuorateError, TimeoutError } from '../../../base/core/errors.js';
 import { checkFunction, checkList, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { checkClock } from '../../../base/core/system.js';
-import { Interruptible, onAbort, unlessAborted, watchLimit } from '../../../base/waiting/index.js';
+import {
+  deferred,
+  Interruptible,
+  onAbort,
+  unlessAborted,
+  watchLimit,
+  type Deferred,
+} from '../../../base/waiting/index.js';
 import type { Fetch } from '../../http/balanced-fetch.js';
 import {
   checkCodecs,
@@ -115,62 +122,60 @@ interface Sender {
   readonly common: MethodCodecs & { readonly type: string };
 }
 
+/** A call that is under way. */
+interface Exchange {
+  readonly call: OutgoingCall;
+  readonly sender: Sender;
+  /** Ends its request. A stream is aborted after its answer too, which may come before the server has all items. */
+  readonly over: AbortController;
+}
+
 async function send(input: unknown, call: OutgoingCall, sender: Sender): Promise<unknown> {
   const { service, method, metadata, timeoutMs, signal } = call;
   formatMetadata(metadata); // which checks it
-  const controller = new AbortController();
+  const over = new AbortController();
   const unwatch = watchLimit(
     { clock: sender.clock, timeoutMs, signal },
-    () => controller.abort(new TimeoutError(`${service}/${method}`, timeoutMs)),
-    (reason) => controller.abort(reason),
+    () => over.abort(new TimeoutError(`${service}/${method}`, timeoutMs)),
+    (reason) => over.abort(reason),
   );
   try {
-    if (call.stream !== 'none') return await callWithStreams(input, call, sender, controller);
-    return await unlessAborted(request(input, call, sender, controller.signal), controller.signal);
+    if (call.stream !== 'none') return await callWithStreams(input, { call, sender, over });
+    return await unlessAborted(request(input, { call, sender, over }), over.signal);
   } catch (cause) {
-    const error = callError(cause, controller.signal);
+    const error = callError(cause, over.signal);
     noteCallError(error);
     throw error;
   } finally {
     unwatch();
-    if (call.stream !== 'none') controller.abort(new ClosedError('the stream'));
+    if (call.stream !== 'none') over.abort(new ClosedError('the stream'));
   }
 }
 
 /** Sends a call in the best way that the server is known to take. */
-async function request(input: unknown, call: OutgoingCall, sender: Sender, signal: AbortSignal): Promise<unknown> {
+async function request(input: unknown, exchange: Exchange): Promise<unknown> {
+  const { call, sender } = exchange;
   const { negotiation, common } = sender;
   const agreed = negotiation.choose('', call);
   const { type, input: inputCodec, output: outputCodec } = agreed ?? common;
   try {
     const { type: sent, bytes } = writeValue(input, type, inputCodec);
-    const body = input === undefined ? undefined : bytes;
-    const response = await post(call, sender, { type: sent, accept: type, body, signal });
+    const response = await post(exchange, input === undefined ? undefined : bytes, sent, type);
     const output = await bytesOf(response);
     return hasNoValue(response) ? null : decodeOutput(outputCodec, output);
   } catch (error) {
     if (agreed === undefined || !negotiation.isRefusal(error, '', call, agreed)) throw error;
-    return request(input, call, sender, signal);
+    return request(input, exchange);
   }
-}
-
-/** What a request has besides the call. */
-interface Post {
-  /** The content type of the body. */
-  readonly type: string;
-  /** That of the output. */
-  readonly accept: string;
-  readonly body: Uint8Array | ReadableStream | undefined;
-  readonly signal: AbortSignal;
 }
 
 /** Header fields that describe one message or connection. Metadata has them when a handler passes all of its own on. */
 const OWN_FIELDS = /^(connection|content-(encoding|length)|expect|keep-alive|timeout-ms|transfer-encoding|upgrade)$/;
 
-/** Sends a call. @throws what the server answers in place of an output */
-async function post(call: OutgoingCall, { fetch, prefix, clock }: Sender, request: Post): Promise<Response> {
+/** Sends a call, with the content types of its body and its output. @throws what the server answers in place of an output */
+async function post({ call, sender, over }: Exchange, body: unknown, type: string, accept: string): Promise<Response> {
   const { service, method, metadata, timeoutMs, idempotent } = call;
-  const { type, accept, body, signal } = request;
+  const { fetch, prefix, clock } = sender;
   const asked = accept === LINES_TYPE ? LIMITED_LINES : accept;
   const init: RequestInit & { readonly duplex?: 'half' } = {
     method: idempotent ? 'PUT' : 'POST',
@@ -180,7 +185,7 @@ async function post(call: OutgoingCall, { fetch, prefix, clock }: Sender, reques
       'content-type': type,
       ...(timeoutMs <= MAX_TIMEOUT && { [TIMEOUT]: String(Math.ceil(timeoutMs)) }),
     },
-    signal,
+    signal: over.signal,
     ...(body !== undefined && { body: body as BodyInit }),
     ...(body instanceof ReadableStream && { duplex: 'half' }),
   };
@@ -199,45 +204,30 @@ async function bytesOf(response: Response): Promise<Uint8Array> {
 
 /**
  * Makes a call with streams. Resolves when it is over, with the output that is not streamed, if there is one.
- *
- * @param over - aborts the call when the stream of the client fails; is to be aborted afterwards, since the server may have answered before it had
- * all items
  */
-async function callWithStreams(
-  input: unknown,
-  call: OutgoingCall,
-  sender: Sender,
-  over: AbortController,
-): Promise<unknown> {
-  const [kind, onItems] = [call.stream, call.reader?.onItems];
-  const { signal } = over;
-  const sendsItems = streamsInput(kind);
+async function callWithStreams(input: unknown, exchange: Exchange): Promise<unknown> {
+  const { call, sender, over } = exchange;
+  const sendsItems = streamsInput(call.stream);
   const codecs = sender.codec?.of(call.service, call.method)?.json ?? { input: json, output: json };
   const body = sendsItems
-    ? linesOf(input as AsyncIterable<unknown>, mappingOf(codecs.input), over, sender.clock)
+    ? linesOf(input as AsyncIterable<unknown>, mappingOf(codecs.input), exchange)
     : input === undefined
       ? undefined
       : codecs.input.encode(input);
-  const response = await post(call, sender, {
-    type: sendsItems ? LINES_TYPE : JSON_TYPE,
-    accept: onItems === undefined ? JSON_TYPE : LINES_TYPE,
+  const response = await post(
+    exchange,
     body,
-    signal,
-  });
-  if (onItems === undefined) return decodeOutput(codecs.output, await bytesOf(response));
-  return new Promise<void>((resolve, reject) => {
-    onAbort(signal, () => reject(signal.reason));
-    onItems(itemsOf(response, mappingOf(codecs.output), sender.clock, signal, resolve, reject));
-  });
+    sendsItems ? LINES_TYPE : JSON_TYPE,
+    call.reader ? LINES_TYPE : JSON_TYPE,
+  );
+  if (call.reader === undefined) return decodeOutput(codecs.output, await bytesOf(response));
+  const read = deferred();
+  call.reader.onItems(itemsOf(response, mappingOf(codecs.output), exchange, read));
+  return unlessAborted(read.promise, over.signal);
 }
 
 /** What the client streams, as a body. */
-function linesOf(
-  items: AsyncIterable<unknown> | Iterable<unknown>,
-  mapping: JsonMapping,
-  over: AbortController,
-  clock: Clock,
-): ReadableStream {
+function linesOf(items: AsyncIterable<unknown>, mapping: JsonMapping, { sender, over }: Exchange): ReadableStream {
   if (!canStreamBodies()) {
     const remedy = 'use rpcClient with WebSockets, or a method that takes a list';
     throw new QuorateError('not-supported', `this platform's fetch cannot send a stream; ${remedy}`);
@@ -245,7 +235,7 @@ function linesOf(
   const sending = new Interruptible();
   const stopped = new ClosedError('the stream');
   const stop = (): void => sending.end(stopped);
-  const lines = new BodyWriter(clock, stop);
+  const lines = new BodyWriter(sender.clock, stop);
   onAbort(over.signal, stop);
   sendEach(items, sending, (item) => sending.wait(() => lines.write(lineOf(mapping.toJson(item))))).then(
     () => lines.end(),
@@ -281,26 +271,24 @@ function decodeItem(mapping: JsonMapping, item: unknown): unknown {
 async function* itemsOf(
   response: Response,
   mapping: JsonMapping,
-  clock: Clock,
-  signal: AbortSignal,
-  ended: () => void,
-  failed: (error: unknown) => void,
+  { sender, over }: Exchange,
+  read: Deferred,
 ): AsyncGenerator<unknown, void, undefined> {
   const lines = linesIn(response.body, MAX_ITEM_BYTES);
   let count = 0;
   try {
     for (let line; (line = await lines.next()) !== undefined;) {
       const { result, error, end } = Object(parseLine(line)) as Readonly<Record<string, unknown>>;
-      if (end === count) return ended();
+      if (end === count) return read.resolve();
       if (end !== undefined) break;
-      if (result === undefined) throw readError(error) ?? foreign(response, clock);
+      if (result === undefined) throw readError(error) ?? foreign(response, sender.clock);
       count++;
       yield decodeItem(mapping, result);
     }
     throw new QuorateError('connection-lost', 'the stream was cut off before its end', { outcome: 'unknown' });
   } catch (cause) {
-    const error = callError(cause, signal);
-    failed(error);
+    const error = callError(cause, over.signal);
+    read.reject(error);
     throw error;
   } finally {
     lines.fail(undefined); // frees the connection

@@ -6,27 +6,16 @@ import { isCount } from '../../../base/core/parsing.js';
 import { systemRandom } from '../../../base/core/system.js';
 import type { Transport } from '../../../base/core/transport.js';
 import { onAbort } from '../../../base/waiting/index.js';
-import type { RequestOptions, Requests } from '../../../io/requests/request.js';
+import type { Requests } from '../../../io/requests/request.js';
+import type { Attempt } from '../attempts.js';
 import type { MethodCodecs } from '../codecs.js';
 import { afterEffect } from '../errors.js';
-import type { OutgoingCall } from '../outgoing-call.js';
 import { messagePack } from '../whole-texts.js';
 import type { CallBody } from '../wire.js';
 import { Link, WINDOW, type LinkOptions } from './link.js';
 
 /** The channel on which the items of streams travel; the calls that they belong to are requests as all others. */
 const CHANNEL = 'rpc/streams';
-
-/** A call with streams, as a client makes it. */
-export interface StreamRequest {
-  readonly body: CallBody;
-  /** What the client streams, if it does. */
-  readonly input: unknown;
-  readonly call: OutgoingCall;
-  readonly options: RequestOptions;
-  /** What writes the items; `undefined` for MessagePack. */
-  readonly codecs: MethodCodecs | undefined;
-}
 
 /** The streams of one transport. */
 export class Streams {
@@ -53,11 +42,8 @@ export class Streams {
   }
 
   /** Sends a client's streaming call. Resolves with the output that is not streamed, if there is one. */
-  async request(
-    requests: Requests,
-    to: NodeId,
-    { body, input, call, options, codecs }: StreamRequest,
-  ): Promise<unknown> {
+  async request(requests: Requests, attempt: Attempt, body: CallBody, codecs?: MethodCodecs): Promise<unknown> {
+    const { to, input, call } = attempt;
     const [kind, onItems] = [call.stream, call.reader?.onItems];
     const linkOptions = this.#optionsWith(codecs?.input, codecs?.output);
     const link = this.#add(new Link(this.#nextId++, to, linkOptions, { allowed: onItems === undefined ? 0 : WINDOW }));
@@ -75,7 +61,7 @@ export class Streams {
     };
     try {
       const whole: CallBody = [body[0], body[1], body[2], { id: link.id, window: WINDOW }];
-      const answer = await requests.request(to, whole, { ...options, signal: over.signal });
+      const answer = await requests.request(to, whole, { timeoutMs: body[2], signal: over.signal });
       if (onItems === undefined) return answer;
       link.onTaken(); // there may have been no items
       link.endAfter(answer as number);
