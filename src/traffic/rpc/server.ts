@@ -83,12 +83,6 @@ const UNKNOWN = { service: 'unknown', method: 'unknown', stream: 'none' } as con
 /** Refusals whose remedy may be an option of the server. */
 const WARNED_CODES = ['malformed', 'too-large', 'overloaded'];
 
-const NEVER_ABORTED = {
-  get signal(): AbortSignal {
-    return new AbortController().signal;
-  },
-};
-
 const asItIs: Deliver = (output) => output;
 
 /** A server that answers RPC calls to its services. Create one with {@link rpcServer}. */
@@ -195,7 +189,7 @@ export class RpcServer implements AsyncDisposable {
 
   /** Logs, counts and traces a call that ended before it reached the middleware. Never throws. @internal */
   recordRefusal(path: string, { from, metadata }: Pick<ArrivedCall, 'from' | 'metadata'>, error: unknown): void {
-    const call = { from, metadata, timeoutMs: Infinity, caller: NEVER_ABORTED };
+    const call = { from, metadata, timeoutMs: Infinity, caller: new AbortController() };
     const context = new ServedCall(this.routes.get(path) ?? UNKNOWN, call, this.#signals, this.#report);
     const told = errorForCaller(error, false);
     tell(() => compose(this.middleware.filter(isRecorder), () => null)(null, context));

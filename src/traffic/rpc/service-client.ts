@@ -1,7 +1,7 @@
 import { ClosedError, InvalidOptionError } from '../../base/core/errors.js';
 import { checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import { checkSignal, deferred, withAnySignal } from '../../base/waiting/index.js';
 import { isPromise } from '../../base/core/returned.js';
+import { checkSignal, deferred, withAnySignal } from '../../base/waiting/index.js';
 import {
   checkedItems,
   checkValue,
@@ -18,6 +18,7 @@ import {
 import { noteCallError } from './errors.js';
 import { compose, type Handler, type Middleware } from './middleware.js';
 import { OutgoingCall, type CallOptions, type ItemReader } from './outgoing-call.js';
+import { isSource } from './streams/send-each.js';
 import { Head } from './wire.js';
 
 /** A function for each method of a service: `await stock.reserve({ item: 'a' }, { timeoutMs: 100 })`. */
@@ -66,7 +67,8 @@ function callOf(service: string, name: string, method: Method, settings: ClientS
   const begin: Begin = (input, options, reader) => {
     try {
       const call = new OutgoingCall(called, timeoutMs, options);
-      if (streamsInput(stream)) checkItems(input);
+      if (streamsInput(stream) && !isSource(input))
+        throw new InvalidOptionError('input', input, 'an async iterable or a list, since the method takes a stream');
       call.reader = reader;
       const result = handler(input, call);
       return result instanceof Promise ? result : Promise.resolve(result); // middleware may have answered
@@ -131,13 +133,6 @@ function untilRead(send: ClientSettings['send']): Handler<OutgoingCall> {
     await send(input, call);
     await call.reader!.done;
   };
-}
-
-function checkItems(items: unknown): void {
-  const isIterable =
-    typeof items === 'object' && items !== null && (Symbol.asyncIterator in items || Symbol.iterator in items);
-  if (!isIterable)
-    throw new InvalidOptionError('input', items, 'an async iterable or a list, since the method takes a stream');
 }
 
 /** Gives callers only output that the schema has passed. */

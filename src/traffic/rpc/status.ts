@@ -1,6 +1,7 @@
 import { isBytes } from '../../base/core/bytes.js';
 import { meaningOf } from '../../base/core/error-meaning.js';
 import type { QuorateError } from '../../base/core/errors.js';
+import { wellFormed } from '../../base/core/key.js';
 import { parseWaitMs, retryAfterOf } from '../../base/core/reason.js';
 import { decoder } from '../../base/core/utf8.js';
 import { RequestError } from '../../io/requests/request.js';
@@ -104,7 +105,7 @@ export function statusOf(error: QuorateError, path: string, maxDetailBytes = Inf
     details.push({ type: RETRY_INFO, value: retryInfo.encode({ delay }) });
   }
   const note = isLeftOut ? '(the details of this error could not be sent) ' : '';
-  return { code: numberOf(error), message: note + message.replace(/\p{Surrogate}/gu, '\uFFFD'), details };
+  return { code: numberOf(error), message: note + wellFormed(message), details };
 }
 
 /** A code of the user's own that says `failed` is a refusal, as it is 422 over HTTP. */

@@ -12,6 +12,7 @@ import { OpenCalls } from '../open-calls.js';
 import type { OutgoingCall } from '../outgoing-call.js';
 import { Servers, type Addresses } from '../servers.js';
 import { serviceClient, type ServiceClient } from '../service-client.js';
+import { isSource } from '../streams/send-each.js';
 import { messagePack } from '../whole-texts.js';
 import { checkGrpcOptions, secureContextOf, type GrpcClientOptions, type GrpcSettings } from './client-options.js';
 import { ClientStream, type Target } from './client-stream.js';
@@ -140,17 +141,8 @@ export class GrpcClient implements AsyncDisposable {
 
 /** @throws InvalidOptionError */
 function addressesOf(servers: unknown, connections: Connections): Addresses {
-  if (
-    typeof servers !== 'object' ||
-    servers === null ||
-    !(Symbol.iterator in servers || Symbol.asyncIterator in servers)
-  ) {
-    throw new InvalidOptionError(
-      'servers',
-      servers,
-      "a list of addresses, such as ['stock:50051'], or a source of them",
-    );
-  }
+  const allowed = "a list of addresses, such as ['stock:50051'], or a source of them";
+  if (!isSource(servers)) throw new InvalidOptionError('servers', servers, allowed);
   const check = (option: string, address: unknown): string => (parseAddress(option, address), address as string);
   return {
     check,

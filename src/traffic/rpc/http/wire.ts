@@ -3,6 +3,7 @@ import type { Clock } from '../../../base/core/clock.js';
 import type { Codec } from '../../../base/core/codec.js';
 import { httpStatusOf, wasNotSent } from '../../../base/core/error-meaning.js';
 import { isQuorateError, MalformedError, QuorateError } from '../../../base/core/errors.js';
+import { wellFormed } from '../../../base/core/key.js';
 import { causesOf, parseWaitMs, reasonOf, retryAfterOf } from '../../../base/core/reason.js';
 import { parseRetryAfter } from '../../../base/core/system.js';
 import { RequestError } from '../../../io/requests/request.js';
@@ -22,7 +23,7 @@ export interface ErrorBody {
 /** Writes an error; without its details when they cannot be written. */
 export function writeError<T>(error: QuorateError, write: (body: ErrorBody) => T): T {
   const { code, outcome, details } = error as RequestError;
-  const message = error.message.replace(/\p{Surrogate}/gu, '\uFFFD'); // it may quote a text that was cut
+  const message = wellFormed(error.message); // it may quote a text that was cut
   const body = { code, message, outcome, retryAfterMs: retryAfterOf(error) };
   try {
     return write({ ...body, details });

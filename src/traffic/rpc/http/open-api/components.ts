@@ -1,3 +1,5 @@
+import { unlessThrown } from '../../status.js';
+
 /** Any object within an OpenAPI document. */
 export type Part = Record<string, unknown>;
 
@@ -77,19 +79,11 @@ function takenApart(whole: Part, root: string, prefix: string): (readonly [strin
 /** The way from the root of a schema to what a reference names. @throws TypeError when there is none */
 function keysOf(reference: string, whole: Part): string[] {
   const [start, ...parts] = reference.split('/');
-  const keys = parts.map((part) => decoded(part).replaceAll('~1', '/').replaceAll('~0', '~'));
+  const decoded = parts.map((part) => unlessThrown(() => decodeURIComponent(part)) ?? part); // zod leaves a % as it is
+  const keys = decoded.map((part) => part.replaceAll('~1', '/').replaceAll('~0', '~'));
   const found = keys.reduce<unknown>((part, key) => (Object(part) as Part)[key], whole);
   if (start === '#' && found !== undefined) return keys;
   throw new TypeError(`its reference ${reference} does not point into the schema itself`);
-}
-
-/** Zod leaves a percent sign in an id as it is. */
-function decoded(part: string): string {
-  try {
-    return decodeURIComponent(part);
-  } catch {
-    return part;
-  }
 }
 
 /** A copy of a schema, or of a list of them, with other references. */
