@@ -179,3 +179,11 @@ describe('a compressed message', () => {
     expect(call.status).toBe('0');
   });
 });
+
+it('a large answer stays whole if its codec uses one buffer for all', async () => {
+  const buffer = Buffer.alloc(LARGE);
+  const codec = { encode: (value: unknown) => buffer.fill(Number(value)), decode: (bytes: Uint8Array) => bytes[0] };
+  const { send } = scene({}, {}, { codecs: [{ type: 'a/b', of: () => ({ input: codec, output: codec }) }] });
+  const responses = await Promise.all(['a', 'b', 'c'].map((body) => send('echo/one', body, { 'content-type': 'a/b' })));
+  expect((await Promise.all(responses.map(read))).map((body) => body.at(-1))).toEqual(['a', 'b', 'c']);
+});

@@ -93,7 +93,7 @@ export abstract class FetchCall extends IncomingCall {
     const isLarge = status === 200 && bytes.length > MAX_WHOLE_BYTES;
     const headers: HeaderList = [['content-type', type], ['content-length', String(bytes.length)], ...fields];
     this.#response.resolve(new Response(isLarge ? this.#open() : (bytes as BodyInit), { status, headers }));
-    if (isLarge) void this.writeLarge(bytes);
+    if (isLarge) void this.writeLarge(new Uint8Array(bytes)); // a codec may use its buffer again
     this.finish();
   }
 
