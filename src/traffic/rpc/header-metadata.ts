@@ -1,5 +1,5 @@
 import { notEncodable } from './errors.js';
-import { formatMetadata, type Metadata } from './metadata.js';
+import { formatMetadata, warnOfDropped, type Metadata } from './metadata.js';
 import { unlessThrown } from './status.js';
 
 /** Fields that describe one message or connection. Metadata has them when a handler passes all of its own on. */
@@ -26,7 +26,10 @@ function padded(base64: string): string {
 export function withMetadata(fields: Record<string, unknown>, metadata: Readonly<Metadata>): Record<string, string> {
   formatMetadata(metadata); // which checks it
   for (const name in metadata) {
-    if (OWN_FIELDS.test(name)) continue;
+    if (OWN_FIELDS.test(name)) {
+      if (name.startsWith('grpc-')) warnOfDropped(name, 'gRPC reserves names that begin with grpc-; rename it');
+      continue;
+    }
     const value = String(metadata[name]).trim(); // HTTP/2 drops a field with space at an end
     // Go does not split at commas.
     fields[name] = name.endsWith('-bin') && value.includes(',') ? value.split(/ *, */) : value;

@@ -10,7 +10,7 @@ import { streamsOutput, type StreamKind } from './contract.js';
 import { afterEffect, notEncodable } from './errors.js';
 import { buffersFull, InputRoom, keyOf, type Memory } from './memory.js';
 import type { Messages } from './messages.js';
-import type { AnswerMetadata, Metadata } from './metadata.js';
+import { warnOfDropped, type AnswerMetadata, type Metadata } from './metadata.js';
 import type { RpcServer } from './server.js';
 import { sendEach } from './streams/send-each.js';
 
@@ -56,6 +56,8 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
   protected isOver = false;
   /** Defined while a large message is being written. */
   protected writing: Promise<void> | undefined;
+  /** A copy of the headers that a stream has sent. */
+  protected sentHeaders: Metadata | undefined;
   readonly #serving: Serving;
   #sending: Interruptible | undefined;
   #controller: AbortController | undefined;
@@ -122,6 +124,12 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
     }
     cancelRelease?.();
     this.#releaseUnused();
+    if (this.sentHeaders !== undefined && this.endedWith === undefined) this.#warnOfLateHeaders(this.sentHeaders);
+  }
+
+  #warnOfLateHeaders(sent: Metadata): void {
+    const late = Object.entries(this.answerMetadata.headers).find(([name, value]) => sent[name] !== value);
+    if (late !== undefined) warnOfDropped(late[0], 'the headers were sent before; set it earlier, or use trailers');
   }
 
   /** Whether the handler is not to run any more. */

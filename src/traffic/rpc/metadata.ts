@@ -1,4 +1,5 @@
 import { InvalidOptionError } from '../../base/core/errors.js';
+import { warnOnce } from '../../base/core/report.js';
 import { parseTraceparent, validTracestate } from './trace-context.js';
 
 /**
@@ -85,10 +86,16 @@ export function passOn(from: Readonly<Metadata>, to: Metadata): void {
     if (!name.startsWith('global-') || !NAME.test(name)) continue;
     const value = String(from[name]).replaceAll('\t', ' ');
     if (VALUE.test(value)) to[name] ??= value;
+    else warnOfDropped(name, 'its value is not printable ASCII; encode it, for instance as base64');
   }
   const { traceparent } = from;
   if (to.traceparent !== undefined || parseTraceparent(traceparent) === null || !VALUE.test(traceparent!)) return;
   to.traceparent = traceparent!;
   const tracestate = validTracestate(from.tracestate);
   if (tracestate !== undefined) to.tracestate ??= tracestate;
+}
+
+/** Warns once for each reason. */
+export function warnOfDropped(name: string, why: string): void {
+  warnOnce(why, 'not-encodable', () => `the metadata ${name.slice(0, 80)} was not sent, since ${why}`);
 }

@@ -83,6 +83,7 @@ export class GrpcCall extends IncomingCall {
 
   sendHeaders(): void {
     if (!this.isOver) this.#respond();
+    this.sentHeaders ??= { ...this.answerMetadata.headers };
   }
 
   protected frame(bytes: Uint8Array): Uint8Array | Promise<Uint8Array> {

@@ -5,6 +5,7 @@ import { httpStatusOf, wasNotSent } from '../../../base/core/error-meaning.js';
 import { isQuorateError, MalformedError, QuorateError } from '../../../base/core/errors.js';
 import { wellFormed } from '../../../base/core/key.js';
 import { causesOf, parseWaitMs, reasonOf, retryAfterOf } from '../../../base/core/reason.js';
+import { warnOnce } from '../../../base/core/report.js';
 import { parseRetryAfter } from '../../../base/core/system.js';
 import { RequestError } from '../../../io/requests/request.js';
 import { ERROR_FIELD, parseErrorField } from '../../http/failed-calls.js';
@@ -27,7 +28,8 @@ export function writeError<T>(error: QuorateError, write: (body: ErrorBody) => T
   const body = { code, message, outcome, retryAfterMs: retryAfterOf(error) };
   try {
     return write({ ...body, details });
-  } catch {
+  } catch (cause) {
+    warnOnce('details', 'not-encodable', () => `the error ${code} was sent without its details: ${reasonOf(cause)}`);
     return write(body);
   }
 }

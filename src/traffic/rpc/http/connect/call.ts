@@ -91,6 +91,7 @@ export class ConnectCall extends FetchCall {
   sendHeaders(metadata = this.answerMetadata.headers): void {
     if (this.output !== undefined) return;
     this.respondStream(this.type, [['connect-accept-encoding', 'gzip'], ...fieldsOf(metadata)]);
+    this.sentHeaders = { ...this.answerMetadata.headers };
   }
 
   protected override frame(bytes: Uint8Array): Uint8Array {

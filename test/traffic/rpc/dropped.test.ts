@@ -1,0 +1,51 @@
+import { beforeEach, expect, it } from 'vitest';
+import { forgetWarnings } from '../../../src/base/core/report.js';
+import { answerMetadata, implement, RequestError, type CallContext } from '../../../src/entries/rpc.js';
+import { withMetadata } from '../../../src/traffic/rpc/header-metadata.js';
+import { passOn } from '../../../src/traffic/rpc/metadata.js';
+import { catchWarnings } from '../../warnings.js';
+import { echo, messages, scene, streamOf } from './connect/scene.js';
+import { dial, send, serve } from './grpc/scene.js';
+
+beforeEach(forgetWarnings);
+
+const naming = (text: string) => [{ message: expect.stringContaining(text) }];
+
+function* down(_: unknown, context: CallContext) {
+  answerMetadata(context).headers['early'] = '1';
+  yield 1;
+  answerMetadata(context).headers['late'] = '2';
+  yield 2;
+}
+
+it('Connect warns of a header that is set after the first item', async () => {
+  const warnings = catchWarnings();
+  await streamOf(scene({ down }).stream('echo/down', messages(0)));
+  await expect.poll(() => warnings).toMatchObject(naming('metadata late'));
+});
+
+it('gRPC warns of a header that is set after the first item', async () => {
+  const warnings = catchWarnings();
+  const { grpc } = await serve({ services: [implement({ ...echo, methods: { down: echo.methods.down } }, { down })] });
+  await send(await dial(grpc.address), 'echo/down', messages(0));
+  expect(warnings).toMatchObject(naming('metadata late'));
+});
+
+it('a name that gRPC reserves gives a warning', () => {
+  const warnings = catchWarnings();
+  withMetadata({}, { host: 'a', 'grpc-trace-bin': 'AQ==', 'grpc-cost': '1', 'grpc-more': '2' });
+  expect(warnings).toMatchObject(naming('grpc-cost'));
+});
+
+it('global metadata that cannot be passed on gives a warning', () => {
+  const warnings = catchWarnings();
+  passOn({ local: 'é', 'global-plain': 'e', 'global-tenant': 'é' }, {});
+  expect(warnings).toMatchObject(naming('global-tenant'));
+});
+
+it('details that HTTP cannot send give a warning', async () => {
+  const warnings = catchWarnings();
+  const error = new RequestError('sold-out', 'none is left', { details: { left: 0n } });
+  await scene({ none: () => Promise.reject(error) }).send('echo/none', null, {});
+  expect(warnings).toMatchObject(naming('sold-out was sent without its details'));
+});
