@@ -45,34 +45,18 @@ export async function* piecesOf(body: ReadableStream<Uint8Array> | null): AsyncG
  * All bytes of a body.
  *
  * @param remedy - what to do about a larger one, for the error message
- * @param pace - awaited after each piece, with the length so far and a function that fails the read
  * @throws QuorateError with code `too-large` as soon as there are more than `maxBytes`
  */
 export async function readBody(
   body: ReadableStream<Uint8Array> | null,
   maxBytes: number,
   remedy: string,
-  pace?: (length: number, fail: (error: Error) => void) => Promise<void>,
 ): Promise<Uint8Array> {
-  if (body === null) return NO_BYTES;
   const gathered = new Gathered();
-  const reader = body.getReader();
-  const cancel = (): void => void reader.cancel().catch(() => {}); // `read` throws the same error
-  let failure: Error | undefined;
-  const fail = (error: Error): void => {
-    failure = error;
-    cancel();
-  };
-  try {
-    for (let piece = await reader.read(); !piece.done; piece = await reader.read()) {
-      if (gathered.length + piece.value.length > maxBytes)
-        throw new QuorateError('too-large', `the body has more than ${maxBytes} bytes; ${remedy}`);
-      gathered.add(piece.value);
-      await pace?.(gathered.length, fail);
-    }
-  } finally {
-    cancel();
+  for await (const piece of piecesOf(body)) {
+    if (gathered.length + piece.length > maxBytes)
+      throw new QuorateError('too-large', `the body has more than ${maxBytes} bytes; ${remedy}`);
+    gathered.add(piece);
   }
-  if (failure !== undefined) throw failure;
   return gathered.take();
 }

@@ -22,6 +22,8 @@ const MANY_WAITING = 2048;
 /** A call, which holds room for one message at a time. */
 export interface Holder {
   readonly connection: object;
+  /** Its message has stalled, and others need its room. */
+  stalled(): void;
 }
 
 interface Held {
@@ -34,25 +36,23 @@ interface Held {
  * The memory for large messages in one direction. Calls wait for room. While room is short, calls whose message has
  * stalled lose theirs.
  */
-export class Budget<Call extends Holder> {
+export class Budget {
   readonly #maxBytes: number;
   readonly #clock: Clock;
-  readonly #onStalled: (call: Call) => void;
-  readonly #held = new Map<Call, Held>();
-  readonly #waiting = new Map<Call, { readonly bytes: number; readonly resolve: () => void }>();
+  readonly #held = new Map<Holder, Held>();
+  readonly #waiting = new Map<Holder, { readonly bytes: number; readonly resolve: () => void }>();
   readonly #byConnection = new WeakMap<object, number>();
   #bytes = 0;
   #servesNewest = false;
   #cancelCheck: Cancel | undefined;
 
-  constructor(maxBytes: number, clock: Clock, onStalled: (call: Call) => void) {
+  constructor(maxBytes: number, clock: Clock) {
     this.#maxBytes = maxBytes;
     this.#clock = clock;
-    this.#onStalled = onStalled;
   }
 
   /** Whether the connection of a call holds more than its share. */
-  isHeavy({ connection }: Call): boolean {
+  isHeavy({ connection }: Holder): boolean {
     return (this.#byConnection.get(connection) ?? 0) >= this.#maxBytes * HEAVY_SHARE;
   }
 
@@ -60,33 +60,33 @@ export class Budget<Call extends Holder> {
    * Any room is enough for a message of any size, so that smaller ones cannot starve it. The last part is for
    * connections that hold nothing, so that one that keeps up does not wait for a crowd that is behind.
    */
-  hasRoom({ connection }: Call): boolean {
+  hasRoom({ connection }: Holder): boolean {
     return this.#bytes < this.#maxBytes * (this.#byConnection.get(connection) ? HEAVY_LIMIT : 1);
   }
 
-  mayOverdraw(call: Call): boolean {
+  mayOverdraw(call: Holder): boolean {
     return this.#bytes < this.#limit(call, OVERDRAFT * this.#maxBytes);
   }
 
-  hasLongQueue(call: Call): boolean {
+  hasLongQueue(call: Holder): boolean {
     return !this.hasRoom(call) && this.#waiting.size >= this.#limit(call, MANY_WAITING);
   }
 
   /** Resolves when the call has the room, or is released. */
-  async reserve(call: Call, bytes: number): Promise<void> {
+  async reserve(call: Holder, bytes: number): Promise<void> {
     if (this.hasRoom(call)) this.take(call, bytes);
     else await new Promise<void>((resolve) => this.#waiting.set(call, { bytes, resolve }));
   }
 
   /** Takes room at once, in place of the room that the call had. */
-  take(call: Call, bytes: number): void {
+  take(call: Holder, bytes: number): void {
     this.#count(call, bytes);
     this.#held.set(call, { bytes, movedBytes: 0, idleChecks: 0 });
     this.#checkLater();
   }
 
   /** Notes that a part of the call's message was received or sent. */
-  moved(call: Call, bytes: number): void {
+  moved(call: Holder, bytes: number): void {
     const held = this.#held.get(call);
     if (held === undefined) return;
     held.movedBytes += bytes;
@@ -94,7 +94,7 @@ export class Budget<Call extends Holder> {
   }
 
   /** Ends the call's wait, and passes its room on. */
-  release(call: Call): void {
+  release(call: Holder): void {
     this.#endWait(call);
     if (!this.#held.has(call)) return;
     this.#count(call, 0);
@@ -105,17 +105,17 @@ export class Budget<Call extends Holder> {
     this.#cancelCheck = undefined;
   }
 
-  #limit(call: Call, whole: number): number {
+  #limit(call: Holder, whole: number): number {
     return this.isHeavy(call) ? whole * HEAVY_LIMIT : whole;
   }
 
-  #count(call: Call, bytes: number): void {
+  #count(call: Holder, bytes: number): void {
     const change = bytes - (this.#held.get(call)?.bytes ?? 0);
     this.#bytes += change;
     this.#byConnection.set(call.connection, (this.#byConnection.get(call.connection) ?? 0) + change);
   }
 
-  #endWait(call: Call): void {
+  #endWait(call: Holder): void {
     this.#waiting.get(call)?.resolve();
     this.#waiting.delete(call);
   }
@@ -139,7 +139,7 @@ export class Budget<Call extends Holder> {
       for (const [call, held] of [...this.#held]) {
         const isShort = this.#waiting.size > 0 || this.#bytes - held.bytes >= this.#maxBytes;
         if (++held.idleChecks <= STALL_CHECKS || !isShort) continue;
-        this.#onStalled(call);
+        call.stalled();
         this.release(call);
       }
     });

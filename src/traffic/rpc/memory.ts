@@ -11,32 +11,26 @@ export const BUDGET_BYTES = 256 << 20;
 const MAX_REQUESTS = 1000;
 const MAX_KEY_BYTES = 512;
 
-/** A call that is told when its message has stalled, and others need its room. */
-interface Stallable extends Holder {
-  readonly stalled: () => void;
-}
-
 /** The memory that the calls of a server share for their large messages. */
 export class Memory {
-  readonly receiving: Budget<Stallable>;
+  readonly receiving: Budget;
   /** Separate from `receiving`, since a call waits for it while it holds room there. */
-  readonly decompressing: Budget<Stallable>;
-  readonly sending: Budget<Stallable>;
+  readonly decompressing: Budget;
+  readonly sending: Budget;
   readonly answerSizes = new AnswerSizes();
   /** The most room that one request reserves. */
   readonly maxRequestBytes: number;
 
   constructor(clock: Clock, maxBytes = BUDGET_BYTES) {
-    const budget = (): Budget<Stallable> => new Budget(maxBytes, clock, (call) => call.stalled());
-    this.receiving = budget();
-    this.decompressing = budget();
-    this.sending = budget();
+    this.receiving = new Budget(maxBytes, clock);
+    this.decompressing = new Budget(maxBytes, clock);
+    this.sending = new Budget(maxBytes, clock);
     this.maxRequestBytes = maxBytes / 4;
   }
 }
 
 /** The room for the message that a call is reading. */
-export class InputRoom implements Stallable {
+export class InputRoom implements Holder {
   readonly connection: object;
   isReserved = false;
   readonly #memory: Memory;

@@ -19,6 +19,9 @@ export interface ConnectionOptions {
   readonly report: Report;
 }
 
+/** What a {@link Connection} carries. Each calls `remove` when it is over. */
+type Carried = Pick<ClientStream, 'start' | 'stop'>;
+
 /** The highest id of a stream. */
 const MAX_STREAM_ID = 2 ** 31 - 1;
 
@@ -45,8 +48,8 @@ export class Connection {
   readonly #session: ClientHttp2Session;
   readonly #keepAliveMs: number;
   readonly #cancelConnectLimit: Cancel;
-  readonly #waiting = new Set<ClientStream>();
-  readonly #running = new Set<ClientStream>();
+  readonly #waiting = new Set<Carried>();
+  readonly #running = new Set<Carried>();
   #maxStreams = 0;
   #isRetired = false;
   #isStarting = false;
@@ -91,13 +94,13 @@ export class Connection {
   }
 
   /** Starts a call, now or in its turn. */
-  add(call: ClientStream): void {
+  add(call: Carried): void {
     this.#waiting.add(call);
     this.#startWaiting();
   }
 
   /** A call is over. */
-  remove(call: ClientStream): void {
+  remove(call: Carried): void {
     if (!this.#running.delete(call)) return void this.#waiting.delete(call);
     this.check();
     if (this.#isRetired) this.#closeIfIdle();
