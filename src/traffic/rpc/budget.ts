@@ -65,7 +65,7 @@ export class Budget {
   }
 
   mayOverdraw(call: Holder): boolean {
-    return this.#bytes < this.#limit(call, OVERDRAFT * this.#maxBytes);
+    return this.#bytes - (this.#held.get(call)?.bytes ?? 0) < this.#limit(call, OVERDRAFT * this.#maxBytes);
   }
 
   hasLongQueue(call: Holder): boolean {
@@ -76,6 +76,12 @@ export class Budget {
   async reserve(call: Holder, bytes: number): Promise<void> {
     if (this.hasRoom(call)) this.take(call, bytes);
     else await new Promise<void>((resolve) => this.#waiting.set(call, { bytes, resolve }));
+  }
+
+  /** Gives up the room that the call had, and reserves another. Returns a promise only if the call must wait. */
+  exchange(call: Holder, bytes: number): Promise<void> | undefined {
+    this.release(call);
+    return this.hasRoom(call) ? void this.take(call, bytes) : this.reserve(call, bytes);
   }
 
   /** Takes room at once, in place of the room that the call had. */

@@ -56,6 +56,8 @@ export interface ArrivedCall {
   readonly answerMetadata?: AnswerMetadata;
   /** The error with which the protocol has ended the call. @internal */
   readonly endedWith?: QuorateError | undefined;
+  /** Reserves memory for the answer. @internal */
+  roomFor?(bytes: number): Promise<void> | undefined;
 }
 
 /**
@@ -108,6 +110,11 @@ export class ServedCall implements CallContext, Observable {
   /** Reports a failure that the caller cannot be told of. */
   report(error: unknown): void {
     this.#report(error, this);
+  }
+
+  /** For a handler that knows the size of its answer, and can wait before it makes it. See `Budget.exchange`. */
+  roomFor(bytes: number): Promise<void> | undefined {
+    return this.#call.roomFor?.(bytes);
   }
 
   get metadata(): Metadata {

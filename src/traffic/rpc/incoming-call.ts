@@ -62,6 +62,7 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
   #sending: Interruptible | undefined;
   #controller: AbortController | undefined;
   #hasBegun = false;
+  #cancelRelease: Cancel | undefined;
   /** The only input, until it is decoded. */
   #message: Uint8Array | null = null;
   /** The key of a call without streams in `answerSizes`. */
@@ -100,7 +101,6 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
   /** Has the server answer the call. Resolves when the handler has ended. */
   async answer(): Promise<void> {
     const { server } = this;
-    let cancelRelease: Cancel | undefined;
     try {
       const reading = this.read()?.then((bytes) => void (this.#message = bytes));
       if (reading !== undefined) await reading;
@@ -116,13 +116,13 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
       if (this.isTooLate()) return this.expire();
       this.#hasBegun = true;
       if (expectedBytes !== undefined)
-        cancelRelease = onDeadline(server.clock, RESERVED_MS, () => this.#releaseUnused());
+        this.#cancelRelease = onDeadline(server.clock, RESERVED_MS, () => this.#releaseUnused());
       await server.answerBy(this.#deliver, this.path, input, this);
     } catch (error) {
       this.room.release();
       this.refuse(error);
     }
-    cancelRelease?.();
+    this.#cancelRelease?.();
     this.#releaseUnused();
     if (this.sentHeaders !== undefined && this.endedWith === undefined) this.#warnOfLateHeaders(this.sentHeaders);
   }
@@ -143,6 +143,11 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
     if (this.#key === undefined || this.isOver) return undefined;
     const isBehind = sending.isHeavy(this) && !sending.hasRoom(this);
     return answerSizes.get(this.#key) ?? (isBehind ? answerSizes.last : undefined);
+  }
+
+  roomFor(bytes: number): Promise<void> | undefined {
+    this.#cancelRelease?.();
+    return this.isOver ? undefined : this.#serving.memory.sending.exchange(this, bytes);
   }
 
   #releaseUnused(): void {

@@ -31,6 +31,10 @@ function bytesOf(key: string, row: Row | null): number {
   return key.length + (row?.[0].length ?? 0) + ROW_BYTES;
 }
 
+export function bytesOfRows(rows: readonly KeyRow[]): number {
+  return rows.reduce((sum, [key, row]) => sum + bytesOf(key, row), 0);
+}
+
 /** Answers a {@link PageRequest}, and looks at one row more than it returns. */
 export function readPage(state: ReadableStore, request: Wanted): Page {
   const { revision } = headOf(state);

@@ -15,6 +15,21 @@ export function answerAt(revision: number, fields?: object): Answer {
   return { header: { revision }, ...fields };
 }
 
+/** About what the name of a field takes. */
+const FIELD_BYTES = 16;
+
+/** Estimates the size of an answer, or of a part of one. Stops counting above `mostBytes`. */
+export function sizeOf(value: unknown, mostBytes = Infinity): number {
+  if (typeof value === 'string') return FIELD_BYTES + value.length;
+  if (typeof value !== 'object' || value === null) return FIELD_BYTES;
+  let bytes = 0;
+  for (const part of Array.isArray(value) ? value : Object.values(value)) {
+    bytes += sizeOf(part, mostBytes);
+    if (bytes > mostBytes) break;
+  }
+  return bytes;
+}
+
 /** A row as etcd shows it. */
 export function keyValue([key, [value, created, modified, version, lease]]: KeyRow): object {
   return { key, create_revision: created, mod_revision: modified, version, value, lease: lease || undefined };

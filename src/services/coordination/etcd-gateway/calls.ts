@@ -1,17 +1,32 @@
-import { QuorateError } from '../../../base/core/errors.js';
+import { OverloadedError, QuorateError } from '../../../base/core/errors.js';
+import { withLimit } from '../../../base/waiting/index.js';
 import { accessOf, type StoreAccess, type StoreCalls } from '../embedded/access.js';
+import { lanesBySize, TINY_BYTES } from '../embedded/lanes.js';
 import { FIRST_REVISION } from '../embedded/rows.js';
 import type { Operation } from '../embedded/transaction.js';
 import type { CoordinationStore } from '../store.js';
 import { answerAt, fromOperation, fromRange, fromTransaction, type Answer } from './answers.js';
 import { checkBytes } from './checks.js';
 import type { Fields } from './fields.js';
+import { readInTurn } from './ranges.js';
 import { toDelete, toPut, toRangeRequest, toTransaction } from './requests.js';
 import { checkReadable, compactedOf, runTransaction } from './transactions.js';
 import { WatchFeed } from './watch-feed.js';
 
 /** The longest TTL of a lease, in seconds: as in etcd. */
 const MAX_TTL = 9_000_000_000;
+
+const MIB = 1024 ** 2;
+
+/** How much may wait in a lane, and for how long. */
+const MAX_LANE_BYTES = 512 * MIB;
+const LANE_MS = 30_000;
+
+/** The memory of a server for the large answer of one call. */
+export interface AnswerRoom {
+  /** Takes room. Returns a promise if it must wait. */
+  roomFor(bytes: number): Promise<void> | undefined;
+}
 
 /** The calls of {@link EtcdCalls} that take one request and give one answer. */
 export type UnaryCall =
@@ -34,6 +49,8 @@ export class EtcdCalls {
   /** Made once, since that takes longer than a call. */
   readonly #linearizable: StoreCalls;
   readonly #local: StoreCalls;
+  /** All callers share one session. Together the windows are smaller than its own, so small writes do not queue there. */
+  readonly #laneOf = lanesBySize(MIB, 3 * MIB);
 
   /** @throws QuorateError with code `not-supported` for a store that is not embedded */
   constructor(store: CoordinationStore) {
@@ -44,10 +61,30 @@ export class EtcdCalls {
     this.feed = new WatchFeed(store);
   }
 
-  async range(fields: Fields, signal?: AbortSignal): Promise<Answer> {
+  /** Answers a request of this size when it has its turn. Until then it takes memory only once, outside the heap. */
+  inLane<Result>(
+    bytes: number,
+    caller: { readonly signal: AbortSignal },
+    answer: () => Promise<Result>,
+  ): Promise<Result> {
+    if (bytes <= TINY_BYTES) return answer();
+    const lane = this.#laneOf(bytes);
+    if (lane.hasRoom) return lane.run(bytes, answer);
+    if (lane.bytes >= MAX_LANE_BYTES)
+      return Promise.reject(new OverloadedError('the size of waiting requests in bytes', MAX_LANE_BYTES));
+    const limit = { clock: this.#store.clock, signal: caller.signal, timeoutMs: LANE_MS, what: 'a large request' };
+    return withLimit({ ...limit, outcome: 'failed', awaitsAction: true }, (signal) => lane.run(bytes, answer, signal));
+  }
+
+  async range(fields: Fields, signal?: AbortSignal, room?: AnswerRoom): Promise<Answer> {
     const [calls, request] = [this.#reads(signal, fields.flag('serializable')), toRangeRequest(fields)];
     if (request.revision !== undefined) checkReadable(await calls.head(), request.revision);
-    const result = await calls.range(request);
+    const result = await readInTurn(request, {
+      calls,
+      own: this.#access.rowsBefore && this.#local,
+      turn: () => this.feed.turn().then(() => signal?.throwIfAborted()),
+      roomFor: (bytes) => room?.roomFor(bytes),
+    });
     return fromRange(result, result.revision);
   }
 

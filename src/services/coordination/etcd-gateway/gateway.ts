@@ -1,9 +1,9 @@
-import { readBody } from '../../../base/core/body.js';
 import { isQuorateError } from '../../../base/core/errors.js';
 import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { decoder, encoder } from '../../../base/core/utf8.js';
+import { decoder } from '../../../base/core/utf8.js';
 import { linkAbort } from '../../../base/waiting/index.js';
 import { hostOf } from '../../../traffic/http/other-sites.js';
+import { Memory } from '../../../traffic/rpc/memory.js';
 import type { CoordinationStore } from '../store.js';
 import type { Answer } from './answers.js';
 import { EtcdCalls } from './calls.js';
@@ -11,8 +11,9 @@ import { MAX_REQUEST_BYTES } from './checks.js';
 import { malformed, refusalOf } from './errors.js';
 import type { Fields } from './fields.js';
 import { Guard, type GatewayOptions } from './guard.js';
-import { JsonFields, parseObjects, toJson } from './json.js';
-import { etcdMethods, type Method, type Methods } from './methods.js';
+import { JsonFields, parseObjects } from './json.js';
+import { JsonCall } from './json-call.js';
+import { etcdMethods, type Caller, type Method, type Methods } from './methods.js';
 import { toWatchRequest, type WatchStreamRequest } from './requests.js';
 import { WatchStream } from './watch-stream.js';
 
@@ -54,7 +55,7 @@ interface GatewayParts {
 }
 
 /** Serves the methods of etcd in JSON. */
-export function jsonGateway(parts: GatewayParts): GatewayHandler {
+export function jsonGateway(parts: GatewayParts, memory = new Memory(parts.calls.feed.clock)): GatewayHandler {
   const methods = Object.values(parts.methods).flatMap((service) => Object.values(service));
   const byPath = new Map<string, Method>(
     methods.flatMap((one) => one.paths.map((path) => [`/v3/${path}`, one] as const)),
@@ -65,34 +66,32 @@ export function jsonGateway(parts: GatewayParts): GatewayHandler {
     const isAnonymous = await parts.guard.check(request, request.method === 'GET' || method?.isOpenInJson === true);
     if (request.method === 'GET') return (await answerGet(parts.calls, path)) ?? notFound('GET', path, byPath.keys());
     if (request.method !== 'POST') return Response.json({ error: 'Method Not Allowed', code: 12 }, { status: 501 });
-    return method === undefined
-      ? notFound('POST', path, byPath.keys())
-      : answerPost(parts, method, request, isAnonymous);
+    if (method === undefined) return notFound('POST', path, byPath.keys());
+    const call = new JsonCall(request, memory, parts.calls.feed.clock);
+    const caller = { host: hostOf(request), signal: request.signal, isAnonymous, room: call };
+    return call.serve(isAnonymous ? MAX_ANONYMOUS_BYTES : MAX_BODY_BYTES, (body) =>
+      parts.calls.inLane(body.length, request, () => answerPost(parts, method, body, caller)),
+    );
   };
   return (request) => route(request).catch(refuse);
 }
 
 async function answerPost(
-  { calls, stopping }: GatewayParts,
+  parts: GatewayParts,
   { answer }: Method,
-  request: Request,
-  isAnonymous: boolean,
+  body: Uint8Array,
+  caller: Required<Caller> & { readonly room: JsonCall },
 ): Promise<Response> {
-  const maxBytes = isAnonymous ? MAX_ANONYMOUS_BYTES : MAX_BODY_BYTES;
-  const objects = parseObjects(decoder.decode(await readBody(request.body, maxBytes, 'send less at once')));
-  const { signal } = request;
-  if (answer === 'keepAlive')
-    return new Response((await calls.keepAlive(objects, signal)).map(lineOf).join(''), { headers: JSON_TYPE });
-  if (answer === 'watch') {
-    const requests = toWatchRequests(objects);
-    const open = (over: AbortSignal): AsyncGenerator<Answer> => new WatchStream(calls.feed, over).answerAll(requests);
-    return lines(open, signal, stopping);
+  const { room: call, signal } = caller;
+  const objects = parseObjects(decoder.decode(body));
+  if (answer === 'keepAlive') {
+    const lines = (await parts.calls.keepAlive(objects, signal)).map((result) => ({ result }));
+    return call.respond(lines, '\n');
   }
-  const caller = { host: hostOf(request), signal, isAnonymous };
-  return Response.json(toJson(await answer(objects[0] ?? new JsonFields({}), caller)));
+  if (answer !== 'watch') return call.respond([await answer(objects[0] ?? new JsonFields({}), caller)]);
+  const requests = toWatchRequests(objects);
+  return call.respondEach((over) => watch(parts, requests, over), parts.calls.feed);
 }
-
-const JSON_TYPE = { 'content-type': 'application/json' };
 
 async function answerGet(calls: EtcdCalls, path: string): Promise<Response | undefined> {
   if (path === '/version') return Response.json({ etcdserver: '3.4.0', etcdcluster: '3.4.0' });
@@ -134,35 +133,19 @@ function refuse(error: unknown): Response {
   return Response.json({ error: text, message: text, code }, { status: statuses[code] ?? 400 });
 }
 
-function lineOf(result: Answer): string {
-  return `${JSON.stringify({ result: toJson(result) })}\n`;
-}
-
-/** Streams answers as lines of JSON. The signal that `open` gets aborts with the others, and when the client stops reading. */
-function lines(
-  open: (signal: AbortSignal) => AsyncGenerator<Answer>,
+/** The answers of watches. They end without an error when the server stops. */
+async function* watch(
+  { calls, stopping }: GatewayParts,
+  requests: readonly WatchStreamRequest[],
   signal: AbortSignal,
-  stopping?: AbortSignal,
-): Response {
+): AsyncGenerator<Answer> {
   const over = new AbortController();
   const unlink = linkAbort(over, stopping === undefined ? [signal] : [signal, stopping]);
-  const answers = open(over.signal);
-  const body = new ReadableStream<Uint8Array>({
-    async pull(controller) {
-      const next = await answers.next().catch((error: unknown) => {
-        unlink();
-        if (stopping?.aborted !== true) throw error;
-        return { done: true } as const;
-      });
-      if (next.done !== true) return controller.enqueue(encoder.encode(lineOf(next.value)));
-      unlink();
-      controller.close();
-    },
-    async cancel() {
-      unlink();
-      over.abort();
-      await answers.return(undefined);
-    },
-  });
-  return new Response(body, { headers: JSON_TYPE });
+  try {
+    yield* new WatchStream(calls.feed, over.signal).answerAll(requests);
+  } catch (error) {
+    if (stopping?.aborted !== true) throw error;
+  } finally {
+    unlink();
+  }
 }

@@ -1,4 +1,5 @@
 import { QuorateError } from '../../../base/core/errors.js';
+import { sizeOf } from './answers.js';
 import { malformed } from './errors.js';
 import { Fields } from './fields.js';
 
@@ -76,6 +77,41 @@ const BYTES = new Set(['key', 'value', 'keys']);
 export function toJson(answer: object): Record<string, unknown> {
   const fields = Object.entries(answer).map(([name, value]) => [name, jsonOf(name, value)] as const);
   return Object.fromEntries(fields.filter(([, value]) => !isEmpty(value)));
+}
+
+/** A multiple of 3, so that parts of base64 can be joined. */
+const PART_BYTES = 48 * 1024;
+
+/** The text of {@link toJson} in small parts. */
+export function* jsonParts(name: string, value: unknown): Generator<string> {
+  if (isOnePart(value)) yield JSON.stringify(jsonOf(name, value));
+  else if (typeof value === 'string') yield* BYTES.has(name) ? base64Parts(value) : [JSON.stringify(value)];
+  else if (Array.isArray(value)) {
+    for (const [at, item] of value.entries()) {
+      yield at === 0 ? '[' : ',';
+      yield* jsonParts(name, item);
+    }
+    yield ']';
+  } else {
+    const fields = Object.entries(value as object).filter(
+      ([key, part]) => !isOnePart(part) || !isEmpty(jsonOf(key, part)),
+    );
+    for (const [at, [key, part]] of fields.entries()) {
+      yield `${at === 0 ? '{' : ','}"${key}":`;
+      yield* jsonParts(key, part);
+    }
+    yield '}';
+  }
+}
+
+function isOnePart(value: unknown): boolean {
+  return sizeOf(value, PART_BYTES) <= PART_BYTES;
+}
+
+function* base64Parts(bytes: string): Generator<string> {
+  yield '"';
+  for (let at = 0; at < bytes.length; at += PART_BYTES) yield btoa(bytes.slice(at, at + PART_BYTES));
+  yield '"';
 }
 
 function jsonOf(name: string, value: unknown): unknown {

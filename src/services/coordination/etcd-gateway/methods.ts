@@ -1,5 +1,5 @@
 import type { Answer } from './answers.js';
-import type { EtcdCalls, UnaryCall } from './calls.js';
+import type { AnswerRoom, EtcdCalls, UnaryCall } from './calls.js';
 import { unimplemented } from './errors.js';
 import type { Fields } from './fields.js';
 import type { Guard } from './guard.js';
@@ -10,6 +10,7 @@ export interface Caller {
   readonly host: string;
   /** Gives up a read. */
   readonly signal?: AbortSignal;
+  readonly room?: AnswerRoom;
   /** Whether it lacks the token. */
   readonly isAnonymous?: boolean;
 }
@@ -42,7 +43,7 @@ RoleAdd RoleGet RoleList RoleDelete RoleGrantPermission RoleRevokePermission`;
 export function etcdMethods(calls: EtcdCalls, guard: Guard, member?: MemberAnswers): Methods {
   const call = (name: UnaryCall, ...paths: string[]): Method => ({
     paths,
-    answer: (fields, { signal }) => calls[name](fields, signal),
+    answer: (fields, { signal, room }) => calls[name](fields, signal, room),
   });
   return {
     'etcdserverpb.KV': {

@@ -6,10 +6,13 @@ import { MESSAGES } from './messages.js';
 
 /** The fields of a request that came as Protobuf. The codec has checked their types. */
 export class ProtobufFields extends Fields {
+  /** The length of a whole request as it came. */
+  readonly size: number;
   readonly #message: Readonly<Record<string, unknown>>;
 
-  constructor(message: unknown) {
+  constructor(message: unknown, size = 0) {
     super();
+    this.size = size;
     this.#message = message as Readonly<Record<string, unknown>>;
   }
 
@@ -41,7 +44,7 @@ export function etcdCodec(headerAt: (revision: number) => object): CallCodec {
     of(_, method) {
       const [request, answer] = (MESSAGES[method] ?? [{}, {}]).map((fields) => messageCodec(fields, toBytes));
       return {
-        input: { ...request!, decode: (bytes) => new ProtobufFields(request!.decode(bytes)) },
+        input: { ...request!, decode: (bytes) => new ProtobufFields(request!.decode(bytes), bytes.length) },
         output: {
           ...answer!,
           encode: (value: Answer) => answer!.encode({ ...value, header: headerAt(value.header.revision) }),

@@ -1,4 +1,4 @@
-import type { CallContext } from '../../../traffic/rpc/call-context.js';
+import type { CallContext, ServedCall } from '../../../traffic/rpc/call-context.js';
 import { defineService, method, type, type StreamKind } from '../../../traffic/rpc/contract.js';
 import type { Implementation } from '../../../traffic/rpc/routes.js';
 import type { Answer } from '../etcd-gateway/answers.js';
@@ -55,9 +55,14 @@ function serve({ store, calls, ends, needsToken }: ServiceParts, { answer, isRet
   const unary = async (input: unknown, context: CallContext): Promise<Answer> => {
     const fields = fieldsOf(input);
     const { metadata } = context;
-    const caller = { host: metadata['host'] ?? '', isAnonymous: needsToken && tokenOf(metadata) === undefined };
+    const caller = {
+      host: metadata['host'] ?? '',
+      isAnonymous: needsToken && tokenOf(metadata) === undefined,
+      room: context as ServedCall,
+    };
     try {
-      if (!isRetriedInGrpc) return await answer(fields, caller);
+      if (!isRetriedInGrpc)
+        return await calls.inLane(fields.size, context, () => Promise.resolve(answer(fields, caller)));
       return await retryCall(store, context.signal, async () => answer(fields, caller));
     } catch (error) {
       throw inEtcdsWords(error);
@@ -67,7 +72,7 @@ function serve({ store, calls, ends, needsToken }: ServiceParts, { answer, isRet
 }
 
 /** An RPC server also takes JSON and MessagePack, whose values nothing has checked. */
-function fieldsOf(input: unknown): Fields {
+function fieldsOf(input: unknown): ProtobufFields {
   if (input instanceof ProtobufFields) return input;
   throw inEtcdsWords(unimplemented('non-Protobuf encodings', 'send application/grpc, or use the JSON gateway'));
 }

@@ -1,0 +1,160 @@
+import type { Clock } from '../../../base/core/clock.js';
+import { encoder } from '../../../base/core/utf8.js';
+import { onAbort, soon } from '../../../base/waiting/index.js';
+import { SMALL_BYTES } from '../../../traffic/rpc/budget.js';
+import { BodyMessages, wholeBody } from '../../../traffic/rpc/http/bodies.js';
+import { buffersFull, InputRoom, type Memory } from '../../../traffic/rpc/memory.js';
+import { sizeOf, type Answer } from './answers.js';
+import { jsonParts, toJson } from './json.js';
+import type { WatchFeed } from './watch-feed.js';
+
+const HEADERS = { 'content-type': 'application/json' };
+
+/** One request to the JSON gateway. It holds room in the gateway's memory for a large body or answer. */
+export class JsonCall {
+  /** A `Request` does not tell its connection. */
+  readonly connection = this;
+  readonly #request: Request;
+  readonly #memory: Memory;
+  readonly #clock: Clock;
+  /** Breaks the answer off, once it has begun. */
+  #reset: ((reason: unknown) => void) | undefined;
+  #hasReserved = false;
+  #isWaiting = false;
+
+  constructor(request: Request, memory: Memory, clock: Clock) {
+    this.#request = request;
+    this.#memory = memory;
+    this.#clock = clock;
+  }
+
+  /** Reads the body, and keeps its room until there is a response. */
+  async serve(maxBytes: number, answer: (body: Uint8Array) => Promise<Response>): Promise<Response> {
+    const request = this.#request;
+    const room = new InputRoom(this.#memory, this, (error) => input.fail(error));
+    const limits = { maxBytes, remedy: 'send less at once', room };
+    const input: BodyMessages = new BodyMessages(request.body, wholeBody(request, limits), limits);
+    const unwatch = onAbort(request.signal, () => {
+      input.fail(request.signal.reason);
+      this.#release();
+    });
+    try {
+      return await answer((await input.next())!);
+    } finally {
+      unwatch();
+      room.release();
+      if (this.#reset === undefined) this.#release();
+    }
+  }
+
+  /** See `Budget.exchange`. */
+  roomFor(bytes: number): Promise<void> | undefined {
+    this.#hasReserved = true;
+    return this.#memory.sending.exchange(this, bytes);
+  }
+
+  stalled(): void {
+    if (!this.#isWaiting) this.#reset?.(buffersFull('a client of the etcd gateway stopped reading a large answer'));
+  }
+
+  /** Responds with objects, each followed by `end`. Large ones are encoded as the client reads them. */
+  respond(objects: readonly object[], end = ''): Response {
+    const { sending } = this.#memory;
+    const bytes = sizeOf(objects);
+    if (bytes <= SMALL_BYTES)
+      return new Response(objects.map((one) => JSON.stringify(toJson(one)) + end).join(''), { headers: HEADERS });
+    if (!this.#hasReserved && !sending.mayOverdraw(this))
+      throw buffersFull('the answer to a call that took effect was dropped');
+    sending.take(this, bytes);
+    return this.#stream(() => this.#pieces(objects, end));
+  }
+
+  /** Responds with a line for each answer. @param open - its signal aborts when no more is read */
+  respondEach(open: (signal: AbortSignal) => AsyncIterable<Answer>, feed: WatchFeed): Response {
+    return this.#stream((signal) => this.#lines(open(signal), feed, signal));
+  }
+
+  async *#pieces(objects: readonly object[], end: string): AsyncGenerator<Uint8Array, void> {
+    let piece = '';
+    for (const object of objects) {
+      for (const part of jsonParts('', object)) {
+        piece += part;
+        if (piece.length < SMALL_BYTES) continue;
+        yield encoder.encode(piece);
+        this.#memory.sending.moved(this, piece.length);
+        piece = '';
+        await new Promise<void>((resolve) => soon(this.#clock, resolve));
+      }
+      piece += end;
+    }
+    yield encoder.encode(piece);
+  }
+
+  /** Each line is one chunk, for clients that parse each chunk alone. */
+  async *#lines(
+    answers: AsyncIterable<Answer>,
+    feed: WatchFeed,
+    signal: AbortSignal,
+  ): AsyncGenerator<Uint8Array, void> {
+    const { sending } = this.#memory;
+    for await (const answer of answers) {
+      const bytes = sizeOf(answer);
+      signal.throwIfAborted();
+      if (bytes > SMALL_BYTES) await this.#waitForRoom(bytes, feed);
+      signal.throwIfAborted();
+      yield lineOf(answer);
+      sending.release(this);
+    }
+  }
+
+  /** The wait for a turn is not the fault of the client, so it does not count as a stall. */
+  async #waitForRoom(bytes: number, feed: WatchFeed): Promise<void> {
+    this.#isWaiting = true;
+    await this.roomFor(bytes)?.then(() => feed.turn());
+    this.#isWaiting = false;
+    this.#memory.sending.take(this, bytes);
+  }
+
+  #stream(open: (signal: AbortSignal) => AsyncGenerator<Uint8Array, void>): Response {
+    const { signal } = this.#request;
+    const over = new AbortController();
+    const chunks = open(over.signal);
+    let controller: ReadableStreamDefaultController<Uint8Array>;
+    const end = (reason?: unknown): void => {
+      unwatch();
+      over.abort(reason);
+      this.#release();
+      void chunks.return().catch(() => {});
+    };
+    const reset = (reason: unknown): void => {
+      controller.error(reason);
+      end(reason);
+    };
+    const pull = async (): Promise<void> => {
+      const next = await chunks.next();
+      if (next.done !== true) return controller.enqueue(next.value);
+      controller.close();
+      end();
+    };
+    // A watch begins with its request, also if its body is read later.
+    const start = (given: typeof controller): Promise<void> | void => {
+      controller = given;
+      return signal.aborted ? reset(signal.reason) : pull().catch(reset);
+    };
+    const unwatch = onAbort(signal, () => reset(signal.reason));
+    const body = new ReadableStream<Uint8Array>(
+      { start, pull: () => pull().catch(reset), cancel: end },
+      { highWaterMark: 0 },
+    );
+    this.#reset = reset;
+    return new Response(body, { headers: HEADERS });
+  }
+
+  #release(): void {
+    this.#memory.sending.release(this);
+  }
+}
+
+function lineOf(result: Answer): Uint8Array {
+  return encoder.encode(`${JSON.stringify({ result: toJson(result) })}\n`);
+}
