@@ -97,6 +97,11 @@ export interface SessionTraits<Result> {
   readonly startOf?: (data: Uint8Array) => number;
   /** Whether MessagePack can encode a result in {@link SMALL_BYTES} or less, and it never changes. */
   readonly isSmall: (result: Result) => boolean;
+  /**
+   * For a machine with large results: a quick lower bound of their encoded size. With it, a result that is too large to
+   * keep still answers the attempt that made it.
+   */
+  readonly leastBytes?: ((result: Result, mostBytes: number) => number) | undefined;
   /** Called for each entry that is skipped because it is not a command of a session. */
   readonly onMalformed?: () => void;
 }
@@ -138,6 +143,7 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
   readonly #codec: Codec;
   readonly #startOf: (data: Uint8Array) => number;
   readonly #isSmall: (result: Result) => boolean;
+  readonly #leastBytes: SessionTraits<Result>['leastBytes'];
   readonly #onMalformed: (() => void) | undefined;
   #table = new SessionTable();
   /** That of the state machine inside, if it has one. */
@@ -148,6 +154,7 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
     this.#codec = codec;
     this.#startOf = traits.startOf ?? (() => 0);
     this.#isSmall = traits.isSmall;
+    this.#leastBytes = traits.leastBytes;
     this.#onMalformed = traits.onMalformed;
     if (machine.restoredFromBackup !== undefined) this.restoredFromBackup = machine.restoredFromBackup.bind(machine);
     noteWrapper(this, { inner: machine, wrap: (chunks) => this.#withTable(chunks) });
@@ -283,9 +290,10 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
       remembered.keepValue(result);
       return answerOf(result);
     }
-    const bytes = this.#encode(result, maxResultBytes);
+    const leastBytes = this.#leastBytes?.(result, maxResultBytes);
+    const bytes = (leastBytes ?? 0) > maxResultBytes ? null : this.#encode(result, maxResultBytes);
     remembered.keep(bytes);
-    return bytes === null ? refused('result-not-kept') : answerOf(result);
+    return bytes === null && leastBytes === undefined ? refused('result-not-kept') : answerOf(result);
   }
 
   /** `null` for what cannot be kept: a result may depend on what a client sent, and must not end the node. */

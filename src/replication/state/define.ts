@@ -73,6 +73,8 @@ export interface StateDefinition<
   restoredFromBackup?(this: void, state: CommandState<C>, index: number): void;
   /** Set if a part of this package keeps its data in the state. @internal */
   readonly part?: Part;
+  /** See `SessionTraits.leastBytes`. @internal */
+  readonly leastResultBytes?: (result: unknown, mostBytes: number) => number;
   /** See `combineStates`. @internal */
   readonly parts?: Readonly<Record<string, AnyState>>;
   /** Set in the part that `context.addJob` writes to. @internal */

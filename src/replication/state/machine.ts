@@ -88,6 +88,7 @@ export class CollectionMachine implements StateMachine<Answer> {
       {
         startOf: (data) => (this.contents.chain === null ? startOfCommand(data) : 0),
         isSmall: (result) => result !== undefined && 'value' in result && isSmall(result.value),
+        leastBytes: definition.leastResultBytes,
       },
     );
     const parts = this.#parts();

@@ -286,3 +286,14 @@ it('closes a connection whose upload could not be drained', async () => {
   await once(send(url, 'GET / HTTP/1.1\r\nHost: a\r\n\r\n'), 'data');
   expect(incoming.socket.destroyed).toBe(true);
 });
+
+it('gives up a body that fails while its client does not read', async () => {
+  const failure = new Error('no room');
+  const reported = deferred<unknown>();
+  let body!: ReadableStreamDefaultController;
+  const stream = new ReadableStream({ start: (controller) => (body = controller).enqueue(new Uint8Array(2 ** 25)) });
+  const response = await fetch(await serve(() => new Response(stream), reported.resolve));
+  body.error(failure);
+  expect(await reported.promise).toBe(failure);
+  await expect(response.arrayBuffer()).rejects.toThrow();
+});

@@ -19,6 +19,7 @@ import {
 import type { CoordinationStore } from '../store.js';
 import { createEmbeddedStore, granting, type StoreAccess } from './access.js';
 import { skipToRevision } from './restored.js';
+import { leastBytesOf } from './results.js';
 import { checkMaxBytes, type StoreLimits } from './room.js';
 import { StoreService, type StoreContents, type StoreStatus } from './service.js';
 import { shareOf, SizeLimit, type HeapRoom } from './size-limit.js';
@@ -148,7 +149,12 @@ export async function serveStore<Node extends ReplicaNode>(
     if (service === null) throw new NotLeaderError(null); // it is being opened
     return service.answer(body, signal);
   };
-  const state = { ...storeState, part: 'store', restoredFromBackup: skipToRevision } as const;
+  const state = {
+    ...storeState,
+    part: 'store',
+    restoredFromBackup: skipToRevision,
+    leastResultBytes: leastBytesOf,
+  } as const;
   const replica = await open({ state, group, onRequest });
   const opened = (service = new StoreService(replica, { clock, random, report, limit }));
   const access: StoreAccess = {

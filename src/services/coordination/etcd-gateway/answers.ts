@@ -1,4 +1,5 @@
 import type { KeyRow, RangeResult } from '../embedded/read.js';
+import { leastBytesOf } from '../embedded/results.js';
 import type { OperationResult, TransactionResult } from '../embedded/transaction.js';
 
 /**
@@ -20,14 +21,7 @@ const FIELD_BYTES = 16;
 
 /** Estimates the size of an answer, or of a part of one. Stops counting above `mostBytes`. */
 export function sizeOf(value: unknown, mostBytes = Infinity): number {
-  if (typeof value === 'string') return FIELD_BYTES + value.length;
-  if (typeof value !== 'object' || value === null) return FIELD_BYTES;
-  let bytes = 0;
-  for (const part of Array.isArray(value) ? value : Object.values(value)) {
-    bytes += sizeOf(part, mostBytes);
-    if (bytes > mostBytes) break;
-  }
-  return bytes;
+  return leastBytesOf(value, mostBytes, FIELD_BYTES);
 }
 
 /** A row as etcd shows it. */

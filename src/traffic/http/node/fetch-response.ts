@@ -1,6 +1,6 @@
 import { validateHeaderValue, type IncomingMessage, type OutgoingHttpHeaders, type ServerResponse } from 'node:http';
 import { systemClock } from '../../../base/core/system.js';
-import { deferred, onAbort, unlessAborted, waitAtMost } from '../../../base/waiting/index.js';
+import { deferred, onAbort, unlessAborted, waitAtMost, type Deferred } from '../../../base/waiting/index.js';
 import { http2StreamOf, type Flushable } from './outgoing.js';
 import type { Upload } from './upload.js';
 
@@ -32,15 +32,24 @@ export async function sendResponse(response: Response, exchange: Exchange): Prom
   try {
     exchange.gone.throwIfAborted();
     if (reader === undefined || exchange.incoming.method === 'HEAD') return await sendWhole(response, '', exchange);
-    const reads = [reader.read(), reader.read()];
-    const [first, second] = (await waitAtMost({ clock: systemClock, timeoutMs: 0 }, Promise.all(reads))) ?? [];
-    exchange.gone.throwIfAborted();
-    if (second?.done === true) await sendWhole(response, first?.value ?? '', exchange);
-    else await sendStream(response, () => reads.shift() ?? reader.read(), exchange);
+    await sendBody(response, reader, exchange);
   } finally {
     unwatch();
     cancel();
   }
+}
+
+/** Does not await the sending, which would keep the first two chunks in memory for the life of a stream. */
+async function sendBody(
+  response: Response,
+  reader: ReadableStreamDefaultReader<Uint8Array>,
+  exchange: Exchange,
+): Promise<void> {
+  const reads = [reader.read(), reader.read()];
+  const [first, second] = (await waitAtMost({ clock: systemClock, timeoutMs: 0 }, Promise.all(reads))) ?? [];
+  exchange.gone.throwIfAborted();
+  if (second?.done === true) return sendWhole(response, first?.value ?? '', exchange);
+  return sendStream(response, () => reads.shift() ?? reader.read(), reader.closed, exchange);
 }
 
 async function sendWhole(response: Response, body: Uint8Array | string, exchange: Exchange): Promise<void> {
@@ -64,19 +73,26 @@ async function sendWhole(response: Response, body: Uint8Array | string, exchange
 async function sendStream(
   response: Response,
   read: () => Promise<{ readonly value?: Uint8Array | undefined }>,
+  closed: Promise<unknown>,
   exchange: Exchange,
 ): Promise<void> {
   const { outgoing, gone } = exchange;
   outgoing.strictContentLength = true;
   writeHead(response, exchange);
   outgoing.flushHeaders();
-  let room = deferred();
-  outgoing.on('drain', () => room.resolve());
-  for (let { value } = await read(); value !== undefined; { value } = await read()) {
+  let room: Deferred | undefined;
+  outgoing.on('drain', () => room?.resolve());
+  closed.catch((error: unknown) => room?.reject(error)); // a client that does not read would keep its buffers
+  /** A function of its own, so that an idle stream does not keep its last chunk. Resolves with false at the end. */
+  const writeNext = async (): Promise<boolean> => {
+    const { value } = await read();
+    if (value === undefined) return false;
     const hasRoom = outgoing.write(value);
     outgoing.flush?.();
     if (!hasRoom) await unlessAborted((room = deferred()).promise, gone);
-  }
+    return true;
+  };
+  while (await writeNext());
   await end(exchange, '');
 }
 

@@ -13,6 +13,12 @@ describe('a transaction on an embedded store', () => {
   });
   afterAll(() => place.remove!());
 
+  it.each([16_380, 20_000])('returns a previous value of %i bytes, which sessions do not keep', async (length) => {
+    await store.put('large', 'x'.repeat(length));
+    const { entries } = await transact(store, { then: [{ delete: 'large' }] });
+    expect(entries[0]!.text).toHaveLength(length);
+  });
+
   it('does one thing or another, at one revision', async () => {
     const revision = await store.put('from', '10');
     await store.put('to', '0');

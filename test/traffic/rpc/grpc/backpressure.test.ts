@@ -182,3 +182,13 @@ describe('answers', () => {
     ]);
   });
 });
+
+it('a handler that asks for room waits for it, also when its answer was expected', async () => {
+  const [first] = await many(1, () => server.open('list').sendAll(LARGE));
+  const calls = await many(5, () => server.open('list').sendAll(LARGE));
+  await pass(1000);
+  expect(calls.filter(({ writtenBytes }) => writtenBytes > 0)).toHaveLength(3);
+  for (const call of [first!, ...calls]) call.readAll();
+  await pass();
+  expect(statuses(calls)).toBe('00000');
+});

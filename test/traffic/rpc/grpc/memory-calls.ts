@@ -2,6 +2,7 @@ import { Duplex } from 'node:stream';
 import type { Clock } from '../../../../src/entries/core.js';
 import * as rpc from '../../../../src/entries/rpc.js';
 import { envelope } from '../../../../src/traffic/rpc/envelopes.js';
+import type { ServedCall } from '../../../../src/traffic/rpc/call-context.js';
 import { Calls } from '../../../../src/traffic/rpc/grpc/calls.js';
 
 /** The server has room for four messages of this size in each direction. */
@@ -11,6 +12,7 @@ const sized = { input: rpc.type<number>(), output: rpc.type<string>() };
 const service = rpc.defineService('s', {
   get: rpc.method(sized),
   hang: rpc.method(sized),
+  list: rpc.method(sized),
   watch: rpc.method({ ...sized, stream: 'server' }),
   chat: rpc.method({ ...sized, stream: 'both' }),
 });
@@ -92,6 +94,10 @@ export class MemoryCalls {
     const handlers = rpc.implement(service, {
       get: (bytes) => (this.handled++, text(bytes)),
       hang: (bytes) => (this.handled++ === 0 ? text(bytes) : new Promise(() => {})),
+      async list(bytes, context) {
+        await (context as ServedCall).roomFor(bytes);
+        return text(bytes);
+      },
       watch: (bytes) => [bytes, bytes, bytes].map(text),
       async *chat(sizes, context) {
         rpc.sendHeaders(context);

@@ -1,0 +1,11 @@
+/** The length of the texts in a value, which no encoding undercuts. Stops counting above `mostBytes`. */
+export function leastBytesOf(value: unknown, mostBytes: number, bytesPerField = 0): number {
+  if (typeof value === 'string') return bytesPerField + value.length;
+  if (typeof value !== 'object' || value === null) return bytesPerField;
+  let bytes = 0;
+  for (const part of Array.isArray(value) ? value : Object.values(value)) {
+    bytes += leastBytesOf(part, mostBytes, bytesPerField);
+    if (bytes > mostBytes) break;
+  }
+  return bytes;
+}
