@@ -11,9 +11,11 @@ import type { Replica, ReplicaNode } from '../../../replication/state/replica.js
 import { CLIENT_URLS, ClientUrls } from './client-urls.js';
 import { LeaseKeeper, type LeaseKeeperOptions } from './lease-keeper.js';
 import { pageOfChanges } from './pages.js';
+import { leastBytesOf } from './results.js';
 import { Room } from './room.js';
 import type { SizeLimit } from './size-limit.js';
 import type { storeState } from './state.js';
+import { takingTurns } from './turns.js';
 import { upkeepCalls, type UpkeepCalls } from './upkeep.js';
 import { WatchHub, type WatchAnswer, type WatchRequest } from './watch-hub.js';
 import { MAX_HISTORY_BYTES } from './write.js';
@@ -61,6 +63,9 @@ export interface StoreServiceOptions extends Pick<LeaseKeeperOptions, 'clock' | 
   readonly limit: SizeLimit;
 }
 
+/** Larger answers to the watches of clients are encoded one in each turn of the event loop. */
+const LARGE_BYTES = 64 * 1024;
+
 /** What a member does for a store besides its state: watches, leases and its limit. */
 export class StoreService {
   readonly clientUrls: ClientUrls;
@@ -71,6 +76,7 @@ export class StoreService {
   readonly #upkeep: UpkeepCalls;
   readonly #report: Report;
   readonly #unsubscribe: () => void;
+  readonly #turn: () => Promise<void>;
   #hasFailed = false;
   #isCompacting = false;
 
@@ -78,6 +84,7 @@ export class StoreService {
     const { limit } = options;
     this.#replica = replica;
     this.#limit = limit;
+    this.#turn = takingTurns(options.clock);
     this.#report = options.report;
     this.#upkeep = upkeepCalls(replica.node);
     this.#hub = new WatchHub(replica.local, options.clock);
@@ -108,7 +115,10 @@ export class StoreService {
     if ('renew' in request) return this.#keeper.renew(request.renew);
     if ('left' in request) return this.#keeper.left(request.left);
     this.#requireLeading(); // a member that is cut off would know of no change
-    return this.watch(request.watch, signal).then((answer) => pageOfChanges(answer, request.skip, request.roomBytes));
+    return this.watch(request.watch, signal).then((answer) => {
+      const page = pageOfChanges(answer, request.skip, request.roomBytes);
+      return leastBytesOf(page, LARGE_BYTES) > LARGE_BYTES ? this.#turn().then(() => page) : page;
+    });
   }
 
   get #leads(): boolean {

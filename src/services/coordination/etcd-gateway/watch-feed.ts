@@ -1,11 +1,11 @@
 import type { Clock } from '../../../base/core/clock.js';
-import { soon } from '../../../base/waiting/index.js';
 import { unlessRefused } from '../../../io/client/errors.js';
 import { reporterOf, WATCH_FAILED } from '../background.js';
 import { accessOf, type StoreAccess } from '../embedded/access.js';
 import { RangeIndex } from '../embedded/range-index.js';
 import type { KeyRange } from '../embedded/read.js';
 import type { Head, Row } from '../embedded/rows.js';
+import { takingTurns } from '../embedded/turns.js';
 import type { CoordinationStore } from '../store.js';
 import { retryWatch } from '../waits.js';
 
@@ -43,17 +43,19 @@ export class WatchFeed {
   readonly listeners = new RangeIndex<Listener>();
   /** The streams that wait for a later revision. Each is called once. */
   readonly waiting = new Set<Reader>();
+  /** Large answers and reads of the history wait for it. */
+  readonly turn: () => Promise<void>;
   readonly #store: CoordinationStore;
   readonly #access: StoreAccess;
   readonly #readers = new Set<Reader>();
   #following: AbortController | undefined;
-  #lastTurn = Promise.resolve();
   #revision = 0;
   #watches = 0;
   #keyBytes = 0;
 
   constructor(store: CoordinationStore) {
     this.clock = store.clock;
+    this.turn = takingTurns(store.clock);
     this.#store = store;
     this.#access = accessOf(store);
   }
@@ -91,11 +93,6 @@ export class WatchFeed {
   release(range: KeyRange): void {
     this.#watches--;
     this.#keyBytes -= bytesOf(range);
-  }
-
-  /** Waits for a turn of the event loop that no other stream has. Long work of all streams at once would cost a leader its place. */
-  turn(): Promise<void> {
-    return (this.#lastTurn = this.#lastTurn.then(() => new Promise((resolve) => soon(this.clock, resolve))));
   }
 
   /** Where the store is, with all that was acknowledged by now. Waits while there is no leader. */

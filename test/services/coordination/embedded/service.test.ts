@@ -62,3 +62,22 @@ it('a failed member answers the watch that waits, and refuses the next', async (
   expect(await waiting).toEqual({ changes: [], revision: 5 });
   await expect(service.watch({ from: '', after: 5 })).rejects.toThrow('disk');
 });
+
+it.each([
+  [65_535, [3, 3, 3]],
+  [65_536, [0, 1, 2]],
+])('a leader with a change of %i bytes has answered %j watches after each turn', async (length, expected) => {
+  const { clock, node, service } = open();
+  const turns: (() => void)[] = [];
+  Object.assign(clock, { soon: (turn: () => void) => turns.push(turn) });
+  node.status = () => ({ id: 'a', leader: 'a' });
+  vi.spyOn(service, 'watch').mockResolvedValue({ changes: [['k', 5, ['x'.repeat(length), 5, 5, 1, '']]], revision: 5 });
+  const answered = vi.fn();
+  for (let watch = 0; watch < 3; watch++)
+    void Promise.resolve(service.answer({ watch: { from: '', after: 4 } })).then(answered);
+  for (const count of expected) {
+    await new Promise((resolve) => setImmediate(resolve));
+    expect(answered).toHaveBeenCalledTimes(count);
+    turns.shift()?.();
+  }
+});
