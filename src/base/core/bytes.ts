@@ -21,7 +21,8 @@ let used = 0;
  * at `byteOffset`, and the buffer may be larger.
  */
 export function allocateBytes(length: number): Uint8Array<ArrayBuffer> {
-  if (length <= HEAP_BYTES || length > MAX_PIECE_BYTES) return new Uint8Array(length);
+  // A length that is not a number must stay away from the slab, which the whole process shares.
+  if (!(length > HEAP_BYTES && length <= MAX_PIECE_BYTES)) return new Uint8Array(length);
   if (used + length > slab.length) {
     slab = new Uint8Array(SLAB_BYTES);
     used = 0;

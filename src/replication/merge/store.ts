@@ -9,6 +9,7 @@ import {
 import { encodeVector, type VersionVector } from '../../base/clock/vector.js';
 import type { Key } from '../../base/core/key.js';
 import type { NodeId } from '../../base/core/node-id.js';
+import { warnOnce } from '../../base/core/report.js';
 import { common, isEmpty, runsOf, without } from './events.js';
 import { retiredRuns, RETIREMENTS } from './retired.js';
 
@@ -419,9 +420,12 @@ function inOrder(entries: DeltaEntry[]): DeltaEntry[] {
  */
 function isStronger(entry: DeltaEntry, known: Entry): boolean {
   const difference = compareBytes(entry.value, known.value);
-  if (difference !== 0) return difference > 0;
   const path = pathOf(known.place);
-  if (path.length === entry.path.length && path.every((key, i) => key === entry.path[i])) return false;
+  if (difference === 0 && path.length === entry.path.length && path.every((key, i) => key === entry.path[i]))
+    return false;
+  const problem = `two merged states write as ${entry.actor}, so changes are lost`;
+  warnOnce(problem, 'same-id', () => `${problem}; give each its own id, or remove the option random`);
+  if (difference !== 0) return difference > 0;
   return JSON.stringify(entry.path) > JSON.stringify(path);
 }
 

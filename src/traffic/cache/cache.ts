@@ -2,6 +2,7 @@ import type { Cancel, Clock } from '../../base/core/clock.js';
 import { describeValue, InvalidOptionError, OverloadedError, TimeoutError } from '../../base/core/errors.js';
 import { checkNumber, checkOptionKeys } from '../../base/core/options.js';
 import { reporter, type Report } from '../../base/core/report.js';
+import { isGenerator, warnIfAsync, warnOfValue } from '../../base/core/returned.js';
 import { checkSignal, Deadlines, deferred, soon, watchLimit } from '../../base/waiting/index.js';
 import { Entry, type EvictionPolicy } from './entry.js';
 import {
@@ -18,6 +19,9 @@ import {
 /** The time to live of one value: negative if it has expired already. */
 const TIME_LEFT = { min: -Infinity, max: Infinity, integer: false };
 
+/** How often one reading of the clock is used: a loop of hits never ends its turn of the event loop. */
+const USES_OF_TIME = 64;
+
 /**
  * An in-memory cache with limits on the number, size and age of its values. `fetch` loads a missing value once for all
  * concurrent callers.
@@ -25,7 +29,7 @@ const TIME_LEFT = { min: -Infinity, max: Infinity, integer: false };
  * The contents are lost on restart. To share a cache between processes, use `FleetCache` of `quorate/cache/fleet`.
  *
  * O(1) per call. All loads share one timer, and entries have none: an expired entry stays in memory until its key is
- * requested or its space is needed. The cache's time does not advance within one turn of the event loop.
+ * requested or its space is needed. Up to 64 calls in one turn of the event loop share a reading of the clock.
  */
 export class Cache<Key, Value> {
   readonly #settings: Settings<Key, Value>;
@@ -94,7 +98,7 @@ export class Cache<Key, Value> {
       return value;
     }
     this.#misses++;
-    if (this.#options.mayExist?.(key) === false) return undefined;
+    if (warnIfAsync('mayExist', this.#options.mayExist?.(key)) === false) return undefined;
     let load: Load<Key, Value> | undefined;
     try {
       load = this.#join(key, value);
@@ -126,9 +130,10 @@ export class Cache<Key, Value> {
   delete(key: Key): boolean {
     this.#loads?.void(key);
     const entry = this.#entries.get(key);
-    if (entry === undefined) return false;
-    this.#remove(entry);
-    return true;
+    if (entry !== undefined) this.#remove(entry);
+    else if (formsOf(key).some((form) => this.#entries.has(form as Key)))
+      warnOfValue('the key of delete', key, "of the same type as the cached key: 42 does not delete '42'");
+    return entry !== undefined;
   }
 
   /** Forgets all keys. */
@@ -188,6 +193,7 @@ export class Cache<Key, Value> {
 
   /** The load has succeeded, even if `ttlMs` or `sizeOf` fails for its value. */
   #storeLoaded(key: Key, value: Value | undefined, loadMs: number): void {
+    if (isGenerator(value)) warnOfValue('the result of load', value, 'readable many times, unlike a generator');
     try {
       this.#store(key, value, loadMs);
     } catch (error) {
@@ -260,6 +266,12 @@ export class Cache<Key, Value> {
   }
 }
 
+/** A key as a string and as a number, if it is an id that programs have in both forms. */
+export function formsOf(key: unknown): readonly unknown[] {
+  if (typeof key === 'number') return [key, String(key)];
+  return typeof key === 'string' && String(Number(key)) === key ? [key, Number(key)] : [key];
+}
+
 /**
  * Whether to load a value again although it is still fresh for `leftMs`: XFetch (Vattani et al. 2015). Callers draw for themselves, so the first
  * of them begins about as long before the end as a load takes.
@@ -276,17 +288,20 @@ class TurnTime {
   readonly #clock: Clock;
   #now = 0;
   #isKnown = false;
+  #uses = 0;
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
   now(): number {
-    return this.#isKnown ? this.#now : this.#read();
+    return this.#isKnown && ++this.#uses < USES_OF_TIME ? this.#now : this.#read();
   }
 
   #read(): number {
     this.#now = this.#clock.now();
+    this.#uses = 0;
+    if (this.#isKnown) return this.#now;
     // A clock that a test moves by hand cannot say when its turn ends.
     this.#isKnown = 'soon' in this.#clock;
     if (this.#isKnown) soon(this.#clock, () => (this.#isKnown = false));

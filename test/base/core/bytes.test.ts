@@ -42,3 +42,8 @@ it('takes bytes for equal only if length and content are the same', () => {
   const equalsAbc = (text: string) => equalBytes(Buffer.from(text), Buffer.from('abc'));
   expect(['abc', 'ab', 'abcd', 'xbc', 'abx'].filter(equalsAbc)).toEqual(['abc']);
 });
+
+it.each([undefined, NaN])('a length of %s does not spoil later allocations', (length) => {
+  allocateBytes(length as number);
+  expect(allocateBytes(100)).toHaveLength(100);
+});

@@ -5,7 +5,7 @@ import type { Input } from '../../../base/core/machine.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { nextRandom } from '../../../base/core/random.js';
 import { decodeDelta, encodeDelta } from '../delta-codec.js';
-import { runsOf } from '../events.js';
+import { isEmpty, runsOf } from '../events.js';
 import { neededRetirements, RETIREMENTS } from '../retired.js';
 import type { Delta, Entry, MergeStore } from '../store.js';
 import type { Past } from '../types/type.js';
@@ -44,6 +44,8 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
   readonly #comparisons: Comparisons;
   /** How many retirements were known when what is under way began. */
   #round: number;
+  /** What the program has changed before the first list of peers came; `null` from then on. */
+  #unsent: CausalContext | null;
 
   constructor(options: MergeMachineOptions, state: MergeMachineState) {
     super(state);
@@ -65,6 +67,7 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
     this.#catchingUp = new CatchingUp(node, (deltas) => this.#merge(deltas));
     this.#comparisons = new Comparisons(node, this.#forgetting, this.#catchingUp, this.#deltas);
     this.#round = this.#retirements;
+    this.#unsent = state.peers.length === 0 ? emptyContext() : null;
   }
 
   /** A copy of the state, with the values. O(values): for tests and explorers. */
@@ -105,6 +108,8 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
       state.forgetsFrom = now + this.#options.forgetAfterMs;
       this.#catchingUp.clearEarly();
     }
+    if (this.#unsent !== null && !isEmpty(this.#unsent)) this.#deltas.publish(this.#unsent);
+    this.#unsent = null;
     for (const peer of command.peers) if (!before.includes(peer)) this.#comparisons.begin(peer);
   }
 
@@ -194,7 +199,8 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
     if (delta === null) return;
     this.write(encodeDelta(delta));
     this.#endChange(delta.context);
-    this.#deltas.publish(delta.context);
+    if (this.#unsent === null) this.#deltas.publish(delta.context);
+    else mergeContext(this.#unsent, delta.context);
   }
 
   /** Merges deltas as one change. Returns whether anything was new. */

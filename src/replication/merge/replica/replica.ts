@@ -41,7 +41,9 @@ export interface MergeReplicaEvents {
   /**
    * With code `too-large`: the replica dropped a transfer at `maxIncomingBytes`, and continues without the values in
    * that transfer. With code `clock-offset`: the replica's clock went back to a time before its last write to a
-   * register. Without a listener, `onError` gets the error.
+   * register. With code `closed` or `unreachable`: changes may be lost, since they came after `close`, or had reached no
+   * other replica by then. With code `invalid-option`: a running replica is missing in `members`. Without a listener,
+   * `onError` gets the error.
    */
   problem: [error: QuorateError];
   /**
@@ -67,6 +69,9 @@ const CHECKPOINT_BYTES = 16 * 1024 * 1024;
 /** Longer than programs need to find each other after a start, and than most members are taken out that come back. */
 const FORGET_AFTER_MS = 3_600_000;
 
+/** After how many comparisons from unlisted replicas one is reported: lists differ for a moment while they change. */
+const UNLISTED_COMPARISONS = 10;
+
 const CHUNK_BYTES = 64 * 1024;
 
 /**
@@ -89,6 +94,10 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
   readonly #listeners = new Set<() => void>();
   #peers: readonly NodeId[] = [];
   #flushes: Deferred[] = [];
+  /** Peers to which a change could not be sent, and which have not fetched changes since. */
+  readonly #behind = new Set<NodeId>();
+  #isClosing = false;
+  #unlisted = 0;
   #malformed = 0;
   #droppedTransfers = 0;
 
@@ -115,6 +124,8 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
       parse: parseMergeMessage,
       store: this.#journal(),
       deliver: (output) => this.#deliver(output),
+      dropped: (to, { type }) => void (type === 'delta' && this.#behind.add(to)),
+      received: (from, message) => this.#received(from, message),
       ended: (reason) => {
         for (const { reject } of this.#flushes) reject(reason);
         this.#flushes = [];
@@ -138,6 +149,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
 
   #setPeers({ peers }: Pick<ResolvedMergeOptions<Shape>, 'peers'>): void {
     this.#peers = peers.map(({ id }) => id);
+    for (const id of this.#behind) if (!this.#peers.includes(id)) this.#behind.delete(id);
     this.#addresses.keep(this.#peers);
     this.#addresses.add(peers);
     this.#driver.command({ type: 'peers', peers: this.#peers });
@@ -208,7 +220,11 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
    * Closing twice is harmless.
    */
   async close(): Promise<void> {
+    this.#isClosing = true;
     await this.flush().catch(() => {}); // it is closed already, or was told as `failed`
+    const isUnshared = this.#behind.size > 0 && this.#peers.every((id) => this.#behind.has(id));
+    if (isUnshared && this.#options.journal === null) this.#report(unsharedError(this.#options.transport.id));
+    this.#behind.clear();
     this.#driver.close();
     this.#addresses.close();
   }
@@ -220,8 +236,16 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
 
   /** The first of the changes that are told together. */
   #written(): void {
+    if (this.#isClosing || this.#driver.over !== null)
+      queueMicrotask(() => this.#report(lateError(this.#options.transport.id))); // not inside a write
     this.#driver.command({ type: 'written' });
     this.#changed();
+  }
+
+  #received(from: NodeId, { type }: MergeMessage): void {
+    if (type === 'fetch' || type === 'ask') this.#behind.delete(from);
+    if (type === 'compare' && !this.#peers.includes(from) && ++this.#unlisted % UNLISTED_COMPARISONS === 0)
+      this.#report(unlistedError(from));
   }
 
   #report(problem: QuorateError): void {
@@ -276,6 +300,21 @@ function droppedError(peer: NodeId, maxBytes: number): QuorateError {
   const problem = `dropped the transfer from replica ${JSON.stringify(peer)}: maxIncomingBytes is ${maxBytes}, and unfinished transfers exceeded it`;
   const remedy = 'raise maxIncomingBytes if the values are that large; otherwise restart or remove that replica';
   return new QuorateError('too-large', `${problem}; ${remedy}`);
+}
+
+function lateError(id: NodeId): QuorateError {
+  const problem = `replica ${JSON.stringify(id)} was changed after it closed or failed, so the change may be lost`;
+  return new QuorateError('closed', `${problem}; stop all writers before you close it`);
+}
+
+function unsharedError(id: NodeId): QuorateError {
+  const problem = `replica ${JSON.stringify(id)} closed with changes that it could not send to any other, so they may be lost`;
+  return new QuorateError('unreachable', `${problem}; give it a journal to keep such changes`);
+}
+
+function unlistedError(peer: NodeId): QuorateError {
+  const problem = `replica ${JSON.stringify(peer)} is running but not in members, so its messages are ignored`;
+  return new QuorateError('invalid-option', `${problem}; add it with setMembers, or stop it`);
 }
 
 function wentBackError(id: NodeId, ms: number): QuorateError {

@@ -3,8 +3,9 @@ import { QuorateError } from '../../../base/core/errors.js';
 import { isNodeId, type NodeId } from '../../../base/core/node-id.js';
 import { checkNumber } from '../../../base/core/options.js';
 import { isCount } from '../../../base/core/parsing.js';
+import { warnOnce } from '../../../base/core/report.js';
 import type { Entry } from '../store.js';
-import { valueOf, type MergeType, type Past, type Site } from './type.js';
+import { valueOf, warnOfKind, type MergeType, type Past, type Site } from './type.js';
 
 /*
  * Each replica has a share: the sum of what it added, and the number of its write with which the sum began (its run). It alone changes its
@@ -37,6 +38,8 @@ type Share = Part & { readonly run: number };
 /** What was left of a share that another one took over. As it is written: its owner, its last write, its sum, and the write that took it. */
 type Taken = readonly [owner: NodeId, count: number, total: number, at: number];
 
+const ROUNDED = 'a merged counter exceeds the safe integers, so its value is rounded; count in larger units';
+
 /** An integer that several replicas add to concurrently. No addition is lost or counted twice. */
 export class MergedCounter {
   readonly #site: Site;
@@ -53,6 +56,7 @@ export class MergedCounter {
     const parts = new Parts(this.#site);
     let value = 0;
     for (const share of parts.shares.values()) value += parts.left(share);
+    if (!Number.isSafeInteger(value)) warnOnce(ROUNDED, 'overflow', () => ROUNDED);
     return value;
   }
 
@@ -96,7 +100,9 @@ class Parts {
   readonly #all: readonly Part[];
 
   constructor(site: Site) {
-    this.#all = site.entries.map(parse).filter((part) => part !== null);
+    const { entries } = site;
+    this.#all = entries.map(parse).filter((part) => part !== null);
+    if (this.#all.length < entries.length) warnOfKind(entries[0]!.place);
     for (const part of this.#all) {
       const newest: Map<NodeId, Part> = part.run === null ? this.marks : this.shares;
       if (part.count > (newest.get(part.owner)?.count ?? 0)) newest.set(part.owner, part);
@@ -163,6 +169,7 @@ function parse(entry: Entry): Part | null {
   if (typeof total !== 'number' || !Number.isSafeInteger(total)) return null;
   if (isCount(run)) {
     const taken = Array.isArray(last) ? last.filter(isTaken) : [];
+    if (run === 0 || (last !== undefined && !Array.isArray(last))) return null; // a register's timestamp and value
     return { entry, owner: entry.actor, total, run, count: entry.count, taken };
   }
   return isNodeId(run) && isCount(last) ? { entry, owner: run, total, run: null, count: last, taken: [] } : null;

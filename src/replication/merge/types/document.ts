@@ -1,5 +1,6 @@
 import { checkBytes, copyBytes } from '../../../base/core/bytes.js';
 import { checkFunction } from '../../../base/core/options.js';
+import { checkSync } from '../../../base/core/returned.js';
 import type { Entry } from '../store.js';
 import { plainType, type MergeType, type Site } from './type.js';
 
@@ -49,7 +50,8 @@ export class MergedDocument {
       .filter(({ value }) => (bytes += value.length) <= maxValueBytes);
     if (fitting.length === 0) return null;
     const replaced = this.#site.entries.filter((entry) => fitting.includes(entry));
-    const merged = copyBytes(this.#merge([...replaced.map(({ value }) => copyBytes(value)), update]));
+    const result = this.#merge([...replaced.map(({ value }) => copyBytes(value)), update]);
+    const merged = copyBytes(checkBytes('the result of merge', result));
     return merged.length <= maxValueBytes ? { update: merged, replaced } : null;
   }
 
@@ -65,5 +67,6 @@ export class MergedDocument {
 /** A {@link MergedDocument}: for texts that several people edit at once. */
 export function document(merge: MergeUpdates): MergeType<MergedDocument> {
   checkFunction('merge', merge, 'a function that merges updates, such as Y.mergeUpdates');
-  return plainType((site) => new MergedDocument(site, merge));
+  const checked: MergeUpdates = (updates) => checkSync('merge', merge(updates));
+  return plainType((site) => new MergedDocument(site, checked));
 }

@@ -3,8 +3,9 @@ import { messagePackCodec } from '../../../base/codec/messagepack.js';
 import { QuorateError } from '../../../base/core/errors.js';
 import type { Key } from '../../../base/core/key.js';
 import type { NodeId } from '../../../base/core/node-id.js';
+import { warnOnce } from '../../../base/core/report.js';
 import { MAX_DEPTH } from '../delta-codec.js';
-import { entriesBelow, type Entry, type MergeStore, type Path } from '../store.js';
+import { entriesBelow, type Entry, type MergeStore, type Path, type Place } from '../store.js';
 
 /** What all values of a merged state share. */
 export interface Replica {
@@ -61,12 +62,16 @@ export class Site {
 
   /** The entries at this place: of several replicas when they wrote at once. */
   get entries(): readonly Entry[] {
-    return this.replica.store.find(this.path)?.entries ?? [];
+    const place = this.replica.store.find(this.path);
+    if (place?.children) warnOfKind(place);
+    return place?.entries ?? [];
   }
 
   /** The keys right below. */
   get keys(): readonly Key[] {
-    return Array.from(this.replica.store.find(this.path)?.children?.keys() ?? []);
+    const place = this.replica.store.find(this.path);
+    if (place !== undefined && place.entries.length > 0) warnOfKind(place);
+    return Array.from(place?.children?.keys() ?? []);
   }
 
   /** How many keys are right below. */
@@ -106,6 +111,13 @@ export class Site {
     const place = store.find(this.path);
     if (place !== undefined) for (const entry of Array.from(entriesBelow(place))) store.remove(entry);
   }
+}
+
+/** Warns that a place has data which does not fit its kind. Entries do not record their kind, so this is a guess. */
+export function warnOfKind(place: Place): void {
+  if (place.parent?.parent) return warnOfKind(place.parent); // keys of maps may be secret
+  const problem = `the merged value "${place.key}" seems to hold data of another kind`;
+  warnOnce(problem, 'invalid-option', () => `${problem}; to change a kind in the shape, use a new name`);
 }
 
 /** The plain data of an entry; undefined when a program of another kind wrote it. */

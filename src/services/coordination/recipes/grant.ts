@@ -1,13 +1,15 @@
 import type { Cancel, Clock } from '../../../base/core/clock.js';
 import { ClosedError, isQuorateError } from '../../../base/core/errors.js';
 import type { Report } from '../../../base/core/report.js';
+import { checkHandler, isGenerator, isPromise, warnOfValue } from '../../../base/core/returned.js';
 import { holdProcess, linkAbort, unlessAborted, whileHeld } from '../../../base/waiting/index.js';
 import { whenLasting } from '../../../io/client/errors.js';
+import { SessionLostError } from '../errors.js';
 import type { Session } from '../session.js';
 import type { CoordinationStore, Guard } from '../store.js';
 import { retryCall } from '../waits.js';
 import type { Fenced } from './fence.js';
-import { holdingsOf } from './shared-session.js';
+import { holdingsOf, type Holding } from './shared-session.js';
 
 /**
  * A held lock or leadership, valid until it is released or lost. `JSON.stringify` writes the fields that a `Fence`
@@ -69,18 +71,20 @@ export class Place implements Grant {
   readonly key: string;
   readonly token: bigint;
   readonly isShared: boolean = false;
-  readonly #owner: Owner;
+  readonly #owner: Owner & Holding;
   /** As it was when the token was given: the servers may be replaced. */
   readonly #cluster: string | undefined;
   /** Made when it is first read: most locks are released without, and a signal would take a tenth of their time. */
   #lost: AbortController | null = null;
   #unlink: Cancel | null = null;
+  /** When its key was found to be deleted. */
+  #deletedAt = Infinity;
   #release: { readonly at: number; readonly wasLost: boolean; readonly done: Promise<void> } | null = null;
 
   constructor({ store, session, report }: Owner, { key, token }: Guard) {
     this.key = key;
     this.token = token;
-    this.#owner = { store, session, report };
+    this.#owner = { store, session, report, key, deleted: () => this.#deleted() };
     this.#cluster = store.cluster;
     holdingsOf(session)?.add(this.#owner);
   }
@@ -94,7 +98,7 @@ export class Place implements Grant {
   }
 
   get validUntil(): number {
-    return Math.min(this.#owner.session.validUntil, this.#release?.at ?? Infinity);
+    return Math.min(this.#owner.session.validUntil, this.#release?.at ?? Infinity, this.#deletedAt);
   }
 
   get signal(): AbortSignal {
@@ -108,6 +112,16 @@ export class Place implements Grant {
   requireHeld(): void {
     if (this.#release !== null) throw new ClosedError(`the lock ${this.key}`);
     this.#owner.session.requireValid();
+    this.#lost?.signal.throwIfAborted();
+  }
+
+  #deleted(): void {
+    const why = `the key ${this.key} was deleted`;
+    const error = new SessionLostError(why, { message: `${why}, so its lock may have another owner; take it again` });
+    this.#deletedAt = this.#owner.store.clock.now();
+    this.#unlink?.();
+    (this.#lost ??= new AbortController()).abort(error);
+    this.#owner.report(error);
   }
 
   /** What a `Fence` checks. */
@@ -116,8 +130,13 @@ export class Place implements Grant {
   }
 
   release(): Promise<void> {
-    if (this.#release !== null) return this.#release.done;
     const { store, session } = this.#owner;
+    try {
+      session.requireValid();
+    } catch {
+      // Now the loss is reported, even if the work under the lock has kept all timers from firing.
+    }
+    if (this.#release !== null) return this.#release.done;
     const wasLost = session.signal.aborted;
     // The loss of a session is reported after its signal aborts, so a release in between must neither hide it nor silence the signal.
     if (!wasLost) {
@@ -161,7 +180,14 @@ export async function runUnder<Result>(
 ): Promise<Result> {
   const release = holdProcess(clock);
   try {
-    return await action(grant);
+    const result = await checkHandler('action', action)(grant);
+    if (isGenerator(result) || (Array.isArray(result) && isPromise(result[0])))
+      warnOfValue(
+        "the result of a lock's action",
+        result,
+        'finished work: a generator or a list of promises goes on without the lock',
+      );
+    return result;
   } finally {
     release();
     await grant.release();

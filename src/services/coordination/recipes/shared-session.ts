@@ -1,7 +1,7 @@
 import { isTemporary } from '../../../base/core/error-meaning.js';
 import { isQuorateError } from '../../../base/core/errors.js';
 import type { Report } from '../../../base/core/report.js';
-import { checkSignal, onAbort, unlessAborted } from '../../../base/waiting/index.js';
+import { checkSignal, onAbort, pauseInBackground, unlessAborted } from '../../../base/waiting/index.js';
 import { reporterOf, SESSION_FAILED } from '../background.js';
 import type { Session } from '../session.js';
 import type { CoordinationStore } from '../store.js';
@@ -11,8 +11,11 @@ import { retryCall } from '../waits.js';
 const sessions = new WeakMap<CoordinationStore, Map<number, Promise<Session>>>();
 
 /** What is held by a shared session. */
-interface Holding {
+export interface Holding {
   readonly report: Report;
+  readonly key: string;
+  /** Called when the key is gone, although the session lives. */
+  readonly deleted: () => void;
 }
 
 const holdings = new WeakMap<Session, Set<Holding>>();
@@ -69,8 +72,30 @@ function open(store: CoordinationStore, ttlMs: number, ofStore: Map<number, Prom
   ofStore.set(ttlMs, opening);
   opening.then((session) => {
     holdings.set(session, held);
+    void findDeleted(store, session, ttlMs, held);
     if (session.signal.aborted) forget();
     else onAbort(session.signal, forget);
   }, forget);
   return opening;
+}
+
+/**
+ * Renewals do not show that a key was deleted by hand, so its owner would go on beside the next one. This reads the keys in turn, one in
+ * each `ttlMs`. A key that is held for less than that costs no request.
+ */
+async function findDeleted(
+  store: CoordinationStore,
+  { signal }: Session,
+  ttlMs: number,
+  held: Set<Holding>,
+): Promise<void> {
+  while (!signal.aborted) {
+    const [oldest] = held;
+    await pauseInBackground(store.clock, ttlMs, signal);
+    if (oldest === undefined || !held.has(oldest)) continue;
+    const entry = await store.get(oldest.key, { signal }).catch(() => undefined); // the session reports outages
+    if (!held.delete(oldest)) continue;
+    if (entry === null) oldest.deleted();
+    else held.add(oldest);
+  }
 }

@@ -17,7 +17,7 @@ import { backOffMs } from '../../../base/waiting/index.js';
 import { openRequests, type Requests } from '../../../io/requests/request.js';
 import { followEndpoints, sourceReporter } from '../../balancer/endpoints/follow-endpoints.js';
 import type { Endpoint } from '../../health/endpoint.js';
-import { Cache } from '../cache.js';
+import { Cache, formsOf } from '../cache.js';
 import {
   CACHE_KEYS,
   type CacheOptions,
@@ -49,7 +49,8 @@ export interface FleetCacheOptions<Value> extends Omit<CacheOptions<string, Valu
    * value for up to `ownerTimeoutMs` while it asks again. The value can be stale for that much longer than at the
    * owner. A delete removes it at once.
    *
-   * @defaultValue 1000: a hot key costs its owner one request a second from each member
+   * @defaultValue 1000: a hot key costs its owner one request a second from each member. By default, a copy is never used
+   * for longer than `ttlMs` and `staleWhileRevalidateMs` allow
    */
   readonly hotTtlMs?: number;
   /**
@@ -132,15 +133,15 @@ export class FleetCache<Value> implements AsyncDisposable {
       clock,
       timeoutMs,
       onError,
-      handler: (body, { signal }) => this.#serve(body, signal),
+      handler: (body, { from, signal }) => this.#serve(body, from, signal),
     });
     this.#deletes = new Deletes({
       clock,
       random: options.random,
       onError,
       tell: (member, keys) => this.#requests.request(member, { type: 'forget', keys }),
-      isMember: (id) => this.#ring.nodes.includes(id),
     });
+    this.#list(this.#ring.nodes);
     if (isSource(members)) void this.#follow(members, sourceReporter(options, members));
   }
 
@@ -156,14 +157,17 @@ export class FleetCache<Value> implements AsyncDisposable {
 
   /**
    * Removes a key from every member. Call it after the source data has changed. Resolves when all reachable members
-   * have removed the key. Unreachable members are retried at least once a second.
+   * have removed the key. Unreachable members are retried at least once a second. A member that is not listed gets the
+   * delete when it is listed again.
    */
   async delete(key: string): Promise<void> {
     const owner = this.#ownerOf(key);
-    const keys = new Set([key]);
+    const text = String(key as unknown); // members refuse a number, with all keys in its request
+    const keys = new Set([text]);
     // The owner first: else another could ask it again before it knows, and keep the old value.
     if (owner !== this.#id) await this.#deletes.tell(owner, keys);
-    this.#forget([key]);
+    this.#forget([text]);
+    this.#deletes.record(text);
     const others = this.#ring.nodes.filter((id) => id !== owner && id !== this.#id);
     await Promise.all(others.map((id) => this.#deletes.tell(id, keys)));
   }
@@ -202,6 +206,7 @@ export class FleetCache<Value> implements AsyncDisposable {
       ttlMs,
       notFoundTtlMs: ttlMs,
       staleWhileRevalidateMs: ownerTimeoutMs, // an owner that hangs keeps callers waiting once, not each time
+      ...(options.hotTtlMs === undefined && withinTtl(options, ttlMs, ownerTimeoutMs)),
       staleIfErrorMs: 0,
       loadTimeoutMs: ownerTimeoutMs + loadTimeoutMs,
       load: (key, context) => this.#ask(key, context),
@@ -239,8 +244,9 @@ export class FleetCache<Value> implements AsyncDisposable {
   }
 
   /** Never asks another member, also for keys of which this one is not the owner: members may disagree about that for a while. */
-  async #serve(body: unknown, signal: AbortSignal): Promise<unknown> {
+  async #serve(body: unknown, from: NodeId, signal: AbortSignal): Promise<unknown> {
     const request = parseRequest(body);
+    this.#deletes.meet(from);
     if (request.type === 'forget') return this.#forget(request.keys);
     try {
       const value = await this.#own.fetch(request.key, { signal });
@@ -254,18 +260,36 @@ export class FleetCache<Value> implements AsyncDisposable {
   #forget(keys: readonly string[] | null): void {
     for (const cache of [this.#own, this.#hot]) {
       if (keys === null) cache.clear();
-      else for (const key of keys) cache.delete(key);
+      else for (const key of keys.flatMap(formsOf)) cache.delete(key as string);
     }
+  }
+
+  #list(members: readonly NodeId[]): void {
+    this.#deletes.list(members.filter((id) => id !== this.#id));
   }
 
   async #follow(members: Parameters<typeof followEndpoints>[1], onError: Report): Promise<void> {
     const { signal } = this.#following;
+    const onEndpoints = (endpoints: readonly Endpoint[]): void => this.#list(endpoints.map(({ node }) => node));
     try {
-      await followEndpoints(this.#ring, members, { signal, onError });
+      await followEndpoints(this.#ring, members, { signal, onError, onEndpoints });
     } catch (error) {
       if (!signal.aborted) onError(error);
     }
   }
+}
+
+/** Shortens the times for which a copy is fresh and stale, so that together they are within the lifetime of its value. */
+function withinTtl<Value>(
+  options: FleetCacheOptions<Value>,
+  freshMs: number,
+  staleMs: number,
+): CacheOptions<string, Value> {
+  const { ttlMs = Infinity, staleWhileRevalidateMs: graceMs = 0 } = options;
+  if (typeof ttlMs === 'function')
+    return { ttlMs: (value, key) => Math.min(freshMs, ttlMs(value, key) + graceMs - staleMs) };
+  const ms = Math.min(freshMs, ttlMs);
+  return { ttlMs: ms, notFoundTtlMs: ms, staleWhileRevalidateMs: Math.min(staleMs, ttlMs + graceMs - ms) };
 }
 
 function isSource(members: unknown): members is Parameters<typeof followEndpoints>[1] {
@@ -294,6 +318,8 @@ function parseAnswer(body: unknown): unknown {
 
 /** Beyond so many a member forgets everything instead. */
 const MOST_KEYS = 1000;
+/** How many guests, and how many former members, are remembered. */
+const MOST_UNLISTED = 100;
 /** Pauses do not grow: a member that comes back serves deleted values until it is asked again. */
 const BACK_OFF = { backoffMs: 1000, maxBackoffMs: 1000 };
 
@@ -303,7 +329,6 @@ interface DeletesOptions {
   readonly random: (() => number) | undefined;
   /** Asks a member to forget keys, `null` for all, and waits until it did. */
   readonly tell: (member: NodeId, keys: readonly string[] | null) => Promise<unknown>;
-  readonly isMember: (id: NodeId) => boolean;
   readonly onError: (error: unknown) => void;
 }
 
@@ -312,6 +337,14 @@ class Deletes {
   readonly #options: DeletesOptions;
   /** What members have not confirmed; `null` stands for all keys. */
   readonly #missed = new Map<NodeId, Set<string> | null>();
+  #members: ReadonlySet<NodeId> = new Set();
+  /** Unlisted processes that have sent a request: by their own lists they may own keys. */
+  readonly #guests = new Set<NodeId>();
+  /** The last keys that this member has deleted, and how many it has deleted in all. */
+  readonly #recent: string[] = [];
+  #count = 0;
+  /** That count at the time when a member left the list, if it had confirmed all. */
+  readonly #leftAt = new Map<NodeId, number>();
   #cancel: Cancel | null = null;
   #closed = false;
 
@@ -324,13 +357,40 @@ class Deletes {
     return [...this.#missed.keys()];
   }
 
+  /** Sets the other members. Those that are new or back get what was deleted without them. */
+  list(members: readonly NodeId[]): void {
+    const before = this.#members;
+    this.#members = new Set(members);
+    for (const id of before) if (!this.#members.has(id) && !this.#missed.delete(id)) this.#leftAt.set(id, this.#count);
+    for (const id of members) {
+      const count = before.has(id) ? 0 : this.#count - (this.#leftAt.get(id) ?? 0);
+      if (count > 0) void this.tell(id, count > MOST_KEYS ? null : new Set(this.#recent.slice(-count)));
+      this.#leftAt.delete(id);
+      this.#guests.delete(id);
+    }
+    dropOldest(this.#leftAt);
+  }
+
+  /** A process has sent a request. */
+  meet(id: NodeId): void {
+    if (!this.#members.has(id)) dropOldest(this.#guests.add(id));
+  }
+
+  /** Keeps a delete for later members, and sends it to each guest once. */
+  record(key: string): void {
+    this.#count++;
+    if (this.#recent.push(key) > MOST_KEYS) this.#recent.shift();
+    for (const id of this.#guests) this.#options.tell(id, [key]).catch(() => this.#guests.delete(id));
+  }
+
   /** Resolves when the member has confirmed, or could not. */
   async tell(member: NodeId, keys: ReadonlySet<string> | null): Promise<void> {
     try {
       await this.#options.tell(member, keys && [...keys]);
     } catch (error) {
       if (this.#closed) return;
-      this.#miss(member, keys);
+      if (this.#members.has(member)) this.#miss(member, keys);
+      else this.#leftAt.delete(member);
       this.#options.onError(error);
     }
   }
@@ -350,8 +410,12 @@ class Deletes {
 
   async #retry(): Promise<void> {
     this.#cancel = null;
-    const missed = [...this.#missed].filter(([member]) => this.#options.isMember(member));
+    const missed = [...this.#missed];
     this.#missed.clear();
     await Promise.all(missed.map(([member, keys]) => this.tell(member, keys)));
   }
+}
+
+function dropOldest(unlisted: Set<NodeId> | Map<NodeId, number>): void {
+  while (unlisted.size > MOST_UNLISTED) unlisted.delete(unlisted.keys().next().value!);
 }

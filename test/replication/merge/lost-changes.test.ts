@@ -1,0 +1,139 @@
+import { beforeEach, describe, expect, it, vi } from 'vitest';
+import { seededRandom } from '../../../src/entries/core.js';
+import {
+  counter,
+  document,
+  map,
+  MergeState,
+  multiRegister,
+  register,
+  set,
+  type MergeShape,
+} from '../../../src/entries/merge.js';
+import { openMergeReplica } from '../../../src/entries/merge/replica.js';
+import { MemoryJournal } from '../../../src/entries/storage/memory.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
+import { forgetWarnings } from '../../../src/base/core/report.js';
+import { catchWarnings } from '../../warnings.js';
+
+beforeEach(forgetWarnings);
+
+it('a document refuses an async merge function before it replaces updates', () => {
+  const state = new MergeState({ text: document((async () => new Uint8Array(1)) as never) }, { id: 'a' });
+  for (let i = 0; i < 16; i++) state.data.text.update(Uint8Array.of(i));
+  const before = state.encode();
+  expect(() => state.data.text.update(Uint8Array.of(16))).toThrow('must not be async');
+  expect(state.encode()).toEqual(before);
+});
+
+describe('a name whose kind has changed', () => {
+  const old = new MergeState({ title: register(), visits: counter(), tags: set() }, { id: 'a' });
+  old.data.title.set(5);
+  old.data.visits.add(3);
+  old.data.tags.add('red');
+  const bytes = old.encode();
+  const read = <Shape extends MergeShape>(shape: Shape) => {
+    const state = new MergeState(shape, { id: 'b' });
+    state.merge(bytes);
+    return state.data;
+  };
+
+  it("does not count a register's timestamp", () => {
+    catchWarnings();
+    expect(read({ title: counter() }).title.value).toBe(0);
+  });
+
+  it.each<[string, () => unknown]>([
+    ['register to counter', () => read({ title: counter() }).title.value],
+    ['register to multiRegister', () => read({ title: multiRegister() }).title.get()],
+    ['counter to register', () => read({ visits: register() }).visits.get()],
+    ['counter to map', () => read({ visits: map(counter()) }).visits.keys()],
+    ['set to register', () => read({ tags: register() }).tags.get()],
+  ])('from %s gives a warning', (_, get) => {
+    const warnings = catchWarnings();
+    get();
+    expect(warnings[0]?.message).toContain('another kind');
+  });
+});
+
+it.each(['xy', 'yx'])('two states with one random name warn when their writes %s collide', (tags) => {
+  const warnings = catchWarnings();
+  const [a, b] = [...tags].map((tag) => {
+    const state = new MergeState({ tags: set() }, { id: 'a', random: seededRandom(1) });
+    state.data.tags.add(tag);
+    return state;
+  });
+  a!.merge(b!.encode());
+  expect(warnings).toMatchObject([{ code: 'same-id' }]);
+});
+
+it('a counter warns of a sum that is rounded', () => {
+  const warnings = catchWarnings();
+  const [a, b] = ['a', 'b'].map((id) => new MergeState({ sum: counter() }, { id }));
+  a!.data.sum.add(Number.MAX_SAFE_INTEGER);
+  b!.data.sum.add(2);
+  a!.merge(b!.encode());
+  expect([a!.data.sum.value, warnings]).toMatchObject([2 ** 53, [{ code: 'overflow' }]]);
+});
+
+describe('a replica', () => {
+  /** Three replicas. The clock holds back their first step, as the event loop does. */
+  async function setUp(ofA: { readonly journal?: MemoryJournal } = {}) {
+    const time = new VirtualClock();
+    const clock = {
+      now: () => time.now(),
+      wall: () => time.wall(),
+      after: time.after.bind(time),
+      soon: (callback: () => void) => void time.after(1, callback),
+    };
+    const network = new MemoryNetwork();
+    const onError = vi.fn<(error: unknown) => void>();
+    const options = { members: { a: null, b: null, c: null }, shape: { visits: counter() }, clock, onError };
+    const open = (id: string, more = {}) =>
+      openMergeReplica({ ...options, ...more, transport: network.transport(id), random: seededRandom(1) });
+    const [a, b, c] = await Promise.all([open('a', ofA), open('b'), open('c')]);
+    const close = () => Promise.all([a.close(), time.run(100)]);
+    return { time, network, onError, a, b, c, close };
+  }
+
+  it('that is opened, changed and closed at once sends its change', async () => {
+    const { a, b, c, close, onError } = await setUp();
+    a.data.visits.add(3);
+    await close();
+    expect([b.data.visits.value, c.data.visits.value, onError.mock.calls]).toEqual([3, 3, []]);
+  });
+
+  it('reports a change after close', async () => {
+    const { a, close, time, onError } = await setUp();
+    await close();
+    a.data.visits.add(3);
+    await time.run(0);
+    expect(onError.mock.calls).toMatchObject([[{ code: 'closed' }]]);
+  });
+
+  it.each([
+    { cut: 'bc', healed: '', hasJournal: false, reports: 1 },
+    { cut: 'b', healed: '', hasJournal: false, reports: 0 },
+    { cut: 'bc', healed: 'c', hasJournal: false, reports: 0 },
+    { cut: 'bc', healed: '', hasJournal: true, reports: 0 },
+  ])('reports at close the changes that are nowhere else: %j', async ({ cut, healed, hasJournal, reports }) => {
+    const { a, close, time, network, onError } = await setUp(hasJournal ? { journal: new MemoryJournal() } : {});
+    for (const id of cut) network.disconnect('a', id);
+    a.data.visits.add(3);
+    await time.run(100);
+    for (const id of healed) network.connect('a', id);
+    await time.run(100);
+    await close();
+    expect(onError).toHaveBeenCalledTimes(reports);
+  });
+
+  it('reports a replica that stays unlisted, but not at once', async () => {
+    const { a, time, onError } = await setUp();
+    a.setMembers({ a: null, b: null });
+    await time.run(3000);
+    expect(onError).not.toHaveBeenCalled();
+    await time.run(60_000);
+    expect(String(onError.mock.calls[0])).toContain('replica "c"');
+  });
+});

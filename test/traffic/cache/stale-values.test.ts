@@ -1,0 +1,156 @@
+import { beforeEach, describe, expect, it } from 'vitest';
+import { Cache } from 'quorate/cache';
+import { forgetWarnings } from '../../../src/base/core/report.js';
+import { catchWarnings } from '../../warnings.js';
+import { ids, owned, setUp } from './fleet-fixtures.js';
+
+beforeEach(forgetWarnings);
+
+/** A fleet, and a member d whose lists come from the test. b has loaded x, y and z, which have changed since. */
+async function withLists() {
+  const fleet = setUp({ members: ['b'] });
+  let next!: (list: readonly string[]) => void;
+  async function* lists(): AsyncGenerator<readonly string[]> {
+    for (;;) yield await new Promise((resolve) => (next = resolve));
+  }
+  const d = fleet.open('d', { members: lists() });
+  const list = async (...members: string[]): Promise<void> => {
+    next(members);
+    await fleet.clock.run(2000);
+  };
+  const atB = () => Promise.all([...'xyz'].map((key) => fleet.b.fetch(key)));
+  await atB();
+  fleet.source.value = 'new';
+  return { ...fleet, d, list, atB };
+}
+
+describe('a member of a fleet gets the deletes', () => {
+  it('that came before the first list', async () => {
+    const { d, list, atB } = await withLists();
+    for (const key of 'xy') await d.delete(key);
+    await list('b', 'd');
+    expect(await atB()).toEqual(['new', 'new', 'old']);
+  });
+
+  it('of the time in which it was not listed, and no earlier ones', async () => {
+    const { d, list, atB, source } = await withLists();
+    await list('b', 'd');
+    await d.delete('x');
+    await atB();
+    await list('d');
+    source.value = 'newest';
+    await d.delete('y');
+    await list('b', 'd');
+    expect(await atB()).toEqual(['new', 'newest', 'old']);
+  });
+
+  it('that it had not confirmed when it left the list', async () => {
+    const { d, list, atB, network } = await withLists();
+    await list('b', 'd');
+    network.disconnect('b', 'd');
+    await d.delete('x');
+    await list('d');
+    network.connect('b', 'd');
+    await list('b', 'd');
+    expect(await atB()).toEqual(['new', 'old', 'old']);
+  });
+
+  it.each([
+    [1000, 'old'],
+    [1001, 'new'],
+  ])('after %i of them, with its other keys %s', async (count, others) => {
+    const { d, list, atB } = await withLists();
+    await d.delete('x');
+    for (let i = 1; i < count; i++) await d.delete(`other:${i}`);
+    await list('b', 'd');
+    expect(await atB()).toEqual(['new', others, others]);
+  });
+
+  it('of a member that it has asked, and whose list is older', async () => {
+    const { a, open, source, clock } = setUp();
+    const members = [...ids, 'd'];
+    const d = open('d', { members });
+    const key = owned('d', members);
+    await Promise.all([d.fetch(key), d.fetch(owned('a', members))]);
+    source.value = 'new';
+    await a.delete(key);
+    await clock.run(0);
+    expect(await d.fetch(key)).toBe('new');
+  });
+
+  it.each(['42', 42])('of a number, for the key %j', async (key) => {
+    catchWarnings();
+    const { a, b, c, source } = setUp();
+    const fetchAll = () => Promise.all([a, b, c].map((member) => member.fetch(key as string)));
+    await fetchAll();
+    source.value = 'new';
+    await a.delete(42 as never);
+    expect(await fetchAll()).toEqual(['new', 'new', 'new']);
+  });
+});
+
+it('an unlisted process that is gone is neither reported nor retried', async () => {
+  const { a, open, network, clock, errors } = setUp();
+  await open('d').fetch(owned('a'));
+  network.disconnect('a', 'd');
+  await a.delete('x');
+  await clock.run(0);
+  expect([errors, a.status().behind]).toEqual([[], []]);
+});
+
+it('deletes go to the last 100 unlisted processes', async () => {
+  const { a, open, clock } = setUp({ members: ['a'] });
+  const guests = Array.from({ length: 101 }, (_, i) => open(`guest-${i}`));
+  for (const guest of guests) await guest.fetch('x');
+  await a.delete('x');
+  await clock.run(0);
+  expect(guests.slice(0, 3).map((guest) => guest.status().hot.entries)).toEqual([1, 0, 0]);
+});
+
+it.each([50, 1500, () => 50, () => 2500])("a copy of another member's value expires with ttlMs %s", async (ttlMs) => {
+  const { a, source, clock } = setUp({ ttlMs });
+  await a.fetch(owned('b'));
+  source.value = 'new';
+  clock.advance(typeof ttlMs === 'number' ? ttlMs : ttlMs());
+  expect(await a.fetch(owned('b'))).toBe('new');
+});
+
+describe('a cache', () => {
+  it('lets a value expire in a loop that never yields to the event loop', () => {
+    let now = 0;
+    const clock = { now: () => now, after: () => () => {}, wall: () => 0, soon: () => {} };
+    const cache = new Cache({ ttlMs: 10, clock });
+    cache.set('a', 'A');
+    now = 10;
+    expect(Array.from({ length: 64 }, () => cache.get('a')).slice(-2)).toEqual(['A', undefined]);
+  });
+
+  it.each([
+    ['42', 42, 1],
+    [42, '42', 1],
+    [42, '042', 0],
+    [42, 42, 0],
+  ])('that has %j and deletes %j gives %i warnings', (key, deleted, count) => {
+    const warnings = catchWarnings();
+    const cache = new Cache();
+    cache.set(key, 'A');
+    cache.delete(deleted);
+    expect(warnings).toHaveLength(count);
+  });
+
+  it.each([
+    ['mayExist', { load: () => 1, mayExist: () => Promise.reject(new Error('down')) }],
+    [
+      'load',
+      {
+        *load() {
+          yield 1;
+        },
+      },
+    ],
+  ])('warns of a wrong result of %s', async (name, options) => {
+    const warnings = catchWarnings();
+    await new Cache(options as never).fetch('a');
+    expect(warnings[0]?.message).toContain(`the result of ${name}`);
+  });
+});
