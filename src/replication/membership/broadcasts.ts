@@ -71,6 +71,8 @@ export class Broadcasts {
   /** Those that have no time yet, in order. */
   readonly #asking: Open[] = [];
   readonly #open = new Map<number, Open>();
+  /** Own events that have not reached the queue of the machine yet. */
+  #unqueued = 0;
 
   constructor(
     machine: Pick<MembershipMachine, 'size' | 'self' | 'waiting' | 'members'>,
@@ -95,8 +97,10 @@ export class Broadcasts {
         value,
         `at most ${MAX_EVENT_BYTES} bytes including the event name, but has ${bytes}`,
       );
-    if (this.#machine.waiting.events >= MAX_EVENTS) throw new OverloadedError('the broadcast queue', MAX_EVENTS);
+    if (this.#machine.waiting.events + this.#unqueued >= MAX_EVENTS)
+      throw new OverloadedError('the broadcast queue', MAX_EVENTS);
     this.#command({ type: 'tell', name, body, relays });
+    this.#unqueued++;
   }
 
   async query(name: string, value: unknown, options: QueryOptions): Promise<QueryResult> {
@@ -128,6 +132,7 @@ export class Broadcasts {
   /** An event has come: what it says; `null` for a query, which is answered. @throws MalformedError, and what a handler throws */
   async receive(event: GroupEvent, isOwn: boolean): Promise<Broadcast | null> {
     const { name, origin: from, relays, time } = event;
+    if (isOwn) this.#unqueued--;
     const open = isOwn && relays !== null ? this.#asking.shift() : undefined;
     if (open?.isOver === false) this.#open.set(time, open);
     if (relays === null) return { name, value: this.#codec.decode(event.body), from };

@@ -210,3 +210,16 @@ it('a member that joins again no longer says that it has left', async () => {
   await scene.settled(b.join(['a']));
   expect(b.hasLeft).toBe(false);
 });
+
+it('refuses broadcasts beyond its queue in one burst, and takes them again later', async () => {
+  const scene = new Scene();
+  const [a, b] = await scene.pair();
+  const received = vi.fn();
+  b.on('broadcast', received);
+  for (let i = 0; i < 1024; i++) a.broadcast('n', i);
+  expect(() => a.broadcast('n', 1024)).toThrow('the broadcast queue');
+  await scene.clock.run(60_000);
+  a.broadcast('n', 1024);
+  await scene.clock.run(5000);
+  expect(received).toHaveBeenCalledTimes(1025);
+});

@@ -1,9 +1,10 @@
 import { checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
+import { warn, type LogOptions } from '../../../base/core/report.js';
 import { checkSignal } from '../../../base/waiting/index.js';
 import { stopOnSignals } from '../../../base/waiting/shutdown.js';
 import type { GossipTransport } from '../../../io/transport/gossip/transport.js';
 import type { Secret } from '../../../io/transport/stream/prover.js';
-import type { QueryOptions } from '../broadcasts.js';
+import type { QueryOptions, QueryResult } from '../broadcasts.js';
 import { Membership, type MembershipOptions } from '../membership.js';
 import { followKeys, noKeys, rotateKey, type KeyRotation } from './rotate-key.js';
 import { noSeed, READY_MS, Seeds } from './seeds.js';
@@ -26,6 +27,7 @@ export class GroupMember extends Membership {
   readonly #seeds: Seeds;
   readonly #addresses: readonly string[];
   readonly #ignoreSignals: () => void;
+  readonly #logging: LogOptions;
   #stopping: Promise<void> | null = null;
 
   /** @internal */
@@ -37,6 +39,7 @@ export class GroupMember extends Membership {
     super(options);
     this.transport = options.transport;
     this.#addresses = seeds;
+    this.#logging = { log: options.log };
     if (options.transport.keyring !== null) followKeys(this, options.transport.keyring);
     this.#seeds = new Seeds(this, options.transport, seeds);
     this.#ignoreSignals = stopsOnSignals
@@ -59,6 +62,21 @@ export class GroupMember extends Membership {
     if (!(await this.#seeds.ready(timeoutMs, signal))) throw noSeed(this.#addresses, timeoutMs);
   }
 
+  /** As {@link Membership.query}. Await `ready()` first: until then, this member knows no others to wait for. */
+  override query(name: string, value?: unknown, options?: QueryOptions): Promise<QueryResult> {
+    if (this.#isJoining)
+      warn(
+        this.#logging,
+        'no-seed',
+        'no seed has answered yet, so a query misses the other members; await ready() first',
+      );
+    return super.query(name, value, options);
+  }
+
+  get #isJoining(): boolean {
+    return this.living === 1 && !this.#seeds.isReady;
+  }
+
   /**
    * Changes the key of the whole group while it runs. It sends three queries to the group. Members that start later
    * need the new secret in their options.
@@ -68,12 +86,19 @@ export class GroupMember extends Membership {
    *
    * @param secret - at least 16 random bytes; a string counts as UTF-8
    * @throws InvalidOptionError when the secret is too short; QuorateError with code `no-secret` when the group runs
-   * without a secret; the same errors as `query`
+   * without a secret; the same errors as `ready` and `query`
    */
   async rotateKey(secret: Secret, options?: QueryOptions): Promise<KeyRotation> {
     const { keyring } = this.transport;
     if (keyring === null) throw noKeys();
-    return rotateKey(this, keyring, secret, options);
+    if (this.#isJoining) await this.ready(options?.signal && { signal: options.signal });
+    const rotation = await rotateKey(this, keyring, secret, options);
+    const failed = this.members().flatMap(({ name, state }) => (state === 'failed' ? [name] : []));
+    if (rotation.isDone && failed.length > 0) {
+      const problem = `the new secret has not reached the failed members (${failed.join(', ')})`;
+      warn(this.#logging, 'unreachable', `${problem}; if they still run, restart them with it`);
+    }
+    return rotation;
   }
 
   /** Leaves the group, then closes this member and its transport. Takes about a second. */

@@ -107,10 +107,15 @@ export class Seeds {
     }
   }
 
-  #answer(): void {
+  /** Whether a seed has answered, or all of them are this process. */
+  get isReady(): boolean {
     const findings = [...this.#findings.values()];
-    const isReady = findings.includes('a member') || findings.every((finding) => finding === 'this process');
-    const error = findings.find((finding) => typeof finding === 'object');
+    return findings.includes('a member') || findings.every((finding) => finding === 'this process');
+  }
+
+  #answer(): void {
+    const { isReady } = this;
+    const error = [...this.#findings.values()].find((finding) => typeof finding === 'object');
     for (const { resolve, reject } of this.#waiting) {
       if (isReady) resolve(true);
       else if (error !== undefined) reject(error);

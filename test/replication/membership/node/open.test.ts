@@ -55,3 +55,35 @@ it('listens for signals on request, until it closes', async () => {
   await member.close();
   expect(process.listenerCount('SIGTERM')).toBe(before);
 });
+
+it('joins before it rotates the secret, so that it does not lock itself out', async () => {
+  const options = { secret: 'sixteen or more random bytes', gossipIntervalMs: 5 };
+  const a = await open('a', options);
+  const b = await open('b', { ...options, seeds: [a.transport.address] });
+  const { id } = await b.rotateKey('sixteen or more other bytes', { timeoutMs: 30_000 });
+  expect(a.transport.keyring?.status()).toMatchObject([{ id }]);
+});
+
+it('warns of failed members that a rotation has locked out', async () => {
+  const log = vi.fn();
+  const a = await open('a', { secret: 'sixteen or more random bytes', log });
+  const { self } = a.status();
+  vi.spyOn(a, 'members').mockReturnValue([
+    self,
+    { ...self, name: 'b', state: 'failed' },
+    { ...self, name: 'c', state: 'left' },
+  ]);
+  await a.rotateKey('sixteen or more other bytes');
+  expect(JSON.stringify(log.mock.calls)).toContain('failed members (b)');
+});
+
+it('warns of a query only before a seed has answered', async () => {
+  const log = vi.fn();
+  const a = await open('a', { log });
+  await a.query('version', null, { timeoutMs: 1 });
+  const b = await open('b', { seeds: [a.transport.address], log });
+  await b.query('version', null, { timeoutMs: 1 });
+  await b.ready();
+  await b.query('version', null, { timeoutMs: 1 });
+  expect(log).toHaveBeenCalledOnce();
+});
