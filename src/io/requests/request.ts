@@ -102,9 +102,12 @@ export interface RequestsStatus {
   readonly malformed: number;
 }
 
+/** Codes that a handler passes on from a nested call which may have had an effect. */
+const UNCERTAIN = /^(?:timeout|connection-lost|reply-dropped|invalid-output|dependency-failed|internal)$/;
+
 /**
  * A peer's answer that a request failed, with the peer's `code`, message and outcome. Throw it in a handler to answer
- * with your own code.
+ * with your own code. Its default outcome is `failed`, or `unknown` for codes such as `timeout` and `connection-lost`.
  */
 export class RequestError extends QuorateError {
   static override get name(): string {
@@ -121,7 +124,7 @@ export class RequestError extends QuorateError {
     message: string,
     options: QuorateErrorOptions & { readonly details?: unknown; readonly retryAfterMs?: number | undefined } = {},
   ) {
-    super(code, message, options);
+    super(code, message, UNCERTAIN.test(code) ? { ...options, outcome: options.outcome ?? 'unknown' } : options);
     this.details = options.details;
     this.retryAfterMs = options.retryAfterMs;
   }

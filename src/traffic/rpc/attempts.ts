@@ -3,6 +3,7 @@ import { meaningOf } from '../../base/core/error-meaning.js';
 import { isQuorateError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import { retryAfterOf } from '../../base/core/reason.js';
+import { warnOnce } from '../../base/core/report.js';
 import type { Waiter } from '../../io/requests/request.js';
 import { NoNodeError, type Balancer, type Lease } from '../balancer/balancer.js';
 import { AttemptNodes, type Send } from '../balancer/layers/attempts.js';
@@ -62,6 +63,9 @@ const FOR_EVER_MS = Number.MAX_SAFE_INTEGER;
 /** What an attempt gets that begins in the last moment: time passes between two looks at the clock. */
 export const LEAST_MS = 1;
 
+const SCATTERED =
+  'a call with an idempotency-key may go to any server, but idempotencyKeys() knows only its own; use a hashing balancer, and pass the key as the option key too';
+
 /** Between two rounds of all servers. */
 const PAUSES = { backoffMs: 10, maxBackoffMs: 500 };
 
@@ -94,6 +98,8 @@ export class Attempts implements Waiter {
     const { budget, hedgeMs, balancer } = this.#options;
     const call = this.#call;
     budget.deposit();
+    if (call.metadata['idempotency-key'] && call.key === undefined && balancer.nodes.length > 1)
+      warnOnce(SCATTERED, 'invalid-option', () => SCATTERED);
     if (hedgeMs !== undefined && call.idempotent && call.stream === 'none') return this.#hedge(hedgeMs);
     const output = new Promise((resolve) => (this.#settle = resolve));
     try {

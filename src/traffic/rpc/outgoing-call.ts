@@ -1,7 +1,7 @@
 import { InvalidOptionError, TimeoutError } from '../../base/core/errors.js';
 import { checkSignal } from '../../base/waiting/index.js';
 import type { Method, StreamKind } from './contract.js';
-import { passOn, type Metadata } from './metadata.js';
+import { copyMetadata, passOn, type Metadata } from './metadata.js';
 import type { Call } from './middleware.js';
 import type { Head } from './wire.js';
 
@@ -96,7 +96,7 @@ export class OutgoingCall implements Call {
     this.service = service;
     this.method = name;
     this.head = head;
-    this.metadata = { ...metadata };
+    this.metadata = metadata ? copyMetadata(metadata) : {};
     this.timeoutMs = within?.timeLeftMs === undefined ? ownMs : Math.min(ownMs, within.timeLeftMs);
     this.signal = checkSignal(options.signal ?? within?.signal);
     this.key = key;

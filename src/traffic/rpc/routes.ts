@@ -83,7 +83,7 @@ export function routesOf(
     for (const [name, method] of Object.entries(service.methods)) {
       const path = `${service.name}/${name}`;
       if (routes.has(path)) throw new InvalidOptionError('services', path, 'listed only once');
-      const handler = compose(middleware, checked(method, handlers[name] as Handler<CallContext>));
+      const handler = compose(middleware, checked(method, handlers[name]!.bind(handlers) as Handler<CallContext>));
       const own = codecsOf([...ownCodecsOf(service), ...codecs], service.name, name);
       const [stream, takesInput] = [method.stream, method.input !== NO_INPUT];
       routes.set(path, { service: service.name, method: name, stream, takesInput, handler, codecs: own });

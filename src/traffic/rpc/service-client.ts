@@ -1,11 +1,12 @@
 import { ClosedError, InvalidOptionError } from '../../base/core/errors.js';
 import { checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import { isPromise } from '../../base/core/returned.js';
+import { isPromise, warnOfValue } from '../../base/core/returned.js';
 import { checkSignal, deferred, withAnySignal } from '../../base/waiting/index.js';
 import {
   checkedItems,
   checkValue,
   isUnchecked,
+  NO_INPUT,
   streamsInput,
   streamsOutput,
   type AnySchema,
@@ -69,6 +70,8 @@ function callOf(service: string, name: string, method: Method, settings: ClientS
       const call = new OutgoingCall(called, timeoutMs, options);
       if (streamsInput(stream) && !isSource(input))
         throw new InvalidOptionError('input', input, 'an async iterable or a list, since the method takes a stream');
+      if (method.input === NO_INPUT && isLikeOptions(input))
+        warnOfValue(`the input of ${path}`, input, 'undefined; options are the second argument');
       call.reader = reader;
       const result = handler(input, call);
       return result instanceof Promise ? result : Promise.resolve(result); // middleware may have answered
@@ -147,4 +150,8 @@ function checked({ output: schema }: Method, send: ClientSettings['send']): Hand
       throw error;
     }
   };
+}
+
+function isLikeOptions(input: unknown): boolean {
+  return typeof input === 'object' && input !== null && CALL_KEYS.split(' ').some((key) => key in input);
 }

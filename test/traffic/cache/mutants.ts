@@ -173,8 +173,8 @@ export const cacheMutants: readonly Mutant[] = [
     name: 'a delete that a member missed is lost',
     suite: fleet,
     file: 'traffic/cache/fleet/fleet-cache.ts',
-    find: '      this.#miss(member, keys);\n',
-    replace: '',
+    find: 'this.#miss(member, keys);',
+    replace: 'void keys;',
   },
   {
     name: 'a failed load is reported for each caller',

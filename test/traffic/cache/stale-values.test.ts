@@ -139,11 +139,11 @@ describe('a cache', () => {
   });
 
   it.each([
-    ['mayExist', { load: () => 1, mayExist: () => Promise.reject(new Error('down')) }],
+    ['mayExist', { load: (): number => 1, mayExist: () => Promise.reject(new Error('down')) }],
     [
       'load',
       {
-        *load() {
+        *load(): Generator<number> {
           yield 1;
         },
       },

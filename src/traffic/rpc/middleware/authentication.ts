@@ -1,5 +1,6 @@
 import { isQuorateError } from '../../../base/core/errors.js';
-import { isPromise } from '../../../base/core/returned.js';
+import { isError } from '../../../base/core/reason.js';
+import { isGenerator, isPromise, warnOfValue } from '../../../base/core/returned.js';
 import { RequestError } from '../../../io/requests/request.js';
 import type { CallContext } from '../call-context.js';
 import type { Handler } from '../middleware.js';
@@ -11,13 +12,16 @@ export interface Authentication<Identity> {
   of(context: CallContext): Identity;
 }
 
+/** The identity that the innermost `authentication` has found for each call. */
+export const callers = /* @__PURE__ */ new WeakMap<CallContext, unknown>();
+
 /**
  * Middleware that identifies the caller. It rejects unknown callers with the code `unauthenticated` before the handler
  * runs.
  *
  * @param identify - returns the caller's identity, for example from `metadata.authorization`, or `null` or `undefined`
  * for an unknown caller. If it throws a `QuorateError`, the caller gets that error; any other error counts as an
- * unknown caller.
+ * unknown caller. So do the results `false`, `''`, `NaN` and an `Error`.
  */
 export function authentication<Identity extends NonNullable<unknown>>(
   identify: (context: CallContext) => Identity | null | undefined | Promise<Identity | null | undefined>,
@@ -25,7 +29,8 @@ export function authentication<Identity extends NonNullable<unknown>>(
   const identities = new WeakMap<CallContext, Identity>();
   const middleware = (next: Handler<CallContext>): Handler<CallContext> => {
     const begin = (identity: unknown, input: unknown, context: CallContext): unknown => {
-      if (identity === null || identity === undefined) throw unauthenticated();
+      if (!isKnown(identity)) throw unauthenticated();
+      callers.set(context, identity);
       identities.set(context, identity as Identity);
       return next(input, context);
     };
@@ -49,6 +54,14 @@ export function authentication<Identity extends NonNullable<unknown>>(
     return identity;
   };
   return Object.assign(middleware, { of });
+}
+
+/** `token && isValid(token)` refuses with `''` or `false`. 0 and an empty list may be an id and roles, or a query that found no user. */
+function isKnown(identity: unknown): boolean {
+  const isUnclear = identity === 0 || identity === 0n || (Array.isArray(identity) && identity.length === 0);
+  if (isUnclear)
+    warnOfValue('the result of identify', identity, 'null to refuse a caller: 0 and an empty list let it in');
+  return isUnclear || (Boolean(identity) && !isError(identity) && !isGenerator(identity));
 }
 
 function refusal(error: unknown): unknown {

@@ -6,12 +6,14 @@ import { isQuorateError, OverloadedError } from '../../../base/core/errors.js';
 import { isPlain } from '../../../base/core/is-plain.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { warn } from '../../../base/core/report.js';
+import { isPromise } from '../../../base/core/returned.js';
 import { checkClock } from '../../../base/core/system.js';
 import { RequestError } from '../../../io/requests/request.js';
 import type { CallContext, ServedCall } from '../call-context.js';
 import { streamsOutput } from '../contract.js';
 import { errorForCaller } from '../errors.js';
-import type { Middleware } from '../middleware.js';
+import type { Handler, Middleware } from '../middleware.js';
+import { callers } from './authentication.js';
 
 /** Options of {@link idempotencyKeys}. */
 export interface IdempotencyKeysOptions {
@@ -22,7 +24,8 @@ export interface IdempotencyKeysOptions {
   /**
    * Returns the owner of a key. Calls of different owners never share an answer, even with the same key.
    *
-   * @defaultValue a function that combines the id of the calling node with the call's `authorization` metadata
+   * @defaultValue a function that combines the id of the calling node, the call's `authorization` metadata, and
+   * the identity from `authentication` (of an object, its `id` or `sub`)
    */
   readonly owner?: (context: CallContext) => string;
   /** @defaultValue `systemClock` */
@@ -39,8 +42,21 @@ interface Kept {
   hasBegun: boolean;
 }
 
-function ownerOf({ metadata, from }: CallContext): string {
-  return `${from} ${metadata.authorization ?? ''}`;
+function ownerOf(context: CallContext): string {
+  const { metadata, from } = context;
+  const caller = callers.get(context) ?? '';
+  // Other fields of an identity may differ in a retry, which would then run again.
+  const { id, sub } = caller as { readonly id?: unknown; readonly sub?: unknown };
+  const user = [caller, id, sub].find(
+    (one) => typeof one === 'string' || typeof one === 'number' || typeof one === 'bigint',
+  );
+  if (user === undefined && metadata.authorization === undefined)
+    warn(
+      {},
+      'invalid-option',
+      'idempotencyKeys cannot tell users apart, so one may get the answer of another; set its option owner',
+    );
+  return `${from} ${metadata.authorization ?? ''} ${user ?? ''}`;
 }
 
 /**
@@ -95,11 +111,14 @@ export function idempotencyKeys(options: IdempotencyKeysOptions = {}): Middlewar
     if (calls.size >= maxKeys) throw new OverloadedError('the store of idempotency keys', maxKeys);
   };
 
-  return (next) => (input, context) => {
-    const key = context.metadata['idempotency-key'];
-    if (key === undefined || key === '') return next(input, context);
+  const once = (
+    next: Handler<CallContext>,
+    input: unknown,
+    context: CallContext,
+    ownedKey: unknown,
+  ): Promise<unknown> => {
     const now = clock.now();
-    const name = JSON.stringify([context.service, context.method, owner(context), key]); // texts alone could run into each other
+    const name = JSON.stringify([context.service, context.method, ownedKey]); // texts alone could run into each other
     const inputSum = crc32(codec.encode(ordered(input ?? null)));
     const known = calls.get(name);
     if (known !== undefined && known.until > now) {
@@ -121,5 +140,13 @@ export function idempotencyKeys(options: IdempotencyKeysOptions = {}): Middlewar
       },
     );
     return answer;
+  };
+
+  return (next) => (input, context) => {
+    const key = context.metadata['idempotency-key'];
+    if (key === undefined || key === '') return next(input, context);
+    const run = (found: unknown): Promise<unknown> => once(next, input, context, [found, key]);
+    const found: unknown = owner(context);
+    return isPromise(found) ? found.then(run) : run(found);
   };
 }

@@ -1,0 +1,123 @@
+import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import {
+  authentication,
+  defineService,
+  idempotencyKeys,
+  implement,
+  method,
+  RequestError,
+  rpcClient,
+  rpcServer,
+  type,
+  type CallContext,
+  type Middleware,
+} from 'quorate/rpc';
+import { MemoryNetwork } from 'quorate/transport/memory';
+import { forgetWarnings } from '../../../src/base/core/report.js';
+import { catchWarnings } from '../../warnings.js';
+
+beforeEach(forgetWarnings);
+
+const shop = defineService('shop', { order: method({ output: type<unknown>() }) });
+
+function counting() {
+  let orders = 0;
+  return { order: (): unknown => ++orders };
+}
+
+function setUp(middleware: Middleware<CallContext>[] = [], handlers = counting(), servers = ['a']) {
+  const network = new MemoryNetwork();
+  for (const id of servers)
+    rpcServer({ services: [implement(shop, handlers)], middleware }).listen(network.transport(id));
+  const client = rpcClient({ transport: network.transport('client'), servers });
+  onTestFinished(() => client.close());
+  return client.service(shop);
+}
+
+describe('authentication', () => {
+  it.each([false, '', NaN, new Error('no'), Promise.resolve(false), (function* () {})()])(
+    'refuses the identity %o',
+    async (identity) => {
+      await expect(setUp([authentication<NonNullable<unknown>>(() => identity)]).order()).rejects.toMatchObject({
+        code: 'unauthenticated',
+      });
+    },
+  );
+
+  it.each([
+    [0, 1],
+    [[], 1],
+    [true, 0],
+    [['admin'], 0],
+  ])('accepts the identity %j with %i warnings', async (identity, count) => {
+    const warnings = catchWarnings();
+    expect([await setUp([authentication(() => identity)]).order(), warnings.length]).toEqual([1, count]);
+  });
+});
+
+describe('an idempotency key', () => {
+  const by = (cookie: string) => ({ metadata: { 'idempotency-key': 'k', cookie } });
+  const userOf = ({ metadata }: CallContext): string => metadata['cookie']!;
+
+  it.each([
+    ['a name', [authentication(userOf), idempotencyKeys()]],
+    ['an id', [authentication((call) => ({ id: userOf(call) })), idempotencyKeys()]],
+    ['a subject', [authentication((call) => ({ sub: userOf(call) })), idempotencyKeys()]],
+    ['an async owner', [idempotencyKeys({ owner: (async (call: CallContext) => userOf(call)) as never })]],
+  ])('is not shared by users with %s', async (_, middleware) => {
+    const { order } = setUp(middleware);
+    const answers = [];
+    for (const user of ['ada', 'bob', 'ada']) answers.push(await order(undefined, by(user)));
+    expect(answers).toEqual([1, 2, 1]);
+  });
+
+  it('gives a warning if users cannot be told apart', async () => {
+    const warnings = catchWarnings();
+    await setUp([authentication((call) => ({ who: userOf(call) })), idempotencyKeys()]).order(undefined, by('ada'));
+    expect(warnings[0]?.message).toContain('option owner');
+  });
+
+  it.each([undefined, null])('that is %s does not join calls', async (key) => {
+    const { order } = setUp([idempotencyKeys()]);
+    const options = { metadata: { 'idempotency-key': key as never } };
+    expect([await order(undefined, options), await order(undefined, options)]).toEqual([1, 2]);
+  });
+
+  it.each([
+    ['abc', undefined, 1],
+    ['abc', 'k', 0],
+    ['a', undefined, 0],
+  ])('for the servers %s with the key %s gives %i warnings', async (servers, key, count) => {
+    const warnings = catchWarnings();
+    await setUp([], counting(), [...servers]).order(undefined, { ...by('ada'), key });
+    expect(warnings).toHaveLength(count);
+  });
+});
+
+it.each([
+  ['timeout', 'unknown'],
+  ['connection-lost', 'unknown'],
+  ['sold-out', 'failed'],
+])('a rethrown %s has the outcome %s', async (code, outcome) => {
+  const { order } = setUp([], { order: () => Promise.reject(new RequestError(code, 'of a nested call')) });
+  await expect(order()).rejects.toMatchObject({ code, outcome });
+});
+
+it('a handler is called as a method of its object', async () => {
+  const handlers = {
+    left: 3,
+    order() {
+      return this.left;
+    },
+  };
+  expect(await setUp([], handlers).order()).toBe(3);
+});
+
+it.each([
+  ['metadata', () => setUp().order(undefined, { metadata: new Map([['a', 'b']]) as never })],
+  ['the input of shop/order', () => setUp().order({ timeoutMs: 50 } as never)],
+])('warns of a wrong value as %s', async (name, call) => {
+  const warnings = catchWarnings();
+  await call();
+  expect(warnings[0]?.message).toContain(name);
+});
