@@ -15,7 +15,7 @@ export const guides = {
   outcomes: { title: 'Raft', page: 'raft', section: 'proposals-and-their-three-outcomes' },
   members: { title: 'Raft', page: 'raft', section: 'changing-the-members' },
   guarantees: { title: 'Raft', page: 'raft', section: 'what-is-guaranteed' },
-  majority: { title: 'Raft', page: 'raft', section: 'when-the-majority-is-lost-for-good' },
+  majority: { title: 'The majority is lost', page: 'disasters/lost-majority', section: 'the-majority-is-lost' },
   lostDisk: { title: 'Storage', page: 'storage', section: 'a-member-that-has-lost-data' },
   simulation: { title: 'Testing', page: 'testing', section: 'simulation' },
   balancer: { title: 'Load balancers', page: 'balancer', section: 'which-one' },

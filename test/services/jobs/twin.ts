@@ -41,7 +41,7 @@ async function play(engine: JobEngine, queue: string, steps: readonly Step[], ha
         children: null,
       };
       const jobs = Array.from({ length: children }, (_, at): NewJob => ({ ...job, id: `${name}.${at}` }));
-      const own = children > 0 ? { children: { group: name, jobs } } : { delayMs: ms };
+      const own = children > 0 ? { children: { group: `${queue}-${name}`, jobs } } : { delayMs: ms };
       ids.push(`${pick % 20}`, ...jobs.map(({ id }) => id));
       return engine.add([{ ...job, id: `${pick % 20}`, ...own }]);
     }

@@ -1,5 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
-import { seededRandom } from '../../../../src/entries/core.js';
+import { takingTurns } from '../../../../src/services/coordination/embedded/turns.js';
+import { seededRandom, systemClock } from '../../../../src/entries/core.js';
 import { NOTICE_MS } from '../../../../src/services/coordination/etcd-gateway/watch-stream.js';
 import { seedsFor } from '../../../budget.js';
 import { ALL, create, LARGE, putOf, revisionsIn, scene, shown, type Heard } from './watch-stream-fixtures.js';
@@ -105,9 +106,9 @@ describe('large answers', () => {
   ])('go to one stream in each turn of the event loop, %s', async (_, start) => {
     const { open, together, feed } = await scene();
     const turns: (() => void)[] = [];
-    const now = feed.clock.now();
     const clients = [open(), open(), open()];
-    Object.assign(feed, { clock: { now: () => now, soon: (callback: () => void) => void turns.push(callback) } });
+    const clock = { ...systemClock, soon: (callback: () => void) => void turns.push(callback) };
+    Object.assign(feed, { turn: takingTurns(clock) });
     if (start > 0) await together(five);
     for (const client of clients) await client.send(create('', { ...ALL, start }));
     if (start === 0) await together(five);
