@@ -5,7 +5,7 @@ import {
   type EpochRecord,
   type FailoverMessage,
 } from '../../../src/entries/primary-backup.js';
-import { formatRecord, isSame, MAX_ENDS, parseRecord } from '../../../src/services/primary-backup/record.js';
+import { formatRecord, isOlder, isSame, MAX_ENDS, parseRecord } from '../../../src/services/primary-backup/record.js';
 
 const MESSAGES: readonly FailoverMessage[] = [
   { type: 'poll', id: 1, lastLogTerm: 2, lastLogIndex: 3 },
@@ -49,6 +49,21 @@ describe('parseMessage', () => {
 describe('the record', () => {
   it('has a text that stays as it is', () => {
     expect([formatRecord(RECORD), parseRecord(TEXT)]).toEqual([TEXT, RECORD]);
+  });
+
+  it('keeps each optional field in its text, and differs from a record without it', () => {
+    const full: Required<EpochRecord> = { ...RECORD, changes: 5, forced: 2, cluster: 'c'.repeat(32) };
+    expect(parseRecord(formatRecord(full))).toEqual(full);
+    for (const field of ['changes', 'forced', 'cluster'])
+      expect(isSame(full, { ...full, [field]: undefined }), field).toBe(false);
+  });
+
+  it('is ordered by epoch and then by changes, after it was stored', () => {
+    const records = [{ epoch: 2, changes: 7 }, {}, { changes: 1 }, { changes: 2 }, { epoch: 4 }].map((fields) =>
+      parseRecord(formatRecord({ ...RECORD, ...fields }))!,
+    );
+    for (const [i, record] of records.entries())
+      expect(records.filter((other) => isOlder(other, record))).toEqual(records.slice(0, i));
   });
 
   it('equals another by what it says, in whatever order', () => {

@@ -1,8 +1,10 @@
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { inspect } from 'node:util';
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { deferred } from '../../../src/base/waiting/index.js';
 import { AgentClient, type AgentOptions } from '../../../src/entries/supervisor.js';
+import { AgentRequests } from '../../../src/tools/supervisor/agent/requests.js';
 import { writeJson } from '../../../src/tools/supervisor/agent/state-files.js';
 import { parseNotice } from '../../../src/tools/supervisor/notify.js';
 import { RunFolders } from '../../../src/tools/supervisor/run/run-folders.js';
@@ -149,6 +151,27 @@ describe('an agent that starts no process', () => {
     await expect(client.abort()).rejects.toMatchObject({ code: 'no-rollout' });
     await client.deploy('3');
     expect(client.status().rollout?.to).toBe('3');
+  });
+
+  it.each([
+    ['succeeds', undefined, '2'],
+    ['fails', 'the disk is full', undefined],
+  ])('lets a client wait until a slow download %s', async (_, failure, deployed) => {
+    const options = versioned();
+    const agent = await agents.open(options);
+    agent.setPrograms({});
+    const download = deferred();
+    const fetch = vi.spyOn(agent, 'fetch').mockReturnValue(download.promise);
+    const answer = vi.spyOn(AgentRequests.prototype, 'answer');
+    onTestFinished(() => answer.mockRestore());
+    const source = { url: 'https://shop.test/shop.tgz', sha256: 'a'.repeat(64) };
+    const ended = new AgentClient(options.directory).deploy('2', source).catch((error: Error) => error.message);
+    await expect.poll(() => answer.mock.calls.length).toBeGreaterThanOrEqual(2);
+    expect(agent.status().rollout?.to).toBeUndefined();
+    if (failure === undefined) download.resolve();
+    else download.reject(new Error(failure));
+    expect([await ended, agent.status().rollout?.to]).toEqual([failure, deployed]);
+    expect(fetch.mock.calls).toEqual([['2', source]]);
   });
 
   it.each<[string, object]>([
