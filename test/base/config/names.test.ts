@@ -90,6 +90,15 @@ describe('a fallback of the schema', () => {
       [],
     ],
     [z.number().catch(80), 'many', 80, ['a']],
+    // The schema refuses the number, which is tried first. The later readings must still be tried.
+    [
+      z
+        .object({ size: z.number().catch(1), isOn: z.boolean().catch(false), hosts: z.array(z.string()).catch([]) })
+        .refine(({ size }) => size < 10),
+      { size: '50', isOn: '1', hosts: 'x,y' },
+      { size: 1, isOn: true, hosts: ['x', 'y'] },
+      ['a.size'],
+    ],
     [seconds, '5', 5000, []],
   ])('does not swallow a text in silence (%#)', async (schema, a, value, ignored) => {
     expect(await read(schema, defaults({ a }))).toEqual([value, ignored]);

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { VirtualClock } from '../../../src/entries/testing.js';
-import { EngineCalls } from '../../../src/io/client/engine-calls.js';
+import { asUpkeep, EngineCalls, isUpkeep } from '../../../src/io/client/engine-calls.js';
 
 const never = (): Promise<never> => new Promise(() => {});
 
@@ -30,6 +30,13 @@ describe('calls of an engine', () => {
     controller.abort(reason);
     await expect(call).rejects.toBe(reason);
     expect(passed!.reason).toBe(reason);
+  });
+
+  it('pass on whether they are renewals', async () => {
+    const { calls } = start();
+    const signals = [undefined, asUpkeep(new AbortController().signal), new AbortController().signal];
+    const marks = signals.map((given) => calls.run(given, async (signal) => isUpkeep(signal)));
+    expect(await Promise.all(marks)).toEqual([false, true, false]);
   });
 
   it('end when the engine closes, and none begins afterwards', async () => {

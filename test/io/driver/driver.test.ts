@@ -306,6 +306,26 @@ describe('effects that wait for the disk', () => {
   });
 });
 
+it('counts the silence of the disk from its last progress, also while more writes arrive', async () => {
+  const stage = new Stage();
+  const silentAfter = async (ms: number): Promise<number> => {
+    await stage.rest();
+    await stage.clock.run(ms);
+    return stage.driver.diskSilentMs;
+  };
+  expect(await silentAfter(1000)).toBe(0);
+  stage.command({ writes: ['first'] });
+  expect(await silentAfter(30)).toBe(30);
+  stage.command({ writes: ['second'] });
+  expect(await silentAfter(40)).toBe(70);
+  stage.disk[0]!.done();
+  expect(await silentAfter(5)).toBe(5);
+  stage.disk[1]!.done();
+  expect(await silentAfter(500)).toBe(0);
+  stage.command({ writes: ['third'] });
+  expect(await silentAfter(7)).toBe(7);
+});
+
 describe('a driver that failed', () => {
   const failures: readonly [string, (stage: Stage, error: Error) => Promise<void> | void][] = [
     [

@@ -32,12 +32,18 @@ describe('a label', () => {
   it.each([
     ['C:\\D "q"\nz', 'p="C:\\\\D \\"q\\"\\nz"'],
     ['a"b', 'p="a\\"b"'],
+    ['a\\b\\', 'p="a\\\\b\\\\"'],
+    ['a\nb\n', 'p="a\\nb\\n"'],
     ['plain', 'p="plain"'],
     ['ü\u0000€', 'p="ü\u0000€"'],
     ['\ud800', 'p="\ufffd"'],
   ])('%j is written as %j', (value, expected) => {
     expect(bodyOf([gauge('x', 'X.', ['p'], () => [[value, 1]])])).toContain(`x{${expected}} 1\n`);
   });
+});
+
+it.each([TEXT, OPEN])('a help text has each backslash and line break escaped in %s', (accept) => {
+  expect(bodyOf([gauge('x', 'a\\b\\c\nd\ne', () => 1)], accept)).toContain('# HELP x a\\\\b\\\\c\\nd\\ne\n');
 });
 
 describe('a value', () => {

@@ -32,6 +32,17 @@ describe('a list', () => {
     expect(lists.map((list) => list.length)).toEqual([2]);
   });
 
+  it('sends the selector and the limit for every page', async () => {
+    const replies = [page(ONE, 'x'), page(null, 'y'), page(TWO, '')];
+    const { api } = await follow([], {}, () => replies.shift());
+    const first = { labelSelector: 'kubernetes.io/service-name=stock', limit: '100' };
+    expect(api.requests.slice(0, 3).map(({ query }) => query)).toEqual([
+      first,
+      { ...first, continue: 'x' },
+      { ...first, continue: 'y' },
+    ]);
+  });
+
   it('begins anew when its next page has expired, without what the first page had', async () => {
     const replies = [page(ONE, 'x'), { status: 410 }];
     const { api, clock, lists } = await follow(TWO, {}, () => replies.shift());
