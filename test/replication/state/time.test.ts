@@ -44,12 +44,12 @@ describe.each((['updates', 'calls'] as const).slice(0, budget(1, 2)))(
     });
 
     it('members say that it is ahead, until the clocks have caught up', async () => {
-      await using cluster = await setRight(10_000);
+      await using cluster = await setRight(18_000); // more than the restart takes
       const problems = () => cluster.member('a').replica.status().problems;
       expect(problems()).toMatchObject([
         { reason: 'clock-differs', message: expect.stringContaining('context.time is') },
       ]);
-      await cluster.advance(1_000_000);
+      await cluster.advance(1_500_000);
       expect([await errorOf(cluster), problems()]).toEqual([0, []]);
     });
   },
