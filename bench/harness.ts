@@ -52,6 +52,8 @@ interface RunOptions {
   readonly rounds: number;
   /** Called after each round of each case. */
   readonly progress?: (done: number, total: number, what: string) => void;
+  /** Gets the spread of the median case, unless no rounds differ: its highest round less its lowest, over its median. */
+  readonly onSpread?: (spread: number) => void;
 }
 
 /**
@@ -69,10 +71,16 @@ export async function runSuite(suite: string, cases: readonly Case[], options: R
     }
   }
   for (const one of cases) await one.close?.();
+  const spreads = values.map(spreadOf).filter((spread) => spread > 0 && spread < Infinity);
+  if (spreads.length > 0) options.onSpread?.(median(spreads));
   return cases.map((one, i) => {
     const value = 'measure' in one && one.total !== undefined ? one.total() : median(values[i]!);
     return { suite, case: one.name, unit: one.unit, value, peer: one.peer ?? null };
   });
+}
+
+function spreadOf(rounds: readonly number[]): number {
+  return (Math.max(...rounds) - Math.min(...rounds)) / median(rounds);
 }
 
 /** One round of a timed case, in its unit. `pace` remembers how many iterations a second it makes. */

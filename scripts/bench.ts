@@ -24,11 +24,14 @@ async function main(): Promise<void> {
   const bar = new SingleBar({ format: '{bar} {value}/{total} {what}', stream: process.stderr, clearOnComplete: true });
   const cases = await makeCases();
   bar.start(cases.length * flags.rounds, 0, { what: '' });
+  let note = '';
   const results = await runSuite(suite, cases, {
     ...flags,
     progress: (done, _total, what) => bar.update(done, { what }),
+    onSpread: (spread) => (note = `Spread: the rounds of the median case differ by ${Math.round(100 * spread)} %.\n`),
   });
   bar.stop();
+  process.stderr.write(note);
   const text = report(results, flags);
   process.stdout.write(flags.json ? results.map((result) => `${JSON.stringify(result)}\n`).join('') : text);
 }

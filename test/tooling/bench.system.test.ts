@@ -35,6 +35,14 @@ describe('runSuite', () => {
     expect(result!.value).toBe(2.5);
   });
 
+  it('reports the spread of the median case, without cases whose rounds are equal', async () => {
+    const rounds = { a: [9, 10, 11], b: [20, 15, 25], c: [1, 1, 9], exact: [7, 7, 7], none: [0, 0, 0] };
+    const cases = Object.entries(rounds).map(([name, values]) => measured(name, values, []));
+    const spreads: number[] = [];
+    await runSuite('some', cases, { rounds: 3, seconds: 1, onSpread: (spread) => spreads.push(spread) });
+    expect(spreads).toEqual([0.5]);
+  });
+
   it('takes what all rounds say together where a case knows that', async () => {
     const one: MeasuredCase = { ...measured('a', [1, 10, 3], []), total: () => 14 };
     const [result] = await runSuite('some', [one], { rounds: 3, seconds: 1 });
