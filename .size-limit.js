@@ -31,7 +31,7 @@ const budgets = {
   './health': 8_400,
   './health/node': 8_350,
   './resilience': 31_850,
-  './http': 22_200,
+  './http': 22_950,
   './http/node': 37_000,
   './cache': 7_100,
   './cache/fleet': 20_200,

@@ -26,6 +26,10 @@ export class FetchAttempt {
   readonly controller = new AbortController();
   /** Whether somebody has begun to read the body. */
   isRead = false;
+  /** Whether the server is known to have answered with a redirect. */
+  isRedirected = false;
+  /** Whether its only redirect asked for the same request at another URL, as 307 does. */
+  isOnlyMoved = false;
   readonly #signal: AbortSignal | undefined;
   #unlink: Cancel | undefined;
 
@@ -200,4 +204,9 @@ function substituteFor(response: Answered, original: Response, answers: AnswerWa
   });
   const SameClass = original.constructor as typeof Response;
   return new SameClass(stream, { headers: response.headers });
+}
+
+/** Frees the connection of an answer that nobody wants. */
+export function discard(response: Response): void {
+  response.body?.cancel().catch(() => {}); // it is gone anyway
 }

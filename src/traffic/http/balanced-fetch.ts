@@ -6,9 +6,10 @@ import { Deadlines, holdProcess, unlessAborted, withLimit } from '../../base/wai
 import { cookieKey, headerKey, type HttpRequest } from '../balancer/keys/http-request.js';
 import { ABORTED, FAILED, resultOf } from '../balancer/layers/attempts.js';
 import type { HealthCheck } from '../health/health-checks.js';
-import { AnswerWatch, FetchAttempt } from './answered.js';
+import { AnswerWatch, discard, FetchAttempt } from './answered.js';
 import { Attempts, isRepeatable } from './attempts.js';
 import { ERROR_FIELD, isFailure } from './failed-calls.js';
+import { fetchNotingRedirect, followsRedirects, mustNoteRedirect } from './redirects.js';
 import { checkRequest, hasBrokenBody, readRequest, type BalancedRequest } from './request.js';
 import { checkSticky, parseOrigin, SERVERS_KEYS, type HttpServer, type ServersOptions } from './server-options.js';
 import { pathChecks, ServerPool } from './server-pool.js';
@@ -111,14 +112,16 @@ export class BalancedFetch implements AsyncDisposable {
         const errorField = response.headers.get(ERROR_FIELD);
         if (isFailure(response.status, errorField)) attempt.turn.done(FAILED); // many never read the body of an error
         attempts ??= new Attempts(pool, request, until, attempt.turn);
-        turn = attempts.afterAnswer(attempt.turn, response.status, errorField);
+        const mayHaveRun = response.redirected && !attempt.isOnlyMoved && !isRepeatable(request);
+        turn = mayHaveRun ? undefined : attempts.afterAnswer(attempt.turn, response.status, errorField);
         if (turn === undefined) return this.#answers.watch(afterAttempts(response, attempts), attempt);
         discard(response);
         attempt.end();
       } catch (error) {
         failed(attempt, error, request, attempts === undefined);
         attempts ??= new Attempts(pool, request, until, attempt.turn);
-        const notSent = await this.#wasNotSent(error, attempt.turn.server.url, request, attempts.leftMs);
+        const notSent =
+          !attempt.isRedirected && (await this.#wasNotSent(error, attempt.turn.server.url, request, attempts.leftMs));
         signal?.throwIfAborted();
         turn = await attempts.afterError(attempt.turn, error, notSent, signal);
       }
@@ -128,7 +131,8 @@ export class BalancedFetch implements AsyncDisposable {
   };
 
   /** One attempt. Rejects when there is no answer in time, also if `fetch` ignores its signal. */
-  async #send(attempt: FetchAttempt, { original, url: path, init }: BalancedRequest, ms: number): Promise<Response> {
+  async #send(attempt: FetchAttempt, request: BalancedRequest, ms: number): Promise<Response> {
+    const { original, url: path, init } = request;
     const { clock } = this.#pool;
     const { signal } = attempt.controller;
     const url = attempt.turn.server.url + path;
@@ -137,7 +141,11 @@ export class BalancedFetch implements AsyncDisposable {
     this.#deadlines.add(attempt, clock.now() + ms);
     let answer: Promise<Response> | undefined;
     try {
-      answer = this.#fetch(original === undefined ? url : new Request(url, original), { ...init, signal });
+      // A user's own `fetch` may add credentials to each call, so it is never given the target of a redirect.
+      answer =
+        this.#fetch === platformFetch && mustNoteRedirect(request)
+          ? fetchNotingRedirect(url, request, attempt)
+          : this.#fetch(original === undefined ? url : new Request(url, original), { ...init, signal });
       return await unlessAborted(answer, signal);
     } catch (error) {
       if (signal.aborted) answer?.then(discard, () => {}); // what comes too late
@@ -155,9 +163,9 @@ export class BalancedFetch implements AsyncDisposable {
    */
   async #wasNotSent(error: unknown, server: string, request: BalancedRequest, timeoutMs: number): Promise<boolean> {
     if (!wasNotSent(error, server)) return isShortage(error) && !hasField(error, 'syscall');
-    const { init, original, signal } = request;
+    const { init, signal } = request;
     const mayBeElsewhere = isOfTls(error) || (hasField(error, 'address', 'errors') && !wasNotSentTo(error, server));
-    if (!mayBeElsewhere || (init?.redirect ?? original?.redirect ?? 'follow') !== 'follow') return true;
+    if (!mayBeElsewhere || !followsRedirects(request)) return true;
     if (isOfTls(error) && !server.startsWith('https:')) return false;
     if (isRepeatable(request)) return true;
     const probe = { ...init, method: 'OPTIONS', headers: {}, body: null, redirect: 'manual' } as const;
@@ -277,9 +285,4 @@ function checkBy(fetch: Fetch, path: string): HealthCheck {
     discard(response);
     if (!response.ok) throw new Error(`answered GET ${path} with ${response.status}`);
   };
-}
-
-/** Frees the connection of an answer that nobody wants. */
-function discard(response: Response): void {
-  response.body?.cancel().catch(() => {}); // it is gone anyway
 }

@@ -1,0 +1,61 @@
+import { discard, type FetchAttempt } from './answered.js';
+import { isRepeatable } from './attempts.js';
+import type { BalancedRequest } from './request.js';
+
+const REDIRECTS = [301, 302, 303, 307, 308];
+const BODY_FIELDS = ['content-encoding', 'content-language', 'content-length', 'content-location', 'content-type'];
+const ORIGIN_FIELDS = ['authorization', 'cookie', 'host', 'proxy-authorization'];
+
+/** Whether `fetch` would follow a redirect of this request. */
+export function followsRedirects({ init, original }: BalancedRequest): boolean {
+  return (init?.redirect ?? original?.redirect ?? 'follow') === 'follow';
+}
+
+/** Whether a request needs {@link fetchNotingRedirect}, and can use it. Browsers, which have an `origin`, hide redirects. */
+export function mustNoteRedirect(request: BalancedRequest): boolean {
+  const { canRepeat, init, original } = request;
+  if (!canRepeat || isRepeatable(request) || !followsRedirects(request)) return false;
+  return !('origin' in globalThis) && !(init?.integrity ?? original?.integrity);
+}
+
+/**
+ * Calls the global `fetch`, but follows the first redirect itself, by the same rules, and notes it in the attempt.
+ * Otherwise a refused connection after a redirect would look as if the server had never got the request.
+ */
+export async function fetchNotingRedirect(
+  url: string,
+  request: BalancedRequest,
+  attempt: FetchAttempt,
+): Promise<Response> {
+  const { init, original, method } = request;
+  const send = (to: string, changes: RequestInit): Promise<Response> =>
+    fetch(original === undefined ? to : new Request(to, original), {
+      ...init,
+      ...changes,
+      signal: attempt.controller.signal,
+    });
+  const first = await send(url, { redirect: 'manual' });
+  const { status } = first;
+  const location = REDIRECTS.includes(status) ? first.headers.get('location') : null;
+  if (location === null) return first;
+  attempt.isRedirected = true;
+  discard(first);
+  const escaped = location.replace(/[\x80-\xff]/g, (byte) => `%${byte.charCodeAt(0).toString(16).toUpperCase()}`);
+  const target = new URL(escaped, url);
+  if (!/^https?:$/.test(target.protocol)) throw new TypeError('a redirect must lead to an HTTP or HTTPS URL');
+  const headers = new Headers(init?.headers ?? original?.headers);
+  const becomesGet = status === 303 || (status < 303 && method === 'POST');
+  if (becomesGet) for (const name of BODY_FIELDS) headers.delete(name);
+  if (target.origin !== new URL(url).origin) for (const name of ORIGIN_FIELDS) headers.delete(name);
+  const last = await send(target.href, { headers, ...(becomesGet && { method: 'GET', body: null }) });
+  attempt.isOnlyMoved = !becomesGet && !last.redirected;
+  return asRedirected(last);
+}
+
+function asRedirected(response: Response): Response {
+  const clone = (): Response => asRedirected((Object.getPrototypeOf(response) as Response).clone.call(response));
+  return Object.defineProperties(response, {
+    redirected: { value: true, configurable: true },
+    clone: { value: clone, configurable: true, writable: true },
+  });
+}

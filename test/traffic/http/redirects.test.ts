@@ -1,0 +1,89 @@
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { text } from 'node:stream/consumers';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { balancedFetch } from 'quorate/http';
+import { SmallServer } from '../health/node/small-server.js';
+
+const POST = {
+  method: 'POST',
+  body: 'order',
+  headers: { authorization: 'a', cookie: 'c', 'content-type': 'text/csv', 'x-own': 'o' },
+};
+
+/** Answers `/order` with a status and a location, and other paths with the request that it got. */
+const redirecting = (status: number, location?: string) =>
+  SmallServer.http((request, response) => {
+    const { method, url, headers } = request;
+    if (url === '/order') response.writeHead(status, location === undefined ? {} : { location }).end('null');
+    else void text(request).then((body) => response.end(JSON.stringify({ method, url, headers, body })));
+  });
+
+async function seen(answer: Promise<Response>): Promise<unknown> {
+  const response = await answer;
+  return [response.status, response.url, response.redirected, response.clone().redirected, await response.json()];
+}
+
+it('a POST is not repeated when its server stops right after redirecting it', async () => {
+  const server = createServer((_, response) => {
+    server.close();
+    response.writeHead(303, { location: '/thanks', connection: 'close' }).end();
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  await using api = balancedFetch({ servers: [`127.0.0.1:${(server.address() as AddressInfo).port}`] });
+  await expect(api.fetch('/order', POST)).rejects.toMatchObject({ code: 'no-answer', outcome: 'unknown' });
+  expect(api.status()[0]!.requests).toBe(1);
+});
+
+it.each([{}, { fetch }])('a POST is not repeated when the target of its redirect is draining: %o', async (options) => {
+  let orders = 0;
+  const start = () =>
+    SmallServer.http(({ method }, response) => {
+      if (method === 'POST') response.writeHead(303, { location: `/thanks/${++orders}` }).end();
+      else response.writeHead(503, { 'quorate-error': 'draining; failed' }).end();
+    });
+  await using api = balancedFetch({ servers: [(await start()).node, (await start()).node], ...options });
+  const response = await api.fetch('/order', POST);
+  expect([response.status, await response.text(), orders]).toEqual([503, '', 1]);
+});
+
+it('a POST that was only moved goes to another server when its target is draining', async () => {
+  const target = await SmallServer.http((_, response) =>
+    response.writeHead(503, { 'quorate-error': 'draining; failed' }).end(),
+  );
+  const start = () => redirecting(307, `http://${target.node}/`);
+  await using api = balancedFetch({ servers: [(await start()).node, (await start()).node] });
+  await (await api.fetch('/order', POST)).text();
+  expect(api.status()).toMatchObject([{ requests: 1 }, { requests: 1 }]);
+});
+
+it.each([201, 301, 302, 303, 307, 308])('the status %d is followed as fetch follows it', async (status) => {
+  const other = await redirecting(200);
+  for (const location of ['next?a=1', '/caf\xc3\xa9', `http://${other.node}/next`, undefined]) {
+    const origin = `http://${(await redirecting(status, location)).node}`;
+    await using api = balancedFetch({ servers: [origin], origin });
+    const url = `${origin}/order`;
+    const calls: Parameters<typeof fetch>[] = [
+      [url, POST],
+      [url, { ...POST, method: 'PATCH' }],
+      [url, { ...POST, redirect: 'manual' }],
+      [new Request(url, { ...POST, body: null })],
+    ];
+    for (const call of calls) expect(await seen(api.fetch(...call))).toEqual(await seen(fetch(...call)));
+  }
+});
+
+it.each(['data:,text', 'http://[', '/order'])('a redirect to %s fails with an unknown outcome', async (location) => {
+  await using api = balancedFetch({ servers: [(await redirecting(307, location)).node] });
+  await expect(api.fetch('/order', POST)).rejects.toMatchObject({ code: 'no-answer', outcome: 'unknown' });
+});
+
+it('a browser follows redirects itself, since it hides their targets', async () => {
+  const send = vi.fn<typeof fetch>(async () => new Response(null));
+  vi.stubGlobal('origin', 'http://page.test').stubGlobal('fetch', send);
+  onTestFinished(() => void vi.unstubAllGlobals());
+  await using api = balancedFetch({ servers: ['a.test'] });
+  await api.fetch('/order', POST);
+  expect(send.mock.calls[0]![1]).not.toHaveProperty('redirect');
+});
