@@ -10,6 +10,7 @@ import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from 
 import { decoder, StoredEntry, type Entry } from '../entry.js';
 import { requireWritten } from '../errors.js';
 import { Lookout } from '../lookout.js';
+import { Revisions, WRITES_LOST } from '../revisions.js';
 import { USUAL_CAPS, type Enqueued, type Listing, type StoreCapabilities } from '../store.js';
 import { KEYS, SCRIPT, SCRIPT_WITH_ROOM } from './script.js';
 
@@ -43,6 +44,7 @@ export class RedisEngine implements StoreEngine {
   readonly #connections: RedisConnections;
   readonly #calls: EngineCalls;
   readonly #lookout: Lookout;
+  readonly #revisions: Revisions;
 
   constructor(Redis: RedisClient, options: RedisEngineOptions) {
     const { clock, callTimeoutMs, keyPrefix, pollMs } = options;
@@ -54,11 +56,15 @@ export class RedisEngine implements StoreEngine {
       hint: (message) => this.#lookout.hint(message),
     });
     this.#calls = new EngineCalls({ engine: this.name, clock, timeoutMs: callTimeoutMs });
+    this.#revisions = new Revisions(this.name, options.report, WRITES_LOST);
     this.#lookout = new Lookout({ clock, pollMs, look: () => this.look() });
   }
 
-  #run(signal: AbortSignal | undefined, ...args: readonly (string | Uint8Array)[]): Promise<RedisReply> {
-    return this.#calls.run(signal, (until) => this.#connections.run(args, 'bytes', until) as Promise<RedisReply>);
+  async #run(signal: AbortSignal | undefined, ...args: readonly (string | Uint8Array)[]): Promise<RedisReply> {
+    const note = this.#revisions.expect();
+    const reply = (await this.#calls.run(signal, (until) => this.#connections.run(args, 'bytes', until))) as RedisReply;
+    for (const revision of reply.slice(-2)) note(BigInt(textOf(revision)));
+    return reply.slice(0, -2);
   }
 
   /** The revision of the last change. */

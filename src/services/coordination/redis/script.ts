@@ -3,7 +3,7 @@ export const KEYS = ['revision', 'keys', 'entries', 'sessions', 'owned'] as cons
 
 /**
  * All that a store does in Redis: one operation for each call, as an atomic step. It first ends the sessions whose time is over by the clock of
- * the server.
+ * the server. Each reply ends with the revisions before and after the call.
  *
  * `entries` has for each key its revision, its session and its value, parted by spaces; `keys` has them in their order; `sessions` when each
  * ends; `owned` the keys of each session, after its id. Revisions keep up with the time, so that they rise also after writes were lost.
@@ -13,6 +13,8 @@ local REVISION, SORTED, ENTRIES, SESSIONS, OWNED = unpack(KEYS)
 local CHANNEL = REVISION
 local time = redis.call('TIME')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)
+local latest = redis.call('GET', REVISION)
+local at_start = latest
 
 local function parse(entry)
   return string.match(entry or '0  ', '^(%d+) (%S*) ')
@@ -27,10 +29,10 @@ local function keep_keys()
 end
 
 local function next_revision(key)
-  local last = redis.call('GET', REVISION)
-  local revision = string.format('%.0f', math.max((last or 0) + 1, now * 1000))
+  local revision = string.format('%.0f', math.max((latest or 0) + 1, now * 1000))
   redis.call('SET', REVISION, revision)
-  if not last and string.find(REVISION, '{.+}') then keep_keys() end
+  if not latest and string.find(REVISION, '{.+}') then keep_keys() end
+  latest = revision
   redis.pcall('PUBLISH', CHANNEL, revision .. ' ' .. key) -- without the right to, watches poll
   return revision
 end
@@ -62,7 +64,7 @@ end
 local operations = {}
 
 function operations.look()
-  return { redis.call('GET', REVISION) or '0' }
+  return { latest or '0' }
 end
 
 function operations.open_session(id, ttl)
@@ -144,7 +146,10 @@ function operations.delete(key, ...)
 end
 
 for _, id in ipairs(redis.call('ZRANGEBYSCORE', SESSIONS, '-inf', now)) do end_session(id) end
-return operations[ARGV[1]](unpack(ARGV, 2))
+local reply = operations[ARGV[1]](unpack(ARGV, 2))
+reply[#reply + 1] = at_start or '0'
+reply[#reply + 1] = latest or '0'
+return reply
 `;
 
 /** The {@link SCRIPT} for a small store that must go on when the server is full. That lets a script write on once it has tried to remove something. */

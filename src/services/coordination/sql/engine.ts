@@ -1,5 +1,6 @@
 import { toBase64 } from '../../../base/core/binary-text.js';
 import type { Clock } from '../../../base/core/clock.js';
+import type { Report } from '../../../base/core/report.js';
 import { Batch, deferred } from '../../../base/waiting/index.js';
 import { EngineCalls } from '../../../io/client/engine-calls.js';
 import { Access, type Connections } from '../../../io/sql/access.js';
@@ -8,6 +9,7 @@ import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from 
 import type { Entry } from '../entry.js';
 import { rangeOf, type KeyRange } from '../key-range.js';
 import { Lookout } from '../lookout.js';
+import { Revisions, WRITES_LOST } from '../revisions.js';
 import { USUAL_CAPS, type Listing } from '../store.js';
 import { storeSchemaOf, StoreTables, type Search } from './tables.js';
 import { sendTogether, type Call } from './together.js';
@@ -31,6 +33,8 @@ interface Settings {
   readonly pollMs?: number;
   /** @defaultValue 5000 */
   readonly callTimeoutMs?: number;
+  /** Gets `went-back`. @defaultValue none: lost writes are not reported */
+  readonly report?: Report;
   /** Wraps the creation of missing tables. */
   readonly aroundCreation?: (create: () => Promise<void>) => Promise<void>;
 }
@@ -52,13 +56,14 @@ export class SqlStoreEngine implements StoreEngine {
   readonly access: Access<StoreTables>;
   readonly #calls: EngineCalls;
   readonly #lookout: Lookout;
+  readonly #revisions: Revisions;
   readonly #reads: Batch<Search & Call<Listing>>;
   readonly #writes: Batch<Write & Call<Written>>;
   readonly #sessionChanges: Batch<SessionChange & Call<string>>;
 
   constructor(
     connections: Connections,
-    { prefix, clock, pollMs = 250, callTimeoutMs = 5000, aroundCreation }: Settings,
+    { prefix, clock, pollMs = 250, callTimeoutMs = 5000, report = () => {}, aroundCreation }: Settings,
   ) {
     const { dialect } = connections.database;
     this.name = dialect;
@@ -72,6 +77,7 @@ export class SqlStoreEngine implements StoreEngine {
       sessionOf: (query, qualifier) => new StoreTables(dialect, prefix, query, qualifier),
     });
     this.#calls = new EngineCalls({ engine: dialect, clock, timeoutMs: callTimeoutMs });
+    this.#revisions = new Revisions('the database', report, WRITES_LOST);
     this.#lookout = new Lookout({ clock, pollMs, look: async () => (await this.#list(['', ''], 0)).revision });
     // Reads do not wait for earlier ones.
     this.#reads = new Batch(MAX_READS, async (calls) => void sendTogether(calls, this.#listAll.bind(this)), { clock });
@@ -112,12 +118,27 @@ export class SqlStoreEngine implements StoreEngine {
   }
 
   #changeAll(changes: readonly SessionChange[], signal: AbortSignal): Promise<readonly string[]> {
-    return this.access.transaction(signal, async (tables) => {
-      const first = await tables.begin(changes.length);
+    return this.#change(changes.length, signal, async (tables, first) => {
       const revisions = changes.map((_, at) => String(first + BigInt(at)));
       for (const [at, { apply }] of changes.entries()) await apply(tables, revisions[at]!);
       return revisions;
     });
+  }
+
+  /** Runs a transaction with `count` new revisions. They follow the clock, so only the one before them shows a loss. */
+  async #change<Result>(
+    count: number,
+    signal: AbortSignal,
+    work: (tables: StoreTables, first: bigint) => Promise<Result>,
+  ): Promise<Result> {
+    const note = this.#revisions.expect();
+    const { last, result } = await this.access.transaction(signal, async (tables) => {
+      note(await tables.revision());
+      const first = await tables.begin(count);
+      return { last: first + BigInt(count - 1), result: await work(tables, first) };
+    });
+    note(last);
+    return result;
   }
 
   async get(key: string, signal?: AbortSignal): Promise<Entry | null> {
@@ -142,7 +163,9 @@ export class SqlStoreEngine implements StoreEngine {
 
   async #listAll(searches: readonly Search[], signal: AbortSignal): Promise<readonly Listing[]> {
     const list = (): ReturnType<StoreTables['list']> => this.access.read(signal, (tables) => tables.list(searches));
+    const note = this.#revisions.expect();
     const { listings, isStale } = await list();
+    for (const { revision } of listings) note(revision);
     if (!isStale) return listings;
     await this.access.transaction(signal, (tables) => tables.begin());
     return (await list()).listings;
@@ -174,7 +197,7 @@ export class SqlStoreEngine implements StoreEngine {
 
   async #writeAll(writes: readonly Write[], signal: AbortSignal): Promise<readonly Written[]> {
     try {
-      return await this.access.transaction(signal, (tables) => applyWrites(tables, writes));
+      return await this.#change(writes.length, signal, (tables, first) => applyWrites(tables, writes, first));
     } catch (error) {
       if (error instanceof NothingWritten) return error.results;
       throw error;

@@ -1,6 +1,6 @@
 import type { Clock } from '../../../base/core/clock.js';
 import { checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
-import { warn } from '../../../base/core/report.js';
+import { reporter, warn } from '../../../base/core/report.js';
 import { checkClock } from '../../../base/core/system.js';
 import type { Database } from '../../../io/sql/database.js';
 import { checkDatabase, checkTable } from '../../../io/sql/table.js';
@@ -62,6 +62,7 @@ export function sqlStore(options: SqlStoreOptions): SqlStore {
     {
       prefix,
       clock: checkClock(options.clock),
+      report: reporter(options, 'the store has lost data'),
       ...(database.dialect === 'postgres' && { aroundCreation: (create) => createUnlessOtherStore(opening, create) }),
       ...(pollMs !== undefined && { pollMs: checkNumber('pollMs', pollMs, { min: 1 }) }),
       ...(callTimeoutMs !== undefined && { callTimeoutMs: checkNumber('callTimeoutMs', callTimeoutMs, { min: 1 }) }),

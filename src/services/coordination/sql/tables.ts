@@ -56,6 +56,12 @@ export class StoreTables extends SqlSession<'head' | 'sessions' | 'entries'> {
     return { listings, isStale: Number(head['expired']) > 0 };
   }
 
+  /** The revision of the last change. */
+  async revision(): Promise<bigint> {
+    const [head] = await this.run`SELECT revision FROM ${this.table('head')}`;
+    return toRevision(head?.['revision'] ?? 0);
+  }
+
   /**
    * Takes the lock of the writers, ends the sessions that have expired, and returns the first of `count` new revisions. That is at least
    * the time in microseconds, so it also grows across a restore.

@@ -30,10 +30,14 @@ export class NothingWritten extends Error {
  * Applies writes in one transaction as if they ran one after another, each with its own revision. Leaves out writes that
  * were given up, and deletes of missing keys.
  *
+ * @param first - the result of `tables.begin`
  * @throws NothingWritten
  */
-export async function applyWrites(tables: StoreTables, writes: readonly Write[]): Promise<readonly Written[]> {
-  const first = await tables.begin(writes.length);
+export async function applyWrites(
+  tables: StoreTables,
+  writes: readonly Write[],
+  first: bigint,
+): Promise<readonly Written[]> {
   const revisions = await tables.revisionsOf(
     writes.flatMap(({ key, conditions: { guard } }) => [key, guard?.key ?? key]),
   );

@@ -56,7 +56,7 @@ function open(url = 'redis://a:1', ...replies: Reply[]) {
       sent.push(args.slice(1 + Number(args[0])));
       const reply = replies.shift() ?? ['', '7'];
       if (reply instanceof Error) throw reply;
-      return reply === 'silence' ? new Promise(() => {}) : reply.map((text) => Buffer.from(text));
+      return reply === 'silence' ? new Promise(() => {}) : [...reply, '7', '7'].map((text) => Buffer.from(text));
     }
   }
   const engine = new RedisEngine(Client as unknown as RedisClient, {

@@ -50,6 +50,19 @@ describe.runIf(isInstalled('redis'))('a store on Redis', () => {
     expect((await next).value).toMatchObject({ type: 'put', entry: { key: 'a' } });
   });
 
+  it.concurrent.each(['get', 'put'])('reports a lost write once, at the next %s', async (call) => {
+    const keyPrefix = newPrefix();
+    const errors: unknown[] = [];
+    await using store = await open({ keyPrefix, onError: (error) => errors.push(error) });
+    const [kept] = await Promise.all([store.put('a', '1'), store.get('a'), store.put('a', '2')]);
+    expect(errors).toEqual([]);
+    const admin = new Redis(server.port, '127.0.0.1');
+    await admin.set(`${keyPrefix}revision`, `${kept}`);
+    admin.disconnect();
+    await Promise.all(['b', 'c', 'd'].map(async (key) => (call === 'get' ? store.get(key) : store.put(key, ''))));
+    expect(errors).toMatchObject([{ code: 'went-back' }]);
+  });
+
   it.concurrent('gives no lock to those who have not said that it may have two owners', async () => {
     await using store = await open({ keyPrefix: newPrefix() });
     expect(() => new Mutex(store, 'job')).toThrow(expect.objectContaining({ code: 'no-fencing' }));

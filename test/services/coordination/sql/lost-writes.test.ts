@@ -1,0 +1,25 @@
+import { expect, it, vi } from 'vitest';
+import { sqlStore, type SqlStore } from '../../../../src/entries/coordination/sql.js';
+import { onSqlite } from '../../transaction/databases.js';
+
+const calls = {
+  read: (store: SqlStore) => store.get('a'),
+  write: (store: SqlStore) => store.put('b', '1'),
+  session: (store: SqlStore) => store.openSession(),
+};
+
+onSqlite('a store whose database has lost a write', (here) => {
+  it.each(Object.entries(calls))('reports it once, at its next %s', async (prefix, call) => {
+    const { database } = here;
+    const onError = vi.fn();
+    await using store = sqlStore({ database, prefix, onError });
+    const kept = await store.put('a', '1');
+    await expect(store.put('a', '2', { ifRevision: 0n })).rejects.toThrow(); // its revision is rolled back
+    await Promise.all([store.put('a', '3'), store.get('a'), store.put('a', '4')]);
+    expect(onError).not.toHaveBeenCalled();
+    await database.connection((query) => query(`UPDATE ${prefix}_head SET revision = ${kept}`));
+    await call(store);
+    await call(store);
+    expect(onError.mock.calls).toMatchObject([[{ code: 'went-back' }]]);
+  });
+});
