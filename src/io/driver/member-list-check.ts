@@ -9,6 +9,12 @@ export interface NodeWithList extends LogOptions {
   readonly members: readonly Member[];
 }
 
+/** Finds out whether an option differs between members, by a mark on their messages and records. */
+export interface OptionCheck {
+  mark<Value>(value: Value): Value;
+  compare(value: unknown, source: string): void;
+}
+
 /**
  * Warns once if a peer, or an earlier start, had another option `members`. Messages and records carry a checksum of the
  * ids, in a field that versions up to 0.2.0 ignore. Nothing is refused, since the quorums may still overlap.
@@ -17,9 +23,12 @@ export class MemberListCheck {
   readonly #node: NodeWithList;
   readonly #ids: string;
   readonly #checksum: string;
+  readonly #also: OptionCheck | undefined;
   #hasWarned = false;
 
-  constructor(node: NodeWithList) {
+  /** @param also - checks another option on the same messages and records */
+  constructor(node: NodeWithList, also?: OptionCheck) {
+    this.#also = also;
     this.#node = node;
     this.#ids = [...idsOf(node.members)].sort().join(', ');
     this.#checksum = checksumOf(this.#ids);
@@ -27,11 +36,12 @@ export class MemberListCheck {
 
   /** A copy of a message or record, with the checksum. */
   mark<Value>(value: Value): Value {
-    return this.#ids === '' ? value : { ...value, $members: this.#checksum };
+    return this.#ids === '' ? value : { ...(this.#also?.mark(value) ?? value), $members: this.#checksum };
   }
 
   /** Compares the checksum of a peer's message, or else of a stored record. */
   compare(value: unknown, source = 'an earlier start'): void {
+    this.#also?.compare(value, source);
     const { $members = this.#checksum } = value as { readonly $members?: unknown };
     if ($members === this.#checksum || this.#ids === '' || this.#hasWarned) return;
     this.#hasWarned = true;

@@ -2,7 +2,7 @@ import type { Clock } from '../../base/core/clock.js';
 import { QuorateError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import type { Report } from '../../base/core/report.js';
-import { MemberListCheck, type NodeWithList } from '../../io/driver/member-list-check.js';
+import { MemberListCheck, type NodeWithList, type OptionCheck } from '../../io/driver/member-list-check.js';
 import { idsOf, type Member } from '../../io/driver/members.js';
 import { ClusterId, showClusterId, type ClusterIdOptions, type Stamp } from './cluster-id.js';
 import { seePage } from './log-errors.js';
@@ -23,6 +23,8 @@ export interface Senders<Message> {
   readonly isFollower: (message: Message) => boolean;
   /** Whether the message makes the machine stop, as a lone founder that has lost its journal. */
   readonly provesLoss: (message: Message) => boolean;
+  /** Compares an option of the protocol with that of the sender. */
+  readonly optionCheck?: OptionCheck;
 }
 
 interface GatedNode<Message> extends NodeWithList {
@@ -71,7 +73,8 @@ export class ClusterGate<Message> {
   }
 
   /** The message with the stamp, in a form that the receiver's version can read. */
-  stamp(to: NodeId, message: Message): Message {
+  stamp(to: NodeId, given: Message): Message {
+    const message = this.#node.senders.optionCheck?.mark(given) ?? given;
     const $clusterId = this.id.stamp;
     // Without `$compact` it goes as MessagePack, which keeps the mark.
     if ($clusterId === 0 && (message as { readonly type: string }).type === 'introduction')
@@ -95,6 +98,7 @@ export class ClusterGate<Message> {
       this.#refuse(from, stamp!);
       return false;
     }
+    senders.optionCheck?.compare(received, from);
     if (this.id.final === undefined) this.#founders.compare(received, from); // later, the members may have changed
     // An introduction may lack the stamp in any version, so only replication shows that a version is older.
     if (stamp !== undefined || senders.isFollower(message) || senders.isLeader(message)) this.#note(from, stamp);

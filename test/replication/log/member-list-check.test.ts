@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { MultiPaxosNode, PaxosNode, RegisterNode } from 'quorate/paxos';
+import { choose, flexible, type FlexibleSystem } from 'quorate/quorum';
 import { RaftNode } from 'quorate/raft';
 import { MemoryJournal } from 'quorate/storage/memory';
 import { VirtualClock } from 'quorate/testing';
@@ -22,7 +23,7 @@ const logs: Record<string, Open> = {
 };
 
 /** Makes a function that runs a, b and c with these lists, always on the same journals, and returns their warnings. */
-function cluster(open: Open): (...lists: string[]) => Promise<string[]> {
+function cluster(open: Open, runMs = 300): (...lists: string[]) => Promise<string[]> {
   const journals = [0, 1, 2].map(() => new MemoryJournal());
   return async (...lists) => {
     const clock = new VirtualClock();
@@ -34,7 +35,7 @@ function cluster(open: Open): (...lists: string[]) => Promise<string[]> {
       return open({ transport: network.transport('abc'[at]!), journal: journals[at]!, members, clock, log });
     });
     const nodes = await Promise.all(opening);
-    await clock.run(300);
+    await clock.run(runMs);
     for (const node of nodes) await node.close();
     return lines.filter((line) => line.includes('differs from'));
   };
@@ -56,4 +57,29 @@ it.each(Object.entries(fixed))('a member of %s warns when it restarts with anoth
   const run = cluster(open);
   await run('abc', 'abc', 'abc');
   expect(await run('a')).toEqual([expect.stringContaining('of a (a) differs from that of an earlier start')]);
+});
+
+const withQuorums: Record<string, (parts: Parts, quorums: FlexibleSystem) => ReturnType<Open>> = {
+  Paxos: (parts, quorums) => PaxosNode.open({ ...parts, quorums }),
+  registers: (parts, quorums) => RegisterNode.open({ ...parts, changes: {}, quorums }),
+  'Multi-Paxos': (parts, quorums) => MultiPaxosNode.open({ ...parts, stateMachine, quorums: () => quorums }),
+};
+
+it.each(Object.entries(withQuorums))('a member of %s warns once of other quorums', async (name, open) => {
+  let phase2 = choose(2, 'c', 'b', 'a'); // the default, written in another way
+  const usual = { ...fixed, ...logs }[name]!;
+  const run = cluster(
+    (parts) => (parts.transport.id === 'c' ? open(parts, flexible({ phase2 })) : usual(parts)),
+    10_000,
+  );
+  expect(await run('abc', 'abc', 'abc')).toEqual([]);
+  phase2 = choose(1, 'a', 'b', 'c');
+  const lines = await run('abc', 'abc', 'abc');
+  expect(lines.filter((line) => line.includes('the option quorums of c differs'))).toHaveLength(1);
+});
+
+it.each(['Paxos', 'registers'])('new members of %s warn of a peer with other quorums', async (name) => {
+  const quorumsOf = (id: string) => flexible({ phase2: choose(id === 'c' ? 1 : 2, 'a', 'b', 'c') });
+  const run = cluster((parts) => withQuorums[name]!(parts, quorumsOf(parts.transport.id)));
+  expect(await run('abc', 'abc', 'abc')).toContainEqual(expect.stringContaining('quorums of a differs from that of c'));
 });

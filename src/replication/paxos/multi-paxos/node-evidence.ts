@@ -1,14 +1,17 @@
 import { equalBytes } from '../../../base/core/bytes.js';
 import type { NodeId } from '../../../base/core/node-id.js';
+import { idsOf } from '../../../io/driver/members.js';
 import { coversOther, extendHistory, termIn } from '../../consensus/history.js';
 import type { Senders } from '../../log/cluster-gate.js';
 import type { Evidence } from '../../log/witness.js';
 import { compareBallots, type Ballot } from '../ballot.js';
+import { checksumsOf, quorumsCheck } from '../quorums-check.js';
 import { hasAlwaysLedAlone } from './admission.js';
 import type { SnapshotHeader } from './commands.js';
 import type { LogEntry, MultiPaxosRecord } from './entry.js';
 import type { Accept, Accepted, MultiPaxosMessage } from './messages.js';
-import { storedIndex, type MultiPaxosState } from './state.js';
+import type { ResolvedNodeOptions } from './node-options.js';
+import { currentMembership, storedIndex, type MultiPaxosState } from './state.js';
 import { entryAt, storedBallotAt, votesFrom } from './vote-log.js';
 
 function isAnswer({ role, ballot }: MultiPaxosState, message: MultiPaxosMessage): message is Accepted {
@@ -16,12 +19,21 @@ function isAnswer({ role, ballot }: MultiPaxosState, message: MultiPaxosMessage)
 }
 
 /** What a Multi-Paxos message shows of its sender. */
-export function sendersOf(state: MultiPaxosState): Senders<MultiPaxosMessage> {
+export function sendersOf<Result>(
+  state: MultiPaxosState,
+  options: ResolvedNodeOptions<Result>,
+): Senders<MultiPaxosMessage> {
   return {
     isLeader: (message) =>
       message.type === 'accept' && state.admitted && compareBallots(message.ballot, state.promised) >= 0,
     isFollower: (message) => isAnswer(state, message),
     provesLoss: ({ type }) => type === 'accept' && hasAlwaysLedAlone({ state }),
+    optionCheck: quorumsCheck(options, (message) => {
+      const { type } = message as MultiPaxosMessage;
+      if (type !== 'prepare' && type !== 'promised') return undefined; // no member uses its quorums without an election
+      const voters = idsOf(currentMembership(state).data.voters);
+      return voters.length === 0 ? undefined : checksumsOf(voters, options.paxos.quorums(voters));
+    }),
   };
 }
 

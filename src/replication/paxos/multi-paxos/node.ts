@@ -131,7 +131,7 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
       takeCommitNote: () => takeCommitNote(state),
       applied: (entries) => noteApplied(state, entries),
       evidence: evidenceOf(state),
-      senders: sendersOf(state),
+      senders: sendersOf(state, options),
       received: (from, message) => samples.received(from, message),
       peerChanged: () => samples.sendAgain(),
       currentMembers: () => membersOf(currentMembership(state).data),

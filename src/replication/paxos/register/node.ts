@@ -15,6 +15,7 @@ import { checkReporting, resolveNodeOptions, type NodeOptions } from '../../../i
 import { RecordCheckpoints } from '../../../io/driver/record-checkpoints.js';
 import { checkCallOptions, type CallOptions } from '../../../io/requests/call-options.js';
 import { openCall, OpenCalls, type OpenCall } from '../../../io/requests/open-calls.js';
+import { checksumsOf, quorumsCheck } from '../quorums-check.js';
 import type { Once, RegisterCommand, RegisterOutput } from './commands.js';
 import { callError, type CallType } from './errors.js';
 import { checkpointOf, encodeRecords, recoverRegisters } from './journal.js';
@@ -183,7 +184,11 @@ export class RegisterNode<Changes extends ChangeFunctions = ChangeFunctions>
   ): Promise<RegisterNode<Changes>> {
     const resolved = resolveRegisterNodeOptions(options);
     const { journal, group, registers } = resolved;
-    const list = new MemberListCheck(resolved);
+    const checksums = checksumsOf(registers.members, registers.quorums);
+    const list = new MemberListCheck(
+      resolved,
+      quorumsCheck(resolved, () => checksums),
+    );
     return new RegisterNode<Changes>(resolved, await recoverRegisters(journal, group, registers, list), list);
   }
 

@@ -22,6 +22,7 @@ import { replayGroup } from '../../../io/driver/replay-group.js';
 import { checkCallOptions, type CallOptions } from '../../../io/requests/call-options.js';
 import { openCall, OpenCalls, type OpenCall } from '../../../io/requests/open-calls.js';
 import type { Ballot } from '../ballot.js';
+import { checksumsOf, quorumsCheck } from '../quorums-check.js';
 import { createPaxos } from './machine.js';
 import type { PaxosCommand, PaxosMessage, PaxosOutput, PaxosRecord } from './messages.js';
 import { resolveOptions, type PaxosOptions, type ResolvedPaxosOptions } from './options.js';
@@ -144,7 +145,11 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
     const resolved = resolveNodeOptions(options);
     const { journal, group, paxos, newCluster } = resolved;
     const state = initialPaxosState(paxos);
-    const list = new MemberListCheck(resolved);
+    const checksums = checksumsOf(paxos.members, paxos.quorums);
+    const list = new MemberListCheck(
+      resolved,
+      quorumsCheck(resolved, () => checksums),
+    );
     await replayGroup(journal, group, (record) => replayPaxos(state, decodeRecord(record, list)));
     requireOwn(state.identity, paxos.id);
     if (state.identity === null) {

@@ -1,0 +1,45 @@
+import type { NodeId } from '../../base/core/node-id.js';
+import { warn } from '../../base/core/report.js';
+import type { FlexibleSystem } from '../../base/quorum/pairs.js';
+import type { Part } from '../../base/quorum/system.js';
+import { checksumOf } from '../../io/driver/group.js';
+import type { NodeWithList, OptionCheck } from '../../io/driver/member-list-check.js';
+
+/** The checksums of the voters and of their quorums. */
+type Checksums = readonly [voters: string, quorums: string];
+
+/** The order of voters and of parts does not count. */
+export function checksumsOf(voters: readonly NodeId[], { phase1, phase2 }: FlexibleSystem): Checksums {
+  return [checksumOf([...voters].sort().join()), checksumOf(textOf(phase1) + textOf(phase2))];
+}
+
+function textOf(system: Part): string {
+  if (typeof system === 'string') return system;
+  const parts = system.parts.map((part, at) => `${system.weights[at]} ${textOf(part)}`);
+  return `${system.threshold}(${parts.sort().join()})`;
+}
+
+/**
+ * Warns once if a peer, or an earlier start, had other quorums for the same voters. Nothing is refused, since they may
+ * still overlap. Versions up to 0.2.0 ignore the field `$quorums`.
+ *
+ * @param own - this node's checksums, or `undefined` for a message that is not to carry them
+ */
+export function quorumsCheck(node: NodeWithList, own: (value: unknown) => Checksums | undefined): OptionCheck {
+  let hasWarned = false;
+  return {
+    mark(value) {
+      const $quorums = own(value);
+      return $quorums === undefined ? value : { ...value, $quorums };
+    },
+    compare(value, source) {
+      const { $quorums } = value as { readonly $quorums?: unknown };
+      if (hasWarned || !Array.isArray($quorums)) return;
+      const [voters, quorums] = own(value) ?? [];
+      if ($quorums[0] !== voters || $quorums[1] === quorums) return;
+      hasWarned = true;
+      const found = `the option quorums of ${node.transport.id} differs from that of ${source}`;
+      warn(node, 'invalid-option', `${found}, so acknowledged writes can be lost; give all members the same quorums`);
+    },
+  };
+}
