@@ -1,5 +1,5 @@
 import { ClosedError, isQuorateError, OverloadedError } from '../../base/core/errors.js';
-import { reporter, type Report, type ReportOptions } from '../../base/core/report.js';
+import { reporter, warn, type Report, type ReportOptions } from '../../base/core/report.js';
 import { WaitingCalls, whileHeld } from '../../base/waiting/index.js';
 import type { Sample } from './observation.js';
 import type { Settings } from './options.js';
@@ -10,6 +10,8 @@ import { postgresProbe, type Timelines } from './probes/postgres.js';
 import { Routing, type Need, type Route } from './routing.js';
 import { NOTHING_SEEN } from './session-entries.js';
 import { Topology } from './topology.js';
+
+const FILTERED = 'so reads there can miss writes; remove the filter, or read only tables that it replicates';
 
 /** Polls the servers, and lets calls wait until the routing has a server for them. */
 export class Cluster {
@@ -33,10 +35,12 @@ export class Cluster {
     this.routing = new Routing(this.topology, { ...settings, nearMs: 2 * pollMs + waitMs });
     const timelines: Timelines = new Map();
     for (const [name, database] of servers) {
+      const onFilter = (rules: string): void =>
+        warn({ log }, 'unsafe-setting', `${name} has a replication filter (${rules}), ${FILTERED}`);
       const poller = new Poller({
         ...{ name, clock, pollMs, timeoutMs: settings.pollTimeoutMs },
         database: monitors.get(name) ?? database,
-        probe: database.dialect === 'postgres' ? postgresProbe(timelines) : mysqlProbe(),
+        probe: database.dialect === 'postgres' ? postgresProbe(timelines) : mysqlProbe(onFilter),
         isHurried: () => this.waiting.size > 0,
         onSample: (sample) => (this.topology.observe(name, sample), this.#changed()),
         onFailure: (error) => this.fail(name, error),

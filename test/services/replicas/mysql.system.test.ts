@@ -40,6 +40,25 @@ describe.each(engines.filter(isInstalled))('a router on replicas of %s', (engine
     await expect(router.write(insert(newId()), { timeoutMs: 0 })).rejects.toMatchObject({ code: 'no-primary' });
   });
 
+  it('warns once of a replica with a replication filter, and still uses it', async () => {
+    const ignore = (member: 'b' | 'c', table: string) =>
+      cluster.set[member].run(
+        'STOP REPLICA',
+        engine === 'mariadb'
+          ? `SET GLOBAL replicate_ignore_table = '${table}'`
+          : `CHANGE REPLICATION FILTER REPLICATE_IGNORE_TABLE = (${table})`,
+        'START REPLICA',
+      );
+    await ignore('b', 'mysql.plugin');
+    await ignore('c', 'test.orders');
+    onTestFinished(async () => void (await ignore('c', '')));
+    const lines: string[] = [];
+    const servers = cluster.databases('abc', engine === 'mysql' ? 'root' : 'app');
+    const router = await cluster.open({ servers, log: (_level: string, line: string) => void lines.push(line) });
+    await untilRoles(router, { b: 'replica', c: 'replica' });
+    expect(lines).toEqual([expect.stringContaining('c has a replication filter (test.orders)')]);
+  });
+
   onMariadb('refuses a primary of %s without a binary log', async () => {
     const server = await startMariadb();
     onTestFinished(() => server.stop());

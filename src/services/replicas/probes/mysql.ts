@@ -6,18 +6,42 @@ import { textsOf } from './row.js';
 
 const SHARED = { time: `${MICROS.mysql} DIV 1000`, readonly: '@@global.read_only' } as const;
 
-/** Makes the probe of one MariaDB or MySQL server. It asks which of them it is at first, and after each error. */
-export function mysqlProbe(): Probe {
+const FILTERS = ['do_db', 'ignore_db', 'do_table', 'ignore_table', 'wild_do_table', 'wild_ignore_table'];
+
+/**
+ * Makes the probe of one MariaDB or MySQL server. It asks which of them it is at first, and after each error.
+ *
+ * @param onFilter - gets the rules of the server's replication filter, if they are new at those times
+ */
+export function mysqlProbe(onFilter?: (rules: string) => void): Probe {
   let probe: Probe | undefined;
+  let known = '';
   return async (query) => {
     try {
-      probe ??= /MariaDB/i.test((await textsOf(query, { version: 'VERSION()' })).version) ? askMariadb : askMysql;
+      if (probe === undefined) {
+        const isMariadb = /MariaDB/i.test((await textsOf(query, { version: 'VERSION()' })).version);
+        const rules = await filterOf(query, isMariadb).catch(() => ''); // in MySQL, the user may lack the right
+        if (rules !== '' && rules !== known) onFilter?.((known = rules));
+        probe = isMariadb ? askMariadb : askMysql;
+      }
       return await probe(query);
     } catch (error) {
       probe = undefined;
       throw error;
     }
   };
+}
+
+/** The databases and tables that a filter names. Hosted servers filter their system tables, which does no harm. */
+async function filterOf(query: Query, isMariadb: boolean): Promise<string> {
+  const variables = FILTERS.map((name) => `@@global.replicate_${name}`);
+  const rows = await query(isMariadb ? `SELECT ${variables.join()}` : 'SHOW REPLICA STATUS');
+  return rows
+    .flatMap((row) => Object.entries(row))
+    .filter(([column]) => FILTERS.some((name) => column.toLowerCase().endsWith(name)))
+    .flatMap(([, rules]) => (rules as { toString(): string } | null)?.toString().split(',') ?? [])
+    .filter((rule) => rule !== '' && !/^(mysql|sys|performance_schema|information_schema)(\.|$)/.test(rule))
+    .join(', ');
 }
 
 const isOn = (value: string): boolean => value !== '0' && value !== 'OFF';
