@@ -72,10 +72,6 @@ const OFFSETS = 2 ** 27;
 /** A session sends no more while this much is unanswered. More would fill the send queue, and be sent again and again. */
 const WINDOW_BYTES = 6 * 1024 ** 2;
 
-/** Commands up to `SMALL_BYTES` go ahead of a queue of more than `BACKLOG_BYTES`. In a shorter one, all keep their order. */
-const SMALL_BYTES = 4096;
-const BACKLOG_BYTES = 16 * 1024 ** 2;
-
 /** How long closing waits for the log, in milliseconds. Without a majority there is no answer, and the session expires. */
 const CLOSE_WITHIN_MS = 1000;
 
@@ -227,7 +223,6 @@ class ClientSession<Result> implements Session<Result> {
   #opened!: Opened;
   #nextSequence = 1;
   #outstandingBytes = 0;
-  #waitingBytes = 0;
   #idleSince = 0;
   #expired = false;
   /** Gives up opening the session anew; `null` when that is not under way. */
@@ -275,7 +270,6 @@ class ClientSession<Result> implements Session<Result> {
       if (this.#mayBegin(call)) return this.#begin(call);
       call.payload = copyBytes(payload);
       this.#waiting.set(call, call);
-      this.#waitingBytes += call.length;
       this.#admit();
     });
   }
@@ -314,21 +308,15 @@ class ClientSession<Result> implements Session<Result> {
   }
 
   #mayBegin(call: Call<Result>): boolean {
-    if (this.#freePlaces === 0) return false;
     const isNext = (this.#waiting.first ?? call) === call;
-    if (call.length <= SMALL_BYTES) return isNext || this.#waitingBytes > BACKLOG_BYTES;
-    return isNext && this.#outstandingBytes < WINDOW_BYTES;
-  }
-
-  #dequeue(call: Call<Result>): void {
-    if (this.#waiting.delete(call)) this.#waitingBytes -= call.length;
+    return isNext && this.#freePlaces > 0 && this.#outstandingBytes < WINDOW_BYTES;
   }
 
   /** Sends queued commands while there is room. */
   #admit(): void {
     if (this.#expired) return this.#openAnew();
     for (let next = this.#waiting.first; next !== undefined && this.#mayBegin(next); next = this.#waiting.first) {
-      this.#dequeue(next);
+      this.#waiting.delete(next);
       this.#begin(next);
     }
   }
@@ -375,7 +363,7 @@ class ClientSession<Result> implements Session<Result> {
     call.unwatch?.();
     call.attempts.cancel();
     if (!this.#takeBack(call)) {
-      this.#dequeue(call);
+      this.#waiting.delete(call);
       this.#postponed.delete(call);
     }
     this.#admit();
@@ -425,7 +413,7 @@ class ClientSession<Result> implements Session<Result> {
 
   #rejectWaiting(toReason: () => unknown): void {
     const waiting = [...this.#postponed, ...this.#waiting.values()];
-    for (const call of waiting) this.#dequeue(call); // so that none of them gets its turn when another one ends
+    for (const call of waiting) this.#waiting.delete(call); // so that none of them gets its turn when another one ends
     for (const call of waiting) this.#reject(call, toReason());
   }
 

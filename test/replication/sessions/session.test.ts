@@ -888,14 +888,10 @@ describe('a session with large commands', () => {
     expect(session.status()).toMatchObject({ outstanding: 3, waiting: 1 });
   });
 
-  it('lets a small command go first only while more than 16 MiB wait', async () => {
-    const { session, propose, calls } = await sending(12);
-    propose(new Uint8Array(4096));
-    propose(new Uint8Array(4097)).abort();
-    expect(session.status()).toMatchObject({ outstanding: 4, waiting: 9 });
-    calls[11]!.abort();
+  it('keeps a small command behind them, however many wait', async () => {
+    const { session, propose } = await sending(12);
     propose(bytes('small'));
-    expect(session.status()).toMatchObject({ outstanding: 4, waiting: 9 });
+    expect(session.status()).toMatchObject({ outstanding: 3, waiting: 10 });
   });
 
   it('keeps the order with maxOutstanding 1', async () => {

@@ -1,5 +1,7 @@
 import { OverloadedError, QuorateError } from '../../../base/core/errors.js';
 import { checkNumber } from '../../../base/core/options.js';
+import { parseSessionCommand } from '../../../replication/sessions/session-command.js';
+import { commandsIn } from '../../../replication/state/batch.js';
 import type { Answer } from '../../../replication/state/call-result.js';
 import type { StateCall } from '../../../replication/state/command.js';
 import type { LocalQueries } from '../../../replication/state/define.js';
@@ -32,7 +34,7 @@ export function checkMaxBytes({ maxBytes = MAX_BYTES }: StoreLimits): number {
 /** No command adds more than this for each of its own bytes: the shortest `put` has 20. */
 const MOST_GROWTH = 6;
 
-/** How much of a lane is ahead of smaller commands. One session sends less, so a single client keeps its order. */
+/** How much of a lane is ahead of the smaller commands of other sessions. */
 const WINDOW_BYTES = 8 * 1024 ** 2;
 
 const EMPTY: Local = { get: () => null };
@@ -54,6 +56,8 @@ export interface RoomOptions {
 export class Room {
   readonly #options: RoomOptions;
   readonly #laneOf: (bytes: number) => Lane;
+  /** Where the last waiting command of each session is. Its next one queues there too, to keep their order. */
+  readonly #lastWaiting = new Map<number | undefined, { readonly lane: Lane }>();
   /** The most that the proposed commands without an answer may add to the store. */
   #promised = 0;
   /** `null` when something was applied since the last look. */
@@ -73,12 +77,20 @@ export class Room {
   /** Proposes a command or a batch of clients, or rejects with `store-full` or `overloaded`. */
   admit(command: Uint8Array, propose: () => Promise<Answer>): Promise<Answer> {
     const { limit, leads, callsIn } = this.#options;
-    const lane = this.#laneOf(command.length);
-    const isFull = lane.bytes >= limit.share;
-    if (!isFull) return lane.run(command.length, () => this.#propose(command, propose));
-    return leads() && callsIn(command).some(mayStore)
-      ? Promise.reject(mustWait(limit.share))
-      : this.#propose(command, propose);
+    const bySize = this.#laneOf(command.length);
+    const session = bySize.hasRoom && this.#lastWaiting.size === 0 ? undefined : sessionOf(command);
+    const before = this.#lastWaiting.get(session);
+    const lane = before?.lane ?? bySize;
+    if (lane.bytes >= limit.share) {
+      if (leads() && callsIn(command).some(mayStore)) return Promise.reject(mustWait(limit.share));
+      if (before === undefined) return this.#propose(command, propose);
+    }
+    const place = { lane };
+    if (session !== undefined) this.#lastWaiting.set(session, place);
+    return lane.run(command.length, () => {
+      if (this.#lastWaiting.get(session) === place) this.#lastWaiting.delete(session);
+      return this.#propose(command, propose);
+    });
   }
 
   #propose(command: Uint8Array, propose: () => Promise<Answer>): Promise<Answer> {
@@ -117,6 +129,12 @@ export class Room {
 }
 
 type Local = Pick<RoomOptions['local'], 'get'>;
+
+/** All commands in the batch of a client have the same session. */
+function sessionOf(data: Uint8Array): number | undefined {
+  const command = parseSessionCommand(commandsIn(data)[0] ?? data);
+  return command !== null && 'session' in command ? command.session : undefined;
+}
 
 /** The client sends the command again. */
 function mustWait(limitBytes: number): QuorateError {

@@ -1,6 +1,8 @@
 import { expect, test, vi } from 'vitest';
 import { Mutex } from '../../../../src/entries/coordination.js';
 import { storeStatus, transact } from '../../../../src/entries/coordination/embedded.js';
+import { encodeSessionCommand } from '../../../../src/replication/sessions/session-command.js';
+import { encodeBatch } from '../../../../src/replication/state/batch.js';
 import { accessOf } from '../../../../src/services/coordination/embedded/access.js';
 import { defaultMaxBytes } from '../../../../src/services/coordination/node/heap.js';
 import { ids, StoreCluster } from './store-cluster.js';
@@ -194,7 +196,7 @@ function emptyRoom(maxBytes: number) {
       new Uint8Array(bytes),
       () => new Promise((resolve) => proposed.push({ bytes, answer: () => resolve({ type: 'done' }) })),
     );
-  return { proposed, send };
+  return { room, proposed, send };
 }
 
 test('a small write that grows the store passes beside large ones that fit', () => {
@@ -217,4 +219,24 @@ test('a put with a value of the wrong type does not lift the limit', async () =>
   await verdictOn(['put', 'b', 7]);
   const together = [verdictOn(['put', 'b', taking(300)]), verdictOn(['put', 'c', taking(300)])];
   expect(await Promise.all(together)).toEqual(['admitted', 'overloaded']);
+});
+
+test('a write waits behind those of its own session, and passes those of others', async () => {
+  const { room } = emptyRoom(64 * MIB);
+  const proposed = new Map<string, () => void>();
+  const of = (session: number, bytes: number) =>
+    encodeSessionCommand({ type: 'command', session, sequence: 1, lowest: 1, stampMs: 0, payload: new Uint8Array(bytes) });
+  const send = (name: string, command: Uint8Array) =>
+    room.admit(command, () => new Promise((resolve) => proposed.set(name, () => resolve({ type: 'done' }))));
+  const first = send('a1', of(1, 8 * MIB));
+  void send('b1', of(2, MIB));
+  void send('b2', encodeBatch([of(2, 200), of(2, 200)]));
+  void send('c1', of(3, MIB));
+  void send('c2', of(3, 5000));
+  void send('a2', of(1, 200));
+  proposed.get('a1')!();
+  await first;
+  void send('a3', of(1, 8 * MIB));
+  void send('b3', of(2, 200));
+  expect([...proposed.keys()].join(' ')).toBe('a1 a2 b1 b2 c1 c2 a3 b3');
 });
