@@ -14,6 +14,7 @@ import { reporter, type LogOptions } from '../../base/core/report.js';
 import { checkClock, systemRandom } from '../../base/core/system.js';
 import { trySend, type Channel, type DropReason } from '../../base/core/transport.js';
 import { checkSignal, Deadlines, holdProcess, onAbort } from '../../base/waiting/index.js';
+import { defaultOutcome } from './passed-on.js';
 import { checkCallOptions } from './call-options.js';
 import {
   addClusterId,
@@ -102,12 +103,9 @@ export interface RequestsStatus {
   readonly malformed: number;
 }
 
-/** Codes that a handler passes on from a nested call which may have had an effect. */
-const UNCERTAIN = /^(?:timeout|connection-lost|reply-dropped|invalid-output|dependency-failed|internal)$/;
-
 /**
  * A peer's answer that a request failed, with the peer's `code`, message and outcome. Throw it in a handler to answer
- * with your own code. Its default outcome is `failed`, or `unknown` for codes such as `timeout` and `connection-lost`.
+ * with your own code. Its default outcome is `failed`, so pass `outcome` if the handler may have had an effect.
  */
 export class RequestError extends QuorateError {
   static override get name(): string {
@@ -124,7 +122,7 @@ export class RequestError extends QuorateError {
     message: string,
     options: QuorateErrorOptions & { readonly details?: unknown; readonly retryAfterMs?: number | undefined } = {},
   ) {
-    super(code, message, UNCERTAIN.test(code) ? { ...options, outcome: options.outcome ?? 'unknown' } : options);
+    super(code, message, options.outcome ? options : { ...options, outcome: defaultOutcome(code, message) });
     this.details = options.details;
     this.retryAfterMs = options.retryAfterMs;
   }

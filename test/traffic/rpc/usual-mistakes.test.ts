@@ -38,9 +38,11 @@ describe('authentication', () => {
   it.each([false, '', NaN, new Error('no'), Promise.resolve(false), (function* () {})()])(
     'refuses the identity %o',
     async (identity) => {
+      const warnings = catchWarnings();
       await expect(setUp([authentication<NonNullable<unknown>>(() => identity)]).order()).rejects.toMatchObject({
         code: 'unauthenticated',
       });
+      expect(warnings).toHaveLength(identity === '' || (await identity) === false ? 1 : 0);
     },
   );
 
@@ -94,13 +96,23 @@ describe('an idempotency key', () => {
   });
 });
 
+it.each(['timeout', 'connection-lost'])('the copy of a nested %s keeps its unknown outcome', async (code) => {
+  const inner = setUp([], { order: () => Promise.reject(new RequestError(code, 'nested', { outcome: 'unknown' })) });
+  const copy = (error: RequestError) => Promise.reject(new RequestError(error.code, error.message));
+  const { order } = setUp([], { order: () => inner.order().catch(copy) });
+  await expect(order()).rejects.toMatchObject({ code, outcome: 'unknown' });
+  expect(new RequestError(code, 'nested', { outcome: 'failed' }).outcome).toBe('failed');
+});
+
 it.each([
-  ['timeout', 'unknown'],
-  ['connection-lost', 'unknown'],
-  ['sold-out', 'failed'],
-])('a rethrown %s has the outcome %s', async (code, outcome) => {
-  const { order } = setUp([], { order: () => Promise.reject(new RequestError(code, 'of a nested call')) });
-  await expect(order()).rejects.toMatchObject({ code, outcome });
+  ['timeout', 1],
+  ['dependency-failed', 1],
+  ['sold-out', 0],
+])("a handler's own %s has the outcome failed, with %i warnings", async (code, count) => {
+  const warnings = catchWarnings();
+  const { order } = setUp([], { order: () => Promise.reject(new RequestError(code, 'nothing was done')) });
+  await expect(order()).rejects.toMatchObject({ code, outcome: 'failed' });
+  expect(warnings).toHaveLength(count);
 });
 
 it('a handler is called as a method of its object', async () => {

@@ -61,6 +61,8 @@ function isKnown(identity: unknown): boolean {
   const isUnclear = identity === 0 || identity === 0n || (Array.isArray(identity) && identity.length === 0);
   if (isUnclear)
     warnOfValue('the result of identify', identity, 'null to refuse a caller: 0 and an empty list let it in');
+  if (identity === '' || identity === false)
+    warnOfValue('a refused identity', identity, "null to refuse a caller, or a value such as 'guest' to let it in");
   return isUnclear || (Boolean(identity) && !isError(identity) && !isGenerator(identity));
 }
 
