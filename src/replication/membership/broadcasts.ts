@@ -62,7 +62,7 @@ const QUERY_ROUNDS = 16;
 
 /** What programs tell and ask all members: values in place of bytes, and which answer belongs to which question. */
 export class Broadcasts {
-  readonly #machine: Pick<MembershipMachine, 'size' | 'self' | 'waiting' | 'members'>;
+  readonly #machine: Pick<MembershipMachine, 'size' | 'self' | 'takesEvent' | 'members'>;
   readonly #command: (command: MembershipCommand) => void;
   readonly #clock: Clock;
   readonly #gossipIntervalMs: number;
@@ -75,7 +75,7 @@ export class Broadcasts {
   #unqueued = 0;
 
   constructor(
-    machine: Pick<MembershipMachine, 'size' | 'self' | 'waiting' | 'members'>,
+    machine: Pick<MembershipMachine, 'size' | 'self' | 'takesEvent' | 'members'>,
     command: (command: MembershipCommand) => void,
     clock: Clock,
     gossipIntervalMs: number,
@@ -97,7 +97,7 @@ export class Broadcasts {
         value,
         `at most ${MAX_EVENT_BYTES} bytes including the event name, but has ${bytes}`,
       );
-    if (this.#machine.waiting.events + this.#unqueued >= MAX_EVENTS)
+    if (!this.#machine.takesEvent(this.#unqueued))
       throw new OverloadedError('the broadcast queue', MAX_EVENTS);
     this.#command({ type: 'tell', name, body, relays });
     this.#unqueued++;

@@ -45,6 +45,13 @@ export class Dissemination {
     return { updates: this.#updates.size, events: this.#events.size };
   }
 
+  /** Whether another event may follow those that are on their way here. A burst displaces only what was sent. */
+  takesEvent(coming: number): boolean {
+    const { size } = this.#events;
+    if (size + coming < MAX_EVENTS) return true;
+    return size < MAX_EVENTS && (this.#group.size === 1 || this.#events.unsent + coming < MAX_EVENTS);
+  }
+
   state(): Pick<MembershipState, 'updates' | 'events' | 'eventsFirst'> {
     return { updates: this.#updates.state(), events: this.#events.state(), eventsFirst: this.#eventsFirst };
   }

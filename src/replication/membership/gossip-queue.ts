@@ -44,6 +44,13 @@ export class GossipQueue<Value> {
     return this.#size;
   }
 
+  /** How many items were never sent. Takes linear time. */
+  get unsent(): number {
+    let count = 0;
+    for (let entry = this.#levels[0]?.first; entry; entry = entry.after) count++;
+    return count;
+  }
+
   add(key: string, value: Value, bytes: number): void {
     const entry = this.#find(key);
     if (entry === undefined) return this.addNew(key, value, bytes);

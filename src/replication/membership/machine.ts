@@ -133,6 +133,11 @@ export class MembershipMachine implements Machine<
     return this.#news.waiting;
   }
 
+  /** Whether the queue has room for another event, after `coming` others. */
+  takesEvent(coming: number): boolean {
+    return this.#news.takesEvent(coming);
+  }
+
   /** The current counters. */
   counters(): MembershipCounters {
     return { ...this.#group.counters };

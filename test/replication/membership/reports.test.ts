@@ -223,3 +223,26 @@ it('refuses broadcasts beyond its queue in one burst, and takes them again later
   await scene.clock.run(5000);
   expect(received).toHaveBeenCalledTimes(1025);
 });
+
+it('a member that is alone takes a burst of any size', async () => {
+  const scene = new Scene();
+  const received = vi.fn();
+  const a = scene.start('a');
+  a.on('broadcast', received);
+  for (let i = 0; i < 1500; i++) a.broadcast('n', i);
+  await scene.clock.run(0);
+  expect(received).toHaveBeenCalledTimes(1500);
+});
+
+it('a burst displaces broadcasts that were sent, and no others', async () => {
+  const scene = new Scene();
+  const [a, b] = await scene.pair();
+  let received = 0;
+  b.on('broadcast', () => received++);
+  for (let i = 0; i < 600; i++) a.broadcast('n', i);
+  while (received < 200) await scene.clock.run(50);
+  for (let i = 0; i < 600; i++) a.broadcast('n', i);
+  expect(() => Array.from({ length: 400 }, () => a.broadcast('n', 0))).toThrow('the broadcast queue');
+  await scene.clock.run(60_000);
+  expect(received).toBeGreaterThanOrEqual(1200);
+});

@@ -73,6 +73,14 @@ export class GroupMember extends Membership {
     return super.query(name, value, options);
   }
 
+  /** Seeds that do not answer are skipped, as failed members are. */
+  async #waitForSeed(options?: QueryOptions): Promise<void> {
+    const timeoutMs = checkNumber('timeoutMs', options?.timeoutMs ?? READY_MS, { min: 1, integer: false });
+    if (await this.#seeds.ready(timeoutMs, checkSignal(options?.signal))) return;
+    const problem = 'no seed has answered, so only this member gets the new secret';
+    warn(this.#logging, 'no-seed', `${problem}; if others run, restart them with it`);
+  }
+
   get #isJoining(): boolean {
     return this.living === 1 && !this.#seeds.isReady;
   }
@@ -82,16 +90,17 @@ export class GroupMember extends Membership {
    * need the new secret in their options.
    *
    * If some members do not confirm, the old key stays valid, and the result lists those members. Members that failed
-   * are not asked, and need the new secret when they come back.
+   * are not asked, and need the new secret when they come back. A member that has not joined yet first waits for a
+   * seed, for `timeoutMs` or 10 s.
    *
    * @param secret - at least 16 random bytes; a string counts as UTF-8
    * @throws InvalidOptionError when the secret is too short; QuorateError with code `no-secret` when the group runs
-   * without a secret; the same errors as `ready` and `query`
+   * without a secret; the same errors as `query`
    */
   async rotateKey(secret: Secret, options?: QueryOptions): Promise<KeyRotation> {
     const { keyring } = this.transport;
     if (keyring === null) throw noKeys();
-    if (this.#isJoining) await this.ready(options?.signal && { signal: options.signal });
+    if (this.#isJoining) await this.#waitForSeed(options);
     const rotation = await rotateKey(this, keyring, secret, options);
     const failed = this.members().flatMap(({ name, state }) => (state === 'failed' ? [name] : []));
     if (rotation.isDone && failed.length > 0) {

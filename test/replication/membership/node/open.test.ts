@@ -87,3 +87,12 @@ it('warns of a query only before a seed has answered', async () => {
   await b.query('version', null, { timeoutMs: 1 });
   expect(log).toHaveBeenCalledOnce();
 });
+
+it('rotates the secret alone, with a warning, if no seed answers', async () => {
+  const log = vi.fn();
+  const stranger = await open('a', { secret: 'the secret of another group', log() {} });
+  const b = await open('b', { secret: 'sixteen or more random bytes', seeds: [stranger.transport.address], log });
+  const { id } = await b.rotateKey('sixteen or more other bytes', { timeoutMs: 100 });
+  expect(b.transport.keyring?.status()).toContainEqual(expect.objectContaining({ id }));
+  expect(JSON.stringify(log.mock.calls)).toContain('only this member gets the new secret');
+});
