@@ -19,7 +19,7 @@ import {
 /** The time to live of one value: negative if it has expired already. */
 const TIME_LEFT = { min: -Infinity, max: Infinity, integer: false };
 
-/** How often one reading of the clock is used: a loop of hits never ends its turn of the event loop. */
+/** After so many uses, a reading of the clock ends at the next `await`: a loop of awaited hits never ends its turn. */
 const USES_OF_TIME = 64;
 
 /**
@@ -29,7 +29,7 @@ const USES_OF_TIME = 64;
  * The contents are lost on restart. To share a cache between processes, use `FleetCache` of `quorate/cache/fleet`.
  *
  * O(1) per call. All loads share one timer, and entries have none: an expired entry stays in memory until its key is
- * requested or its space is needed. Up to 64 calls in one turn of the event loop share a reading of the clock.
+ * requested or its space is needed. The cache's time does not advance within synchronous code.
  */
 export class Cache<Key, Value> {
   readonly #settings: Settings<Key, Value>;
@@ -295,7 +295,9 @@ class TurnTime {
   }
 
   now(): number {
-    return this.#isKnown && ++this.#uses < USES_OF_TIME ? this.#now : this.#read();
+    if (!this.#isKnown) return this.#read();
+    if (++this.#uses === USES_OF_TIME) queueMicrotask(() => this.#read());
+    return this.#now;
   }
 
   #read(): number {

@@ -116,13 +116,15 @@ it.each([50, 1500, () => 50, () => 2500])("a copy of another member's value expi
 });
 
 describe('a cache', () => {
-  it('lets a value expire in a loop that never yields to the event loop', () => {
+  it('lets a value expire within one turn of the event loop, but not within synchronous code', async () => {
     let now = 0;
     const clock = { now: () => now, after: () => () => {}, wall: () => 0, soon: () => {} };
     const cache = new Cache({ ttlMs: 10, clock });
     cache.set('a', 'A');
     now = 10;
-    expect(Array.from({ length: 64 }, () => cache.get('a')).slice(-2)).toEqual(['A', undefined]);
+    expect(Array.from({ length: 200 }, () => cache.get('a'))).not.toContain(undefined);
+    await Promise.resolve();
+    expect(cache.get('a')).toBeUndefined();
   });
 
   it.each([
