@@ -160,7 +160,7 @@ describe('on Kafka', () => {
   for (const [how, describeConfigs, keyed] of [
     ['is not compacted', policy('delete'), 'null'],
     ['is compacted', policy('compact,delete'), undefined],
-    ['may not be described', denied, undefined],
+    ['may not be described', denied, 'null'],
     ['has a client that cannot ask', undefined, 'null'],
   ] as const)
     onKafka(`the null of JSON in a topic that ${how}`, async ({ streams, kafka }) => {

@@ -2,6 +2,7 @@ import { evictOldest } from '../../../base/collections/evict.js';
 import type { Clock } from '../../../base/core/clock.js';
 import { isTemporary } from '../../../base/core/error-meaning.js';
 import { QuorateError } from '../../../base/core/errors.js';
+import { warnOnce } from '../../../base/core/report.js';
 import { hashKey128 } from '../../../base/hashing/key.js';
 import { unlessAborted, waitAtMost } from '../../../base/waiting/index.js';
 import { unavailableError } from '../../../io/client/errors.js';
@@ -23,6 +24,9 @@ const RECHECK_MS = 1000;
 
 /** Kafka's number for this type of resource. */
 const TOPIC = 2;
+
+const HIDDEN_POLICY =
+  'the data null is written as JSON, and deletes no key; if the topic is compacted, grant the ACL DescribeConfigs';
 
 const NO_TOPIC = /^UNKNOWN_TOPIC_OR_PARTITION/;
 
@@ -162,7 +166,7 @@ export class Topics {
     this.#seen.delete(name);
   }
 
-  /** `null` if Kafka does not tell. Believed as long as the number of partitions. */
+  /** `null` if the brokers have no such request. Believed as long as the number of partitions. */
   async isCompacted(name: string, signal?: AbortSignal): Promise<boolean | null> {
     const seen = this.#seen.get(name);
     if (seen?.isCompacted !== undefined) return seen.isCompacted;
@@ -171,7 +175,11 @@ export class Topics {
       const answer = await admin.describeConfigs?.({ resources, includeSynonyms: false });
       return answer?.resources[0]?.configEntries[0]?.configValue.includes('compact') ?? false;
     }, signal);
-    const isCompacted = await unlessKafka(/DoesNotSupportApiKey|AUTHORIZATION_FAILED/, asking);
+    const unlessDenied = unlessKafka(/AUTHORIZATION_FAILED/, asking).then((answer) => {
+      if (answer === null) warnOnce(HIDDEN_POLICY, 'unsafe-setting', () => HIDDEN_POLICY);
+      return answer ?? false;
+    });
+    const isCompacted = await unlessKafka(/DoesNotSupportApiKey/, unlessDenied);
     if (seen !== undefined) seen.isCompacted = isCompacted;
     return isCompacted;
   }

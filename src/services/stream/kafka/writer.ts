@@ -13,7 +13,7 @@ import type { Topics } from './topics.js';
 const NO_PRODUCER_ID = /BrokerNotFound|DoesNotSupportApiKey|^CLUSTER_AUTHORIZATION_FAILED/;
 
 const UNKNOWN_POLICY =
-  'Kafka does not tell whether a topic is compacted, so the data null is written as a tombstone; grant the ACL DescribeConfigs';
+  'Kafka does not tell whether a topic is compacted, so the data null is written as a tombstone; to store a null, wrap it in an object';
 
 /** Appends. A topic has one request under way, also after its caller has given up, so that a late one overtakes nothing. */
 export class Writer {
