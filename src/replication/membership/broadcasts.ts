@@ -97,8 +97,7 @@ export class Broadcasts {
         value,
         `at most ${MAX_EVENT_BYTES} bytes including the event name, but has ${bytes}`,
       );
-    if (!this.#machine.takesEvent(this.#unqueued))
-      throw new OverloadedError('the broadcast queue', MAX_EVENTS);
+    if (!this.#machine.takesEvent(this.#unqueued)) throw new OverloadedError('the broadcast queue', MAX_EVENTS);
     this.#command({ type: 'tell', name, body, relays });
     this.#unqueued++;
   }

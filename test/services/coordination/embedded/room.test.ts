@@ -225,7 +225,14 @@ test('a write waits behind those of its own session, and passes those of others'
   const { room } = emptyRoom(64 * MIB);
   const proposed = new Map<string, () => void>();
   const of = (session: number, bytes: number) =>
-    encodeSessionCommand({ type: 'command', session, sequence: 1, lowest: 1, stampMs: 0, payload: new Uint8Array(bytes) });
+    encodeSessionCommand({
+      type: 'command',
+      session,
+      sequence: 1,
+      lowest: 1,
+      stampMs: 0,
+      payload: new Uint8Array(bytes),
+    });
   const send = (name: string, command: Uint8Array) =>
     room.admit(command, () => new Promise((resolve) => proposed.set(name, () => resolve({ type: 'done' }))));
   const first = send('a1', of(1, 8 * MIB));
