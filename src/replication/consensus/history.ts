@@ -37,9 +37,13 @@ export function coversOther(
   return term !== undefined && index <= snapshot.index && (termIn(snapshot.history ?? [], index) ?? term) !== term;
 }
 
+/** Parses an untrusted value. Returns `undefined` if it is not valid. */
+export function parseOrigin(value: unknown): Origin | undefined {
+  return parseFields<Origin>(value, { index: count, term: (term) => (typeof term === 'string' ? term : undefined) });
+}
+
 /** The field `history` of an untrusted header, if it has a valid one. */
 export function historyField(header: unknown): { readonly history?: History } {
-  const fields = { index: count, term: (term: unknown) => (typeof term === 'string' ? term : undefined) };
-  const history = parseList((header as { history?: unknown }).history, (start) => parseFields<Origin>(start, fields));
+  const history = parseList((header as { history?: unknown }).history, parseOrigin);
   return history === undefined ? {} : { history };
 }

@@ -24,6 +24,16 @@ describe.each(protocols)('%s', (_, open) => {
     expect([failures[0], isOnDisk]).toEqual(['journal-diverged', true]);
   });
 
+  it.each([4, 5, 6, 7])(
+    "it also stops if the leader's snapshot ends near its own log, after %i commands",
+    async (count) => {
+      for (const goodTakesSnapshot of [false, true]) {
+        const { failures } = await afterMistake(open, { goodTakesSnapshot, meanwhile: [count, 'snapshot', 2] });
+        expect(failures).toEqual(['journal-diverged', 'journal-diverged']);
+      }
+    },
+  );
+
   it.each(seedsFor(1, 100))('an old copy or a cut file loses nothing unreported (seed %i)', async (seed) => {
     const random = seedRandom(seed, 0);
     const draw = <Value>(...values: Value[]): Value => values[Math.floor(nextRandom(random) * values.length)]!;

@@ -38,7 +38,7 @@ export function multiPaxosCodec(): Codec {
 }
 
 function writeMessage(writer: ByteWriter, message: MultiPaxosMessage): boolean {
-  if (message.type === 'accept') writeAccept(writer, message);
+  if (message.type === 'accept' && message.origin === undefined) writeAccept(writer, message);
   else if (message.type === 'accepted') writeAccepted(writer, message);
   else return false;
   return true;

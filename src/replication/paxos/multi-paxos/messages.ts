@@ -1,4 +1,5 @@
 import type { Introduction, IntroductionReply } from '../../consensus/admission.js';
+import type { Origin } from '../../consensus/history.js';
 import type { Ballot } from '../ballot.js';
 import type { LogEntry, Vote } from './entry.js';
 
@@ -44,6 +45,8 @@ export interface Accept {
   readonly chosenIndex: number;
   /** The number of the heartbeat round; 0 if this is not a heartbeat. Heartbeats are answered at once. */
   readonly round: number;
+  /** Stands for a chosen entry that the leader has compacted, for comparison. Versions up to 0.2.0 ignore it. @internal */
+  readonly origin?: Origin;
 }
 
 /** Phase 2b: an acceptor reports how far it has accepted entries. @group Machine */

@@ -64,6 +64,8 @@ function contradicts(state: MultiPaxosState, message: Accept): number {
   // A sole founder that hears from another leader has lost its journal. The machine reports that case itself.
   if (role === 'leader' && peers.length === 0) return 0;
   const chosen = Math.min(chosenIndex, message.chosenIndex);
+  const { origin } = message;
+  if (origin !== undefined && (chosenTermAt(state, origin.index) ?? origin.term) !== origin.term) return origin.index;
   for (const { type, index, ballot, data } of message.entries) {
     if (index > chosen) break;
     const own = entryAt(log, index);
@@ -88,6 +90,13 @@ function termOf(ballot: Ballot): string {
   return `${ballot.round} ${ballot.proposer}`;
 }
 
+/** The ballot in which the entry chosen at an index was first proposed; `undefined` if that is not known. */
+function chosenTermAt(state: MultiPaxosState, index: number): string | undefined {
+  const entry = index <= state.chosenIndex ? entryAt(state.log, index) : null;
+  if (entry !== null) return termOf(entry.ballot);
+  return index <= state.lastApplied ? termIn(state.history ?? [], index) : undefined;
+}
+
 /** Adds applied entries to the history. */
 export function noteApplied(state: MultiPaxosState, entries: readonly LogEntry[]): void {
   entries.forEach((entry, i) => {
@@ -98,11 +107,8 @@ export function noteApplied(state: MultiPaxosState, entries: readonly LogEntry[]
 
 /** An index that is chosen here, and at which another member's checkpoint covers another entry; 0 for none. */
 export function replacedBy(state: MultiPaxosState, header: SnapshotHeader): number {
-  const last = entryAt(state.log, state.chosenIndex);
-  const index = last?.index ?? state.lastApplied;
-  return coversOther(header, index, last === null ? termIn(state.history ?? [], index) : termOf(last.ballot))
-    ? index
-    : 0;
+  const index = entryAt(state.log, state.chosenIndex)?.index ?? state.lastApplied;
+  return coversOther(header, index, chosenTermAt(state, index)) ? index : 0;
 }
 
 /** Options of {@link Samples}. */
@@ -170,7 +176,7 @@ export class Samples {
   #send(to: NodeId, index: number): void {
     const { state, send, read } = this.#options;
     const { log, ballot } = state;
-    if (index < log.firstIndex) return;
+    if (index < log.firstIndex) return this.#sendOrigin(to, index);
     const take = (entry: LogEntry): void => {
       if (entry.index !== index || state.role !== 'leader' || state.ballot !== ballot) return;
       send(to, { type: 'accept', ballot: ballot!, entries: [entry], chosenIndex: index, round: 0 });
@@ -178,5 +184,20 @@ export class Samples {
     const entry = entryAt(log, index);
     if (entry === null) read(votesFrom(log, index).number, take);
     else take(entry);
+  }
+
+  /** A member whose log ends where the leader's begins gets neither that entry nor a snapshot to compare with. */
+  #sendOrigin(to: NodeId, index: number): void {
+    const { state, send } = this.#options;
+    const term = chosenTermAt(state, index);
+    if (term === undefined || index !== state.log.firstIndex - 1) return;
+    send(to, {
+      type: 'accept',
+      ballot: state.ballot!,
+      entries: [],
+      chosenIndex: index,
+      round: 0,
+      origin: { index, term },
+    });
   }
 }

@@ -1,6 +1,7 @@
 import { isBytes } from '../../../base/core/bytes.js';
 import { isCount } from '../../../base/core/parsing.js';
 import { count, identity, parseKind, parseList, type Kinds } from '../../consensus/fields.js';
+import { parseOrigin } from '../../consensus/history.js';
 import { parseMembership } from '../../log/membership.js';
 import { compareBallots, parseBallot, type Ballot } from '../ballot.js';
 import type { LogEntry, Vote } from './entry.js';
@@ -43,12 +44,20 @@ export function parseMultiPaxosMessage(value: unknown): MultiPaxosMessage | unde
   return message;
 }
 
-function parseAccept({ ballot: unparsed, chosenIndex, round, entries: list }: Given): Accept | undefined {
+function parseAccept({
+  ballot: unparsed,
+  chosenIndex,
+  round,
+  entries: list,
+  origin: sample,
+}: Given): Accept | undefined {
   const ballot = parseBallot(unparsed);
   if (ballot === undefined || !isCount(chosenIndex) || !isCount(round)) return undefined;
   const entries = parseList(list, (item) => parseEntry(item, unparsed, ballot), MAX_ENTRIES);
   if (entries === undefined || entries.some(({ index }, i) => index !== entries[0]!.index + i)) return undefined;
-  return { type: 'accept', ballot, entries, chosenIndex, round };
+  const message = { type: 'accept', ballot, entries, chosenIndex, round } as const;
+  const origin = sample === undefined ? undefined : parseOrigin(sample);
+  return origin === undefined ? message : { ...message, origin };
 }
 
 function parseAccepted({ ballot: unparsed, acceptedIndex, round }: Given): Accepted | undefined {
