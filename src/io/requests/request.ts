@@ -10,11 +10,10 @@ import {
 import { checkNodeId, type NodeId } from '../../base/core/node-id.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { isCount } from '../../base/core/parsing.js';
-import { reporter, type LogOptions } from '../../base/core/report.js';
+import { reporter, warnOnce, type LogOptions } from '../../base/core/report.js';
 import { checkClock, systemRandom } from '../../base/core/system.js';
 import { trySend, type Channel, type DropReason } from '../../base/core/transport.js';
 import { checkSignal, Deadlines, holdProcess, onAbort } from '../../base/waiting/index.js';
-import { defaultOutcome } from './passed-on.js';
 import { checkCallOptions } from './call-options.js';
 import {
   addClusterId,
@@ -103,6 +102,14 @@ export interface RequestsStatus {
   readonly malformed: number;
 }
 
+/** Codes that a handler may pass on from a nested call which has had an effect. */
+const UNCERTAIN = /^(?:timeout|connection-lost|reply-dropped|invalid-output|dependency-failed|internal)$/;
+
+function warnOfOutcome(code: string): void {
+  const problem = `a RequestError with the code ${code} names no outcome, so callers may repeat the call`;
+  warnOnce(problem, 'invalid-option', () => `${problem}; pass outcome: 'unknown', or 'failed' if it had no effect`);
+}
+
 /**
  * A peer's answer that a request failed, with the peer's `code`, message and outcome. Throw it in a handler to answer
  * with your own code. Its default outcome is `failed`, so pass `outcome` if the handler may have had an effect.
@@ -122,7 +129,8 @@ export class RequestError extends QuorateError {
     message: string,
     options: QuorateErrorOptions & { readonly details?: unknown; readonly retryAfterMs?: number | undefined } = {},
   ) {
-    super(code, message, options.outcome ? options : { ...options, outcome: defaultOutcome(code, message) });
+    super(code, message, options);
+    if (options.outcome === undefined && UNCERTAIN.test(code)) warnOfOutcome(code);
     this.details = options.details;
     this.retryAfterMs = options.retryAfterMs;
   }

@@ -1,6 +1,5 @@
 import { isQuorateError, type QuorateError } from '../../base/core/errors.js';
 import { reasonOf, retryAfterOf } from '../../base/core/reason.js';
-import { noteOutcome } from '../../io/requests/passed-on.js';
 import { RequestError } from '../../io/requests/request.js';
 
 /** Errors that calls of this process have ended with. */
@@ -9,7 +8,6 @@ const ofCalls = new WeakSet<object>();
 /** Remembers that an error came of a call: a handler that lets it pass has not made it. */
 export function noteCallError(error: unknown): void {
   if (typeof error === 'object' && error !== null) ofCalls.add(error);
-  if (isQuorateError(error)) noteOutcome(error);
 }
 
 /** Whether a call of this process has ended with this error, and it has this code. */

@@ -96,14 +96,6 @@ describe('an idempotency key', () => {
   });
 });
 
-it.each(['timeout', 'connection-lost'])('the copy of a nested %s keeps its unknown outcome', async (code) => {
-  const inner = setUp([], { order: () => Promise.reject(new RequestError(code, 'nested', { outcome: 'unknown' })) });
-  const copy = (error: RequestError) => Promise.reject(new RequestError(error.code, error.message));
-  const { order } = setUp([], { order: () => inner.order().catch(copy) });
-  await expect(order()).rejects.toMatchObject({ code, outcome: 'unknown' });
-  expect(new RequestError(code, 'nested', { outcome: 'failed' }).outcome).toBe('failed');
-});
-
 it.each([
   ['timeout', 1],
   ['dependency-failed', 1],

@@ -162,7 +162,7 @@ export class FleetCache<Value> implements AsyncDisposable {
    */
   async delete(key: string): Promise<void> {
     const owner = this.#ownerOf(key);
-    const text = String(key as unknown); // members refuse a number, with all keys in its request
+    const text = String(key); // members refuse a number, with all keys in its request
     const keys = new Set([text]);
     // The owner first: else another could ask it again before it knows, and keep the old value.
     if (owner !== this.#id) await this.#deletes.tell(owner, keys);
