@@ -200,14 +200,14 @@ export const storageMutants: readonly Mutant[] = [
   },
   {
     name: 'a chunk that is not bytes ends the journal',
-    suite: 'test/io/storage/journal-arguments.system.test.ts',
+    suite: 'test/io/storage/journal-arguments.test.ts',
     file: 'io/storage/file/checkpoint-writer.ts',
     find: "checkBytes('a chunk', next.value)",
     replace: 'next.value',
   },
   {
     name: 'the memory journal keeps chunks whose memory is used again',
-    suite: 'test/io/storage/journal-arguments.system.test.ts',
+    suite: 'test/io/storage/journal-arguments.test.ts',
     file: 'io/storage/memory.ts',
     find: "copyBytes(checkBytes('a chunk', chunk))",
     replace: "checkBytes('a chunk', chunk).slice()",

@@ -2,7 +2,7 @@ import type { Mutant } from '../../mutants.js';
 
 const driver = 'test/io/driver/driver.test.ts';
 const channelDriver = 'test/io/driver/channel-driver.test.ts';
-const raftCalls = 'test/replication/raft/node-calls.system.test.ts';
+const raftCalls = 'test/replication/raft/node-calls.test.ts';
 const paxosNode = 'test/replication/paxos/multi-paxos/node.';
 
 /** Mistakes of those that run machines. Both kinds of log must notice what goes wrong between them and their users. */
@@ -72,7 +72,7 @@ export const hostMutants: readonly Mutant[] = [
   },
   {
     name: 'whoever waits for a failed node is not told',
-    suite: 'test/replication/raft/node-failures.system.test.ts',
+    suite: 'test/replication/raft/node-failures.test.ts',
     file: 'io/driver/channel-driver.ts',
     find: 'this.#options.ended(reason);',
     replace: '',
@@ -280,7 +280,7 @@ export const hostMutants: readonly Mutant[] = [
   },
   {
     name: 'checkCommand that says no by its result refuses nothing',
-    suite: 'test/replication/log/state-machine.system.test.ts',
+    suite: 'test/replication/log/state-machine.test.ts',
     file: 'replication/log/state-machine.ts',
     find: 'if (returned !== false && !isPromise(returned)) return;',
     replace: 'if (!isPromise(returned)) return;',
@@ -322,7 +322,7 @@ export const hostMutants: readonly Mutant[] = [
   },
   {
     name: 'a client of an older version keeps new logs from their first command',
-    suite: 'test/replication/log/first-command.system.test.ts',
+    suite: 'test/replication/log/first-command.test.ts',
     file: 'replication/log/log-host.ts',
     find: 'connected && members.includes(id) && ',
     replace: 'connected && ',

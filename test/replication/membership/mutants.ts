@@ -92,7 +92,7 @@ export const membershipMutants: readonly Mutant[] = [
   },
   {
     name: 'a member leaves only when it has passed on what all others say',
-    suite: 'test/replication/membership/group.system.test.ts',
+    suite: 'test/replication/membership/group.test.ts',
     file: 'replication/membership/machine.ts',
     find: 'this.#news.finish(now)',
     replace: 'this.#news.hurry(now)',

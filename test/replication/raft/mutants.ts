@@ -446,7 +446,7 @@ export const raftMutants: readonly Mutant[] = [
   },
   {
     name: 'prefers nobody',
-    suite: 'test/replication/raft/priority.system.test.ts',
+    suite: 'test/replication/raft/priority.test.ts',
     file: 'replication/consensus/leader-log/roles.ts',
     find: '(2 - electionPriority + nextRandom',
     replace: '(1 + nextRandom',
@@ -516,7 +516,7 @@ export const raftMutants: readonly Mutant[] = [
   },
   {
     name: 'sends everything again to a member that was away during an election',
-    suite: 'test/replication/raft/node-restart.system.test.ts',
+    suite: 'test/replication/raft/node-restart.test.ts',
     file: 'replication/consensus/leader-log/progress.ts',
     find: "if (peer.flow !== 'probe') peer.nextIndex = peer.matchIndex + 1;",
     replace: 'peer.nextIndex = peer.matchIndex + 1;',
@@ -530,7 +530,7 @@ export const raftMutants: readonly Mutant[] = [
   },
   {
     name: 'replicates what the proposer makes of its memory later',
-    suite: 'test/replication/raft/node-calls.system.test.ts',
+    suite: 'test/replication/raft/node-calls.test.ts',
     file: 'replication/log/proposals.ts',
     find: 'copyBytes(payload)',
     replace: 'payload',

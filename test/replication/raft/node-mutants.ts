@@ -29,7 +29,7 @@ export const nodeMutants: readonly Mutant[] = [
   },
   {
     name: 'a leader that stops takes the proposals of others',
-    suite: 'test/replication/raft/node-handover.system.test.ts',
+    suite: 'test/replication/raft/node-handover.test.ts',
     file: 'replication/consensus/leader-log/node/node.ts',
     find: '  async #proposeHere(command: Uint8Array, options?: CallOptions): Promise<Result> {\n    this.#requireTaking();\n',
     replace: '  async #proposeHere(command: Uint8Array, options?: CallOptions): Promise<Result> {\n',

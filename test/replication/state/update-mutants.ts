@@ -370,7 +370,7 @@ export const updateMutants: readonly Mutant[] = [
   },
   {
     name: 'ignores the probes of forwarded watches',
-    suite: 'test/replication/state/watch-rounds.system.test.ts',
+    suite: 'test/replication/state/watch-rounds.test.ts',
     file: 'replication/state/watches/forwarder.ts',
     find: 'this.#rounds.next(this.#probed);',
     replace: '',

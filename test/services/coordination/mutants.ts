@@ -188,7 +188,7 @@ export const coordinationMutants: readonly Mutant[] = [
   },
   {
     name: 'answers watches on a member that is cut off',
-    suite: 'test/services/coordination/embedded/watches.system.test.ts',
+    suite: 'test/services/coordination/embedded/watches.test.ts',
     file: 'services/coordination/embedded/service.ts',
     find: 'if (leader !== id) throw new NotLeaderError(leader);',
     replace: '',
@@ -314,7 +314,7 @@ export const coordinationMutants: readonly Mutant[] = [
   },
   {
     name: 'the end of a watch makes another one with a prefix of the same length deaf',
-    suite: 'test/services/coordination/embedded/watches.system.test.ts',
+    suite: 'test/services/coordination/embedded/watches.test.ts',
     file: 'services/coordination/embedded/range-index.ts',
     find: 'if (left === 0) this.#lengths',
     replace: 'if (left <= 1) this.#lengths',

@@ -237,7 +237,7 @@ export const primaryBackupMutants: readonly Mutant[] = [
     ],
     ['promotion', 'waits for ever for a backup that has more', ' && !state.hasDeferred', ''],
   ]),
-  ...foundBy('clone.system', [
+  ...foundBy('clone', [
     ['clone-check', 'a clone takes over while the original restarts', 'this.refusal !== null', 'false'],
     ['clone-check', 'members that moved take each other for the original', 'isMarked(before) ?', 'false ?'],
   ]),

@@ -1,12 +1,8 @@
 import type { Mutant } from '../../mutants.js';
 
-const [log, groups, simulation, releases, failover] = [
-  'log',
-  'groups',
-  'simulation',
-  'releases.system',
-  'failover.system',
-].map((name) => `test/services/stream/${name}.test.ts`) as [string, string, string, string, string];
+const [log, groups, simulation, releases, failover] = ['log', 'groups', 'simulation', 'releases', 'failover'].map(
+  (name) => `test/services/stream/${name}.test.ts`,
+) as [string, string, string, string, string];
 
 const bytes = 'test/services/stream/bytes.test.ts';
 

@@ -57,7 +57,7 @@ const bugs: Readonly<Record<string, readonly (readonly [string, string, string, 
   'protobuf/service': [
     ['a name of two services gives no warning', 'protobuf/codec.ts', 'services.length > 1', 'false'],
   ],
-  'repeating.system': [
+  repeating: [
     [
       'a call that is not idempotent is hedged',
       'attempts.ts',
@@ -81,7 +81,7 @@ const bugs: Readonly<Record<string, readonly (readonly [string, string, string, 
     ['a retry may go to the server that failed', 'attempts.ts', '        nodes.note(this.#lease.node);\n', ''],
     ['rounds of all servers have no pause', 'attempts.ts', 'backoffMs: 10,', 'backoffMs: 0,'],
   ],
-  'what-the-caller-got.system': [
+  'what-the-caller-got': [
     [
       'a reply that was dropped counts as sent',
       'endpoint.ts',

@@ -1,8 +1,8 @@
 import type { Mutant } from '../../../mutants.js';
 
 const pods = 'test/replication/state/stateful-set/pods.system.test.ts';
-const volumes = 'test/replication/state/stateful-set/volumes.system.test.ts';
-const clones = 'test/replication/state/stateful-set/clones.system.test.ts';
+const volumes = 'test/replication/state/stateful-set/volumes.test.ts';
+const clones = 'test/replication/state/stateful-set/clones.test.ts';
 const folder = 'replication/state/stateful-set';
 
 /** Bugs by which pods lose writes or their quorum, or begin a second cluster. */
