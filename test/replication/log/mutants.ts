@@ -413,7 +413,7 @@ export const hostMutants: readonly Mutant[] = [
   },
   {
     name: 'a member that joins votes for a log from before it joined',
-    suite: 'test/replication/log/rejoin.system.test.ts',
+    suite: 'test/replication/raft/election.test.ts',
     file: 'replication/consensus/leader-log/candidates.ts',
     find: '  if (isOfThePast(server, message)) return false;\n',
     replace: '',

@@ -626,3 +626,13 @@ it('a server tells its host of a newer term, though neither its role nor the lea
     { type: 'role', role: 'follower', term: 5, leader: null },
   ]);
 });
+
+it.each([
+  [8, false],
+  [9, true],
+])('a member that joined at index 9 votes for a log that ends at %i: %s', (lastLogIndex, isGranted) => {
+  const b = new Server('b');
+  b.append('c', { term: 3, leaderCommit: 9, entries: entries(0, 1) });
+  b.receive('a', { type: 'requestVote', term: 4, lastLogTerm: 3, lastLogIndex, transfer: true });
+  expect(b.state.votedFor).toBe(isGranted ? 'a' : null);
+});

@@ -1,5 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { counter, defineState, map, orderedMap, queue, type AnyState } from '../../../src/entries/state.js';
+import { ChangeLog } from '../../../src/replication/state/change-log.js';
+import { Programs } from '../../../src/replication/state/programs.js';
 import { CALLS, StateCluster } from './cluster.js';
 import { StateLog } from './state-log.js';
 
@@ -37,6 +39,12 @@ it.each([
   expect(() => log.query('change', name, method, argument)).toThrow('no command is under way');
 });
 
+it('nothing may be changed after a command has returned, also before its changes are kept', () => {
+  const changes = new ChangeLog();
+  changes.during(() => changes.requireOpen());
+  expect(() => changes.requireOpen()).toThrow('no command is under way');
+});
+
 describe('a snapshot', () => {
   it.each(['plain', 'ordered', 'line'])('brings back frozen values in the collection %s', async (name) => {
     const log = new StateLog(state);
@@ -69,6 +77,11 @@ it.each([
   await cluster.clock.run(1500);
   const { dropped } = leader.state as unknown as { dropped: () => Promise<void> };
   expect(await cluster.rejection(dropped())).toMatchObject({ code: 'command-unavailable' });
+});
+
+it('a program counts as announced only with the same commands, in any order', () => {
+  const programs = new Programs({ a: ['x', 'y', 'z'] }, false);
+  expect(['zxy', 'xy', 'xyw', 'xyzw'].filter((names) => programs.has('a', [...names]))).toEqual(['zxy']);
 });
 
 describe('a command', () => {

@@ -25,3 +25,23 @@ it('a leader proposes the session limits until the log has both, and reports a f
   expect(report.mock.calls).toEqual([[error]]);
   expect(done).toHaveBeenCalledOnce();
 });
+
+it.each([
+  ['a', 1],
+  ['removed', 0],
+])('the member %s announces its program %i times', async (id, times) => {
+  const time = new VirtualTime();
+  const limits = { maxSessions: 4096, sessionTimeoutMs: 600_000 };
+  const versions = { isAnnounced: false, commands: ['add'] };
+  const propose = vi.fn(async () => (versions.isAnnounced = true));
+  const housekeeping = new Housekeeping({
+    log: { status: () => ({ id, leader: 'b', addresses: { a: null, b: null }, failed: null }) },
+    machine: { sessions: () => ({ limits }), contents: { chain: {} } },
+    versions,
+    clock: time.clock,
+    propose,
+    async done() {},
+  } as never);
+  await time.settled(housekeeping.run());
+  expect(propose).toHaveBeenCalledTimes(times);
+});

@@ -138,6 +138,14 @@ describe('openMember', () => {
     });
   });
 
+  it('opens no port when secret is misspelled', async () => {
+    await expect(openMember({ ...options(), ...{ secert: 'x'.repeat(32) } })).rejects.toMatchObject({
+      code: 'unknown-option',
+      message: expect.stringContaining('did you mean secret?'),
+    });
+    expect(await isFree(ports[0]!)).toBe(true);
+  });
+
   it('warns of an unknown option with the nearest name, by log', async () => {
     const log = vi.fn();
     await using _ = await openMember({ ...options(), log, ...{ timeout: 5 } });

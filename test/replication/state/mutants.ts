@@ -82,7 +82,7 @@ export const stateMutants: readonly Mutant[] = [
   },
   {
     name: 'lets async code change the state later',
-    suite: machine,
+    suite: 'test/replication/state/guards.test.ts',
     file: 'replication/state/change-log.ts',
     find: '      this.#isOpen = false;\n',
     replace: '',
@@ -195,7 +195,7 @@ export const stateMutants: readonly Mutant[] = [
   },
   {
     name: 'sends calls to a member that is being opened, and waits for their whole time',
-    suite: 'test/services/coordination/embedded/restarts.long.test.ts',
+    suite: 'test/replication/sessions/leader-route.test.ts',
     file: 'replication/sessions/leader-route.ts',
     find: 'if (this.#hasMet) return',
     replace: 'if (id !== null) return',
@@ -216,7 +216,7 @@ export const stateMutants: readonly Mutant[] = [
   },
   {
     name: 'lets a removed member announce its program again',
-    suite: replica,
+    suite: 'test/replication/state/housekeeping.test.ts',
     file: 'replication/state/housekeeping.ts',
     find: '|| !Object.hasOwn(addresses, id)) return null;',
     replace: ') return null;',
@@ -239,8 +239,8 @@ export const stateMutants: readonly Mutant[] = [
     name: 'opens a port without a secret when the option is misspelt',
     suite: 'test/replication/state/member.test.ts',
     file: 'base/core/options.ts',
-    find: '.find((name) => !Object.hasOwn(names, name))',
-    replace: '.find(() => false)',
+    find: 'if (missed !== undefined) throw',
+    replace: 'if (false) throw',
   },
   {
     name: 'a command whose answer was lost is sent again in a new session',

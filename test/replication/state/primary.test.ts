@@ -54,6 +54,7 @@ class Pair {
   readonly clock = new VirtualClock(0, 1_700_000_000_000);
   readonly members = [0, 1].map(() => new StateLog(state, { clock: this.clock }));
   readonly proposed: { data: Uint8Array; resolve(answer: Answer): void; reject(reason: unknown): void }[] = [];
+  goesBack = false;
   #primary = this.#newPrimary();
 
   static async start(): Promise<Pair> {
@@ -77,7 +78,7 @@ class Pair {
       report() {},
     };
     const versions = { own: 1, migrationOf: () => null, refusalOfCall: () => null };
-    return new Primary({ ...options, versions, kind: { goesBack: () => false } } as unknown as PrimaryOptions);
+    return new Primary({ ...options, versions, kind: { goesBack: () => this.goesBack } } as unknown as PrimaryOptions);
   }
 
   /** Resolves with the answers, or with the error. */
@@ -240,6 +241,14 @@ describe.each(['the log', 'a snapshot'])('a primary that has its state from %s',
     await pair.run(call('add'));
     pair.expectBoth('lengths', ['longer 2', 'for good 2']);
   });
+});
+
+it('the first call after the log has gone back to calls counts on from the last command', async () => {
+  const pair = await Pair.start();
+  await pair.run(...Array.from({ length: 50 }, () => call('add')));
+  pair.goesBack = true;
+  await pair.run(call('add'));
+  for (const member of pair.members) expect((member.call('stamp') as number[])[0]).toBeGreaterThan(50);
 });
 
 it('a follower that is restored from a snapshot takes the next update of the same primary', async () => {

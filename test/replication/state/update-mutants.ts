@@ -48,7 +48,7 @@ export const updateMutants: readonly Mutant[] = [
   },
   {
     name: 'keeps what it ran ahead when another primary begins',
-    suite: updates,
+    suite: 'test/replication/state/primary.test.ts',
     file: 'replication/state/updates/speculation.ts',
     find: '    this.hide();\n    const from',
     replace: '    const from',
@@ -125,7 +125,7 @@ export const updateMutants: readonly Mutant[] = [
   },
   {
     name: 'runs slow commands on the leader again',
-    suite: updates,
+    suite: 'test/replication/state/dispatcher.test.ts',
     file: 'replication/state/updates/dispatcher.ts',
     find: 'if (able.includes(peers.id) && !isSlow) return null;',
     replace: 'if (able.includes(peers.id)) return null;',
@@ -181,7 +181,7 @@ export const updateMutants: readonly Mutant[] = [
   },
   {
     name: 'numbers commands anew when the log goes back to calls',
-    suite: changeover,
+    suite: 'test/replication/state/primary.test.ts',
     file: 'replication/state/updates/update-log.ts',
     find: 'contents.programs.beginBatches();',
     replace: '',
@@ -328,7 +328,7 @@ export const updateMutants: readonly Mutant[] = [
   },
   {
     name: 'waits on a member that is silent',
-    suite: watch,
+    suite: 'test/replication/state/watches.test.ts',
     file: 'replication/state/watches/watches.ts',
     find: 'if (!isWell && place === this.#place) this.#leave();',
     replace: '',

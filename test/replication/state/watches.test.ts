@@ -1,5 +1,6 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { QuorateError } from '../../../src/entries/core.js';
+import { unlessAborted } from '../../../src/base/waiting/index.js';
+import { QuorateError, TimeoutError } from '../../../src/entries/core.js';
 import { counter, defineState } from '../../../src/entries/state.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { Watches } from '../../../src/replication/state/watches/watches.js';
@@ -8,7 +9,10 @@ import { Watches } from '../../../src/replication/state/watches/watches.js';
 function open() {
   const clock = new VirtualClock();
   let value = 0;
-  const ask = vi.fn(async () => ({ digest: String(++value), result: { value } }));
+  const ask = vi.fn(async (_body: unknown, _options: { signal?: AbortSignal | undefined }) => ({
+    digest: String(++value),
+    result: { value },
+  }));
   const watches = new Watches({
     definition: defineState({ sum: counter() }, {}, { sum: ({ sum }) => sum.value }),
     clock,
@@ -58,4 +62,16 @@ it('the member is probed until the last watch ends', async () => {
     probes.push(ask.mock.calls.length);
   }
   expect(probes).toEqual([1, 1, 0]);
+});
+
+it('a watch asks again when its member does not answer a probe', async () => {
+  const { clock, ask, watches } = open();
+  const watch = watches.open('sum');
+  await watch.next();
+  ask.mockImplementationOnce((_, { signal }) => unlessAborted(new Promise<never>(() => {}), signal));
+  ask.mockRejectedValueOnce(new TimeoutError('the probe', 1));
+  const next = vi.fn();
+  void watch.next().then(next);
+  await clock.run(5000);
+  expect(next).toHaveBeenCalledWith({ done: false, value: 2 });
 });
