@@ -160,8 +160,17 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
     this.cluster = new ClientCluster(this.#members, clockOf(requests));
     if (!(requests instanceof ChannelRequests)) return;
     requests.calledCluster = this.cluster;
-    requests.onPeerUp.add((id) => this.#members.has(id) && this.#tellNews());
+    requests.onPeerUp.add((id) => this.#members.has(id) && this.#connected(id));
     if (options.leader === undefined) this.#search = this.#openSearch(requests);
+  }
+
+  /** A member that connects again may have restarted, and not listen yet. So it is met again before the next call. */
+  #connected(id: NodeId): void {
+    if (id === this.#leader && this.#hasMet) {
+      this.#meeting = null;
+      this.#hasMet = false;
+    }
+    this.#tellNews();
   }
 
   #openSearch(requests: ChannelRequests): LeaderSearch {

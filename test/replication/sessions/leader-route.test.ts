@@ -103,6 +103,20 @@ describe('LeaderRoute', () => {
     expect(route.leader).toBe('b');
   });
 
+  it('sends no call to a member that has restarted since the last call, and does not answer yet', async () => {
+    const clock = new VirtualClock();
+    const network = new MemoryNetwork({ clock });
+    const [member, transport] = [network.transport('a'), network.transport('client')];
+    openRequests(member.channel('clients'), { clock }).serve(() => ({}));
+    const requests = openRequests(transport.channel('clients'), { clock });
+    const route = new LeaderRoute({ transport, requests, members: ['a', 'b'] });
+    await settled(clock, route.ask('first'));
+    await member.close();
+    network.transport('a');
+    await clock.run(10);
+    await expect(settled(clock, route.ask('second'))).rejects.toMatchObject({ code: 'unreachable', outcome: 'failed' });
+  });
+
   it('goes on with another member when nobody leads', async () => {
     const { clock, route } = start(() => null, { a: null, b: null });
     await expect(settled(clock, route.propose(new Uint8Array(1)))).rejects.toThrow();

@@ -181,3 +181,10 @@ describe('two full pages and one more entry', () => {
     expect(pages.snapshot().map(({ keys }) => keys.at(-1))).toEqual([255, 600]);
   });
 });
+
+it('looks a tuple up again after its owner has changed it', () => {
+  const pages = new SortedPages<readonly number[], number>();
+  for (const part of [1, 2, 3]) pages.set([part], part);
+  const tuple = [0];
+  expect([3, 1, 2].map((part) => pages.get(tuple.fill(part)))).toEqual([3, 1, 2]);
+});

@@ -251,7 +251,7 @@ export const updateMutants: readonly Mutant[] = [
   },
   {
     name: 'lets the entries of one command expire apart',
-    suite: 'test/replication/state/agenda.system.test.ts',
+    suite: 'test/replication/state/primary.test.ts',
     file: 'replication/state/updates/epoch.ts',
     find: 'count >= STEP_ENTRIES && command !== last',
     replace: 'count >= STEP_ENTRIES',
@@ -272,7 +272,7 @@ export const updateMutants: readonly Mutant[] = [
   },
   {
     name: 'believes a jump of the clock at once',
-    suite: time,
+    suite: 'test/base/clock/steady.test.ts',
     file: 'base/clock/steady.ts',
     find: 'const LASTING_MS = 5000;',
     replace: 'const LASTING_MS = 0;',
@@ -335,7 +335,7 @@ export const updateMutants: readonly Mutant[] = [
   },
   {
     name: 'takes a tuple that was changed for the last one',
-    suite: tuples,
+    suite: 'test/replication/state/sorted-pages.system.test.ts',
     file: 'replication/state/collections/sorted-pages.ts',
     find: 'isTuple(key) ? null : key;',
     replace: 'key;',
