@@ -17,17 +17,20 @@ it('no time stays no time, however often it doubles', () => {
   expect(doubled(0, 10_000, 500)).toBe(0);
 });
 
-describe('retryTemporary', () => {
-  it('pauses longer after each failure, until an attempt succeeds', async () => {
-    const clock = new VirtualClock();
-    const times: number[] = [];
-    const attempt = (): Promise<string> =>
-      times.push(clock.now()) < 4 ? Promise.reject(temporary) : Promise.resolve('ok');
-    const result = retryTemporary({ ...pauses, clock, random: () => 1 }, attempt);
-    await clock.run(1000);
-    expect([await result, times]).toEqual(['ok', [0, 100, 300, 700]]);
-  });
+it.each([
+  ['retryTemporary', retryTemporary],
+  ['retryForever', retryForever],
+])('%s pauses longer after each failure, until an attempt succeeds', async (_, retry) => {
+  const clock = new VirtualClock();
+  const times: number[] = [];
+  const attempt = (): Promise<string> =>
+    times.push(clock.now()) < 5 ? Promise.reject(temporary) : Promise.resolve('ok');
+  const result = retry({ ...pauses, clock, random: () => 1 }, attempt, () => true);
+  await clock.run(2000);
+  expect([await result, times]).toEqual(['ok', [0, 100, 300, 700, 1200]]);
+});
 
+describe('retryTemporary', () => {
   it.each([final, new TypeError('a bug')])('does not repeat after %s', async (error) => {
     await expect(retryTemporary({ ...pauses, clock: new VirtualClock() }, () => Promise.reject(error))).rejects.toBe(
       error,

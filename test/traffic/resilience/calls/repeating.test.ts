@@ -25,7 +25,7 @@ const RUNNERS = {
     for (const target of targets) balancer.add(target);
     return retrying(balancer, task, rules);
   },
-} satisfies Record<string, (task: () => Promise<never>, rules: RetryOptions) => Promise<unknown>>;
+} satisfies Record<string, (task: () => Promise<unknown>, rules: RetryOptions) => Promise<unknown>>;
 
 async function attempts(runner: keyof typeof RUNNERS, error: Error, rules: RetryOptions): Promise<number> {
   const task = vi.fn(() => Promise.reject(error));
@@ -40,6 +40,20 @@ describe.each(['Retry', 'Failover'] as const)('an idempotent %s', (runner) => {
 
   it.each([400, 413, 414, 415, 422])('stops at a thrown %d, which refuses the input', async (status) => {
     expect(await attempts(runner, thrown(status), { idempotent: true })).toBe(1);
+  });
+});
+
+describe.each(['Retry', 'Failover'] as const)('%s after a 504, thrown or returned', (runner) => {
+  it.each<[string, RetryOptions, number]>([
+    ['does not repeat by default', {}, 1],
+    ['does not repeat if wasNotDone is false', { wasNotDone: () => false }, 1],
+    ['repeats if wasNotDone is true', { wasNotDone: () => true }, 3],
+    ['repeats an idempotent call', { idempotent: true }, 3],
+  ])('%s', async (_, rules, expected) => {
+    const task = vi.fn(() => Promise.resolve(new Response(null, { status: 504 })));
+    expect(await RUNNERS[runner](task, rules)).toHaveProperty('status', 504);
+    expect(task).toHaveBeenCalledTimes(expected);
+    expect(await attempts(runner, thrown(504), rules)).toBe(expected);
   });
 });
 

@@ -1,0 +1,31 @@
+import { describe, expect, it } from 'vitest';
+import { ClosedError, TimeoutError } from '../../../../src/entries/core.js';
+import { ConformanceError, rejects, throws } from '../../../../src/tools/testing/conformance/case.js';
+
+const closed = new ClosedError('the journal');
+const throwing = (error: Error) => (): never => {
+  throw error;
+};
+
+describe.each<[string, (call: () => unknown) => Promise<void>]>([
+  ['a thrown code', (call) => Promise.resolve().then(() => throws('append', 'closed', call))],
+  ['a rejection with a code', (call) => rejects('append', 'closed', () => Promise.resolve().then(call))],
+  ['a rejection with a given error', (call) => rejects('append', closed, () => Promise.resolve().then(call))],
+])('a case that expects %s', (_, check) => {
+  it('passes for that error', async () => {
+    await expect(check(throwing(closed))).resolves.toBeUndefined();
+  });
+
+  it.each([
+    ['another code', throwing(new TimeoutError('append', 1))],
+    ['a plain error with the same code', throwing(Object.assign(new Error(closed.message), { code: 'closed' }))],
+    ['an error that is returned', () => closed],
+  ])('fails for %s', async (_, call) => {
+    await expect(check(call)).rejects.toBeInstanceOf(ConformanceError);
+  });
+});
+
+it('a case that expects a given error fails for a copy of it', async () => {
+  const copy = new ClosedError('the journal');
+  await expect(rejects('append', closed, () => Promise.reject(copy))).rejects.toBeInstanceOf(ConformanceError);
+});
