@@ -4,6 +4,15 @@ import { NotLeaderError } from '../../../src/entries/raft.js';
 import { line, many, startCluster, write } from './node-cluster.js';
 
 describe('a proposal', () => {
+  const PLACES = ['the leader', 'a follower that forwards'];
+
+  async function startAt(where: string) {
+    const cluster = await startCluster({ forwardProposals: true });
+    const { id } = await cluster.leader();
+    const { node, notebook } = cluster.get(where === 'the leader' ? id : cluster.others(id)[0]!);
+    return { cluster, node, notebook };
+  }
+
   it('resolves with the result of the state machine', async () => {
     const cluster = await startCluster();
     const leader = await cluster.leader();
@@ -28,10 +37,8 @@ describe('a proposal', () => {
     expect(notebook.batches).toEqual([['1', '2', '3']]);
   });
 
-  it.each(['the leader', 'a follower that forwards'])('may be changed once it was made at %s', async (where) => {
-    const cluster = await startCluster({ forwardProposals: true });
-    const { id } = await cluster.leader();
-    const { node } = cluster.get(where === 'the leader' ? id : cluster.others(id)[0]!);
+  it.each(PLACES)('may be changed once it was made at %s', async (where) => {
+    const { cluster, node } = await startAt(where);
     const command = line('one');
     const result = node.propose(command);
     command.fill(0);
@@ -125,21 +132,20 @@ describe('a proposal', () => {
     expect(cluster.clock.now() - start).toBeLessThanOrEqual(301);
   });
 
-  it('is given up by its signal, and may happen all the same', async () => {
-    const cluster = await startCluster();
-    const { node, notebook } = await cluster.leader();
+  it.each(PLACES)('at %s is given up by its signal, and may happen all the same', async (where) => {
+    const { cluster, node, notebook } = await startAt(where);
     const controller = new AbortController();
     const proposal = node.propose(line('x'), { signal: controller.signal });
     controller.abort(new Error('enough'));
-    await expect(proposal).rejects.toThrow('enough');
+    expect(await cluster.failure(proposal)).toBe(controller.signal.reason);
     await cluster.run(20);
     expect(notebook.lines).toEqual(['x']);
   });
 
-  it('whose signal has aborted is not made', async () => {
-    const cluster = await startCluster();
-    const { node, notebook } = await cluster.leader();
-    await expect(node.propose(line('x'), { signal: AbortSignal.abort(new Error('no')) })).rejects.toThrow('no');
+  it.each(PLACES)('whose signal has aborted is not made at %s', async (where) => {
+    const { cluster, node, notebook } = await startAt(where);
+    const signal = AbortSignal.abort(new Error('no'));
+    expect(await cluster.failure(node.propose(line('x'), { signal }))).toBe(signal.reason);
     await cluster.run(20);
     expect(notebook.lines).toEqual([]);
   });

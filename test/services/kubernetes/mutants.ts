@@ -1,6 +1,6 @@
 import type { Mutant } from '../../mutants.js';
 
-const [protocol, mutex, election] = ['protocol.system', 'mutex', 'election'].map(
+const [protocol, mutex, election] = ['protocol', 'mutex', 'election'].map(
   (name) => `test/services/kubernetes/${name}.test.ts`,
 ) as [string, string, string, string];
 

@@ -1,9 +1,11 @@
 import { hostname } from 'node:os';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import { messagePackCodec } from '../../../src/entries/codec.js';
+import { QuorateError } from '../../../src/entries/core.js';
 import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import { CommitNode, CommitOperator } from '../../../src/entries/transaction/commit.js';
 import { openTcpTransport, type TcpTransport } from '../../../src/entries/transport/tcp.js';
+import { MAX_SHOWN } from '../../../src/services/transaction/commit/operator.js';
 import { runCommand } from '../../../src/tools/cli/run.js';
 
 let transport: TcpTransport;
@@ -80,6 +82,23 @@ it('ends a transaction by hand at each node where it is in doubt', async () => {
   const nodes = ['--cluster', 'orders', '--node', `a=${a.address!}`, '--node', `b=${b.address!}`];
   await quorate('commit', 'order-1', ...nodes, '--reason', 'test');
   expect(told).toEqual(['commit order-1', 'commit order-1']);
+});
+
+it.each([
+  ['the real decision has arrived at one', 'not-in-doubt', 'order-1'],
+  ['one does not answer', 'timeout', 'order-1'],
+  ['one does not answer whose report was too long to list it', 'timeout', 'unlisted'],
+] as const)('ends a transaction at no further node when %s', async (why, failure, id) => {
+  const inDoubt = Array.from({ length: MAX_SHOWN }, (_, i) => `order-${i}`);
+  const report = vi.spyOn(CommitOperator.prototype, 'report').mockResolvedValue({ inDoubt } as never);
+  const settle = vi.spyOn(CommitOperator.prototype, 'settle').mockResolvedValue(undefined);
+  onTestFinished(() => [report, settle].forEach((spy) => spy.mockRestore()));
+  settle.mockResolvedValueOnce(undefined).mockRejectedValueOnce(new QuorateError(failure, why));
+  const nodes = ['a', 'b', 'c'].flatMap((node) => ['--node', `${node}=${transport.address!}`]);
+  const { code, out, error } = await quorate('abort', id, '--cluster', 'orders', ...nodes, '--reason', 'test');
+  expect(settle.mock.calls.map(([node]) => node)).toEqual(['a', 'b']);
+  expect({ code, out }).toEqual({ code: 1, out: `${id} is aborted by hand at a\n` });
+  expect(error).toContain(why);
 });
 
 it('has exit code 1 when one of the nodes gives no report', async () => {

@@ -133,11 +133,15 @@ it('changes the weights of a balancer, adds servers and removes them', async () 
   await command(inspection, 'servers/set-weight', { server: 'a', weight: 0 });
   await command(inspection, 'servers/add-server', { server: 'c' });
   await command(inspection, 'servers/add-server', { server: 'd', weight: 3 });
+  await command(inspection, 'servers/add-server', { server: 'e', weight: 0 });
+  await command(inspection, 'servers/add-server', { server: 'f', weight: 0.5 });
   await command(inspection, 'servers/remove-server', { server: 'b' });
   expect((await statusOf(inspection, 'servers')).status).toEqual([
     { node: 'a', weight: 0, available: true },
     { node: 'c', weight: 1, available: true },
     { node: 'd', weight: 3, available: true },
+    { node: 'e', weight: 0, available: true },
+    { node: 'f', weight: 0.5, available: true },
   ]);
 });
 

@@ -207,11 +207,11 @@ describe('an answer', () => {
 });
 
 describe('over HTTP/2', () => {
-  async function post(handler: FetchHandler) {
+  async function post(handler: FetchHandler, options: { signal?: AbortSignal } = {}) {
     const server = createHttp2Server(fetchListener(handler, { onError: () => {} }));
     const session = connect(`http://127.0.0.1:${await listen(server)}`).on('error', () => {});
     onTestFinished(() => session.destroy());
-    return session.request({ ':method': 'POST', ':path': '/a?b', ':authority': 'shop' });
+    return session.request({ ':method': 'POST', ':path': '/a?b', ':authority': 'shop' }, options);
   }
 
   it('a request is served, without the fields that HTTP/2 forbids', async () => {
@@ -246,14 +246,21 @@ describe('over HTTP/2', () => {
     expect(await answer).toContain('NGHTTP2_INTERNAL_ERROR');
   });
 
-  it('a body that the client gives up is not taken for a whole one', async () => {
-    const began = deferred<Request>();
-    const stream = await post((request) => (began.resolve(request), new Promise(() => {})));
-    stream.on('error', () => {}).write('half');
-    const body = (await began.promise).text();
-    stream.destroy(new Error('given up'));
-    await expect(body).rejects.toThrow('the client left');
-  });
+  it.each(['an error', 'no error', 'its signal', 'its session'])(
+    'a body that the client gives up with %s is not taken for a whole one',
+    async (how) => {
+      const [began, caller] = [deferred<Request>(), new AbortController()];
+      const stream = await post((request) => (began.resolve(request), new Promise(() => {})), {
+        signal: caller.signal,
+      });
+      stream.on('error', () => {}).write('half');
+      const body = (await began.promise).text();
+      if (how === 'its signal') caller.abort();
+      else if (how === 'its session') stream.session!.destroy();
+      else stream.destroy(how === 'an error' ? new Error('given up') : undefined);
+      await expect(body).rejects.toThrow('the client left');
+    },
+  );
 });
 
 it('passes OPTIONS for a path to the handler', async () => {
