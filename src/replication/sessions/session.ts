@@ -444,7 +444,8 @@ class ClientSession<Result> implements Session<Result> {
   /** One attempt each time: the next one is the repetition. */
   async #keepAlive(): Promise<void> {
     const { clock } = this.#options.rules;
-    if (clock.now() - this.#idleSince < this.#keepAliveMs) return this.#armKeepAlive();
+    // The same sum as the timer has: a difference rounds otherwise, and a virtual clock would then never move on.
+    if (clock.now() < this.#idleSince + this.#keepAliveMs) return this.#armKeepAlive();
     this.#idleSince = clock.now();
     this.#armKeepAlive();
     const session = this.number;

@@ -58,3 +58,17 @@ it('a late refusal of a keep-alive does not end the reopened session', async () 
   await time.clock.run(50);
   expect([session.number, session.status().expired]).toEqual([2, false]);
 });
+
+it.each([2768.1, 2768.2, 130_843.26160481312])(
+  'a keep-alive is sent when its timer fires, also if times are rounded: %d',
+  async (startMs) => {
+    const { time, session, propose } = await start();
+    await time.clock.run(startMs);
+    await session.propose(command);
+    const after = time.clock.after.bind(time.clock);
+    vi.spyOn(time.clock, 'after').mockImplementation((ms, callback) => after(ms || Infinity, callback)); // ends a busy loop
+    propose.mockClear();
+    await time.clock.run(DEFAULT_LIMITS.sessionTimeoutMs / 20);
+    expect(propose).toHaveBeenCalledOnce();
+  },
+);
