@@ -59,7 +59,7 @@ it('a late refusal of a keep-alive does not end the reopened session', async () 
   expect([session.number, session.status().expired]).toEqual([2, false]);
 });
 
-it.each([2768.1, 2768.2, 130_843.26160481312])(
+it.each([100_000.1, 100_000.6, 100_001.1])(
   'a keep-alive is sent when its timer fires, also if times are rounded: %d',
   async (startMs) => {
     const { time, session, propose } = await start();
