@@ -99,7 +99,7 @@ export const jobsMutants: readonly Mutant[] = [
   },
   {
     name: 'a handler goes on when its lease is over',
-    suite: simulation,
+    suite: 'test/services/jobs/worker.test.ts',
     file: 'services/jobs/leases.ts',
     find: 'expire: (run) => void this.#expire(run),',
     replace: 'expire: () => {},',

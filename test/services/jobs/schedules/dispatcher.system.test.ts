@@ -19,11 +19,12 @@ async function crowded(count: number) {
 
 describe('a schedule of the workers', () => {
   it('runs once for each slot while any worker is left, with one write', async () => {
-    const { clock, replica, slots, changes, errors } = world(inMemory);
+    const { clock, replica, slots, changes, errors, slowDown } = world(inMemory);
     const workers = [1, 2, 3].map(() => replica().work(() => {}));
     await clock.run(100);
     await replica().schedule('s', EACH_SECOND);
-    await clock.run(900);
+    slowDown();
+    await clock.run(905);
     expect(slots).toEqual([SECOND]);
     await clock.run(500);
     changes.mockClear();

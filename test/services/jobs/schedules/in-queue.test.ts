@@ -33,9 +33,10 @@ describe('slots', () => {
   });
 
   it('lets one replica write, and the others take over', async () => {
-    const { clock, replica, changes, slots } = world();
+    const { clock, replica, changes, slots, slowDown } = world();
     const queues = Array.from({ length: 5 }, () => replica());
     for (const queue of queues) await queue.schedule('s', { everyMs: SECOND });
+    slowDown();
     await clock.run(1500);
     changes.mockClear();
     await clock.run(5000);

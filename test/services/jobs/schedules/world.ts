@@ -1,4 +1,5 @@
 import { vi } from 'vitest';
+import { pauseInBackground } from '../../../../src/base/waiting/index.js';
 import { seededRandom, type Clock, type QuorateError } from '../../../../src/entries/core.js';
 import { Jobs, type JobEngine, type QueueOptions } from '../../../../src/entries/jobs.js';
 import { VirtualClock } from '../../../../src/entries/testing.js';
@@ -15,11 +16,13 @@ export function world(engineOf = (clock: Clock): JobEngine => new ModelEngine(cl
     ...more,
   });
   let offset = 0;
+  let writeMs = 0;
   const engine = engineOf(like({ wall: () => clock.wall() + offset })) as Required<JobEngine>;
   engine.close = async () => {};
   const [errors, warnings, slots] = [[] as QuorateError[], [] as string[], [] as number[]];
   const change = engine.changeSchedule.bind(engine);
   const changes = vi.spyOn(engine, 'changeSchedule').mockImplementation(async (queue, given) => {
+    if (writeMs > 0) await pauseInBackground(clock, writeMs);
     const isStored = await change(queue, given);
     if (isStored) slots.push(...given.jobs.map(({ meta }) => JSON.parse(meta).slot - START));
     return isStored;
@@ -38,6 +41,8 @@ export function world(engineOf = (clock: Clock): JobEngine => new ModelEngine(cl
   return {
     ...{ clock, engine, changes, errors, warnings, slots, replica },
     jump: (ms: number) => void (offset += ms),
+    /** From now on writes take time, so that replicas race for a slot. */
+    slowDown: () => void (writeMs = 5),
     codes: () => [...new Set(errors.map(({ code }) => code))],
     info: async () => (await replica().schedules())[0]!,
     text: async () => (await engine.schedules('q', 's')).schedules[0]!.text,

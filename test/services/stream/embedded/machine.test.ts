@@ -1,6 +1,7 @@
 import { Readable } from 'node:stream';
 import { describe, expect, it, vi } from 'vitest';
 import { Disk } from '../../../../src/services/stream/embedded/disk.js';
+import { StreamsMachine } from '../../../../src/services/stream/embedded/machine.js';
 import { encodeStored } from '../../../../src/services/stream/embedded/protocol.js';
 import { MAX_STREAMS } from '../../../../src/services/stream/engine.js';
 import { collect } from '../world.js';
@@ -126,4 +127,43 @@ it('takes its note of the last sync back when it starts from an older snapshot',
   await new Disk(files).sync(9);
   await machine.restore(Readable.from(chunks));
   expect(await new Disk(files).synced()).toBe(2);
+});
+
+it('keeps a file that is dropped during a snapshot until the next one is stored', async () => {
+  const { machine, engine, info, files, append } = await bareMember();
+  await append(0);
+  await collect(machine.snapshot());
+  await engine.delete(info);
+  await machine.snapshotStored();
+  expect((await files.list()).has(FILE)).toBe(true);
+  await collect(machine.snapshot());
+  await machine.snapshotStored();
+  expect((await files.list()).has(FILE)).toBe(false);
+});
+
+it('erases the keys that were erased while it was away, also when it lacks no record', async () => {
+  const [ahead, behind] = [await bareMember({ versioned: true }), await bareMember({ versioned: true })];
+  const text = async () => new TextDecoder().decode(await behind.files.read(FILE, 0, Infinity));
+  for (const { append } of [ahead, behind]) await append(0, 'k', '"secret"');
+  await collect(behind.machine.snapshot());
+  expect(await text()).toContain('secret');
+  await ahead.engine.erase(ahead.info, 0, 'k');
+  behind.machine.start();
+  await behind.machine.restore(Readable.from(ahead.machine.snapshot()));
+  expect(await text()).not.toContain('secret');
+});
+
+it('fetches a file again at a start, if it has its size but was not synced', async () => {
+  const [other, { machine, files, sources, append }] = [await bareMember(), await bareMember()];
+  await Promise.all([other.append(0), append(0)]);
+  const chunks = await collect(machine.snapshot());
+  const bytes = (await files.read(FILE, 0, Infinity)).slice();
+  await files.write(FILE, 0, new Uint8Array(bytes.length));
+  await new Disk(files).sync(0);
+  sources.ask.mockImplementation((_, request) => other.machine.piece(request));
+  const restarted = new StreamsMachine({ restore() {} } as never, files, sources);
+  await restarted.restore(Readable.from(chunks));
+  restarted.start();
+  await restarted.settling;
+  expect(await files.read(FILE, 0, Infinity)).toEqual(bytes);
 });
