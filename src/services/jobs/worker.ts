@@ -230,11 +230,11 @@ export class Worker implements AsyncDisposable {
     return Math.min(free + this.#stuck.size, MAX_BATCH);
   }
 
-  /** The limits for a claim. The engine counts every job with a lease, so exempt runs are added to its limit. */
+  /** The limits for a claim. The engine counts every job with a lease, so exempt runs that still have one are added. */
   #limits(): JobLimits {
     const { limits } = this.#rules;
     if (limits.concurrency === undefined) return limits;
-    const exempt = [...this.#stuck].filter((run) => this.#exempt.has(run));
+    const exempt = [...this.#stuck].filter((run) => this.#exempt.has(run) && !run.released.aborted);
     return { ...limits, concurrency: limits.concurrency + exempt.length };
   }
 

@@ -98,6 +98,13 @@ export const jobsMutants: readonly Mutant[] = [
     replace: '() => {}',
   },
   {
+    name: 'a stuck run that has lost its job raises the limit of the queue',
+    suite: 'test/services/jobs/runs.test.ts',
+    file: 'services/jobs/worker.ts',
+    find: ' && !run.released.aborted',
+    replace: '',
+  },
+  {
     name: 'a handler goes on when its lease is over',
     suite: 'test/services/jobs/worker.test.ts',
     file: 'services/jobs/leases.ts',

@@ -138,6 +138,25 @@ describe('a stuck handler', () => {
     expect(starts).toEqual(['a 0', 'x 3200', 'y 3300', 'z 3400']);
   });
 
+  it('with a key does not raise the limit of the queue once it has lost its job', async () => {
+    const world = new FullWorld();
+    const clock = freezable(world.clock);
+    const starts: string[] = [];
+    // Without notices, it learns of the loss only from the renewal just before its claim.
+    const queue = world
+      .open({ watchControl: () => () => {} }, { clock })
+      .queue('q', { timeoutMs: 200, limits: { concurrency: 1 } });
+    await queue.addMany(OF_ONE_KEY);
+    await queue.add(1, { id: 'x', delayMs: 3500 });
+    queue.work(({ id }) => (starts.push(id), never()), { ttlMs: 600, concurrency: 3 });
+    await world.run(3000, 100);
+    clock.freeze(1050);
+    await world.run(1000, 100);
+    await world.engine.remove('q', ['a']);
+    await world.run(100);
+    expect(starts).toEqual(['a', 'x']);
+  });
+
   it('without a key counts toward the limit of the queue for one lease', async () => {
     const world = new FullWorld();
     const queue = world.open().queue('q', { timeoutMs: 100, maxAttempts: 1, limits: { concurrency: 1 } });

@@ -292,7 +292,7 @@ export const resilienceMutants: readonly Mutant[] = [
   },
   {
     name: 'requests that hang use up the pool',
-    suite: 'test/traffic/resilience/fleet/shared-rate-limiter.test.ts',
+    suite: 'test/traffic/resilience/fleet/joined-requests.test.ts',
     file: 'traffic/resilience/fleet/joined-requests.ts',
     find: '        if (store.isPooled) this.#hanging.add(batch);\n',
     replace: '',

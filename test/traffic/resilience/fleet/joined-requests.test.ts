@@ -105,3 +105,9 @@ it('at most 10,000 charges wait behind the request that a pool has', async () =>
   await Promise.all([asked, clock.run(100)]);
   expect(await oneMore).toMatchObject({ code: 'overloaded' });
 });
+
+it('each further request that hangs in a pool doubles the pause before the next', async () => {
+  const { clock, batches, ask } = setUp(true);
+  for (let i = 0; i < 60; i++) await Promise.all([ask('a'), clock.run(100)]);
+  expect(batches).toHaveLength(5); // with pauses of 300, 600, 1200 and 2400 ms
+});
