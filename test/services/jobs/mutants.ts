@@ -1,8 +1,10 @@
 import type { Mutant } from '../../mutants.js';
 
-const [adding, queue, worker, simulation] = ['adding', 'queue', 'worker', 'simulation'].map(
-  (name) => `test/services/jobs/${name}.test.ts`,
-) as [string, string, string, string];
+const [adding, queue, worker] = ['adding', 'queue', 'worker'].map((name) => `test/services/jobs/${name}.test.ts`) as [
+  string,
+  string,
+  string,
+];
 
 /** Bugs of queues and workers, above any engine. */
 export const jobsMutants: readonly Mutant[] = [
