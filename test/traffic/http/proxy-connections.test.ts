@@ -103,7 +103,8 @@ describe('a kept connection', () => {
 
   it('is closed when its server sends something unasked', async () => {
     let kept!: Socket;
-    const server = await SmallServer.http(({ socket }, response) => ((kept = socket), response.end()));
+    // An HTTP server would close the idle connection by itself.
+    const server = await SmallServer.tcp((socket) => (kept = socket).on('data', () => socket.write(EMPTY)));
     await (await ProxyBench.start([server], { clock: new VirtualClock() })).ask();
     kept.write('HTTP/1.1 200 OK\r\n');
     await server.idle();
