@@ -207,7 +207,7 @@ export const supervisorMutants: readonly Mutant[] = [
   },
   {
     name: 'a host that has not yet followed a change counts as ready with it',
-    suite: 'test/tools/supervisor/changes.',
+    suite: 'test/tools/supervisor/fleet-view.test.ts',
     file: 'tools/supervisor/fleet/view.ts',
     find: ' && !isBehind',
     replace: '',
