@@ -164,7 +164,7 @@ export class AtBranches {
     const refusal = await this.#undo(context, 'backward');
     if (refusal === null) return;
     if (refusal.code === 'undo-refused') {
-      for (const approach of ['forward', 'unguarded'] as const)
+      for (const approach of ['forward', 'unguarded', 'in-place'] as const)
         if ((await this.#undo(context, approach)) === null) return;
     }
     if (obstacle === null) throw refusal;

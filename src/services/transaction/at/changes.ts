@@ -106,8 +106,25 @@ export function repairsOf(table: TrackedTable, changes: readonly Change[]): Rest
   ];
 }
 
+/** Joins each delete and the next insert of its key into one update. It has the number of the delete, and the place of the insert. */
+export function joinReplacements(changes: readonly Change[]): Change[] {
+  const joined = new Set<Change>();
+  const lastOfRow = new Map<string, Change>();
+  for (const change of changes) {
+    const row = change.table.text + (change.new ?? change.old)!.key;
+    const last = lastOfRow.get(row);
+    lastOfRow.set(row, change);
+    if (change.old === null && last?.new === null) {
+      joined.delete(last);
+      joined.add({ ...last, new: change.new });
+    } else joined.add(change);
+  }
+  return [...joined];
+}
+
 /** The statement that takes one change back. */
 export function inverseOf({ table, seq, old, new: written }: Change): Restore {
   if (written === null) return { table, kind: 'insert', at: 'old', seqs: [seq] };
+  if (written.seq !== seq) return { table, kind: 'update', at: 'old', seqs: [seq] }; // a joined replacement
   return { table, kind: old === null ? 'delete' : 'update', at: 'new', seqs: [seq] };
 }

@@ -2,7 +2,7 @@ import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/
 import { faultOf, fullReasonOf } from '../../../io/sql/errors.js';
 import type { Query } from '../../../io/sql/query.js';
 import { nameOf, type BranchNames } from '../finish.js';
-import { changedByOthers, inverseOf, readChanges, repairsOf, type Change } from './changes.js';
+import { changedByOthers, inverseOf, joinReplacements, readChanges, repairsOf, type Change } from './changes.js';
 import {
   isTrue,
   read,
@@ -21,9 +21,10 @@ import { onlyHinders } from './user-triggers.js';
 
 /**
  * How an undo begins. `backward`: it takes each change back, the last one first. `forward`: the first one first, which suits some triggers.
- * `unguarded`: as `backward`, without the user's triggers that can only hinder it.
+ * `unguarded`: as `backward`, without the user's triggers that can only hinder it. `in-place`: as `backward`, but it updates a row that
+ * was deleted and inserted again, as by REPLACE, since a foreign key may forbid deleting it.
  */
-export type Approach = 'backward' | 'forward' | 'unguarded';
+export type Approach = 'backward' | 'forward' | 'unguarded' | 'in-place';
 
 /** How often the changes are gone through, and how often what the user's triggers made of that is repaired. */
 const [MAX_PASSES, MAX_ROUNDS] = [3, 8];
@@ -73,7 +74,8 @@ export class Undo {
     await check?.(tables);
     const changes = tables.flat().sort((one, other) => Number(one.seq) - Number(other.seq));
     this.#last = Number(changes.at(-1)?.seq);
-    await this.#replay(this.#approach === 'forward' ? changes : changes.reverse());
+    const steps = this.#approach === 'in-place' ? joinReplacements(changes) : changes;
+    await this.#replay(this.#approach === 'forward' ? steps : steps.reverse());
     await this.#repair();
     if (this.#dialect.checkDeferred.length > 0) {
       await runAll(this.#query, this.#dialect.checkDeferred);
@@ -171,7 +173,8 @@ export class Undo {
   }
 
   /** Whether the row of a change is there, and its former key is free. Looking first takes no lock on a missing row. */
-  async #isReversible({ table, seq, old, new: written }: Change): Promise<boolean> {
+  async #isReversible(change: Change): Promise<boolean> {
+    const { table, seq, old, new: written } = change;
     const exists = (side: Side): string =>
       `EXISTS (SELECT 1 FROM ${table.own} t WHERE ${hasKey(this.#dialect, table, side)})`;
     const [row] = await read(
@@ -179,7 +182,7 @@ export class Undo {
       `SELECT ${exists('old')} AS has_old, ${exists('new')} AS has_new FROM ${table.undo} u WHERE seq = ${seq}`,
     );
     const isFree = old === null || old.key === written?.key || !isTrue(row!['has_old']);
-    return isFree && (written === null || isTrue(row!['has_new']));
+    return isFree && (written === null || isTrue(row![`has_${inverseOf(change).at}`]));
   }
 
   /** Restores the rows that still differ, until none does. */

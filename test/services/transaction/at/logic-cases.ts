@@ -233,6 +233,24 @@ export function logicCases(here: DatabasesHere): void {
     else await expectUndone(['quotas', 'drafts'], ['INSERT INTO drafts VALUES (1)']);
   });
 
+  it('restores a replaced row that others refer to, when a trigger needs its earlier value', async () => {
+    await run(
+      'CREATE TABLE cards (id int PRIMARY KEY, money int CHECK (money >= 0))',
+      'CREATE TABLE loads (id int PRIMARY KEY, card int, amount int, FOREIGN KEY (card) REFERENCES cards (id))',
+      'INSERT INTO cards VALUES (1, 7)',
+    );
+    await trigger('add_load', 'AFTER INSERT ON loads', 'UPDATE cards SET money = money + NEW.amount');
+    await trigger('remove_load', 'AFTER DELETE ON loads', 'UPDATE cards SET money = money - OLD.amount');
+    for (const table of ['cards', 'loads']) await at.install(table);
+    // Some servers replace such a row only without the check.
+    const replace = {
+      postgres: ['WITH gone AS (DELETE FROM cards RETURNING id) INSERT INTO cards SELECT id, 7 FROM gone'],
+      mysql: ['SET foreign_key_checks = 0', 'REPLACE INTO cards VALUES (1, 7)', 'SET foreign_key_checks = 1'],
+      sqlite: ['REPLACE INTO cards VALUES (1, 7)'],
+    };
+    await expectUndone(['cards', 'loads'], ['INSERT INTO loads VALUES (1, 1, 65)', ...replace[dialect]]);
+  });
+
   it('takes a wide table', async () => {
     const columns = Array.from({ length: 60 }, (_, place) => `c${place} varchar(255)`);
     await run(

@@ -80,6 +80,17 @@ describe('an undo', () => {
     expect(rows()).toEqual(ROWS);
   });
 
+  it('updates a replaced row that it cannot delete, so that a trigger finds the earlier value', async () => {
+    const { cancel, rows } = await changed(
+      'INSERT INTO x VALUES (4, 40); DELETE FROM x WHERE id < 3; INSERT INTO x VALUES (1, 11), (2, 21)',
+      `CREATE TABLE seen (v int CHECK (v = 50));
+       CREATE TRIGGER g BEFORE INSERT ON x WHEN NEW.id = 4 BEGIN UPDATE x SET v = 50 WHERE id = 1; END;
+       CREATE TRIGGER h BEFORE DELETE ON x WHEN OLD.v IN (11, 40) BEGIN INSERT INTO seen SELECT v FROM x WHERE id = 1; END`,
+    );
+    await cancel();
+    expect(rows()).toEqual(ROWS);
+  });
+
   it('restores cascades through several tables, and through a table itself', async () => {
     const parents = Object.entries({ a: 'x', b: 'x', c: 'b' });
     const tables = parents.map(
