@@ -30,12 +30,13 @@ it('a command changes nothing, and is refused, when its changes take more than 2
 });
 
 it('a leader refuses commands when 64 MiB of them wait', async () => {
-  await using one = await openTestState(store);
-  await one.state.add();
+  await using cluster = await openTestCluster(store);
+  const clients = Array.from({ length: 30 }, () => cluster.client()); // each one holds its commands back far earlier
+  await Promise.all(clients.map(({ state }) => state.add()));
   const value = 'x'.repeat(4 * 2 ** 20);
   const refusals: unknown[] = [];
   const submit = vi.spyOn(Primary.prototype, 'submit');
-  await Promise.all(Array.from({ length: 18 }, () => one.state.put('k', value)));
+  await Promise.all(clients.map(({ state }) => state.put('k', value)));
   for (const { value: answer } of submit.mock.results)
     await (answer as Promise<unknown>).catch((error: unknown) => refusals.push(error));
   submit.mockRestore();
