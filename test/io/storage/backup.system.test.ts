@@ -11,7 +11,7 @@ import {
   type FileLayer,
   type JournalError,
 } from '../../../src/entries/storage/file.js';
-import { backUp, copyAttached, copyJournal, sourceOf } from '../../../src/io/storage/file/backup.js';
+import { backUp, copyAttached, copyJournal, sourceOf, writeBackup } from '../../../src/io/storage/file/backup.js';
 import { freeze, type DirectoryAccess } from '../../../src/io/storage/file/frozen-files.js';
 import { load, withFrozenJournal } from '../../../src/io/storage/file/inspect.js';
 import { nodeFileLayer } from '../../../src/io/storage/file/node-file-layer.js';
@@ -182,6 +182,15 @@ describe('a backup', () => {
     expect(await readdir(root)).toEqual(['journal']);
   });
 
+  it('that is undamaged, but has less than was expected, is refused', async () => {
+    const { root, directory } = await prepare();
+    const expected = (await inspectFileJournal(directory)).groups.map((group) => ({ ...group, lastIndex: 42 }));
+    const written = withFrozenJournal(directory, async (store) =>
+      writeBackup(await sourceOf(store), expected, join(root, 'backup'), nodeFileLayer),
+    );
+    await expect(written).rejects.toThrow('the copy differs from the original');
+  });
+
   it('that a later version wrote is refused', async () => {
     const { root, directory } = await prepare();
     const backup = join(root, 'backup');
@@ -295,6 +304,16 @@ describe('reading a journal as of one moment', () => {
     const files = await freeze(directory, access);
     await files.close();
     expect(files.names).toContain('checkpoint-0000000001-g');
+  });
+
+  it('begins again when only the file of a checkpoint came meanwhile', async () => {
+    const directory = await temporaryDirectory();
+    await openForTest(directory);
+    const name = 'checkpoint-0000000001-g';
+    const access = disturbed(1, () => writeFile(join(directory, name), ''));
+    const files = await freeze(directory, access);
+    await files.close();
+    expect(files.names).toContain(name);
   });
 
   it('gets through although opening all files of records takes longer than from one checkpoint to the next', async () => {

@@ -277,6 +277,7 @@ function change(directory: MemoryDirectory, operation: (names: Map<string, Node>
 function syncFile(file: MemoryFile): void {
   let durable = resize(file.durable, file.visible.length);
   for (const page of file.dirty) {
+    if (page * PAGE >= durable.length) continue; // it was cut off
     durable = overwrite(durable, page * PAGE, file.visible.subarray(page * PAGE, (page + 1) * PAGE));
   }
   file.durable = durable;

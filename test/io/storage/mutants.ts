@@ -137,7 +137,7 @@ export const storageMutants: readonly Mutant[] = [
   },
   {
     name: 'segments are freed that hold votes only',
-    suite: 'test/io/storage/file-journal-crash.test.ts',
+    suite: 'test/io/storage/file-journal-reclaim.test.ts',
     file: 'io/storage/file/reclaim.ts',
     find: '[group.entries, group.loose]',
     replace: '[group.entries]',
