@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 
 const WORKER = fileURLToPath(new URL('./mutants-worker.ts', import.meta.url));
+const START_MS = 120_000;
 
 export type Outcome = 'passes' | 'fails' | 'hangs';
 
@@ -44,11 +45,12 @@ export class SuiteRunner {
     // The configuration looks for `run` among the arguments.
     this.#child = fork(WORKER, ['run'], {
       cwd: this.#folder,
+      execArgv: ['--import', 'tsx'],
       env: { ...process.env, TEST_SUITE: 'all', TEST_BUDGET: this.#budget },
       stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
       detached: true,
     });
-    await once(this.#child, 'message');
+    await once(this.#child, 'message', { signal: AbortSignal.timeout(START_MS) });
     return this.#child;
   }
 }
