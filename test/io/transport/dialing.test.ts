@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import type { StreamEdge } from '../../../src/io/transport/stream/byte-stream.js';
+import { Connection } from '../../../src/io/transport/stream/connection.js';
 import { StreamNode } from '../../../src/io/transport/stream/node.js';
 import { checkStreamOptions } from '../../../src/io/transport/stream/options.js';
 import { dialPlatform } from '../../../src/io/transport/websocket/platform-stream.js';
@@ -51,7 +52,10 @@ it('dials that fail leave nothing at the signal that would end them', async () =
   while (scene.dials < 20) await vi.advanceTimersByTimeAsync(100);
   expect(added.mock.calls.length).toBeGreaterThan(0);
   expect(added.mock.calls.length - removed.mock.calls.length).toBeLessThanOrEqual(2);
+  // Callbacks share one listener, so those that are left show only when the signal aborts.
+  const destroy = vi.spyOn(Connection.prototype, 'destroy');
   await scene.node.close();
+  expect(new Set(destroy.mock.contexts).size).toBeLessThanOrEqual(1);
 });
 
 it('a closed node takes no address, no message and no connection', async () => {

@@ -123,7 +123,7 @@ export const transportMutants: readonly Mutant[] = [
   },
   {
     name: 'tells a new listener twice of a peer that comes at that moment',
-    suite: 'test/io/transport/memory.test.ts',
+    suite: 'test/io/transport/port.test.ts',
     file: 'io/transport/port.ts',
     find: '    this.#introduced = false;\n    queueMicrotask',
     replace: '    queueMicrotask',

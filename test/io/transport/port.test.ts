@@ -31,3 +31,15 @@ it('a listener that stops and listens again at once hears of each peer once', as
   await Promise.resolve();
   expect(heard).toEqual(['a', 'b', 'c']);
 });
+
+it('a second listener hears once of a peer that comes just as it begins', async () => {
+  const port = open();
+  const stop = port.listen({ message() {} });
+  await Promise.resolve();
+  stop();
+  const heard: string[] = [];
+  port.listen({ message() {}, peer: (id) => void heard.push(id) });
+  port.notify('c', true);
+  await Promise.resolve();
+  expect(heard).toEqual(['a', 'b', 'c']);
+});
