@@ -38,7 +38,7 @@ describe.each<[string, (stream: Writable) => Logger]>([
   it('has errors under any name, with their codes and causes', async () => {
     const error = Object.assign(new Error('outer', { cause: new Error('disk full') }), { code: 'ENOSPC' });
     const line = await lineOf('failed', { error, last: new AggregateError([new Error('refused')], 'all') });
-    for (const part of ['outer', 'disk full', 'ENOSPC', 'refused', 'loggers.system.test']) expect(line).toContain(part);
+    for (const part of ['outer', 'disk full', 'ENOSPC', 'refused', 'loggers.long.test']) expect(line).toContain(part);
   });
 
   it('has an error that is its own cause', async () => {
