@@ -79,7 +79,7 @@ export const branchesMutants: readonly Mutant[] = [
   },
   {
     name: 'others change rows that may still be undone',
-    suite: at,
+    suite: 'test/services/transaction/at/on-servers.system.test.ts',
     file: 'services/transaction/at/dialects/postgres.ts',
     find: 'IF holder <> tx THEN RAISE',
     replace: 'IF FALSE THEN RAISE',

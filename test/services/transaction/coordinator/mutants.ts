@@ -144,14 +144,14 @@ export const coordinatorMutants: readonly Mutant[] = [
   },
   {
     name: 'a claim comes between the check of a token and its write',
-    suite: sharedWrites,
+    suite: 'test/services/transaction/store/shared-writes.system.test.ts',
     file: 'services/transaction/store/bulk-writes.ts',
     find: "'ORDER BY id FOR UPDATE'",
     replace: "''",
   },
   {
     name: 'a single write counts on autocommit in MariaDB',
-    suite: sharedWrites,
+    suite: 'test/io/sql/drivers.test.ts',
     file: 'io/sql/database.ts',
     find: 'if (!mayBeOpen()) return result;',
     replace: 'return result;',
