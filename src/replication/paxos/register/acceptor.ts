@@ -36,6 +36,10 @@ export function handleAccept(registers: Context, from: NodeId, proposal: Proposa
     if (compareBallots(ballot, promisedFor(state, key)) < 0) return refuse(registers, from, key, ballot);
     if (!hasRoom(registers, key) || sizeOf(value) > options.maxValueBytes || isBehind(registers)) return;
     write(registers, { type: 'accepted', key, accepted: ballot, value, applied, next });
+  } else if (next !== null && compareBallots(next, promisedFor(state, key)) > 0) {
+    // Recovery has brought the value without this promise, and the proposer counts the answer as one.
+    if (isBehind(registers)) return;
+    write(registers, { type: 'promised', key, ballot: next });
   }
   const undecided = from !== options.id && (getOwn(state.rounds, key)?.attempts.length ?? 0) > 0;
   send(registers, from, 'accepted', { key, ballot, undecided });

@@ -25,6 +25,16 @@ describe('an acceptor', () => {
     expect(node.sent()).toEqual([{ to: 'b', message: { type: 'accepted', items }, after: 1 }]);
   });
 
+  it('promises the next ballot also if it has the value already, as after a recovery', () => {
+    const node = new ScriptedNode();
+    node.receive('b', 'accept', proposal(1, 'b', 7));
+    node.sent();
+    node.receive('b', 'accept', { ...proposal(1, 'b', 7), next: ballot(3, 'b') });
+    expect(node.sent()).toMatchObject([{ message: { type: 'accepted' }, after: 2 }]);
+    node.receive('c', 'prepare', { key: 'k', ballot: ballot(2, 'c') });
+    expect(node.sent()).toMatchObject([{ message: { type: 'refused' } }]);
+  });
+
   it('takes nothing more while too much waits for its disk', () => {
     const node = new ScriptedNode({ maxUnstoredBytes: 1000 });
     const prepare = { key: 'k', ballot: ballot(2, 'b') };
