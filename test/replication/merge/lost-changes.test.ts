@@ -79,7 +79,7 @@ it('a counter warns of a sum that is rounded', () => {
 
 describe('a replica', () => {
   /** Three replicas. The clock holds back their first step, as the event loop does. */
-  async function setUp(ofA: { readonly journal?: MemoryJournal } = {}) {
+  async function setUp(ofA: { readonly journal?: MemoryJournal } = {}, ofB: typeof ofA = {}) {
     const time = new VirtualClock();
     const clock = {
       now: () => time.now(),
@@ -90,11 +90,12 @@ describe('a replica', () => {
     const network = new MemoryNetwork();
     const onError = vi.fn<(error: unknown) => void>();
     const options = { members: { a: null, b: null, c: null }, shape: { visits: counter() }, clock, onError };
-    const open = (id: string, more = {}) =>
-      openMergeReplica({ ...options, ...more, transport: network.transport(id), random: seededRandom(1) });
-    const [a, b, c] = await Promise.all([open('a', ofA), open('b'), open('c')]);
+    const transports = { a: network.transport('a'), b: network.transport('b'), c: network.transport('c') };
+    const open = (id: keyof typeof transports, more = {}) =>
+      openMergeReplica({ ...options, transport: transports[id], random: seededRandom(1), ...more });
+    const [a, b, c] = await Promise.all([open('a', ofA), open('b', ofB), open('c')]);
     const close = () => Promise.all([a.close(), time.run(100)]);
-    return { time, network, onError, a, b, c, close };
+    return { time, network, onError, a, b, c, open, close };
   }
 
   it('that is opened, changed and closed at once sends its change', async () => {
@@ -102,6 +103,35 @@ describe('a replica', () => {
     a.data.visits.add(3);
     await close();
     expect([b.data.visits.value, c.data.visits.value, onError.mock.calls]).toEqual([3, 3, []]);
+  });
+
+  it('that counts as soon as it has restarted keeps what a running replica has counted', async () => {
+    const journal = new MemoryJournal();
+    const { b, c, open, close, time } = await setUp({ journal });
+    b.data.visits.add(100);
+    await time.run(100);
+    await close();
+    const a = await open('a', { journal, random: seededRandom(2) });
+    a.data.visits.add(10);
+    await time.run(5000);
+    b.data.visits.add(1);
+    await time.run(5000);
+    expect([a, b, c].map(({ data }) => data.visits.value)).toEqual([111, 111, 111]);
+  });
+
+  it('that counts as soon as it has restarted keeps the last addition of another that does the same', async () => {
+    const [ofA, ofB] = [{ journal: new MemoryJournal() }, { journal: new MemoryJournal() }];
+    const { b, c, open, close, time } = await setUp(ofA, ofB);
+    b.data.visits.add(100);
+    await time.run(100);
+    await close();
+    b.data.visits.add(1);
+    await Promise.all([b.close(), time.run(100)]);
+    const random = seededRandom(2);
+    const restarted = [await open('a', { ...ofA, random }), await open('b', { ...ofB, random })];
+    for (const { data } of restarted) data.visits.add(10);
+    await time.run(5000);
+    expect([...restarted, c].map(({ data }) => data.visits.value)).toEqual([121, 121, 121]);
   });
 
   it('reports a change after close', async () => {

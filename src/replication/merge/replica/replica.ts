@@ -16,6 +16,7 @@ import { encodeDelta } from '../delta-codec.js';
 import { isEmpty } from '../events.js';
 import { MergeState, type MergedData, type MergeShape } from '../state.js';
 import type { MergeStore } from '../store.js';
+import type { Past } from '../types/type.js';
 import { ForgottenRuns } from './forgotten-runs.js';
 import {
   initialMergeState,
@@ -112,7 +113,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
     this.#forgotten = new ForgottenRuns(store, (number) => this.#driver.command({ type: 'question', number }));
     const state = initialMergeState(replica.actor, seedRandom(Math.floor(random() * 0x1_0000_0000)));
     const machine = new MergeMachine({ ...options, store, forgetAfterMs: FORGET_AFTER_MS }, state);
-    replica.past = machine.past;
+    replica.past = pastWhen(() => this.#peers.every((id) => state.peers.includes(id)), machine.past);
     replica.clockWentBack = (ms) => queueMicrotask(() => this.#report(wentBackError(transport.id, ms))); // not inside a write
     this.#checkClock = replica.checkClock;
     store.remover = replica.actor;
@@ -294,6 +295,18 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
       return stored;
     };
   }
+}
+
+/**
+ * The machine learns of peers in its next step, but the program may write before that. A machine that lacks a peer
+ * would conclude that the runs of that peer are over, and counters would take over shares that still change.
+ */
+function pastWhen(knowsAllPeers: () => boolean, past: Past): Past {
+  return {
+    inherits: (run) => past.inherits(run) && knowsAllPeers(),
+    isKnown: past.isKnown,
+    allHave: (entry) => past.allHave(entry) && knowsAllPeers(),
+  };
 }
 
 function droppedError(peer: NodeId, maxBytes: number): QuorateError {
