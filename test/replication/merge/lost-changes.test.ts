@@ -134,6 +134,26 @@ describe('a replica', () => {
     expect([...restarted, c].map(({ data }) => data.visits.value)).toEqual([121, 121, 121]);
   });
 
+  it.each([[{ a: null }], [{ a: null, c: null }]])(
+    'that counts while it lists only %o keeps what the others have counted',
+    async (members) => {
+      const journal = new MemoryJournal();
+      const { b, c, open, close, time } = await setUp({ journal });
+      b.data.visits.add(100);
+      await time.run(100);
+      await close();
+      const a = await open('a', { journal, members, random: seededRandom(2) });
+      if ('c' in members) c.setMembers(members);
+      await time.run(30_000);
+      a.data.visits.add(10);
+      for (const replica of [a, c]) replica.setMembers({ a: null, b: null, c: null });
+      await time.run(30_000);
+      b.data.visits.add(1);
+      await time.run(30_000);
+      expect([a, b, c].map(({ data }) => data.visits.value)).toEqual([111, 111, 111]);
+    },
+  );
+
   it('reports a change after close', async () => {
     const { a, close, time, onError } = await setUp();
     await close();

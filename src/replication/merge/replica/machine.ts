@@ -7,6 +7,7 @@ import { nextRandom } from '../../../base/core/random.js';
 import { decodeDelta, encodeDelta } from '../delta-codec.js';
 import { isEmpty, runsOf } from '../events.js';
 import { neededRetirements, RETIREMENTS } from '../retired.js';
+import { replicaOf } from '../state.js';
 import type { Delta, Entry, MergeStore } from '../store.js';
 import type { Past } from '../types/type.js';
 import { CatchingUp } from './catching-up.js';
@@ -46,6 +47,7 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
   #round: number;
   /** What the program has changed before the first list of peers came; `null` from then on. */
   #unsent: CausalContext | null;
+  #steppedAt = 0;
 
   constructor(options: MergeMachineOptions, state: MergeMachineState) {
     super(state);
@@ -75,9 +77,13 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
     return { ...this.#state, values: encodeDelta(this.#store.deltaOf(this.#store.context)) };
   }
 
-  /** What it knows of earlier runs of programs. */
+  /** What it knows of earlier runs of programs. A member may still run if it is missing in a new list, or in a list of one. */
   get past(): Past {
-    return this.#forgetting;
+    const state = this.#state;
+    const { inherits, isKnown, allHave } = this.#forgetting;
+    const isListSettled = (): boolean => state.peers.length > 0 && this.#steppedAt >= state.forgetsFrom;
+    const isOwn = (run: NodeId): boolean => replicaOf(run) === replicaOf(state.run);
+    return { inherits: (run) => inherits(run) && (isOwn(run) || isListSettled()), isKnown, allHave };
   }
 
   /** An entry came or went. For the listener of the store. */
@@ -93,6 +99,7 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
   override step(input: Input<MergeMessage, MergeCommand>, now: number): void {
     this.#publish();
     super.step(input, now);
+    this.#steppedAt = now;
   }
 
   protected override onCommand(command: MergeCommand, now: number): void {
