@@ -54,7 +54,7 @@ const platformFiles = [
   'src/tools/inspect/**/*.ts',
   'src/base/{core/{system,report},waiting/process-hold}.ts',
   'src/services/coordination/requests/{,tls-}fetch.ts',
-  'src/traffic/http/{balanced-fetch,tokens}.ts',
+  'src/traffic/http/{balanced-fetch,redirects,tokens}.ts',
   'src/replication/state/calls/log-platform.ts',
   'src/tools/metrics/opentelemetry/api.ts',
 ];
