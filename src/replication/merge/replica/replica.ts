@@ -298,7 +298,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
 }
 
 /**
- * The machine learns of peers in its next step, but the program may write before that. A machine that lacks a peer
+ * A write can come between a change of the peers and the machine's next step. A machine that lacks a peer
  * would conclude that the runs of that peer are over, and counters would take over shares that still change.
  */
 function pastWhen(knowsAllPeers: () => boolean, past: Past): Past {

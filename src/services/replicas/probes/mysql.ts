@@ -9,7 +9,7 @@ const SHARED = { time: `${MICROS.mysql} DIV 1000`, readonly: '@@global.read_only
 const FILTERS = ['do_db', 'ignore_db', 'do_table', 'ignore_table', 'wild_do_table', 'wild_ignore_table'];
 
 /**
- * Makes the probe of one MariaDB or MySQL server. It asks which of them it is at first, and after each error.
+ * Makes the probe of one MariaDB or MySQL server. It detects the kind of server on its first call, and after each error.
  *
  * @param onFilter - gets the rules of the server's replication filter, if they are new at those times
  */
