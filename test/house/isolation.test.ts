@@ -12,14 +12,15 @@ type Trouble = (world: World, done: (name: string) => unknown) => (name: string)
 const partitionOf = (key: string): number => Number(key === 'bad');
 const fail = (): Promise<never> => Promise.reject(away('failed'));
 
-/** Appends by key. A request for the partition of `bad` gets `trouble`. */
-const appends =
+/** Commands of an aggregate, since plain appends keep their order. A request for the partition of `bad` gets `trouble`. */
+const commands =
   (trouble: StreamEngine['append']): Trouble =>
   (world, done) => {
     const append: StreamEngine['append'] = (info, all) =>
       all.some(({ partition }) => partition === 1) ? trouble(info, all) : world.engine.append(info, all);
-    const stream = world.open({ append, partitionOf }).stream('s', { partitions: 2 });
-    return (key) => stream.append({ key, data: 1 }).then(() => done(key));
+    const stream = world.open({ append, partitionOf }).stream('s', { partitions: 2, versioned: true });
+    const aggregate = new Aggregate(stream, { initial: () => 0, decide: () => 1, evolve: () => 1 });
+    return (key) => aggregate.execute(key, {}).then(() => done(key));
   };
 
 /** The connection `bad` opens more stalled calls than the server has room for. */
@@ -36,9 +37,9 @@ const grpcCalls =
   };
 
 const troubles: Record<string, Trouble> = {
-  'appends: a partition that fails': appends(fail),
-  'appends: a partition that does not answer': appends(never),
-  'appends: a key that a transaction holds': appends(async (_, all) => {
+  'aggregates: a partition that fails': commands(fail),
+  'aggregates: a partition that does not answer': commands(never),
+  'aggregates: a key that a transaction holds': commands(async (_, all) => {
     const held = { refused: new QuorateError('conflict', 'held'), untilFree: never };
     return all.map(({ partition }) => (partition === 1 ? held : { added: 1, next: 1, version: 1 }));
   }),

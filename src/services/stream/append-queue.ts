@@ -7,16 +7,18 @@ export interface Queued {
   readonly records: readonly NewRecord[];
   /** How much of a request it takes, of `MAX_RECORDS`. */
   readonly weight: number;
+  /** As in `Append`. */
+  readonly mayBePassed?: boolean | undefined;
   /** It is `held` while it waits for a transaction that has its key. Only the queue changes the state. */
   state: 'ready' | 'sent' | 'held' | 'done';
 }
 
-/** After this time without an answer, a request holds up only its own partitions. */
+/** After this time without an answer, a call that may be passed holds up only its own partitions. */
 export const SLOW_MS = 1000;
 
 /**
  * Joins calls into requests, and sends one request after another. A held call steps aside alone. The calls of a slow
- * request step aside with all later calls for their partitions.
+ * request step aside with all later calls for their partitions. One that may not be passed holds up all later calls.
  */
 export class AppendQueue<Call extends Queued> {
   readonly #clock: Clock;
@@ -26,6 +28,7 @@ export class AppendQueue<Call extends Queued> {
   readonly #aside = new Set<Call>();
   /** The partitions that the calls aside block. */
   readonly #blocked = new Set<number>();
+  #isAllBlocked = false;
   #isRunning = false;
 
   /** @param send - moves each call on from `sent`, and never rejects */
@@ -54,6 +57,7 @@ export class AppendQueue<Call extends Queued> {
     this.#waiting = [...calls, ...this.#aside, ...this.#waiting];
     this.#aside.clear();
     this.#blocked.clear();
+    this.#isAllBlocked = false;
     if (!this.#isRunning) void this.#run();
   }
 
@@ -93,8 +97,10 @@ export class AppendQueue<Call extends Queued> {
     const blocked = this.#blocked;
     if (state === 'ready' && blocked.size === 0) return false;
     const partitions = state === 'held' ? [] : records.map(this.#partitionOf);
-    if (state === 'ready' && !partitions.some((partition) => blocked.has(partition))) return false;
+    const isBlocked = this.#isAllBlocked || partitions.some((partition) => blocked.has(partition));
+    if (state === 'ready' && !isBlocked) return false;
     for (const partition of partitions) blocked.add(partition);
+    this.#isAllBlocked ||= state !== 'held' && call.mayBePassed !== true;
     this.#aside.add(call);
     return true;
   }

@@ -280,9 +280,9 @@ export class Appender {
   }
 }
 
-/** The calls of each partition. All stay together if one has several appends, since its order ties partitions together. */
+/** The calls of each partition. All stay together if one may not be passed. The others have one append each. */
 function byPartition(all: readonly Divided[]): (readonly Divided[])[] {
-  if (all.some(({ appends }) => appends.length > 1)) return [all];
+  if (all.some(({ call }) => call.mayBePassed !== true)) return [all];
   const partitions = new Set(all.map(({ appends }) => appends[0]!.partition));
   return Array.from(partitions, (partition) => all.filter(({ appends }) => appends[0]!.partition === partition));
 }

@@ -77,7 +77,7 @@ export interface Append {
    * have the same key, and are written atomically.
    */
   readonly expected: number | null;
-  /** Whether later appends may pass it while a transaction holds its key, as for the command of an aggregate. */
+  /** Whether later appends may pass it while its key is held or its partition is slow, as for an aggregate's command. */
   readonly mayBePassed?: boolean | undefined;
 }
 

@@ -95,7 +95,7 @@ export class Stream<Input = unknown, Data = Input> {
   ): Promise<AppendResult<null>>;
   /**
    * Appends one record, or 1 to 1,000 records of up to 4 MiB in all. Calls from one process are applied in order, and
-   * may be sent together in one request. After a second without an answer, calls for other partitions go ahead.
+   * may be sent together in one request.
    *
    * After an error with the outcome `unknown` some records may be stored: append them again with the same ids.
    *

@@ -69,15 +69,16 @@ function troubled() {
     });
   });
   const streams = world.open({ append, partitionOf: (key) => Number(key[0]) });
-  const stream = streams.stream('s', { partitions: 3 });
+  const stream = streams.stream('s', { partitions: 3, versioned: true });
   /** The first two letters of an id are its key. */
   const add = (...ids: string[]) =>
     stream.append(ids.map((id) => ({ id, key: id.slice(0, 2), data: 1 }))).catch((error: unknown) => error);
+  const command = (id: string) => stream.write({ id, key: id.slice(0, 2), data: 1 }, { expected: 0 }, true);
   const free = (key: string): void => {
     held.get(key)!.resolve();
     held.delete(key);
   };
-  return { world, streams, held, down, written, append, add, free };
+  return { world, streams, held, down, written, append, add, command, free };
 }
 
 it('sends a held call again, and lets other keys pass meanwhile', async () => {
@@ -109,19 +110,32 @@ it('refuses a held key after a second in all, also if it was free in between', a
   expect(await world.end(add('0a3'))).toMatchObject({ added: 1 });
 });
 
-it('lets other partitions pass a request after a second, and keeps the order of each', async () => {
-  const { world, down, written, add } = troubled();
+it.each([0, 5])('lets nothing pass a slow append, also if it comes %i ms later', async (ms) => {
+  const { world, down, written, add, command } = troubled();
   down.add(0);
   void add('0a');
+  if (ms > 0) await world.run(ms);
+  const ends = Promise.all([add('1a'), command('2a')]);
+  await world.run(5000);
+  expect(written).toEqual([]);
+  down.clear();
+  await world.end(ends);
+  expect(written.join()).toBe('0a,1a,2a');
+});
+
+it('lets other partitions pass a command after a second, until an append waits behind it', async () => {
+  const { world, down, written, add, command } = troubled();
+  down.add(0);
+  void command('0a');
   await world.run(5);
-  const ends = Promise.all([add('0b', '1a'), add('1b'), add('2a')]);
+  const ends = Promise.all([command('0b'), add('2a'), add('0c'), add('1a')]);
   await world.run(900);
   expect(written).toEqual([]);
   await world.run(200);
   expect(written).toEqual(['2a']);
   down.clear();
   await world.end(ends);
-  expect(written.join()).toBe('2a,0a,0b,1a,1b');
+  expect(written.join()).toBe('2a,0a,0b,0c,1a');
 });
 
 it('does not split a slow request in which a call has several partitions', async () => {
