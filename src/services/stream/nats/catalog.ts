@@ -113,7 +113,11 @@ export class Catalog {
       if (found === undefined) return void missing.push(partition.name);
       requireSafe(partition, found.config);
       for (const risk of risksOf(found.config, this.#options.replicas)) this.#options.warn(risk);
-      if (info.versioned && !found.config.deny_purge) await this.#denyPurge(partition, signal);
+      // NATS cannot unset it, so for an existing partition that is the user's choice.
+      if (info.versioned && !found.config.deny_purge)
+        this.#options.warn(
+          `a purge of the stream ${partition.name} would make its keys look new; set deny_purge in NATS`,
+        );
       if (info.versioned && found.state.messages < found.state.last_seq) await this.#warnOfDeleted(partition, signal);
       if (found.config.description === describeLimits(info)) return;
       await partition.run(signal, 'failed', ({ manager }) => manager.streams.update(partition.name, settingsOf(info)));
@@ -135,17 +139,6 @@ export class Catalog {
     if (sequence === undefined) return;
     const what = `message ${sequence} of ${partition.name} was deleted, so its key may have gone back to an earlier version`;
     this.#options.warn(`${what}; restore the stream, and remove records only with erase`, 'state-damaged');
-  }
-
-  /** For a partition that 0.2.0 has created. A user without the right to update it can still use it. */
-  async #denyPurge(partition: Partition, signal: Signal): Promise<void> {
-    const { name } = partition;
-    const changes: Partial<StreamConfig> = { deny_purge: true };
-    await partition
-      .run(signal, 'failed', ({ manager }) => manager.streams.update(name, changes))
-      .catch(() =>
-        this.#options.warn(`a purge of the stream ${name} would make its keys look new; set deny_purge in NATS`),
-      );
   }
 
   async #remove(listed: Listed, signal: Signal): Promise<void> {

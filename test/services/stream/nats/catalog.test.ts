@@ -114,14 +114,12 @@ it.each([true, false])('creates a stream with versioned and deny_purge both %s',
   expect((await opened({ versioned })).first.config.deny_purge).toBe(versioned);
 });
 
-it('denies the purge of an older versioned stream, and warns if it may not', async () => {
-  const { engine, stream, first, admin, warn } = await opened({ versioned: true });
+it('warns of an older versioned stream that can be purged, and keeps its settings', async () => {
+  const { engine, stream, first, warn } = await opened({ versioned: true });
   first.config.deny_purge = false;
-  beforeNext(admin, 'update', () => Promise.reject(new Error('not allowed')));
   await engine.open(stream);
   expect(warn).toHaveBeenCalledWith(expect.stringContaining('deny_purge'));
-  await engine.open(stream);
-  expect(first.config.deny_purge).toBe(true);
+  expect(first.config.deny_purge).toBe(false);
 });
 
 it('refuses appends once a limit of an operator has dropped events', async () => {
