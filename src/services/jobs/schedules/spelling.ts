@@ -1,7 +1,7 @@
 /** Times that mean one thing to their writer and another here. Only new definitions are checked: stored ones run on. */
 import { describeValue, InvalidOptionError } from '../../../base/core/errors.js';
 import { warn, type LogOptions } from '../../../base/core/report.js';
-import { isZone, type When } from './timing.js';
+import { isZone, timingOf, type When } from './timing.js';
 
 /** What BullMQ, pg-boss, node-cron and Kubernetes call the option `zone`. */
 const ZONE_ALIASES = ['tz', 'timezone', 'timeZone'];
@@ -49,13 +49,24 @@ function split(cron: string): { readonly fields: string[]; readonly marks: strin
   return { fields, marks: fields.flatMap((field, at) => (field === '?' ? [at] : [])).join() };
 }
 
+/** Whether the fields are valid in AWS: a minute, an hour, a day, a month, a weekday and a year. */
+function fitsAws(fields: readonly string[]): boolean {
+  if (fields.length !== 6 || !/^(\*|\d{4})/.test(fields[5]!)) return false;
+  try {
+    timingOf({ cron: fields.slice(0, 5).join(' '), zone: 'UTC' });
+    return true;
+  } catch {
+    return false;
+  }
+}
+
 /** The error for an expression of AWS, or for a zone that would be misread. */
 export function misreadingOf(when: When): InvalidOptionError | undefined {
   if ('everyMs' in when) return undefined;
   const { cron, zone } = when;
   const { fields, marks } = split(cron);
   // AWS needs one `?`, as the day or the weekday. With seconds first, those fields would be the hour and the month.
-  if (fields.length === 6 && (marks === '2' || marks === '4')) {
+  if ((marks === '2' || marks === '4') && fitsAws(fields)) {
     const why = 'six fields begin with the second here, but end with the year in AWS';
     return new InvalidOptionError(
       'cron',
