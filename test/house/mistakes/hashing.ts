@@ -84,8 +84,9 @@ function withOwnHash(make: Make): Mistake[] {
 function hashMistakes(hash: (key: KeyLike, seed?: number) => unknown): Mistake[] {
   return [
     ...keyMistakes(hash),
-    ['a word for a seed', () => hash('k', untyped('x')), { refused: 'seed is "x"' }],
-    ['a promise of a seed', () => hash('k', untyped(Promise.resolve(1))), { refused: 'seed is' }],
+    ['a word for a seed is reported', () => hash('k', untyped('x')), { warns: 'counts as 0' }],
+    ['a word for a seed moves no key', () => hash('k', untyped('x')), { gives: hash('k') }],
+    ['two words for seeds', () => ['x', 'y'].map((seed) => hash('k', untyped(seed))), { refused: 'seed is "y"' }],
     ['digits for a seed', () => hash('k', untyped('7')), { gives: hash('k', 7) }],
     ['a negative seed', () => hash('k', -1), { gives: hash('k', 2 ** 32 - 1) }],
     ...[NaN, 0.5, 2 ** 32].flatMap((seed): Mistake[] => [
