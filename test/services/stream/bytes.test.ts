@@ -177,6 +177,25 @@ describe('on Kafka', () => {
       expect(warnings().includes('DescribeConfigs')).toBe(describeConfigs === denied);
     });
 
+  onKafka(
+    'on brokers that describe no topic, null stays JSON until a tombstone was read',
+    async ({ streams, kafka }) => {
+      const warnings = spyOnWarnings();
+      const admin = kafka.admin.bind(kafka);
+      const missing = Object.assign(new Error('too old'), { name: 'KafkaJSServerDoesNotSupportApiKey' });
+      kafka.admin = () => Object.assign(admin(), { describeConfigs: () => Promise.reject(missing) });
+      const stream = streams.stream('s', { partitions: 1 });
+      const source = streams.stream('source', { format, partitions: 1 });
+      for (const data of [bytes('null'), null]) {
+        await source.append({ key: 'a', data });
+        await collect(source.read());
+        await stream.append({ key: 'a', data: null });
+      }
+      expect(kafka.partitionsOf('s')[0]!.messages.map(({ value }) => value?.toString())).toEqual(['null', undefined]);
+      expect(warnings()).toContain('does not tell');
+    },
+  );
+
   it('JSON writes null as a tombstone, and warns of a key that stands for bytes', () => {
     const warnings = spyOnWarnings();
     const key = 'base64:/w==';

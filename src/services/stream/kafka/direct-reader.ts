@@ -4,7 +4,7 @@ import { committedOf, nextOf } from './cluster.js';
 import { findKafkaError } from './errors.js';
 import type { Leaders } from './leaders.js';
 import { endAfter, firstPage, Reader } from './reader.js';
-import { toStored } from './record.js';
+import { isTombstone, toStored } from './record.js';
 import type { Topics } from './topics.js';
 
 /** Reads any partition of a stream from any offset. The methods are as in {@link Reader}. */
@@ -46,7 +46,9 @@ class DirectReader implements PartitionReader {
     const stream = this.#stream;
     try {
       const fetched = await whileHeld(this.#topics.clock, this.#leaders.fetch(stream.name, partition, from, signal));
-      const records = committedOf(fetched, from).map((message) => toStored(stream, partition, message));
+      const messages = committedOf(fetched, from);
+      this.#topics.hasReadTombstone ||= messages.some(isTombstone);
+      const records = messages.map((message) => toStored(stream, partition, message));
       return { records, next: nextOf(fetched, from), end: Number(fetched.highWatermark) };
     } catch (error) {
       if (findKafkaError(error, /^(OFFSET_OUT_OF_RANGE|UNKNOWN_TOPIC)/) !== undefined)

@@ -6,7 +6,7 @@ import { trimmed } from '../errors.js';
 import type { RecordPage, StoredRecord, StreamInfo } from '../engine.js';
 import { beyondEnd } from '../log.js';
 import type { KafkaMessage } from './client.js';
-import { toStored } from './record.js';
+import { isTombstone, toStored } from './record.js';
 import { MIN_TTL_MS, Session } from './session.js';
 import type { Topics } from './topics.js';
 
@@ -195,6 +195,7 @@ export class Reader {
     else {
       window.isInDoubt ||= followsGap;
       window.end = batch.end;
+      this.#topics.hasReadTombstone ||= messages.some(isTombstone);
       const records = messages.map((message) => toStored(this.#stream, partition, message));
       window.add(records, batch.last + 1);
       this.#steer(partition);

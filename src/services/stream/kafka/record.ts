@@ -36,6 +36,10 @@ export function mayDelete(record: NewRecord): boolean {
   return Bytes.JSON_NULL in record && record.key !== null;
 }
 
+export function isTombstone({ key, value }: KafkaMessage): boolean {
+  return key !== null && value === null;
+}
+
 export function toMessage(partition: number, record: NewRecord, isCompacted = false): OutgoingMessage {
   const { key, headers } = keyAndHeaders(record);
   const isText = Bytes.JSON_NULL in record && !(isCompacted && mayDelete(record));

@@ -47,6 +47,8 @@ export class Topics {
   readonly clock: Clock;
   readonly groupIds: GroupIds;
   readonly admin: Connection<KafkaAdmin>;
+  /** Whether a reader has met a tombstone, so that a `null` which is appended may be its copy. */
+  hasReadTombstone = false;
   /** When each was last seen with its partitions, the oldest first. */
   readonly #seen = new Map<
     string,

@@ -13,7 +13,7 @@ import type { Topics } from './topics.js';
 const NO_PRODUCER_ID = /BrokerNotFound|DoesNotSupportApiKey|^CLUSTER_AUTHORIZATION_FAILED/;
 
 const UNKNOWN_POLICY =
-  'Kafka does not tell whether a topic is compacted, so the data null is written as a tombstone; to store a null, wrap it in an object';
+  "Kafka does not tell whether a topic is compacted, so the data null is written as JSON until a tombstone was read, and then as a tombstone; delete keys with format: 'bytes', and wrap a null in an object";
 
 /** Appends. A topic has one request under way, also after its caller has given up, so that a late one overtakes nothing. */
 export class Writer {
@@ -41,10 +41,11 @@ export class Writer {
         const hasNull = appends.some(({ records }) => records.some(mayDelete));
         const isCompacted = hasNull && (await this.#topics.isCompacted(stream.name, signal));
         if (isCompacted === null) warnOnce(UNKNOWN_POLICY, 'unsafe-setting', () => UNKNOWN_POLICY);
+        const deletes = isCompacted ?? this.#topics.hasReadTombstone;
         const answers = new Map<Append, Appended>();
         for (let left = appends; left.length > 0; left = left.filter((append) => !answers.has(append))) {
           signal?.throwIfAborted();
-          await this.#send(stream.name, nextRequest(left), answers, isCompacted ?? true).catch((error: unknown) => {
+          await this.#send(stream.name, nextRequest(left), answers, deletes).catch((error: unknown) => {
             throw appends.length === 1 || isTemporary(error) ? error : withUnknownOutcome(error);
           });
         }
