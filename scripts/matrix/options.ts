@@ -1,4 +1,4 @@
-import { Command, CommanderError, InvalidArgumentError } from 'commander';
+import { Command, CommanderError, InvalidArgumentError, Option } from 'commander';
 import { runtimes, type Runtime } from './runtimes.js';
 
 /** What the command was asked for. */
@@ -17,7 +17,11 @@ export function parseOptions(): Options {
       'Runs the tests on several versions of Node. In each, in the oldest and newest Node that engines allows,\n' +
         'and in bun and deno, loads the packed tarball by import and by require and tries it out.',
     )
-    .option('--only <names>', `some of: ${names} (a comma between two)`, chosen, runtimes)
+    .addOption(
+      new Option('--only <names>', `some of: ${names} (a comma between two)`)
+        .argParser(chosen)
+        .default(runtimes, 'all'),
+    )
     .option('--quick', 'leave the tests out', false)
     .option('--json', 'one JSON object a line on standard output', false)
     .option('--allow-missing', 'exit with 0 although a runtime could not be had', false)
