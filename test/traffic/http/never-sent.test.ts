@@ -28,6 +28,12 @@ it.each([
   expect(send).toHaveBeenCalledTimes(attempts);
 });
 
+it('retrying does not repeat a send with idempotent: false, whose first request may have had an effect', async () => {
+  const send = vi.fn(() => Promise.reject(failure(REFUSED)));
+  await expect(retrying(new RoundRobin(['127.0.0.1:81']), send, { idempotent: false })).rejects.toThrow();
+  expect(send).toHaveBeenCalledOnce();
+});
+
 it('wasNotDone replaces the rule of retrying about connections', async () => {
   const send = vi.fn(() => Promise.reject(failure(REFUSED)));
   await expect(retrying(new RoundRobin(['127.0.0.1:81']), send, { wasNotDone: () => false })).rejects.toThrow();

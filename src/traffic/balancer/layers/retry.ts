@@ -59,8 +59,8 @@ const NOT_RETRIED =
  * Sends a request, and retries it on other servers if it fails. It retries only if that is safe and the budget allows
  * it. The balancer learns how each attempt ended.
  *
- * A request that is not idempotent is also retried if an error of `fetch` shows that the picked server took no
- * connection. With another client, or if `send` makes several requests, pass `wasNotDone`, which replaces this rule.
+ * By default, any request is retried if an error of `fetch` shows that the picked server took no connection. If `send`
+ * makes several requests, turn that off with `idempotent: false`. With another client, pass `wasNotDone`.
  *
  * Call `retrying(balancer, send)`, or `retrying(balancer, key, send)` if the strategy needs a key. With
  * `CookieSessions`, pass the request: `retrying(sessions, request, (node, { forward, respond }) => ...)`. If servers
@@ -108,7 +108,7 @@ export async function retrying<Context, T>(
 
 function mayRepeat(error: unknown, node: string, options: RetryOptions): boolean {
   // `fetch` fails with a TypeError. Other clients may have used up a piped body, and would send an empty one.
-  const mayResend = error instanceof TypeError;
+  const mayResend = error instanceof TypeError && options.idempotent !== false;
   const { idempotent = false, isRetryable, wasNotDone = () => mayResend && wasNotSentTo(error, node) } = options;
   const rules = { idempotent, wasNotDone };
   if (options.wasNotDone === undefined && wasNotSent(error) && !canRepeat(error, rules))
