@@ -85,7 +85,7 @@ const budgets = {
   './stream/nats': 65_250,
   './sql': 13_450,
   './transaction': 84_050,
-  './transaction/commit': 32_900,
+  './transaction/commit': 34_000,
   './transaction/rabbitmq': 9_150,
   './supervisor': 32_150,
   './inspect': 58_650,

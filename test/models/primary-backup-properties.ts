@@ -163,14 +163,14 @@ function lostRangesAreExact(world: World): boolean {
   });
 }
 
-/** By a former primary that has committed an entry of a later epoch. A crash after it has heard of that epoch takes the report with it. */
+/** By a former primary that has committed an entry of a later epoch. */
 function lossesAreReported(world: World): boolean {
   const { history } = world;
   return Object.entries(history.acknowledged).every(([name, index]) => {
     const epoch = Number(name);
     const end = endOf(history, epoch) ?? Infinity;
-    const { member, run } = hostOf(world, history.primaries[epoch]!);
-    return index <= end || member.commitIndex <= end || run > 0 || epoch in history.lost;
+    const { member } = hostOf(world, history.primaries[epoch]!);
+    return index <= end || member.commitIndex <= end || epoch in history.lost;
   });
 }
 

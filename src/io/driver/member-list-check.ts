@@ -7,6 +7,8 @@ import { idsOf, type Member } from './members.js';
 export interface NodeWithList extends LogOptions {
   readonly transport: { readonly id: NodeId };
   readonly members: readonly Member[];
+  /** The name of the option, if it is not `members`. */
+  readonly option?: string;
 }
 
 /** Finds out whether an option differs between members, by a mark on their messages and records. */
@@ -45,7 +47,7 @@ export class MemberListCheck {
     const { $members = this.#checksum } = value as { readonly $members?: unknown };
     if ($members === this.#checksum || this.#ids === '' || this.#hasWarned) return;
     this.#hasWarned = true;
-    const found = `the option members of ${this.#node.transport.id} (${this.#ids}) differs from that of ${source}`;
+    const found = `the option ${this.#node.option ?? 'members'} of ${this.#node.transport.id} (${this.#ids}) differs from that of ${source}`;
     const remedy = 'give all members the same list, and if the cluster has no data yet, empty journals';
     warn(this.#node, 'invalid-option', `${found}, so acknowledged writes can be lost; ${remedy}`);
   }

@@ -1,4 +1,5 @@
-import { output } from '../../replication/consensus/leader-log/context.js';
+import type { NodeId } from '../../base/core/node-id.js';
+import { output, write } from '../../replication/consensus/leader-log/context.js';
 import { lastIndexOfTerm, lastTerm, termAt } from '../../replication/consensus/leader-log/log.js';
 import type { FailoverOutput } from './messages.js';
 import type { Member, PrimaryBackupState } from './state.js';
@@ -9,6 +10,13 @@ import type { Member, PrimaryBackupState } from './state.js';
  * starting again from its own snapshot.
  */
 
+/**
+ * A later epoch erases from the journal what a former primary has acknowledged. So a note keeps that until the loss is
+ * reported. It is stored among the journal identities, which every version reads and carries through checkpoints.
+ */
+const NOTE = '(acknowledged)';
+const SETTLED = 'settled';
+
 /** Up to where the state machine may apply the log. */
 export function appliableIndex({ state }: Member): number {
   if (state.mustRewind) return 0;
@@ -18,22 +26,51 @@ export function appliableIndex({ state }: Member): number {
     : commitIndex;
 }
 
-/** A server that was the primary when it stopped may have acknowledged all that it has. */
-export function recallAcknowledged({ state, options }: Member): void {
-  const { log, votedFor, currentTerm: term } = state;
-  if (options.acks === 0 && votedFor === options.id && lastTerm(log) === term)
-    state.acknowledged = { term, index: log.lastIndex };
+/** Reads the note after a replay. Without one, a server that stopped as the primary may have acknowledged all that it has. */
+export function recallAcknowledged(state: PrimaryBackupState, id: NodeId): void {
+  const { log, votedFor, currentTerm } = state;
+  if (hasNote(state)) {
+    const [term, index] = state.acquaintances[NOTE]!.split(' ').map(Number);
+    state.acknowledged = { term: term!, index: index! };
+  } else if (votedFor === id && lastTerm(log) === currentTerm) {
+    state.acknowledged = { term: currentTerm, index: log.lastIndex };
+  }
+}
+
+/** Writes the note, just before the journal gets a later epoch. */
+export function noteAcknowledged(member: Member): void {
+  const { acknowledged, currentTerm } = member.state;
+  if (acknowledged === null || acknowledged.term === currentTerm || hasNote(member.state)) return;
+  writeNote(member, `${acknowledged.term} ${acknowledged.index}`);
+}
+
+function hasNote({ acquaintances }: PrimaryBackupState): boolean {
+  return (acquaintances[NOTE] ?? SETTLED) !== SETTLED;
+}
+
+function writeNote(member: Member, identity: string): void {
+  member.state.acquaintances[NOTE] = identity;
+  member.state.hardStateWrite = write(member, { type: 'introduced', member: NOTE, identity });
+}
+
+/** One turn after the report, so that a crash in between repeats the report rather than loses it. */
+function dropNote(member: Member): void {
+  writeNote(member, SETTLED);
+  if (member.state.mustRewind) output<FailoverOutput>(member, { type: 'rewind' }, member.state.writeCount);
 }
 
 /** At the end of each turn, before anything is applied. */
 export function trackAcknowledged(member: Member): void {
   const { state, options } = member;
+  if (state.acknowledged === null && hasNote(state)) dropNote(member);
   if (state.acknowledged !== null && state.acknowledged.term < termAt(state.log, state.commitIndex)!)
     settle(member, state.acknowledged);
   if (state.mustRewind) return void (state.snapshotTaken = 0);
   if (options.acks !== 0 || state.role !== 'leader' || state.commitIndex < state.termStartIndex) return;
   if (state.acknowledged?.term === state.currentTerm) state.acknowledged.index = state.storedIndex;
-  else state.acknowledged = { term: state.currentTerm, index: state.storedIndex };
+  // After a crash, a note that is still on the disk would hide this epoch.
+  else if (!hasNote(state) && state.hardStateWrite === 0)
+    state.acknowledged = { term: state.currentTerm, index: state.storedIndex };
 }
 
 /** An entry of a later epoch is committed, so it is final where this one ended. */
@@ -41,12 +78,12 @@ function settle(member: Member, { term, index }: NonNullable<PrimaryBackupState[
   const { state } = member;
   const end = endOf(state, term);
   if (end === undefined && !knowsEnds(state)) return;
+  writeNote(member, `${term} ${index}`); // again: the end of this write starts the turn that drops the note
   state.acknowledged = null;
   if (end === undefined || end >= index) return;
   output<FailoverOutput>(member, { type: 'lostRange', range: { epoch: term, from: end + 1, to: index } });
   // A snapshot of the new primary has replaced the whole state, and with it the log of that epoch.
   state.mustRewind = state.applying > end && state.log.snapshotIndex <= end;
-  if (state.mustRewind) output<FailoverOutput>(member, { type: 'rewind' }, state.writeCount);
 }
 
 /** The last entry of an epoch that is over; `undefined` if neither the log nor the record has it. */

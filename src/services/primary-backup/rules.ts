@@ -4,7 +4,7 @@ import { output, send } from '../../replication/consensus/leader-log/context.js'
 import { tellRemoved } from '../../replication/consensus/leader-log/membership.js';
 import type { Protocol } from '../../replication/consensus/leader-log/protocol.js';
 import { drawElectionTimeout, voterIds } from '../../replication/consensus/leader-log/roles.js';
-import { appliableIndex, mayCompact, recallAcknowledged, trackAcknowledged } from './asynchronous.js';
+import { appliableIndex, mayCompact, noteAcknowledged, trackAcknowledged } from './asynchronous.js';
 import { obeyForce } from './forced.js';
 import { mayChangeTo, noteGone, publish, quorum, recordChanged, review } from './in-sync.js';
 import type { FailoverCommand, FailoverMessage, FailoverOutput } from './messages.js';
@@ -35,6 +35,7 @@ export const PRIMARY_BACKUP: Protocol<Member, FailoverMessage, FailoverCommand> 
     options.electionTimeoutMs + (isByCount(options) ? 0 : options.maxLagMs + options.electionTimeoutMs),
   appliableIndex,
   mayCompact,
+  beforeHardState: noteAcknowledged,
   runCommand,
   wakeAt,
   wake,
@@ -124,7 +125,6 @@ function wakeAt(member: Member): number {
 
 function wake(member: Member): void {
   const { state, now } = member;
-  if (state.store.requests === 0) recallAcknowledged(member);
   dropOvertaken(member);
   if (state.promotion !== null) wakePromotion(member, state.promotion);
   if (now >= readAt(member)) readRecord(member);

@@ -134,6 +134,21 @@ describe('a former primary whose commands were lost', () => {
     expect(heard).toEqual([range]);
   });
 
+  it('tells the range after a crash that follows the snapshot of its successor', async () => {
+    const { scene, cluster, range } = await diverged({ trailingEntries: 0 });
+    await cluster.run(100); // until then the log is kept for a
+    await cluster.settled(scene.node('b').snapshot());
+    const [early, installed] = [scene.heard('a', 'lost'), scene.heard('a', 'installed')];
+    cluster.rejoin('a'); // without the store, which knows where the epoch ended
+    await cluster.until('the snapshot', () => installed.length > 0);
+    await cluster.stop('a');
+    await cluster.start('a');
+    const heard = scene.heard('a', 'lost');
+    scene.heal('a');
+    await cluster.run(1000);
+    expect([early, heard]).toEqual([[], [range]]);
+  });
+
   it('goes back to its own snapshot', async () => {
     const { scene, cluster } = await diverged({}, ({ scene, cluster }) => cluster.settled(scene.node('a').snapshot()));
     const { notebook } = cluster.get('a');

@@ -109,6 +109,21 @@ describe('a former asynchronous primary', () => {
     expect([cluster.epochs('a'), cluster.said('a', 'lostRange')]).toEqual([[1, 2, 2, 3], []]);
   });
 
+  it('reports it once after a crash that follows the cut of its log', () => {
+    const cluster = aheadOfBackup('abc');
+    cluster.lose = ({ to, message }) => to === 'c' && message.type === 'appendEntries';
+    cluster.promote('b');
+    cluster.cut.clear();
+    cluster.pass(2 * HEARTBEAT);
+    cluster.lose = () => false;
+    for (const reports of [LOST, []]) {
+      cluster.start('a');
+      cluster.heal();
+      cluster.pass(TIMEOUT);
+      expect(cluster.said('a', 'lostRange')).toEqual(reports);
+    }
+  });
+
   it('learns from the record what it has lost, when a snapshot has replaced its log', () => {
     const cluster = aheadOfBackup();
     cluster.promote('b');

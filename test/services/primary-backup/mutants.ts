@@ -202,13 +202,9 @@ export const primaryBackupMutants: readonly Mutant[] = [
       'termAt(state.log, state.commitIndex)!',
       'lastTerm(state.log)',
     ],
-    [
-      'asynchronous',
-      'forgets in a restart that it was the primary',
-      'options.acks === 0 && votedFor',
-      'false && votedFor',
-    ],
-    ['asynchronous', 'takes itself for a former primary after any restart', 'votedFor === options.id && ', ''],
+    ['asynchronous', 'forgets in a restart that it was the primary', 'votedFor === id', 'false'],
+    ['asynchronous', 'takes itself for a former primary after any restart', 'votedFor === id && ', ''],
+    ['rules', 'forgets a loss in a second crash', '  beforeHardState: noteAcknowledged,\n', ''],
     [
       'asynchronous',
       'does not wait for the record to say where its epoch ended',

@@ -13,8 +13,6 @@ interface Epoch {
   /** The last index that it wrote, and that it applied, which is when a client is answered. */
   written: number;
   acknowledged: number;
-  /** The incarnation in which the primary came to a later epoch: after that one its journal no longer says that it led. */
-  witness: Application | null;
   readonly reports: LostRange[];
 }
 
@@ -29,6 +27,7 @@ export class PrimaryBackupInvariants extends RaftInvariants {
   readonly #claims = new Map<number, NodeId>();
   /** The last committed entry of each epoch. */
   readonly #ends = new Map<number, number>();
+  #hasLostDisk: (host: Host) => boolean = () => false;
   #last = { term: 0, index: 0 };
   #record: EpochRecord | null = null;
   #has: (id: NodeId, term: number, index: number) => boolean = () => true;
@@ -40,6 +39,7 @@ export class PrimaryBackupInvariants extends RaftInvariants {
 
   /** Who is where. One that has lost its disk is not blamed for what it lacks. */
   watch(hosts: ReadonlyMap<NodeId, Host>, hasLostDisk: (host: Host) => boolean): void {
+    this.#hasLostDisk = hasLostDisk;
     this.#has = (id, term, index) => hasLostDisk(hosts.get(id)!) || isOnDisk(hosts.get(id)!, term, index);
   }
 
@@ -53,8 +53,7 @@ export class PrimaryBackupInvariants extends RaftInvariants {
   }
 
   #epochOf(primary: Host, term: number): Epoch {
-    if (!this.#epochs.has(term))
-      this.#epochs.set(term, { primary, written: 0, acknowledged: 0, witness: null, reports: [] });
+    if (!this.#epochs.has(term)) this.#epochs.set(term, { primary, written: 0, acknowledged: 0, reports: [] });
     return this.#epochs.get(term)!;
   }
 
@@ -63,10 +62,6 @@ export class PrimaryBackupInvariants extends RaftInvariants {
     const { role, currentTerm, commitIndex, log } = host.state();
     if (role === 'leader' && this.#claims.get(currentTerm) !== host.id)
       throw new InvariantViolation(`${host.id} leads in epoch ${currentTerm}, which the store has not given to it`);
-    if (this.#isAsynchronous) {
-      for (const [term, epoch] of this.#epochs)
-        if (epoch.primary === host && term < currentTerm) epoch.witness ??= host.application;
-    }
     if (commitIndex <= this.#last.index) return;
     for (let index = this.#last.index + 1; index <= commitIndex; index++) this.#ends.set(termAt(log, index)!, index);
     this.#last = { term: termAt(log, commitIndex)!, index: commitIndex };
@@ -134,10 +129,10 @@ export class PrimaryBackupInvariants extends RaftInvariants {
     epoch.reports.push(range);
   }
 
-  /** In the end each loss is known: to the record, and to its primary if that is among these, and has run since it heard of a successor. */
+  /** In the end each loss is known: to the record, and to its primary if that is among these, and has kept its disk. */
   requireLossesKnown(members: readonly Host[]): void {
     const { ends } = this.#record!;
-    for (const [term, { primary, acknowledged, witness, reports }] of this.#epochs) {
+    for (const [term, { primary, acknowledged, reports }] of this.#epochs) {
       const end = this.#ends.get(term) ?? 0;
       if (term >= this.#last.term || acknowledged <= end) continue;
       this.lost += acknowledged - end;
@@ -146,7 +141,7 @@ export class PrimaryBackupInvariants extends RaftInvariants {
       if (ends.length === MAX_ENDS && term < ends[0]!.term) continue;
       if (!ends.some((known) => known.term === term))
         throw new InvariantViolation(`${what}, and the record has no end`);
-      if (members.includes(primary) && witness === primary.application && !reports.some(({ to }) => to >= acknowledged))
+      if (members.includes(primary) && !this.#hasLostDisk(primary) && !reports.some(({ to }) => to >= acknowledged))
         throw new InvariantViolation(`${what}, and ${primary.id} has not reported it`);
     }
   }

@@ -89,6 +89,7 @@ export function saveHardState(server: Server): void {
   const { state, turn } = server;
   if (!turn.hardStateChanged) return;
   turn.hardStateChanged = false;
+  server.protocol.beforeHardState?.(server);
   state.hardStateWrite = write(server, hardState(server));
 }
 

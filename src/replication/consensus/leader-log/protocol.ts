@@ -35,6 +35,8 @@ export interface Protocol<Own extends Server = Server, Message = unknown, Comman
   appliableIndex?(server: Own): number;
   /** Whether a snapshot whose last entry has this term may be stored now. Default: it may. */
   mayCompact?(server: Own, term: number): boolean;
+  /** Called before the term and the vote are written, and so before any entry of a new term. */
+  beforeHardState?(server: Own): void;
   /** Handles a command that is not about the log. */
   runCommand?(server: Own, command: Command): void;
   /** The protocol's own next deadline. */

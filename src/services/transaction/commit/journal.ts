@@ -17,6 +17,8 @@ const codec = messagePackCodec();
 /** The journal of a node, in a group of its own: the records of its protocol, and of what operators did. */
 export class CommitJournal<Write = unknown, State = unknown> {
   readonly settlements = new Settlements();
+  /** Whether the journal had no record when it was opened. */
+  wasEmpty = true;
   readonly #journal: Journal;
   readonly #group: string;
   readonly #protocol: CommitProtocol<unknown, Write, State>;
@@ -37,6 +39,7 @@ export class CommitJournal<Write = unknown, State = unknown> {
   ): Promise<CommitJournal<Write, State>> {
     const recovered = new CommitJournal(journal, group, protocol, state, report);
     const replay = (data: Uint8Array): void => {
+      recovered.wasEmpty = false;
       const value = codec.decode(data);
       const settlement = parseSettlement(value);
       if (settlement !== undefined) return recovered.settlements.set(settlement);
@@ -49,6 +52,7 @@ export class CommitJournal<Write = unknown, State = unknown> {
       group,
       ({ data }) => replay(data),
       async (chunks) => {
+        recovered.wasEmpty = false;
         for await (const block of blocksIn(chunks, 'a checkpoint of transactions')) replay(block);
       },
     );

@@ -1,11 +1,12 @@
 import { ClosedError, OverloadedError, QuorateError } from '../../../base/core/errors.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { checkOptionKeys } from '../../../base/core/options.js';
-import { reporter, type Report } from '../../../base/core/report.js';
+import { reporter, warn, type Report } from '../../../base/core/report.js';
 import { systemSeed } from '../../../base/core/system.js';
 import { whileHeld } from '../../../base/waiting/index.js';
 import { ChannelDriver, type NodeStatus } from '../../../io/driver/channel-driver.js';
 import { Emitter, type NodeEmitter } from '../../../io/driver/emitter.js';
+import { MemberListCheck } from '../../../io/driver/member-list-check.js';
 import { tell, tellFailure } from '../../../io/driver/node-events.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { openCall, OpenCalls, type OpenCall } from '../../../io/requests/open-calls.js';
@@ -15,7 +16,14 @@ import { checkParticipants, checkTransaction } from './names.js';
 import { resolveCommitNodeOptions, type CommitNodeOptions, type ResolvedCommitNodeOptions } from './node-options.js';
 import { serveOperators } from './operator.js';
 import type { CommitDecision } from './participant.js';
-import type { CommitCommand, CommitOutput, CommitProblem, CommitStatus, HeuristicReport } from './protocol.js';
+import type {
+  CommitCommand,
+  CommitOutput,
+  CommitProblem,
+  CommitStatus,
+  HeuristicReport,
+  JournalLost,
+} from './protocol.js';
 import { Recorder } from './recorder.js';
 import { RepeatedCalls, type ReportProblem } from './repeated-calls.js';
 import { Resource, type StuckTransaction } from './resource.js';
@@ -78,6 +86,7 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
     const report = reporter(resolved, 'a checkpoint of the journal failed');
     const journal = await CommitJournal.recover(resolved.journal, group, protocol, state, report);
     const found = [...((await participant.prepared?.()) ?? [])].map(checkTransaction);
+    if (journal.wasEmpty && found.length > 0) warn(resolved, 'journal-lost', unknownWork(transport.id, found));
     return new CommitNode(resolved, journal, state, found);
   }
 
@@ -99,13 +108,15 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
     this.#resource = new Resource(participant, journal, this.#repeated, answer, report);
     const { decisions } = protocol;
     this.#recorder = decisions ? new Recorder(decisions, this.#repeated, answer, report) : null;
-    const machine = protocol.create(transport.id, state);
+    const machine = protocol.create(transport.id, state, systemSeed());
     for (const transaction of found)
       machine.step({ type: 'command', command: { type: 'found', transaction } }, clock.now());
+    const members = (protocol.acceptors ?? []).map((id) => ({ id, address: null }));
     this.#driver = new ChannelDriver({
       machine,
       clock,
       channel: transport.channel(group),
+      ...(members.length > 0 && { gate: new MemberListCheck({ ...options, members, option: 'acceptors' }) }),
       parse: (value) => protocol.parseMessage(value),
       store: (writes) => journal.append(writes),
       deliver: (output) => this.#deliver(output),
@@ -211,7 +222,7 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
     await this.close();
   }
 
-  #deliver(output: CommitOutput): void {
+  #deliver(output: CommitOutput | JournalLost): void {
     switch (output.type) {
       case 'prepare':
         return this.#resource.prepare(output.transaction);
@@ -225,6 +236,8 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
         return this.#recorder?.record(output);
       case 'forget':
         return this.#recorder?.forget(output.transaction);
+      case 'journalLost':
+        return this.#report(journalLostError(output));
       case 'heuristic':
         return tell(() => {
           if (!this.emit('heuristic', output.report)) this.#report(heuristicError(output.report));
@@ -243,6 +256,18 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
 function heuristicError({ transaction, participant, decision, outcome }: HeuristicReport): QuorateError {
   const message = `the decision for ${transaction} is ${decision}, but its outcome at ${participant} is ${outcome}: repair the data by hand`;
   return new QuorateError('needs-attention', message, { outcome: 'unknown' });
+}
+
+function journalLostError({ transaction, acceptor }: JournalLost): QuorateError {
+  const found = `the acceptor ${acceptor} has lost its journal, and may have forgotten votes of ${transaction}`;
+  const remedy = 'start all other acceptors; if most have lost their journals, compare the outcome on all participants';
+  return new QuorateError('journal-lost', `${found}: ${remedy}`, { outcome: 'unknown' });
+}
+
+/** Only a warning: a crash before the node's very first vote looks the same. */
+function unknownWork(id: NodeId, prepared: readonly string[]): string {
+  const found = `the journal of ${id} is empty, so it aborts the prepared transactions ${prepared.join(', ')}`;
+  return `${found}; if the journal was lost, check whether other participants have committed them`;
 }
 
 function notInDoubt(transaction: string, inDoubt: readonly string[]): QuorateError {

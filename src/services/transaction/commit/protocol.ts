@@ -44,6 +44,13 @@ export type CommitOutput =
   /** A participant did not do what was decided. */
   | { readonly type: 'heuristic'; readonly report: HeuristicReport };
 
+/** A further output of a machine that was created with an identity: an acceptor may have forgotten a transaction. */
+export interface JournalLost {
+  readonly type: 'journalLost';
+  readonly transaction: string;
+  readonly acceptor: NodeId;
+}
+
 /** Reports a participant whose outcome differs from the transaction's decision. An operator must repair the data. */
 export interface HeuristicReport {
   readonly transaction: string;
@@ -97,8 +104,12 @@ export interface CommitProtocol<Message, Write, State> {
   initialState(id: NodeId): State;
   /** Applies a journal record to a state. */
   replay(state: State, record: Write): void;
-  /** Creates a machine that resumes from `state` and changes it in place. */
-  create(id: NodeId, state: State): Machine<Message, CommitCommand, CommitOutput, Write, State>;
+  /**
+   * Creates a machine that resumes from `state` and changes it in place.
+   *
+   * @param identity - a random number from the `CommitNode`, with which the protocol may mark a new journal
+   */
+  create(id: NodeId, state: State, identity?: number): Machine<Message, CommitCommand, CommitOutput, Write, State>;
   /** Parses an untrusted value into a new message. Returns `undefined` if it is not a valid message. */
   parseMessage(value: unknown): Message | undefined;
   /** Parses a value from a journal. Returns `undefined` if it is not a valid record. */
@@ -112,6 +123,8 @@ export interface CommitProtocol<Message, Write, State> {
   status(state: State): CommitStatus;
   /** Where decisions are recorded, if the machine emits `record` outputs. */
   readonly decisions?: DecisionLog;
+  /** The acceptors, which all nodes must list alike. @internal */
+  readonly acceptors?: readonly NodeId[];
 }
 
 /** Any {@link CommitProtocol}. */

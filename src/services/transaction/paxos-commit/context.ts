@@ -3,7 +3,7 @@ import type { NodeId } from '../../../base/core/node-id.js';
 import { nextRandom } from '../../../base/core/random.js';
 import { doubled } from '../../../base/waiting/index.js';
 import type { EffectsInTheMaking } from '../../../replication/consensus/turn.js';
-import type { CommitOutput } from '../commit/protocol.js';
+import type { CommitOutput, JournalLost } from '../commit/protocol.js';
 import type { PaxosCommitMessage, PaxosCommitRecord, Roles } from './messages.js';
 import type { ResolvedPaxosCommitOptions } from './options.js';
 import { forget as forgetIn, newTransaction, type PaxosCommitState, type Transaction } from './state.js';
@@ -29,7 +29,9 @@ export function write(pc: PaxosCommit, record: PaxosCommitRecord): void {
 }
 
 /** Sends a message that may leave once all that was written up to now is durable, also if it is for this node. */
-export function sendDurably(pc: PaxosCommit, to: NodeId, message: PaxosCommitMessage): void {
+export function sendDurably(pc: PaxosCommit, to: NodeId, plain: PaxosCommitMessage): void {
+  const { journal } = pc.state;
+  const message = journal === undefined ? plain : { ...plain, journal };
   const after = pc.state.writeCount;
   if (to === pc.id) pc.state.toSelf.push({ message, after });
   else pc.messages = addEffect(pc.messages, { to, message, after });
@@ -42,8 +44,8 @@ export function sendAtOnce(pc: PaxosCommit, to: NodeId, message: PaxosCommitMess
 }
 
 /** Tells the host something that does not depend on the disk of this node. */
-export function output(pc: PaxosCommit, told: CommitOutput): void {
-  pc.outputs = addEffect(pc.outputs, { output: told, after: 0 });
+export function output(pc: PaxosCommit, told: CommitOutput | JournalLost): void {
+  pc.outputs = addEffect(pc.outputs, { output: told as CommitOutput, after: 0 });
 }
 
 /**

@@ -13,6 +13,7 @@ import {
   type PaxosCommit,
 } from './context.js';
 import { announce, learn } from './ending.js';
+import { areEnough, ballotAfterLoss, checkJournal, currentJournals } from './journals.js';
 import type { Accepted, AcceptedReply, PromiseReply, Refused } from './messages.js';
 import { remembers, type Attempt, type Transaction } from './state.js';
 
@@ -25,10 +26,11 @@ export function commit(pc: PaxosCommit, transaction: string, participants: reado
     else known.asked = true;
     return;
   }
-  const begun = openTransaction(pc, transaction, { leader: pc.id, participants });
+  const begun = openTransaction(pc, transaction, { leader: pc.id, participants, ...currentJournals(pc) });
   if (begun === undefined) return output(pc, { type: 'refused', transaction, limit: pc.options.maxTransactions });
   begun.asked = true;
   begun.attempt = { ballot: null, promises: {}, votes: null, acceptors: [] };
+  if (begun.roles.journals !== undefined) begun.attempt.unrivalledUntil = pc.now + pc.options.leaderTimeoutMs;
   ask(pc, begun);
 }
 
@@ -45,7 +47,7 @@ export function askAgain(pc: PaxosCommit, known: Transaction): void {
  * so no later run of this node uses it again.
  */
 export function begin(pc: PaxosCommit, known: Transaction): void {
-  const ballot = ballotAbove(pc.id, known.promised, known.outbid);
+  const ballot = ballotAbove(pc.id, known.promised, known.outbid, ballotAfterLoss(pc, known));
   if (ballot === null) return awaitLeader(pc, known);
   known.attempt = { ballot, promises: {}, votes: null, acceptors: [] };
   known.attempts = 0;
@@ -81,15 +83,19 @@ function nearestMajority({ id, options, state }: PaxosCommit, { roles }: Transac
 }
 
 /** Phase 2a: when a majority has promised this very ballot, proposes what may have been chosen. */
-export function countPromise(pc: PaxosCommit, from: NodeId, { transaction, ballot, accepted }: PromiseReply): void {
+export function countPromise(
+  pc: PaxosCommit,
+  from: NodeId,
+  { transaction, ballot, accepted, journal }: PromiseReply,
+): void {
   const known = pc.state.transactions[transaction];
   const attempt = attemptOf(pc, known, from, ballot);
   if (known === undefined || attempt === null || attempt.votes !== null) return;
   if (accepted.votes.length !== known.roles.participants.length) return;
   attempt.promises[from] = accepted;
-  const promises = Object.values(attempt.promises);
-  if (promises.length < majoritySize(pc.options.acceptors.length)) return;
-  attempt.votes = votesToPropose(promises);
+  checkJournal(pc, known, from, journal);
+  if (!areEnough(pc, known, Object.keys(attempt.promises))) return;
+  attempt.votes = votesToPropose(Object.values(attempt.promises));
   ask(pc, known);
 }
 
@@ -104,13 +110,18 @@ export function votesToPropose(promises: readonly Accepted[]): readonly Vote[] {
 }
 
 /** A majority has accepted in one ballot: the votes are chosen. */
-export function countAccepted(pc: PaxosCommit, from: NodeId, { transaction, ballot, votes }: AcceptedReply): void {
+export function countAccepted(
+  pc: PaxosCommit,
+  from: NodeId,
+  { transaction, ballot, votes, journal }: AcceptedReply,
+): void {
   const known = pc.state.transactions[transaction];
   const attempt = attemptOf(pc, known, from, ballot);
   if (known === undefined || attempt === null || attempt.acceptors.includes(from)) return;
   if (votes.length !== known.roles.participants.length) return;
   attempt.acceptors.push(from);
-  if (attempt.acceptors.length < majoritySize(pc.options.acceptors.length)) return;
+  checkJournal(pc, known, from, journal);
+  if (!areEnough(pc, known, attempt.acceptors)) return;
   learn(pc, known, votes.includes('no') ? 'aborted' : 'committed');
   const done = known.roles.participants.filter((_, i) => votes[i] === 'read-only');
   announce(pc, known, done);

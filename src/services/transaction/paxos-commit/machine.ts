@@ -5,6 +5,7 @@ import type { CommitCommand, CommitOutput } from '../commit/protocol.js';
 import { answerBegin, answerPropose, answerVote } from './acceptor.js';
 import { awaitLeader, type PaxosCommit } from './context.js';
 import { announce, answerEnd, answerForget, countEnded, end, remind } from './ending.js';
+import { forgetJournal, noteJournal, watchJournals } from './journals.js';
 import { askAgain, begin, commit, countAccepted, countNo, countPromise, yieldTo } from './leader.js';
 import type { PaxosCommitMessage, PaxosCommitRecord } from './messages.js';
 import type { ResolvedPaxosCommitOptions } from './options.js';
@@ -28,8 +29,9 @@ export class PaxosCommitMachine implements Machine<
   readonly #pc: PaxosCommit;
 
   /** Made by the `create` of `paxosCommit`. @internal */
-  constructor(id: NodeId, options: ResolvedPaxosCommitOptions, state: PaxosCommitState) {
+  constructor(id: NodeId, options: ResolvedPaxosCommitOptions, state: PaxosCommitState, identity?: number) {
     this.#pc = { id, options, state, inbox: [], now: 0, ...NOTHING };
+    if (identity !== undefined) watchJournals(this.#pc, identity);
   }
 
   /** No deadline is earlier. */
@@ -45,7 +47,7 @@ export class PaxosCommitMachine implements Machine<
     else if (input.type === 'command') runCommand(pc, input.command);
     else if (input.type === 'wake') wake(pc);
     else if (input.type === 'stored') pc.state.storedCount = input.upTo;
-    else if (pc.options.acceptors.includes(input.id)) notePeer(pc.state, input.id, input.up);
+    else if (pc.options.acceptors.includes(input.id)) notePeer(pc, input.id, input.up);
     hearOneself(pc);
   }
 
@@ -60,12 +62,15 @@ export class PaxosCommitMachine implements Machine<
   }
 }
 
-function notePeer(state: PaxosCommitState, id: NodeId, up: boolean): void {
+function notePeer(pc: PaxosCommit, id: NodeId, up: boolean): void {
+  const { state } = pc;
+  forgetJournal(pc, id, up);
   const others = state.away.filter((other) => other !== id);
   state.away = up ? others : [...others, id].sort();
 }
 
 function receive(pc: PaxosCommit, from: NodeId, message: PaxosCommitMessage): void {
+  noteJournal(pc, from, message);
   switch (message.type) {
     case 'prepare':
       return answerPrepare(pc, from, message);

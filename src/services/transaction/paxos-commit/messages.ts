@@ -7,6 +7,8 @@ export interface Roles {
   /** The node that was asked to commit. It learns what is chosen in ballot 0. */
   readonly leader: NodeId;
   readonly participants: readonly NodeId[];
+  /** The identities of the acceptors' journals when the transaction began, in order of their ids; `null` if unknown. */
+  readonly journals?: readonly (number | null)[];
 }
 
 /**
@@ -20,6 +22,8 @@ export interface Accepted {
 
 interface OfTransaction {
   readonly transaction: string;
+  /** The identity of the sender's journal, if the sender is an acceptor. */
+  readonly journal?: number;
 }
 
 /** What may reach a node that does not know the transaction yet. */
@@ -84,6 +88,8 @@ export interface End extends WithRoles {
 export interface Ended extends OfTransaction {
   readonly type: 'ended';
   readonly heuristic: HeuristicOutcome | null;
+  /** Whether the sender asks for the identity of the receiver's journal. */
+  readonly asks?: boolean;
 }
 
 /** All have ended: the transaction can be forgotten. */
@@ -126,4 +132,10 @@ export type PaxosCommitRecord =
       readonly heuristic: HeuristicOutcome | null;
     }
   /** All have ended. `isCommitted`: this node was asked to commit it, and remembers that it is committed. */
-  | { readonly type: 'forgotten'; readonly transaction: string; readonly isCommitted: boolean };
+  | {
+      readonly type: 'forgotten';
+      readonly transaction: string;
+      readonly isCommitted: boolean;
+      /** If set, the record only stores the identity of this journal. */
+      readonly journal?: number;
+    };

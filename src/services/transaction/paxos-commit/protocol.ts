@@ -1,5 +1,6 @@
 import { checkOptionKeys } from '../../../base/core/options.js';
 import {
+  count,
   nodeId,
   parseFields,
   parseKind,
@@ -22,8 +23,27 @@ const ballotOrZero: Parse<Ballot | null> = (given) => (given === null ? null : p
 const votes: Parse<Vote[]> = (given) => parseList(given, vote, MAX_PARTICIPANTS);
 const acceptors: Parse<string[]> = (given) => parseList(given, nodeId, MAX_ACCEPTORS);
 
-const ROLES: Fields<Roles> = { leader: nodeId, participants };
-const roles: Parse<Roles> = (given) => parseFields(given, ROLES);
+const journals: Parse<(number | null)[]> = (given) => parseList(given, (one) => count(one) ?? null, MAX_ACCEPTORS);
+
+/** Adds those optional fields that are valid. Version 0.2.0 has none of them. */
+function withOptional<Value extends object>(
+  parsed: Value | undefined,
+  given: unknown,
+  fields: Record<string, Parse<unknown>>,
+): Value | undefined {
+  if (parsed === undefined) return undefined;
+  for (const name in fields) {
+    const value = fields[name]!((given as Record<string, unknown>)[name]);
+    if (value !== undefined) (parsed as Record<string, unknown>)[name] = value;
+  }
+  return parsed;
+}
+
+/** Each kind of message or record, without its optional fields. */
+type Plain<Value> = Value extends unknown ? Omit<Value, 'journal' | 'journals' | 'asks'> : never;
+
+const ROLES: Fields<Plain<Roles>> = { leader: nodeId, participants };
+const roles: Parse<Roles> = (given) => withOptional(parseFields(given, ROLES), given, { journals });
 
 const ACCEPTED: Fields<Accepted> = {
   ballot: ballotOrZero,
@@ -31,7 +51,7 @@ const ACCEPTED: Fields<Accepted> = {
 };
 const accepted: Parse<Accepted> = (given) => parseFields(given, ACCEPTED);
 
-const MESSAGES: Kinds<PaxosCommitMessage> = {
+const MESSAGES: Kinds<Plain<PaxosCommitMessage>> = {
   prepare: { transaction, roles, acceptors },
   vote: { transaction, roles, vote },
   begin: { transaction, roles, ballot: parseBallot },
@@ -44,7 +64,7 @@ const MESSAGES: Kinds<PaxosCommitMessage> = {
   forget: { transaction, decision },
 };
 
-const RECORDS: Kinds<PaxosCommitRecord> = {
+const RECORDS: Kinds<Plain<PaxosCommitRecord>> = {
   voted: { transaction, roles, vote },
   accepted: { transaction, roles, promised: ballotOrZero, accepted },
   ended: { transaction, roles, decision, heuristic },
@@ -64,11 +84,12 @@ export function paxosCommit(
   const resolved = resolveOptions(options);
   return {
     name: 'paxos-commit',
+    acceptors: resolved.acceptors,
     initialState,
     replay,
-    create: (id, state) => new PaxosCommitMachine(id, resolved, state),
-    parseMessage: (given) => parseKind(given, MESSAGES),
-    parseRecord: (given) => parseKind(given, RECORDS),
+    create: (id, state, identity) => new PaxosCommitMachine(id, resolved, state, identity),
+    parseMessage: (given) => withOptional(parseKind(given, MESSAGES), given, { journal: count, asks: truth }),
+    parseRecord: (given) => withOptional(parseKind(given, RECORDS), given, { journal: count }),
     recordsOf,
     status: (state) => statusOf(waitingIn(state, resolved.acceptors)),
   };

@@ -16,6 +16,8 @@ export interface Attempt {
   votes: readonly Vote[] | null;
   /** The acceptors that have accepted. */
   readonly acceptors: NodeId[];
+  /** In ballot 0: the earliest time at which another node may take over. */
+  unrivalledUntil?: number;
 }
 
 /** Where the work of the participant here is; `idle` also where this node is none. */
@@ -49,6 +51,8 @@ export interface Transaction {
   attempts: number;
   /** The highest ballot for which an acceptor has refused one of this node. */
   outbid: Ballot | null;
+  /** The acceptors that have answered from another journal than `roles` lists. */
+  replaced?: readonly NodeId[];
   decision: CommitDecision | null;
   /** The nodes that this one has told the decision as a leader, and that have not ended yet. */
   owing: NodeId[] | null;
@@ -75,6 +79,18 @@ export interface PaxosCommitState {
   readonly toSelf: { readonly message: PaxosCommitMessage; readonly after: number }[];
   /** The random state that decides which node takes over first. */
   readonly random: RandomState;
+  /** On an acceptor: the identity of its journal. */
+  journal?: number;
+  /** The last known journal of each acceptor, and when to ask them again. Not stored. */
+  journals?: { readonly known: Record<NodeId, number>; askAt: number };
+}
+
+/** The name in messages and records that are only about journals. To version 0.2.0, it is an unknown transaction. */
+export const NO_TRANSACTION = '(journal)';
+
+/** The record that stores the identity of a journal. */
+export function identityRecord(journal: number): PaxosCommitRecord {
+  return { type: 'forgotten', transaction: NO_TRANSACTION, isCommitted: false, journal };
 }
 
 /** The state of a node whose journal is blank. */
@@ -119,6 +135,7 @@ export function newTransaction(name: string, roles: Roles): Transaction {
 export function replay(state: PaxosCommitState, record: PaxosCommitRecord): void {
   const { transactions, timers } = state;
   const name = record.transaction;
+  if (record.type === 'forgotten' && record.journal !== undefined) return void (state.journal = record.journal);
   if (record.type === 'forgotten') return forget(state, name, record.isCommitted);
   if (transactions[name] === undefined) state.openCount++;
   const known = (transactions[name] ??= newTransaction(name, record.roles));
@@ -152,7 +169,8 @@ export function remembers({ remembered }: PaxosCommitState, name: string): boole
 }
 
 /** Returns records that rebuild the durable part of the state. */
-export function* recordsOf({ transactions, remembered }: PaxosCommitState): Generator<PaxosCommitRecord> {
+export function* recordsOf({ transactions, remembered, journal }: PaxosCommitState): Generator<PaxosCommitRecord> {
+  if (journal !== undefined) yield identityRecord(journal);
   for (const [transaction] of recallAll(remembered)) {
     yield { type: 'forgotten', transaction, isCommitted: true };
   }

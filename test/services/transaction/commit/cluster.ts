@@ -70,6 +70,11 @@ export class Cluster {
     await this.#transports.get(id)!.close();
   }
 
+  /** Empties the journal of a node that has crashed. */
+  wipe(id: NodeId): void {
+    delete this.#stores[id];
+  }
+
   /** What a call came to within some time. */
   async within<Result>(ms: number, call: Promise<Result>): Promise<Result | 'open'> {
     let result: Result | 'open' = 'open';

@@ -20,7 +20,7 @@ export const paxosCommitMutants: readonly Mutant[] = [
     name: 'Paxos Commit decides by what one acceptor has accepted',
     suite: explorer,
     file: `${folder}/leader.ts`,
-    find: 'if (attempt.acceptors.length < majoritySize(pc.options.acceptors.length)) return;',
+    find: 'if (!areEnough(pc, known, attempt.acceptors)) return;',
     replace: '',
   },
   {

@@ -38,3 +38,15 @@ it('a node goes on after a restart with what its journal holds', async () => {
   expect(await cluster.within(5000, call)).toBe('committed');
   expect(cluster.ledgers.b!.calls).toEqual(['prepare t', 'commit t']);
 });
+
+it.each([
+  ['cba', []],
+  ['abd', [expect.stringContaining('the option acceptors of a (a, b, c) differs from that of b')]],
+])('a node warns only if the acceptors of a peer differ: %s', async (ids, expected) => {
+  const cluster = new Cluster();
+  const warnings: string[] = [];
+  await cluster.open('a', { protocol, log: (_: string, message: string) => void warnings.push(message) });
+  await cluster.open('b', { protocol: paxosCommit({ acceptors: [...ids] }), log: () => {} });
+  await cluster.clock.run(10);
+  expect(warnings).toEqual(expected);
+});

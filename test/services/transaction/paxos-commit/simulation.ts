@@ -124,7 +124,7 @@ class Transactions implements PaxosCommitScenario {
     const protocol = paxosCommit(this.#options);
     const state = protocol.initialState(id);
     for (const record of disk.records) protocol.replay(state, structuredClone(record));
-    const machine = protocol.create(id, state) as PaxosCommitMachine;
+    const machine = protocol.create(id, state, Math.floor(this.#random() * 2 ** 32)) as PaxosCommitMachine;
     for (const [transaction, work] of this.#work) {
       const own = work.get(id);
       if (own?.at === 'open') own.at = 'aborted';

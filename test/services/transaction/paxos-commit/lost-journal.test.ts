@@ -1,0 +1,128 @@
+import { describe, expect, it } from 'vitest';
+import {
+  paxosCommit,
+  threePhaseCommit,
+  twoPhaseCommit,
+  type CommitNode,
+  type CommitNodeOptions,
+} from '../../../../src/entries/transaction/commit.js';
+import { Cluster } from '../commit/cluster.js';
+
+const paxos = paxosCommit({ acceptors: ['a', 'b', 'c'], leaderTimeoutMs: 1000 });
+
+/** The acceptors `a`, `b` and `c`, the coordinator `l`, and the participant `p`. */
+async function start(protocol: NonNullable<CommitNodeOptions['protocol']> = paxos) {
+  const cluster = new Cluster();
+  const nodes: Record<string, CommitNode> = {};
+  const reports: string[] = [];
+  const open = async (id: string): Promise<void> => {
+    nodes[id] = await cluster.open(id, { protocol, onError: (error) => reports.push((error as Error).message) });
+  };
+  const crash = (id: string): Promise<void> => cluster.crash(nodes[id]!);
+  const loseJournal = async (id: string): Promise<void> => {
+    await crash(id);
+    cluster.wipe(id);
+    await open(id);
+  };
+  for (const id of 'abclp') await open(id);
+  await cluster.clock.run(10);
+  return { cluster, nodes, reports, open, crash, loseJournal };
+}
+
+/** `a` and `b` have the vote of `p`, which is down. Only `l` knew of the commit, and is gone. */
+async function committed() {
+  const scene = await start();
+  const call = scene.nodes.l!.commit('t', ['p']);
+  await scene.cluster.clock.run(2.5);
+  await scene.crash('p');
+  expect(await scene.cluster.within(10, call)).toBe('committed');
+  await scene.crash('l');
+  return scene;
+}
+
+describe('an acceptor that has lost its journal', () => {
+  it('does not help to abort what is committed, and is reported', async () => {
+    const { cluster, reports, open, crash, loseJournal } = await committed();
+    await crash('a');
+    await loseJournal('b');
+    await open('p');
+    await cluster.clock.run(10_000);
+    expect(cluster.ledgers.p!.calls).toEqual(['prepare t']);
+    expect(reports[0]).toContain('acceptor b has lost its journal');
+    await open('a');
+    await cluster.clock.run(10_000);
+    expect(cluster.ledgers.p!.calls).toEqual(['prepare t', 'commit t']);
+  });
+
+  it('counts when all acceptors answer', async () => {
+    const { cluster, open, loseJournal } = await committed();
+    for (const id of 'bc') await loseJournal(id);
+    await open('p');
+    await cluster.clock.run(10_000);
+    expect(cluster.ledgers.p!.calls).toEqual(['prepare t', 'commit t']);
+  });
+
+  it.each([0, 10])('counts for a transaction that begins %i ms after its return', async (ms) => {
+    const { cluster, nodes, reports, crash, loseJournal } = await start();
+    await crash('a');
+    await loseJournal('b');
+    if (ms > 0) await cluster.clock.run(ms);
+    expect([await cluster.within(500, nodes.l!.commit('t', ['p'])), reports]).toEqual(['committed', []]);
+  });
+});
+
+it.each([
+  [999, ['decided']],
+  [1000, ['journalLost']],
+])('votes in a new journal count only until another node may take over: %i ms', (now, outputs) => {
+  const machine = paxos.create('l', paxos.initialState('l'), 1);
+  const introduction = { type: 'ended', transaction: 'other', heuristic: null, journal: 7 } as const;
+  machine.step({ type: 'message', from: 'b', message: introduction }, 0);
+  machine.step({ type: 'command', command: { type: 'commit', transaction: 't', attempt: 0, participants: ['p'] } }, 0);
+  const message = { type: 'accepted', transaction: 't', ballot: null, votes: ['yes'], journal: 8 } as const;
+  for (const from of 'ab') machine.step({ type: 'message', from, message }, now);
+  expect(machine.take().outputs.map(({ output }) => output.type)).toEqual(outputs);
+});
+
+it.each([
+  [7, 1],
+  [5000, 5001],
+])('a node skips the ballots that it may have forgotten: journal %i begins round %i', (identity, round) => {
+  const machine = paxos.create('b', paxos.initialState('b'), identity);
+  const roles = { leader: 'l', participants: ['p'], journals: [6, 7, 8] };
+  machine.step({ type: 'message', from: 'p', message: { type: 'vote', transaction: 't', roles, vote: 'yes' } }, 0);
+  machine.step({ type: 'wake' }, 2000);
+  expect(machine.take().messages.at(-1)!.message).toMatchObject({ type: 'begin', ballot: { round } });
+});
+
+it('an acceptor that restarts with its journal counts', async () => {
+  const { cluster, reports, open, crash } = await committed();
+  for (const id of 'abc') await crash(id);
+  for (const id of 'bcp') await open(id);
+  await cluster.clock.run(10_000);
+  expect([cluster.ledgers.p!.calls, reports]).toEqual([['prepare t', 'commit t'], []]);
+});
+
+it('a checkpoint keeps the identity of the journal', () => {
+  const [before, after] = [paxos.initialState('a'), paxos.initialState('a')];
+  paxos.create('a', before, 7);
+  for (const record of paxos.recordsOf(before)) paxos.replay(after, paxos.parseRecord(record)!);
+  expect(paxos.create('a', after, 8).state().journal).toBe(7);
+});
+
+it.each([paxos, twoPhaseCommit(), threePhaseCommit()])(
+  'a participant of $name warns of prepared work only if its journal is empty',
+  async (protocol) => {
+    const { cluster, nodes, crash } = await start(protocol);
+    const warnings: string[] = [];
+    const options = { protocol, log: (_: string, message: string) => void warnings.push(message) };
+    nodes.l!.commit('t', ['a', 'p']).catch(() => {});
+    await cluster.clock.run(1.5);
+    await crash('p');
+    await cluster.crash(await cluster.open('p', options));
+    expect(warnings).toEqual([]);
+    cluster.wipe('p');
+    await cluster.open('p', options);
+    expect(warnings).toEqual([expect.stringContaining('the journal of p is empty')]);
+  },
+);
