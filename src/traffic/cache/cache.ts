@@ -17,7 +17,7 @@ import {
 } from './options.js';
 
 /** The time to live of one value: negative if it has expired already. */
-const TIME_LEFT = { min: -Infinity, max: Infinity, integer: false };
+export const TIME_LEFT = { min: -Infinity, max: Infinity, integer: false };
 
 /** After so many uses, a reading of the clock ends at the next `await`: a loop of awaited hits never ends its turn. */
 const USES_OF_TIME = 64;
@@ -134,6 +134,11 @@ export class Cache<Key, Value> {
     else if (formsOf(key).some((form) => this.#entries.has(form as Key)))
       warnOfValue('the key of delete', key, "of the same type as the cached key: 42 does not delete '42'");
     return entry !== undefined;
+  }
+
+  /** The entry of a key, which does not count as used. @internal */
+  entryOf(key: Key): Entry | undefined {
+    return this.#entries.get(key);
   }
 
   /** Forgets all keys. */

@@ -1,7 +1,9 @@
+import { tell } from '../../base/core/call-listener.js';
 import { wasNotSent, wasNotSentTo } from '../../base/core/error-meaning.js';
 import { TimeoutError } from '../../base/core/errors.js';
 import { checkFunction, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { causesOf, isShortage } from '../../base/core/reason.js';
+import { warn, type LogOptions } from '../../base/core/report.js';
 import { Deadlines, holdProcess, unlessAborted, withLimit } from '../../base/waiting/index.js';
 import { cookieKey, headerKey, type HttpRequest } from '../balancer/keys/http-request.js';
 import { ABORTED, FAILED, resultOf } from '../balancer/layers/attempts.js';
@@ -9,7 +11,13 @@ import type { HealthCheck } from '../health/health-checks.js';
 import { AnswerWatch, discard, FetchAttempt } from './answered.js';
 import { Attempts, isRepeatable } from './attempts.js';
 import { ERROR_FIELD, isFailure } from './failed-calls.js';
-import { fetchNotingRedirect, followsRedirects, mustNoteRedirect } from './redirects.js';
+import {
+  fetchNotingRedirect,
+  followsRedirects,
+  mustNoteRedirect,
+  namesOtherOrigin,
+  UNSEEN_REDIRECT,
+} from './redirects.js';
 import { checkRequest, hasBrokenBody, readRequest, type BalancedRequest } from './request.js';
 import { checkSticky, parseOrigin, SERVERS_KEYS, type HttpServer, type ServersOptions } from './server-options.js';
 import { pathChecks, ServerPool } from './server-pool.js';
@@ -61,6 +69,8 @@ export class BalancedFetch implements AsyncDisposable {
   /** Attempts that wait for an answer, each with its time limit in milliseconds. */
   readonly #open = new Map<FetchAttempt, number>();
   readonly #deadlines: Deadlines<FetchAttempt>;
+  /** Where the warning of an unseen redirect goes; undefined once it was given. */
+  #warnTo: LogOptions | undefined;
 
   /** @throws InvalidOptionError */
   constructor(options: BalancedFetchOptions) {
@@ -68,6 +78,7 @@ export class BalancedFetch implements AsyncDisposable {
     checkOptionKeys('balancedFetch', options, `${SERVERS_KEYS} sticky origin fetch`);
     const { sticky, origin, fetch = platformFetch } = options;
     this.#fetch = checkFunction('fetch', fetch);
+    this.#warnTo = { log: options.log };
     this.#origin = origin === undefined ? undefined : parseOrigin('origin', origin);
     this.#needsHeaders = sticky !== undefined || options.balancer !== undefined;
     this.#pool = new ServerPool(options, {
@@ -108,6 +119,7 @@ export class BalancedFetch implements AsyncDisposable {
       try {
         const leftMs = attempts?.leftMs ?? pool.leftAtFirst(until);
         const response = await this.#send(attempt, request, pool.attemptMs(request, leftMs));
+        if (response.redirected && !attempt.isRedirected) this.#warnOfRedirect(request);
         if (response.status < 400) return this.#answers.watch(response, attempt);
         const errorField = response.headers.get(ERROR_FIELD);
         if (isFailure(response.status, errorField)) attempt.turn.done(FAILED); // many never read the body of an error
@@ -130,6 +142,13 @@ export class BalancedFetch implements AsyncDisposable {
     throw attempts!.error();
   };
 
+  #warnOfRedirect(request: BalancedRequest): void {
+    const to = this.#warnTo;
+    if (to === undefined || !mustNoteRedirect(request)) return;
+    this.#warnTo = undefined;
+    tell(() => warn(to, 'invalid-option', UNSEEN_REDIRECT));
+  }
+
   /** One attempt. Rejects when there is no answer in time, also if `fetch` ignores its signal. */
   async #send(attempt: FetchAttempt, request: BalancedRequest, ms: number): Promise<Response> {
     const { original, url: path, init } = request;
@@ -143,7 +162,7 @@ export class BalancedFetch implements AsyncDisposable {
     try {
       // A user's own `fetch` may add credentials to each call, so it is never given the target of a redirect.
       answer =
-        this.#fetch === platformFetch && mustNoteRedirect(request)
+        (this.#fetch === platformFetch || this.#fetch === globalThis.fetch) && mustNoteRedirect(request)
           ? fetchNotingRedirect(url, request, attempt)
           : this.#fetch(original === undefined ? url : new Request(url, original), { ...init, signal });
       return await unlessAborted(answer, signal);
@@ -164,7 +183,8 @@ export class BalancedFetch implements AsyncDisposable {
   async #wasNotSent(error: unknown, server: string, request: BalancedRequest, timeoutMs: number): Promise<boolean> {
     if (!wasNotSent(error, server)) return isShortage(error) && !hasField(error, 'syscall');
     const { init, signal } = request;
-    const mayBeElsewhere = isOfTls(error) || (hasField(error, 'address', 'errors') && !wasNotSentTo(error, server));
+    const namesTarget = hasField(error, 'address', 'errors') || namesOtherOrigin(error, server);
+    const mayBeElsewhere = isOfTls(error) || (namesTarget && !wasNotSentTo(error, server));
     if (!mayBeElsewhere || !followsRedirects(request)) return true;
     if (isOfTls(error) && !server.startsWith('https:')) return false;
     if (isRepeatable(request)) return true;

@@ -1,3 +1,4 @@
+import { causesOf } from '../../base/core/reason.js';
 import { discard, type FetchAttempt } from './answered.js';
 import { isRepeatable } from './attempts.js';
 import type { BalancedRequest } from './request.js';
@@ -5,6 +6,15 @@ import type { BalancedRequest } from './request.js';
 const REDIRECTS = [301, 302, 303, 307, 308];
 const BODY_FIELDS = ['content-encoding', 'content-language', 'content-length', 'content-location', 'content-type'];
 const ORIGIN_FIELDS = ['authorization', 'cookie', 'host', 'proxy-authorization'];
+
+/** The warning when a user's own `fetch` has followed a redirect of a request that must not be repeated. */
+export const UNSEEN_REDIRECT =
+  "the option fetch of balancedFetch hides redirects, so a POST can run twice if its server stops after one; pass redirect: 'manual' with such requests";
+
+/** Whether the message of an error has the URL of another server. Errors of node-fetch name their target only there. */
+export function namesOtherOrigin(error: unknown, server: string): boolean {
+  return causesOf(error).some(({ message }) => (/https?:\/\/[^\s/]+/.exec(message)?.[0] ?? server) !== server);
+}
 
 /** Whether `fetch` would follow a redirect of this request. */
 export function followsRedirects({ init, original }: BalancedRequest): boolean {

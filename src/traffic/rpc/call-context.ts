@@ -1,6 +1,7 @@
 import { tell } from '../../base/core/call-listener.js';
 import { isQuorateError, TimeoutError, type QuorateError } from '../../base/core/errors.js';
-import type { Report } from '../../base/core/report.js';
+import { warn, type Report } from '../../base/core/report.js';
+import { isPromise } from '../../base/core/returned.js';
 import { onAbort } from '../../base/waiting/index.js';
 import type { StreamKind } from './contract.js';
 import { cancelled, isCallError } from './errors.js';
@@ -83,6 +84,8 @@ export class ServedCall implements CallContext, Observable {
   readonly stream: StreamKind;
   /** Whether its handler was called: from then on it may have had an effect. */
   hasBegun = false;
+  /** What its handler returned, before middleware. */
+  returned: unknown;
   /** Whether middleware writes its error to a log. */
   isLogged = false;
   /** Whether its signal has aborted at the deadline. */
@@ -110,6 +113,16 @@ export class ServedCall implements CallContext, Observable {
   /** Reports a failure that the caller cannot be told of. */
   report(error: unknown): void {
     this.#report(error, this);
+  }
+
+  /** The call ends without an output. Warns if its handler has one, or fails. */
+  warnIfOutputLost(): void {
+    if (isPromise(this.returned) && !(this.returned instanceof Promise)) return; // a query builder runs at each `then`
+    const message = `a middleware dropped the output or error of ${this.service}/${this.method}; return the result of next, or null`;
+    Promise.resolve(this.returned).then(
+      (output) => output !== undefined && warn({}, 'invalid-middleware', message),
+      () => warn({}, 'invalid-middleware', message),
+    );
   }
 
   /** For a handler that knows the size of its answer, and can wait before it makes it. See `Budget.exchange`. */

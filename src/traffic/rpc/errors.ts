@@ -68,3 +68,11 @@ export function toldOf(error: unknown): QuorateError {
   if (isQuorateError(error)) return error;
   return new RequestError('internal', 'the server could not answer', { outcome: 'unknown' });
 }
+
+/** The refusal of a call beyond `maxCalls`. */
+export function tooMany(maxCalls: number): QuorateError {
+  return new RequestError(
+    'overloaded',
+    `the server has ${maxCalls} open calls; try again later, or raise its maxCalls`,
+  );
+}

@@ -86,8 +86,8 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
   protected abstract writeSmall(bytes: Uint8Array): Promise<void>;
   /** The same for a piece of a frame. */
   protected abstract writePiece(piece: Uint8Array): Promise<unknown>;
-  /** Ends the answer, after the output if that is not a stream. The call ends with the promise, if one is returned. */
-  protected abstract succeed(output: Uint8Array | undefined): Promise<void> | void;
+  /** Ends the answer, after the output if that is not a stream. */
+  protected abstract succeed(output: Uint8Array | undefined): void;
   /** Ends the answer with an error, after the message that is being written. */
   protected abstract sendError(error: unknown): void;
   /** Breaks the answer off. */
@@ -258,9 +258,9 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
 
   readonly #deliver: Deliver = (output, _, context) => {
     if (this.endedWith !== undefined) throw context.givenUp();
-    const ended = this.succeed(streamsOutput(this.kind) ? undefined : this.#encodeOnly(output));
+    this.succeed(streamsOutput(this.kind) ? undefined : this.#encodeOnly(output));
     this.isOver = true;
-    return ended;
+    return this.writing && this.sending.wait(() => this.writing); // a large answer may still be broken off
   };
 
   /** The handler has run, so its output cannot wait for room. */

@@ -1,5 +1,6 @@
 import { tell } from '../../base/core/call-listener.js';
 import { isQuorateError } from '../../base/core/errors.js';
+import { checkFunction } from '../../base/core/options.js';
 import { isPromise } from '../../base/core/returned.js';
 import type { Metadata } from './metadata.js';
 
@@ -28,7 +29,11 @@ export function compose<Context extends Call>(
   middleware: readonly Middleware<Context>[],
   handler: Handler<Context>,
 ): Handler<Context> {
-  return middleware.reduceRight((next, around) => around(next), handler);
+  const allowed = 'a handler, as in (next) => (input, context) => next(input, context)';
+  return middleware.reduceRight(
+    (next, around) => checkFunction('the result of a middleware', around(next), allowed),
+    handler,
+  );
 }
 
 const RECORDS = /* @__PURE__ */ Symbol.for('quorate.rpc.records');

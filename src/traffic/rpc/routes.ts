@@ -19,6 +19,7 @@ import {
 } from './contract.js';
 import { exactJson, json } from './json.js';
 import { compose, type Handler, type Middleware } from './middleware.js';
+import { isSource } from './streams/send-each.js';
 
 /**
  * The handler of a method. To return your own error code, throw a `RequestError`. Its default outcome, `failed`, tells
@@ -125,7 +126,7 @@ function checked(method: Method, handler: Handler<CallContext>): Handler<CallCon
   if (stream !== 'none') return streaming(method, handler);
   const begin: Handler<CallContext> = (input, context) => {
     served(context).hasBegun = true; // from now on it may have an effect
-    return handler(input, context);
+    return (served(context).returned = handler(input, context));
   };
   if (isUnchecked(schema)) return begin;
   return (input, context) => {
@@ -153,8 +154,10 @@ function streaming({ input: schema, stream }: Method, handler: Handler<CallConte
       call.hasBegun = true;
       if (stream !== 'server') streams.accept();
       const output = await handler(given, context);
-      if (stream === 'client') return output;
-      await streams.sendAll(output as AsyncIterable<unknown>, (error) => call.report(error));
+      if (stream === 'client') return (call.returned = output);
+      if (!isSource(output))
+        throw new TypeError('the handler of a stream must return its items, as an async generator does');
+      await streams.sendAll(output, (error) => call.report(error));
       return streams.sent;
     } finally {
       unwatch();

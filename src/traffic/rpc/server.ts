@@ -252,6 +252,8 @@ export class RpcServer implements AsyncDisposable {
   }
 
   #deliver(deliver: Deliver, output: unknown, call: ArrivedCall, context: ServedCall): unknown {
+    if (output === undefined && this.middleware.length > 0) context.warnIfOutputLost();
+    context.returned = undefined; // a slow reader must not keep it in memory
     let delivered: unknown;
     try {
       if (context.hasExpired) throw context.givenUp();

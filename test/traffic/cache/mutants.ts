@@ -138,8 +138,8 @@ export const cacheMutants: readonly Mutant[] = [
     name: 'a member that is asked for a key asks the owner that it knows',
     suite: fleet,
     file: 'traffic/cache/fleet/fleet-cache.ts',
-    find: 'await this.#own.fetch(request.key, { signal })',
-    replace: 'await this.fetch(request.key, { signal })',
+    find: 'await this.#answer(request.key, signal)',
+    replace: '{ value: await this.fetch(request.key, { signal }) }',
   },
   {
     name: 'a read fails when the owner of its key is away',
@@ -159,7 +159,7 @@ export const cacheMutants: readonly Mutant[] = [
     name: 'a delete does not end the answers that members keep',
     suite: fleet,
     file: 'traffic/cache/fleet/fleet-cache.ts',
-    find: 'for (const cache of [this.#own, this.#hot])',
+    find: 'for (const cache of [this.#own, this.#hot.cache])',
     replace: 'for (const cache of [this.#own])',
   },
   {

@@ -5,12 +5,15 @@ import { text } from 'node:stream/consumers';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { balancedFetch } from 'quorate/http';
 import { SmallServer } from '../health/node/small-server.js';
+import { fakeFetch } from './fake-fetch.js';
 
 const POST = {
   method: 'POST',
   body: 'order',
   headers: { authorization: 'a', cookie: 'c', 'content-type': 'text/csv', 'x-own': 'o' },
 };
+
+const wrapped: typeof fetch = (input, init) => fetch(input, init);
 
 /** Answers `/order` with a status and a location, and other paths with the request that it got. */
 const redirecting = (status: number, location?: string) =>
@@ -25,28 +28,31 @@ async function seen(answer: Promise<Response>): Promise<unknown> {
   return [response.status, response.url, response.redirected, response.clone().redirected, await response.json()];
 }
 
-it('a POST is not repeated when its server stops right after redirecting it', async () => {
+it.each([{}, { fetch }])('a POST is not repeated when its server stops after a redirect: %o', async (options) => {
   const server = createServer((_, response) => {
     server.close();
     response.writeHead(303, { location: '/thanks', connection: 'close' }).end();
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
-  await using api = balancedFetch({ servers: [`127.0.0.1:${(server.address() as AddressInfo).port}`] });
+  await using api = balancedFetch({ servers: [`127.0.0.1:${(server.address() as AddressInfo).port}`], ...options });
   await expect(api.fetch('/order', POST)).rejects.toMatchObject({ code: 'no-answer', outcome: 'unknown' });
   expect(api.status()[0]!.requests).toBe(1);
 });
 
-it.each([{}, { fetch }])('a POST is not repeated when the target of its redirect is draining: %o', async (options) => {
-  let orders = 0;
-  const start = () =>
-    SmallServer.http(({ method }, response) => {
-      if (method === 'POST') response.writeHead(303, { location: `/thanks/${++orders}` }).end();
-      else response.writeHead(503, { 'quorate-error': 'draining; failed' }).end();
-    });
-  await using api = balancedFetch({ servers: [(await start()).node, (await start()).node], ...options });
-  const response = await api.fetch('/order', POST);
-  expect([response.status, await response.text(), orders]).toEqual([503, '', 1]);
-});
+it.each([{}, { fetch: wrapped, log() {} }])(
+  'a POST is not repeated when the target of its redirect is draining: %o',
+  async (options) => {
+    let orders = 0;
+    const start = () =>
+      SmallServer.http(({ method }, response) => {
+        if (method === 'POST') response.writeHead(303, { location: `/thanks/${++orders}` }).end();
+        else response.writeHead(503, { 'quorate-error': 'draining; failed' }).end();
+      });
+    await using api = balancedFetch({ servers: [(await start()).node, (await start()).node], ...options });
+    const response = await api.fetch('/order', POST);
+    expect([response.status, await response.text(), orders]).toEqual([503, '', 1]);
+  },
+);
 
 it('a POST that was only moved goes to another server when its target is draining', async () => {
   const target = await SmallServer.http((_, response) =>
@@ -86,4 +92,30 @@ it('a browser follows redirects itself, since it hides their targets', async () 
   await using api = balancedFetch({ servers: ['a.test'] });
   await api.fetch('/order', POST);
   expect(send.mock.calls[0]![1]).not.toHaveProperty('redirect');
+});
+
+it.each([
+  [wrapped, POST, 1],
+  [wrapped, { ...POST, redirect: 'manual' }, 0],
+  [wrapped, {}, 0],
+  [fetch, POST, 0],
+] as const)('a redirect that %o follows for %j gives %d warnings', async (fetch, init, count) => {
+  const log = vi.fn();
+  await using api = balancedFetch({ servers: [(await redirecting(303, '/thanks')).node], fetch, log });
+  for (let i = 0; i < 3; i++) await (await api.fetch('/order', init)).text();
+  expect(log).toHaveBeenCalledTimes(count);
+});
+
+it.each([
+  ['http://a/order', ['POST a', 'POST b']],
+  ['http://a:81/thanks', ['POST a', 'OPTIONS a']],
+])('a refusal that names only the URL %s, as in node-fetch, leads to %j', async (url, expected) => {
+  const error = Object.assign(new Error(`request to ${url} failed, reason: refused`), { code: 'ECONNREFUSED' });
+  const { fetch, sent } = fakeFetch((server, { init }) => (server === 'a' && init.method === 'POST' ? error : 200));
+  await using api = balancedFetch({ servers: ['a', 'b'], fetch, random: () => 0 });
+  await api.fetch('/order', POST).then(
+    (response) => response.text(),
+    () => {},
+  );
+  expect(sent.map(({ server, init }) => `${init.method} ${server}`)).toEqual(expected);
 });

@@ -5,6 +5,7 @@ import { VirtualClock } from '../../../src/entries/testing.js';
 import { envelope } from '../../../src/traffic/rpc/envelopes.js';
 import { ConnectCall } from '../../../src/traffic/rpc/http/connect/call.js';
 import { PlainCall } from '../../../src/traffic/rpc/http/plain-call.js';
+import { CallLimit } from '../../../src/traffic/rpc/http/serving.js';
 import { InputRoom, Memory } from '../../../src/traffic/rpc/memory.js';
 import { openBody, scene } from './connect/scene.js';
 import { MemoryCalls } from './grpc/memory-calls.js';
@@ -21,7 +22,8 @@ function setUp(Call: typeof PlainCall | typeof ConnectCall) {
   const report = vi.fn();
   const { server } = scene({ one, down: (bytes) => times(3, () => text(bytes)) }, {}, { clock, log() {} });
   const memory = new Memory(clock, 4 * LARGE);
-  const settings = { server, prefix: '', maxBodyBytes: LARGE, challenge: 'Bearer', memory, report };
+  const calls = new CallLimit({});
+  const settings = { server, prefix: '', maxBodyBytes: LARGE, challenge: 'Bearer', memory, report, calls };
   const send = (name: string, body: unknown, more = {}, signal?: AbortSignal) => {
     const headers = { 'content-type': 'application/json', ...more };
     const init = { method: 'POST', body, headers, signal, duplex: 'half' } as RequestInit;

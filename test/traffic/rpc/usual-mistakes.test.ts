@@ -4,6 +4,7 @@ import {
   defineService,
   idempotencyKeys,
   implement,
+  limited,
   method,
   RequestError,
   rpcClient,
@@ -12,9 +13,11 @@ import {
   type CallContext,
   type Middleware,
 } from 'quorate/rpc';
+import { RateLimiter } from 'quorate/resilience';
 import { MemoryNetwork } from 'quorate/transport/memory';
 import { forgetWarnings } from '../../../src/base/core/report.js';
 import { catchWarnings } from '../../warnings.js';
+import { messages, scene } from './connect/scene.js';
 
 beforeEach(forgetWarnings);
 
@@ -124,4 +127,40 @@ it.each([
   const warnings = catchWarnings();
   await call();
   expect(warnings[0]?.message).toContain(name);
+});
+
+describe('middleware', () => {
+  it('limits calls by an async key', async () => {
+    const client = setUp([limited(new RateLimiter({ limit: 1, windowMs: 1e9 }), { key: async () => 'ann' })]);
+    await client.order();
+    await expect(client.order()).rejects.toMatchObject({ code: 'rate-limited' });
+  });
+
+  it('runs a lazy query of the handler once', async () => {
+    let runs = 0;
+    const order = () => ({ then: (resolve: (output: undefined) => void) => resolve(void runs++) });
+    await setUp([(next) => async (input, context) => await next(input, context)], { order }).order();
+    expect(runs).toBe(1);
+  });
+
+  it('is refused if it returns no handler', () => {
+    expect(() => setUp([(async () => {}) as never])).toThrow('(next) => (input, context) =>');
+  });
+
+  it.each([
+    [7, 1],
+    [undefined, 0],
+  ])('that does not return the output %s gets %d warnings', async (output, count) => {
+    const warnings = catchWarnings();
+    await setUp([(next) => async (input, context) => void (await next(input, context))], {
+      order: async () => output,
+    }).order();
+    expect(warnings).toHaveLength(count);
+  });
+});
+
+it('the handler of a stream is told to return its items', async () => {
+  const { stream, errors } = scene({ down: (() => {}) as never });
+  await (await stream('echo/down', messages(1))).text();
+  expect(String(errors[0])).toContain('async generator');
 });

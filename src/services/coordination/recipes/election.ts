@@ -1,5 +1,6 @@
 import { ClosedError } from '../../../base/core/errors.js';
 import type { Report } from '../../../base/core/report.js';
+import { warnOfValue } from '../../../base/core/returned.js';
 import { withAnySignal } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { reporterOf, WATCH_FAILED } from '../background.js';
@@ -43,7 +44,10 @@ export class Election {
    * @throws QuorateError for a failure that waiting cannot fix: the password is wrong, the store is full, or the store
    * has never answered
    */
-  async campaign({ signal: given, ...options }: LockOptions = {}): Promise<Grant> {
+  async campaign(options: LockOptions = {}): Promise<Grant> {
+    const { signal: given } = options;
+    if (typeof options === 'function')
+      warnOfValue('the argument of campaign', options, 'options: await the campaign, then do the work');
     const { signal: resigned } = this.#resignation;
     const grant = await withAnySignal([given, resigned], (signal) => this.#lock.lock({ ...options, signal }));
     this.#leadership = grant;

@@ -1,5 +1,6 @@
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { checkOptions } from '../../../base/core/options.js';
+import { isPromise } from '../../../base/core/returned.js';
 
 /** The fencing data that a request carries: a `Grant`, or its JSON form. */
 export interface Fenced {
@@ -69,6 +70,7 @@ export class Fence {
    * @throws InvalidOptionError
    */
   check(request: Fenced | { readonly queue: string; readonly token: number }): void {
+    if (isPromise(request)) throw new InvalidOptionError('request', request, 'a grant: await the lock first');
     const fenced = toFenced(checkOptions('request', request, 'the grant of a lock, or its JSON form'));
     const { engine: given, token: text, isShared = false } = fenced;
     const engine = checkEngine('engine', given);

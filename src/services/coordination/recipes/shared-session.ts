@@ -43,7 +43,10 @@ export async function sharedSession(store: CoordinationStore, ttlMs: number, sig
   const ofStore = sessions.get(store) ?? new Map<number, Promise<Session>>();
   sessions.set(store, ofStore);
   const opening = ofStore.get(ttlMs) ?? open(store, ttlMs, ofStore);
-  return unlessAborted(opening, signal); // the others go on waiting
+  return new Promise((resolve, reject) => {
+    opening.then(resolve, reject); // as soon with a signal as without, so that calls keep their order
+    if (signal !== undefined) unlessAborted(opening, signal).catch(reject); // the others go on waiting
+  });
 }
 
 /** As {@link sharedSession}, and waits for the end of an outage. Not for a store that has never answered, or is full: that takes a person. */

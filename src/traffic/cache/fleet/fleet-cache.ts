@@ -10,6 +10,7 @@ import {
   pickOptions,
 } from '../../../base/core/options.js';
 import { onErrorIn, reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
+import { warnOfValue } from '../../../base/core/returned.js';
 import { checkClock } from '../../../base/core/system.js';
 import type { Transport } from '../../../base/core/transport.js';
 import { HashRing } from '../../../base/hashing/ring.js';
@@ -26,6 +27,7 @@ import {
   type LoadContext,
   type Loader,
 } from '../options.js';
+import { Copies, type Answer } from './copies.js';
 
 /** Options of {@link FleetCache}. The options of `Cache` apply to the keys that this member owns. */
 export interface FleetCacheOptions<Value> extends Omit<CacheOptions<string, Value>, 'load' | 'onError'>, ReportOptions {
@@ -76,9 +78,6 @@ export interface FleetCacheStatus {
   readonly behind: readonly NodeId[];
 }
 
-/** Room for what came from others, beside that for what this member loaded. */
-const HOT_SHARE = 1 / 8;
-
 /** How long a member may be away before the process is warned, in milliseconds. */
 const RESTART_MS = 10_000;
 
@@ -95,7 +94,8 @@ export class FleetCache<Value> implements AsyncDisposable {
   readonly #id: NodeId;
   readonly #ring = new HashRing();
   readonly #own: Cache<string, Value>;
-  readonly #hot: Cache<string, Value>;
+  readonly #hot: Copies<Value>;
+  readonly #options: CacheOptions<string, Value>;
   readonly #requests: Requests;
   readonly #deletes: Deletes;
   readonly #following = new AbortController();
@@ -126,8 +126,10 @@ export class FleetCache<Value> implements AsyncDisposable {
     this.#onError = onError;
     this.#clock = clock;
     this.#warnsOnly = !onErrorIn(options) && options.log === undefined;
-    this.#own = new Cache({ ...pickOptions(options, CACHE_KEYS), onError });
-    this.#hot = this.#makeHot(options, timeoutMs);
+    this.#options = { ...pickOptions(options, CACHE_KEYS), onError };
+    this.#own = new Cache(this.#options);
+    const ask = this.#ask.bind(this);
+    this.#hot = new Copies(this.#options, { clock, hotTtlMs: options.hotTtlMs, ownerTimeoutMs: timeoutMs, ask });
     if (!isSource(members)) for (const id of checkList('members', members, 'ids')) this.#ring.add(id);
     this.#requests = openRequests(transport.channel(channelName), {
       clock,
@@ -177,7 +179,7 @@ export class FleetCache<Value> implements AsyncDisposable {
     return {
       members: this.#ring.nodes,
       own: this.#own.status(),
-      hot: this.#hot.status(),
+      hot: this.#hot.cache.status(),
       ownersAway: this.#ownersAway,
       behind: this.#deletes.behind,
     };
@@ -195,40 +197,26 @@ export class FleetCache<Value> implements AsyncDisposable {
     return this.close();
   }
 
-  #makeHot(options: FleetCacheOptions<Value>, ownerTimeoutMs: number): Cache<string, Value> {
-    const { maxEntries, maxBytes, hotTtlMs = 1000, loadTimeoutMs = 30_000 } = options;
-    const ttlMs = checkNumber('hotTtlMs', hotTtlMs, { min: 0, integer: false });
-    return new Cache({
-      ...pickOptions(options, CACHE_KEYS),
-      onError: this.#onError,
-      ...(maxEntries === undefined ? {} : { maxEntries: Math.ceil(maxEntries * HOT_SHARE) }),
-      ...(maxBytes === undefined ? {} : { maxBytes: Math.ceil(maxBytes * HOT_SHARE) }),
-      ttlMs,
-      notFoundTtlMs: ttlMs,
-      staleWhileRevalidateMs: ownerTimeoutMs, // an owner that hangs keeps callers waiting once, not each time
-      ...(options.hotTtlMs === undefined && withinTtl(options, ttlMs, ownerTimeoutMs)),
-      staleIfErrorMs: 0,
-      loadTimeoutMs: ownerTimeoutMs + loadTimeoutMs,
-      load: (key, context) => this.#ask(key, context),
-    });
-  }
-
   /** This member while no list has come yet. */
   #ownerOf(key: string): NodeId {
     return this.#ring.get(key) ?? this.#id;
   }
 
-  async #ask(key: string, { signal }: LoadContext): Promise<Value | undefined> {
+  async #ask(key: string, { signal }: LoadContext): Promise<Answer<Value>> {
+    if (typeof key !== 'string') {
+      warnOfValue('the key of a FleetCache', key, 'a string, or each member loads the value itself');
+      return this.#answer(key, signal);
+    }
     const owner = this.#ownerOf(key);
     try {
       const answer = await this.#requests.request(owner, { type: 'fetch', key }, { signal });
       this.#awaySince.delete(owner);
-      return parseAnswer(answer) as Value;
+      return parseAnswer(answer) as Answer<Value>;
     } catch (error) {
       if (signal.aborted || isQuorateError(error, 'load-failed')) throw error;
       this.#ownersAway++;
       if (!(this.#warnsOnly && this.#mayBeRestarting(owner, error))) this.#onError(error);
-      return this.#own.fetch(key, { signal });
+      return this.#answer(key, signal);
     }
   }
 
@@ -249,16 +237,29 @@ export class FleetCache<Value> implements AsyncDisposable {
     this.#deletes.meet(from);
     if (request.type === 'forget') return this.#forget(request.keys);
     try {
-      const value = await this.#own.fetch(request.key, { signal });
-      return value === undefined ? {} : { value }; // an answer without a value says that there is none
+      return await this.#answer(request.key, signal);
     } catch (error) {
       if (!signal.aborted) this.#onError(error);
       throw new QuorateError('load-failed', `the key's owner, ${this.#id}, could not load it; see that member's log`);
     }
   }
 
+  /** A value of this member's own cache, with the rest of its lifetime. */
+  async #answer(key: string, signal: AbortSignal): Promise<Answer<Value>> {
+    const { ttlMs, staleWhileRevalidateMs = 0, staleIfErrorMs = 0 } = this.#options;
+    const fetched = this.#own.fetch(key, { signal });
+    const before = { ...this.#own.entryOf(key) }; // a refresh in the background may replace it at once
+    const value = await fetched;
+    if (value === undefined) return {};
+    if (typeof ttlMs !== 'function') return { value };
+    const entry = [this.#own.entryOf(key), before].find((one) => one?.value === value);
+    const leftMs = (entry?.freshUntil ?? Infinity) + staleWhileRevalidateMs - this.#clock.now();
+    const replacesError = leftMs <= 0 && staleIfErrorMs > 0; // without a copy, each fetch would reach the failing source
+    return Number.isFinite(leftMs) && !replacesError ? { value, leftMs } : { value };
+  }
+
   #forget(keys: readonly string[] | null): void {
-    for (const cache of [this.#own, this.#hot]) {
+    for (const cache of [this.#own, this.#hot.cache]) {
       if (keys === null) cache.clear();
       else for (const key of keys.flatMap(formsOf)) cache.delete(key as string);
     }
@@ -277,19 +278,6 @@ export class FleetCache<Value> implements AsyncDisposable {
       if (!signal.aborted) onError(error);
     }
   }
-}
-
-/** Shortens the times for which a copy is fresh and stale, so that together they are within the lifetime of its value. */
-function withinTtl<Value>(
-  options: FleetCacheOptions<Value>,
-  freshMs: number,
-  staleMs: number,
-): CacheOptions<string, Value> {
-  const { ttlMs = Infinity, staleWhileRevalidateMs: graceMs = 0 } = options;
-  if (typeof ttlMs === 'function')
-    return { ttlMs: (value, key) => Math.min(freshMs, ttlMs(value, key) + graceMs - staleMs) };
-  const ms = Math.min(freshMs, ttlMs);
-  return { ttlMs: ms, notFoundTtlMs: ms, staleWhileRevalidateMs: Math.min(staleMs, ttlMs + graceMs - ms) };
 }
 
 function isSource(members: unknown): members is Parameters<typeof followEndpoints>[1] {
@@ -311,8 +299,9 @@ function parseRequest(body: unknown): FleetRequest {
 }
 
 /** @throws MalformedError */
-function parseAnswer(body: unknown): unknown {
-  if (typeof body === 'object' && body !== null) return (body as { readonly value?: unknown }).value;
+function parseAnswer(body: unknown): Answer<unknown> {
+  const { value, leftMs } = Object(body) as Answer<unknown>;
+  if (typeof body === 'object' && body !== null) return Number.isFinite(leftMs) ? { value, leftMs } : { value };
   throw new MalformedError("the key's owner sent an invalid answer; give the cache its own channelName");
 }
 

@@ -2,8 +2,7 @@ import type { IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2';
 import type { Clock } from '../../../base/core/clock.js';
 import type { QuorateError } from '../../../base/core/errors.js';
 import type { Report } from '../../../base/core/report.js';
-import { RequestError } from '../../../io/requests/request.js';
-import { toldOf } from '../errors.js';
+import { toldOf, tooMany } from '../errors.js';
 import { BUDGET_BYTES, Memory } from '../memory.js';
 import { OpenCalls } from '../open-calls.js';
 import type { RpcServer } from '../server.js';
@@ -59,11 +58,4 @@ export class Calls {
   close(reason: QuorateError): void {
     this.#open.close((call) => call.end(reason));
   }
-}
-
-function tooMany(maxCalls: number): QuorateError {
-  return new RequestError(
-    'overloaded',
-    `the server has ${maxCalls} open calls; try again later, or raise its maxCalls`,
-  );
 }

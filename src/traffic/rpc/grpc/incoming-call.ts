@@ -102,12 +102,11 @@ export class GrpcCall extends IncomingCall {
     this.#stream.destroy(reason);
   }
 
-  protected succeed(output: Uint8Array | undefined): Promise<void> | undefined {
+  protected succeed(output: Uint8Array | undefined): void {
     const trailers = checkedFields({ 'grpc-status': '0' }, this.answerMetadata.trailers);
     this.#respond();
     const isLarge = output !== undefined && output.length > SMALL_BYTES;
     this.#finish(trailers, isLarge ? this.writeLarge(output) : output && this.frame(output));
-    return this.writing && this.sending.wait(() => this.writing);
   }
 
   /** Sends the header fields, unless that is past. */

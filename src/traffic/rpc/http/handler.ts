@@ -8,7 +8,7 @@ import type { RpcServer } from '../server.js';
 import { ConnectCall } from './connect/call.js';
 import { STREAM_TYPES, VERSION } from './connect/wire.js';
 import { PlainCall } from './plain-call.js';
-import { checkPrefix } from './serving.js';
+import { CallLimit, checkPrefix } from './serving.js';
 import { typeOf } from './wire.js';
 
 /** Options of {@link httpHandler}. */
@@ -17,6 +17,13 @@ export interface HttpHandlerOptions extends LogOptions {
   readonly prefix?: string;
   /** The maximum size of a body, or of one item of a stream, in bytes. @defaultValue 8 MiB, as for messages over TCP */
   readonly maxBodyBytes?: number;
+  /**
+   * The maximum number of open calls. A cancelled call counts until its handler ends. Further calls fail with the code
+   * `overloaded`.
+   *
+   * @defaultValue no limit, and one warning above 10000
+   */
+  readonly maxCalls?: number;
   /** The value of the `WWW-Authenticate` header in responses with status 401. @defaultValue `'Bearer'` */
   readonly challenge?: string;
   /**
@@ -50,14 +57,15 @@ export function httpHandler(
   options: HttpHandlerOptions = {},
 ): (request: Request) => Promise<Response> {
   const { challenge = 'Bearer' } = checkOptions('options', options);
-  checkOptionKeys('httpHandler', options, 'prefix maxBodyBytes challenge onError log');
+  checkOptionKeys('httpHandler', options, 'prefix maxBodyBytes maxCalls challenge onError log');
   const prefix = checkPrefix(options.prefix);
   if (typeof challenge !== 'string' || !/^[!-~][ -~]*$/.test(challenge)) {
     throw new InvalidOptionError('challenge', challenge, 'one line of ASCII, such as Basic realm="shop"');
   }
   const maxBodyBytes = checkNumber('maxBodyBytes', options.maxBodyBytes ?? 8 << 20, { min: 1 });
   const report = reporter(options, 'httpHandler could not serve a request');
-  const settings = { server, prefix, maxBodyBytes, challenge, report, memory: new Memory(server.clock) };
+  const calls = new CallLimit(options);
+  const settings = { server, prefix, maxBodyBytes, challenge, report, calls, memory: new Memory(server.clock) };
   const ownTypes = new Set([...server.routes.values()].flatMap(({ codecs }) => [...codecs.keys()]));
   return async (request) => {
     const protocol = protocolOf(request, ownTypes);

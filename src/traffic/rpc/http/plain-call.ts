@@ -37,6 +37,7 @@ export class PlainCall extends FetchCall {
     this.kind = stream;
     this.type = streamsOutput(stream) ? JSON_TYPE : answerType(request, codecs);
     this.codecs = { input, output: codecs.get(this.type)!.output };
+    this.admit();
     if (streamsInput(stream)) this.input = linesIn(bodyOf(request), this.limits.maxBytes, this.room);
     const bytes = streamsInput(stream) ? null : await this.#readBody(type ?? JSON_TYPE, takesInput);
     // Pages of other sites can have a browser send a body without a type, and with the cookies of this one.

@@ -1,11 +1,13 @@
 import type { Cancel } from '../../../base/core/clock.js';
 import { meaningOf } from '../../../base/core/error-meaning.js';
 import { InvalidOptionError, isQuorateError, type QuorateError } from '../../../base/core/errors.js';
+import { checkNumber } from '../../../base/core/options.js';
 import { retryAfterOf } from '../../../base/core/reason.js';
-import { deferred, watchLimit } from '../../../base/waiting/index.js';
+import { warn, type LogOptions } from '../../../base/core/report.js';
+import { deferred, onAbort, watchLimit } from '../../../base/waiting/index.js';
 import { RequestError } from '../../../io/requests/request.js';
 import { ERROR_FIELD, formatErrorField } from '../../http/failed-calls.js';
-import { cancelled } from '../errors.js';
+import { cancelled, tooMany } from '../errors.js';
 import type { HeaderList } from '../header-metadata.js';
 import { IncomingCall, type Serving } from '../incoming-call.js';
 import type { MessageLimits } from '../messages.js';
@@ -39,12 +41,43 @@ const UNBUFFERED = { 'x-accel-buffering': 'no', 'cache-control': 'no-transform' 
 /** Smaller answers are handed over whole. In pieces, as much would wait in buffers that no budget counts. */
 const MAX_WHOLE_BYTES = 256 << 10;
 
+/** Without `maxCalls`, more open calls than this get a warning. It is the limit of a gRPC server. */
+const MANY_CALLS = 10_000;
+
+/** Counts the open calls of an `httpHandler`. */
+export class CallLimit {
+  readonly #maxCalls: number;
+  readonly #options: LogOptions;
+  #warns: boolean;
+  #open = 0;
+
+  /** @throws InvalidOptionError */
+  constructor(options: LogOptions & { readonly maxCalls?: number }) {
+    const { maxCalls = Infinity } = options;
+    this.#maxCalls = maxCalls === Infinity ? maxCalls : checkNumber('maxCalls', maxCalls, { min: 1 });
+    this.#options = options;
+    this.#warns = options.maxCalls === undefined;
+  }
+
+  /** Counts a call until the returned function is called. @throws RequestError with code `overloaded` */
+  enter(): Cancel {
+    if (this.#open >= this.#maxCalls) throw tooMany(this.#maxCalls);
+    if (this.#warns && this.#open >= MANY_CALLS) {
+      this.#warns = false;
+      warn(this.#options, 'overloaded', `httpHandler has over ${MANY_CALLS} open calls and no limit; set maxCalls`);
+    }
+    this.#open++;
+    return () => void this.#open--;
+  }
+}
+
 /** What the calls of an `httpHandler` share. */
 export interface HttpSettings extends Serving {
   readonly server: RpcServer;
   readonly prefix: string;
   readonly maxBodyBytes: number;
   readonly challenge: string;
+  readonly calls: CallLimit;
 }
 
 /** A call that comes as a `Request`, and is answered with a `Response`. */
@@ -59,6 +92,7 @@ export abstract class FetchCall extends IncomingCall {
   protected abstract allowed: readonly string[];
   readonly #response = deferred<Response>();
   #unwatch: Cancel | undefined;
+  #leave: Cancel | undefined;
 
   constructor(request: Request, settings: HttpSettings) {
     super(settings.server, settings, request); // a Request does not tell its connection
@@ -69,8 +103,16 @@ export abstract class FetchCall extends IncomingCall {
 
   /** Runs the call, and resolves as soon as its response begins. */
   run(): Promise<Response> {
-    if (!this.isOver) this.answer().catch(this.#response.reject);
+    if (!this.isOver)
+      void this.answer()
+        .catch(this.#response.reject)
+        .then(() => this.#leave?.());
     return this.#response.promise;
+  }
+
+  /** Counts the call until its handler ends. Call it once a refusal can be encoded, before the body is read. */
+  protected admit(): void {
+    this.#leave = this.settings.calls.enter();
   }
 
   /** Ends the call after this time, or calls `onLeft` when the client leaves. */
@@ -122,8 +164,9 @@ export abstract class FetchCall extends IncomingCall {
   /** Ends the response, after the message that is being written. */
   protected finish(last?: Uint8Array): void {
     this.#unwatch?.();
-    if (this.writing === undefined) this.output?.end(last);
-    else void this.writing.then(() => this.output!.end(last));
+    if (this.writing === undefined) return this.output?.end(last);
+    const unwatch = onAbort(this.request.signal, () => this.end(cancelled()));
+    void this.writing.then(() => this.output!.end(last)).finally(unwatch);
   }
 
   protected get isOpen(): boolean {

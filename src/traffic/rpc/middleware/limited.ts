@@ -1,5 +1,6 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { isPromise } from '../../../base/core/returned.js';
 import type { Policy } from '../../resilience/policy.js';
 import type { CallContext } from '../call-context.js';
 import type { Middleware } from '../middleware.js';
@@ -7,7 +8,7 @@ import type { Middleware } from '../middleware.js';
 /** Options of {@link limited}. */
 export interface LimitedOptions {
   /** Returns the key of a call, for limits per user or address. @defaultValue none: all calls share the limit */
-  readonly key?: (context: CallContext) => string;
+  readonly key?: (context: CallContext) => string | Promise<string>;
   /** Returns the priority of a call, from 0 (the most important) to 7. @defaultValue 0 for all */
   readonly priority?: (context: CallContext) => number;
 }
@@ -26,6 +27,9 @@ export function limited(policy: Policy, options: LimitedOptions = {}): Middlewar
   }
   return (next) => (input, context) => {
     const { signal } = context;
-    return policy.run(() => next(input, context), { signal, key: key?.(context), priority: priority?.(context) });
+    const run = (key: string | undefined): unknown =>
+      policy.run(() => next(input, context), { signal, key, priority: priority?.(context) });
+    const found = key?.(context);
+    return isPromise(found) ? found.then(run) : run(found);
   };
 }

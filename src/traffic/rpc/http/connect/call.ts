@@ -53,6 +53,7 @@ export class ConnectCall extends FetchCall {
     if (allowsGet(this.kind, route.codecs.get(PROTOBUF_TYPE))) this.allowed = ['GET', 'POST'];
     if (!this.allowed.includes(request.method)) throw notAllowed(request.method, route);
     this.#chooseCodecs(route);
+    this.admit();
     this.watch(parseTimeout(request.headers.get(CONNECT_TIMEOUT), CONNECT_TIMEOUT), () => this.end(cancelled()));
     if (this.kind === 'none') return this.#readBody(route);
     const encoding = checkEncoding(request.headers.get('connect-content-encoding'));

@@ -1,0 +1,60 @@
+import { describe, expect, it, vi } from 'vitest';
+import { logging } from 'quorate/rpc';
+import { deferred } from '../../../src/base/waiting/index.js';
+import { CallLimit } from '../../../src/traffic/rpc/http/serving.js';
+import { messages, openBody, scene, streamOf } from './connect/scene.js';
+
+const PLAIN = { 'content-type': 'application/json' };
+const turn = () => new Promise((resolve) => setImmediate(resolve));
+
+describe.each([
+  ['plain HTTP', PLAIN],
+  ['Connect', { ...PLAIN, 'connect-protocol-version': '1' }],
+])('%s', (_, headers) => {
+  it.each<[string, string, (response: Response, caller: AbortController) => unknown]>([
+    ['reads it', 'ok', (response) => response.text()],
+    ['cancels it', 'cancelled', (response) => response.body!.cancel()],
+    ['leaves', 'cancelled', (_, caller) => caller.abort()],
+  ])('logs a large answer whose client %s as %s', async (_, code, act) => {
+    const write = vi.fn();
+    const caller = new AbortController();
+    const { handler, server, errors } = scene({ one: () => 'x'.repeat(1e6) }, {}, { middleware: [logging(write)] });
+    const request = new Request('http://api/echo/one', { method: 'POST', body: '1', headers, signal: caller.signal });
+    await act(await handler(request), caller);
+    await turn();
+    expect([write.mock.calls, server.status().running, errors]).toMatchObject([[[{ code }]], 0, []]);
+  });
+
+  it('refuses calls beyond maxCalls until handlers end, even if their callers have left', async () => {
+    const { promise, resolve } = deferred();
+    const caller = new AbortController();
+    const { send } = scene({ one: () => promise }, { maxCalls: 3 }, { log() {} });
+    const call = async (init?: RequestInit) =>
+      (await send('echo/one', '1', headers, init)).headers.get('quorate-error');
+    const open = [call(), call(), call({ signal: caller.signal })];
+    await turn();
+    caller.abort();
+    expect([await call(), await call()]).toEqual(['overloaded; failed', 'overloaded; failed']);
+    resolve();
+    await Promise.all([...open, turn()]);
+    expect(await Promise.all([call(), call(), call(), call()])).toEqual([null, null, null, 'overloaded; failed']);
+  });
+});
+
+it('counts a call whose body is still arriving, and refuses a stream in its own protocol', async () => {
+  const { send, stream } = scene({}, { maxCalls: 1 }, { log() {} });
+  void send('echo/one', openBody().body, PLAIN);
+  expect((await streamOf(stream('echo/down', messages([])), 'echo/down')).own).toMatchObject({ code: 'overloaded' });
+});
+
+it.each([
+  [{}, 1],
+  [{ maxCalls: Infinity }, 0],
+])('with %o, more than 10,000 open calls pass with %d warnings', (options, count) => {
+  const log = vi.fn();
+  const limit = new CallLimit({ ...options, log });
+  for (let i = 0; i < 10_000; i++) limit.enter();
+  expect(log).not.toHaveBeenCalled();
+  for (let i = 0; i < 3; i++) limit.enter()();
+  expect(log).toHaveBeenCalledTimes(count);
+});
