@@ -262,7 +262,12 @@ const bugs: Readonly<Record<string, readonly (readonly [string, string, string, 
   ],
   'connect/streams': [
     ['half a message of Connect is none', 'messages.ts', 'this.#framing.end(this.#add);', ''],
-    ['a stream of Connect outlives its reader', 'http/serving.ts', 'this.end(cancelled())', '{}'],
+    [
+      'a stream of Connect outlives its reader',
+      'http/serving.ts',
+      'clock, () => this.end(cancelled())',
+      'clock, () => {}',
+    ],
   ],
   'open-api': [
     [
