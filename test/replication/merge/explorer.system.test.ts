@@ -52,7 +52,7 @@ class Changing implements Machine<MergeMessage, MergeCommand | Change, MergeOutp
       { store, compareEveryMs: 1000, forgetAfterMs: 0, maxMessageBytes: 60_000, maxIncomingBytes: Infinity },
       others,
     );
-    replica.past = this.#machine.past;
+    replica.past = this.#machine.forgetting;
     store.listen({ ...this.#machine.indexed, written: () => {} });
   }
 

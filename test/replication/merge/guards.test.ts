@@ -57,7 +57,9 @@ describe('a run whose first event all have', () => {
   });
 
   it('is inherited only by the first member when its replica was removed', () => {
-    expect([pastAt('a', 'b~00000001').inherits(run), pastAt('b', 'a~00000001').inherits(run)]).toEqual([true, false]);
+    const both = [pastAt('a', 'b~00000001'), pastAt('b', 'a~00000001')];
+    for (const past of both) past.advance();
+    expect(both.map((past) => past.inherits(run))).toEqual([true, false]);
   });
 });
 

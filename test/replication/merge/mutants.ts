@@ -394,7 +394,7 @@ export const mergeMutants: readonly Mutant[] = [
     name: 'every replica inherits from one that is gone',
     suite: 'test/replication/merge/guards.test.ts',
     file: 'replication/merge/replica/forgetting.ts',
-    find: '(this.#isFirst && !this.#state.peers.includes(owner))',
+    find: '(this.#isListSettled && !this.#state.peers.includes(owner))',
     replace: '!this.#state.peers.includes(owner)',
   },
   {

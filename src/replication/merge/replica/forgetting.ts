@@ -33,6 +33,9 @@ export class Forgetting implements Past {
   readonly #store: MergeStore;
   readonly #state: ForgettingState;
   readonly #id: NodeId;
+  #expected: readonly NodeId[] = [];
+  /** A member may still run if it is missing in a new list, or in a list of one. */
+  #isListSettled = false;
 
   constructor(store: MergeStore, state: ForgettingState) {
     this.#store = store;
@@ -45,10 +48,25 @@ export class Forgetting implements Past {
     return [...this.#state.peers, this.#id].sort().join(' ');
   }
 
+  /**
+   * Notes the peers that the machine gets in its next step. A write can come before that step, and must not conclude
+   * that the runs of a new peer are over.
+   */
+  expectPeers(peers: readonly NodeId[]): void {
+    this.#expected = peers;
+  }
+
+  /** Drops what held for the previous list of members. */
+  reset(): void {
+    this.#state.reports = {};
+    this.#state.empty = null;
+    this.#isListSettled = false;
+  }
+
   /** Whether this replica takes over what a run had added to counters: exactly one does, unless members come and go right now. */
   readonly inherits = (run: NodeId): boolean => {
     const owner = replicaOf(run);
-    const isHeir = owner === this.#id || (this.#isFirst && !this.#state.peers.includes(owner));
+    const isHeir = owner === this.#id || (this.#isListSettled && !this.#state.peers.includes(owner));
     return isHeir && this.isOver(run);
   };
 
@@ -56,9 +74,10 @@ export class Forgetting implements Past {
 
   readonly allHave = ({ actor, count }: Pick<Entry, 'actor' | 'count'>): boolean => this.#allHave({ [actor]: count });
 
-  /** Takes the next step, if all have confirmed the last one. */
+  /** Takes the next step, if all have confirmed the last one. Call it only once the list of members has settled. */
   advance(): void {
     if (!this.#isFirst || this.#state.peers.length === 0) return;
+    this.#isListSettled = true;
     const store = this.#store;
     const { retirements } = store;
     const count = store.context.vector[RETIREMENTS] ?? 0;
@@ -102,19 +121,23 @@ export class Forgetting implements Past {
 
   /** Whether a run has ended for good, and all members have the same events of it. */
   readonly isOver = (run: NodeId): boolean => {
-    const { run: ownRun, peers, reports } = this.#state;
+    const { run: ownRun, reports } = this.#state;
     const { vector, beyond } = this.#store.context;
     const count = vector[run];
     if (run === RETIREMENTS || run === ownRun || count === undefined || run in beyond) return false;
-    return peers.every((peer) => reports[peer]?.run !== run && reports[peer]?.vector[run] === count);
+    return this.#everyPeer((peer) => reports[peer]?.run !== run && reports[peer]?.vector[run] === count);
   };
 
   #allHave(events: VersionVector): boolean {
-    const { peers, reports } = this.#state;
-    return peers.every((peer) => {
+    const { reports } = this.#state;
+    return this.#everyPeer((peer) => {
       const vector = reports[peer]?.vector ?? {};
       return Object.keys(events).every((run) => (vector[run] ?? 0) >= events[run]!);
     });
+  }
+
+  #everyPeer(holds: (peer: NodeId) => boolean): boolean {
+    return this.#state.peers.every(holds) && this.#expected.every(holds);
   }
 
   get #isFirst(): boolean {

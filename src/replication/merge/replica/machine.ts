@@ -7,9 +7,7 @@ import { nextRandom } from '../../../base/core/random.js';
 import { decodeDelta, encodeDelta } from '../delta-codec.js';
 import { isEmpty, runsOf } from '../events.js';
 import { neededRetirements, RETIREMENTS } from '../retired.js';
-import { replicaOf } from '../state.js';
 import type { Delta, Entry, MergeStore } from '../store.js';
-import type { Past } from '../types/type.js';
 import { CatchingUp } from './catching-up.js';
 import { Comparisons } from './comparisons.js';
 import { Forgetting } from './forgetting.js';
@@ -33,10 +31,11 @@ export type { MergeCommand, MergeMachineOptions, MergeMachineState, MergeOutput 
  * ranges of the entries.
  */
 export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeOutput, Uint8Array, MergeMachineState> {
+  /** What it knows of earlier runs of programs. */
+  readonly forgetting: Forgetting;
   readonly #store: MergeStore;
   readonly #options: MergeMachineOptions;
   readonly #state: MergeMachineState;
-  readonly #forgetting: Forgetting;
   // `state()` leaves out the fields below. A machine that starts without them sends more, or recovers as after lost messages.
   readonly #removals: Removals;
   readonly #outgoing: OutgoingTransfers;
@@ -47,7 +46,6 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
   #round: number;
   /** What the program has changed before the first list of peers came; `null` from then on. */
   #unsent: CausalContext | null;
-  #steppedAt = 0;
 
   constructor(options: MergeMachineOptions, state: MergeMachineState) {
     super(state);
@@ -56,7 +54,7 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
     this.#store = options.store;
     if (state.values !== undefined) this.#store.merge(decodeDelta(state.values));
     delete state.values;
-    this.#forgetting = new Forgetting(this.#store, state);
+    this.forgetting = new Forgetting(this.#store, state);
     this.#removals = new Removals(this.#store);
     this.#outgoing = new OutgoingTransfers(this.#store, this.#removals, state.run, options.maxMessageBytes);
     const node: MergeNode = {
@@ -67,7 +65,7 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
     };
     this.#deltas = new OutgoingDeltas(node);
     this.#catchingUp = new CatchingUp(node, (deltas) => this.#merge(deltas));
-    this.#comparisons = new Comparisons(node, this.#forgetting, this.#catchingUp, this.#deltas);
+    this.#comparisons = new Comparisons(node, this.forgetting, this.#catchingUp, this.#deltas);
     this.#round = this.#retirements;
     this.#unsent = state.peers.length === 0 ? emptyContext() : null;
   }
@@ -75,15 +73,6 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
   /** A copy of the state, with the values. O(values): for tests and explorers. */
   override state(): MergeMachineState {
     return { ...this.#state, values: encodeDelta(this.#store.deltaOf(this.#store.context)) };
-  }
-
-  /** What it knows of earlier runs of programs. A member may still run if it is missing in a new list, or in a list of one. */
-  get past(): Past {
-    const state = this.#state;
-    const { inherits, isKnown, allHave } = this.#forgetting;
-    const isListSettled = (): boolean => state.peers.length > 0 && this.#steppedAt >= state.forgetsFrom;
-    const isOwn = (run: NodeId): boolean => replicaOf(run) === replicaOf(state.run);
-    return { inherits: (run) => inherits(run) && (isOwn(run) || isListSettled()), isKnown, allHave };
   }
 
   /** An entry came or went. For the listener of the store. */
@@ -99,7 +88,6 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
   override step(input: Input<MergeMessage, MergeCommand>, now: number): void {
     this.#publish();
     super.step(input, now);
-    this.#steppedAt = now;
   }
 
   protected override onCommand(command: MergeCommand, now: number): void {
@@ -108,10 +96,11 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
     if (command.type === 'flush') return this.output({ type: 'flushed' });
     if (command.type === 'question') return void (state.question = command.number);
     const before = state.peers;
-    const { members } = this.#forgetting;
+    const { members } = this.forgetting;
     state.peers = command.peers;
-    if (this.#forgetting.members !== members) {
-      Object.assign(state, { reports: {}, retirements: {}, questions: {}, empty: null });
+    if (this.forgetting.members !== members) {
+      Object.assign(state, { retirements: {}, questions: {} });
+      this.forgetting.reset();
       state.forgetsFrom = now + this.#options.forgetAfterMs;
       this.#catchingUp.clearEarly();
     }
@@ -134,7 +123,7 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
     this.#outgoing.tick(compareEveryMs);
     this.#catchingUp.tick(now);
     timers.compare = now + compareEveryMs;
-    if (now >= this.#state.forgetsFrom) this.#forgetting.advance();
+    if (now >= this.#state.forgetsFrom) this.forgetting.advance();
     this.#publish();
   }
 

@@ -16,7 +16,7 @@ import { encodeDelta } from '../delta-codec.js';
 import { isEmpty } from '../events.js';
 import { MergeState, type MergedData, type MergeShape } from '../state.js';
 import type { MergeStore } from '../store.js';
-import type { Past } from '../types/type.js';
+import type { Forgetting } from './forgetting.js';
 import { ForgottenRuns } from './forgotten-runs.js';
 import {
   initialMergeState,
@@ -90,6 +90,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
   readonly #store: MergeStore;
   readonly #driver: ChannelDriver<MergeMessage, MergeCommand, MergeOutput, Uint8Array, MergeMachineState>;
   readonly #addresses: MemberAddresses;
+  readonly #forgetting: Forgetting;
   readonly #forgotten: ForgottenRuns;
   readonly #checkClock: (() => unknown) | undefined;
   readonly #listeners = new Set<() => void>();
@@ -113,7 +114,8 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
     this.#forgotten = new ForgottenRuns(store, (number) => this.#driver.command({ type: 'question', number }));
     const state = initialMergeState(replica.actor, seedRandom(Math.floor(random() * 0x1_0000_0000)));
     const machine = new MergeMachine({ ...options, store, forgetAfterMs: FORGET_AFTER_MS }, state);
-    replica.past = pastWhen(() => this.#peers.every((id) => state.peers.includes(id)), machine.past);
+    this.#forgetting = machine.forgetting;
+    replica.past = machine.forgetting;
     replica.clockWentBack = (ms) => queueMicrotask(() => this.#report(wentBackError(transport.id, ms))); // not inside a write
     this.#checkClock = replica.checkClock;
     store.remover = replica.actor;
@@ -153,6 +155,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
     for (const id of this.#behind) if (!this.#peers.includes(id)) this.#behind.delete(id);
     this.#addresses.keep(this.#peers);
     this.#addresses.add(peers);
+    this.#forgetting.expectPeers(this.#peers);
     this.#driver.command({ type: 'peers', peers: this.#peers });
   }
 
@@ -295,18 +298,6 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
       return stored;
     };
   }
-}
-
-/**
- * A write can come between a change of the peers and the machine's next step. A machine that lacks a peer
- * would conclude that the runs of that peer are over, and counters would take over shares that still change.
- */
-function pastWhen(knowsAllPeers: () => boolean, past: Past): Past {
-  return {
-    inherits: (run) => past.inherits(run) && knowsAllPeers(),
-    isKnown: past.isKnown,
-    allHave: (entry) => past.allHave(entry) && knowsAllPeers(),
-  };
 }
 
 function droppedError(peer: NodeId, maxBytes: number): QuorateError {
