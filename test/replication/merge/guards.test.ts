@@ -55,12 +55,6 @@ describe('a run whose first event all have', () => {
   it('is not over while there are later events behind a gap', () => {
     expect(pastAt('a', 'c~00000002', { [run]: [3, 3] }).isOver(run)).toBe(false);
   });
-
-  it('is inherited only by the first member when its replica was removed', () => {
-    const both = [pastAt('a', 'b~00000001'), pastAt('b', 'a~00000001')];
-    for (const past of both) past.advance();
-    expect(both.map((past) => past.inherits(run))).toEqual([true, false]);
-  });
 });
 
 describe('the run of a replica that was restarted and left nothing', () => {

@@ -391,11 +391,11 @@ export const mergeMutants: readonly Mutant[] = [
     replace: '',
   },
   {
-    name: 'every replica inherits from one that is gone',
-    suite: 'test/replication/merge/guards.test.ts',
+    name: 'counts are taken over from a replica that may come back',
+    suite: 'test/replication/merge/retiring.test.ts',
     file: 'replication/merge/replica/forgetting.ts',
-    find: '(this.#isListSettled && !this.#state.peers.includes(owner))',
-    replace: '!this.#state.peers.includes(owner)',
+    find: 'this.#fence + 1',
+    replace: 'this.#fence',
   },
   {
     name: 'a report counts though its sender has other members',

@@ -24,7 +24,7 @@ function first() {
     for (let round = 0; round < 3; round++) forgetting.advance();
     return store.context.vector[RETIREMENTS] ?? 0;
   };
-  return { store, report };
+  return { store, report, forgetting };
 }
 
 describe.each(peers)('while only %s', (id) => {
@@ -40,6 +40,17 @@ describe.each(peers)('while only %s', (id) => {
   it('lacks a retirement, that is kept', () => {
     const { report } = first();
     expect([report(), report({ [id]: { [own]: 1 } }), report()]).toEqual([1, 1, 2]);
+  });
+
+  it("lacks the end of a retirement with this list, a removed replica's counts are not taken over", () => {
+    const { store, report, forgetting } = first();
+    const removed = 'e~00000001';
+    store.write(removed, ['n'], Uint8Array.of(1), []);
+    const inherits = (differences = {}): boolean => report(differences) > 0 && forgetting.inherits(removed);
+    const steps = [inherits(), inherits(), inherits({ [id]: { [RETIREMENTS]: 1 } }), inherits()];
+    expect([...steps, forgetting.inherits(filled)]).toEqual([false, false, false, true, false]);
+    forgetting.reset();
+    expect(inherits()).toBe(false);
   });
 
   it('has not answered the question about an unknown run, that does not count as forgotten', () => {

@@ -15,6 +15,8 @@ const FAR_BEHIND = 1000;
 
 /** Finds what was lost on the way: compares first the events of two replicas, then the ranges of their entries. */
 export class Comparisons {
+  /** Whether a peer has said that it has events of this run. */
+  hasShared = false;
   readonly #node: MergeNode;
   readonly #forgetting: Forgetting;
   readonly #catchingUp: CatchingUp;
@@ -56,6 +58,7 @@ export class Comparisons {
     const { store, state, say, outputAtOnce } = this.#node;
     const { context, ranges, run, members, fetches, question, answers } = message;
     const theirs = decodeContext(context);
+    this.hasShared ||= state.run in theirs.vector;
     const lacking = store.lackingOf(theirs);
     if (run !== undefined && members === this.#forgetting.members && isEmpty(lacking)) {
       state.reports[from] = { run, vector: theirs.vector };

@@ -24,6 +24,9 @@ export interface ForgettingState {
   empty: { readonly runs: VersionVector; readonly seen: VersionVector } | null;
 }
 
+/** How many runs of unlisted replicas keep their shares in counters, before an empty retirement makes a fence. */
+const MAX_WAITING = 32;
+
 /**
  * Decides which runs of programs are forgotten, and when. A run is over when its replica was started again, or removed from the list of
  * members, and all members have all of its events. When nothing that it wrote is left, the first of the members retires it: it tells all
@@ -34,8 +37,10 @@ export class Forgetting implements Past {
   readonly #state: ForgettingState;
   readonly #id: NodeId;
   #expected: readonly NodeId[] = [];
-  /** A member may still run if it is missing in a new list, or in a list of one. */
-  #isListSettled = false;
+  /** The number of the first retirement with this list of members. Once it has ended, unlisted replicas are outdated. */
+  #fence: number | null = null;
+  /** Runs of unlisted replicas whose shares a counter would take over, if there were a fence. */
+  readonly #waiting = new Set<NodeId>();
 
   constructor(store: MergeStore, state: ForgettingState) {
     this.#store = store;
@@ -60,14 +65,21 @@ export class Forgetting implements Past {
   reset(): void {
     this.#state.reports = {};
     this.#state.empty = null;
-    this.#isListSettled = false;
+    this.#fence = null;
+    this.#waiting.clear();
   }
 
-  /** Whether this replica takes over what a run had added to counters: exactly one does, unless members come and go right now. */
+  /**
+   * Whether this replica takes over what a run had added to counters. A share that is taken over must never change again.
+   * An unlisted replica may still add to its share, so the first member waits until all would refuse that replica.
+   */
   readonly inherits = (run: NodeId): boolean => {
     const owner = replicaOf(run);
-    const isHeir = owner === this.#id || (this.#isListSettled && !this.#state.peers.includes(owner));
-    return isHeir && this.isOver(run);
+    if (owner === this.#id) return this.isOver(run);
+    if (!this.#isFirst || this.#state.peers.includes(owner) || !this.isOver(run)) return false;
+    if (this.#fence !== null) return this.#allHave({ [RETIREMENTS]: this.#fence + 1 });
+    this.#waiting.add(run);
+    return false;
   };
 
   readonly isKnown = (run: NodeId): boolean => this.#store.isKnown(run);
@@ -77,11 +89,10 @@ export class Forgetting implements Past {
   /** Takes the next step, if all have confirmed the last one. Call it only once the list of members has settled. */
   advance(): void {
     if (!this.#isFirst || this.#state.peers.length === 0) return;
-    this.#isListSettled = true;
     const store = this.#store;
     const { retirements } = store;
     const count = store.context.vector[RETIREMENTS] ?? 0;
-    if (retirements.length === 0) return this.#lookForEmptyRuns();
+    if (retirements.length === 0) return this.#waiting.size > MAX_WAITING ? this.#retire({}) : this.#lookForEmptyRuns();
     this.#state.empty = null;
     const [first] = retirements;
     if (retirements.length > 1 || count % 2 === 0) {
@@ -116,7 +127,10 @@ export class Forgetting implements Past {
   #retire(runs: VersionVector): void {
     const count = this.#store.context.vector[RETIREMENTS] ?? 0;
     this.#store.retire(this.#state.run, runs);
-    this.#store.countRetirements(count + (count % 2 === 0 ? 1 : 2));
+    const number = count + (count % 2 === 0 ? 1 : 2);
+    this.#store.countRetirements(number);
+    this.#fence ??= number;
+    this.#waiting.clear();
   }
 
   /** Whether a run has ended for good, and all members have the same events of it. */

@@ -164,6 +164,7 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
       this.outputAtOnce({ type: 'outdated' });
       return false;
     }
+    if (this.#comparisons.hasShared) this.outputAtOnce({ type: 'rejoined' });
     this.#store.countRetirements(retirements);
     this.#publish();
     this.#comparisons.begin(from);

@@ -27,6 +27,8 @@ export type MergeOutput =
   | { readonly type: 'dropped'; readonly peer: NodeId }
   /** This replica has all that a peer had when it knew of a question; `null` from older programs, which do not say it. */
   | { readonly type: 'reported'; readonly peer: NodeId; readonly answered: number | null }
+  /** This replica goes on with only its own values, though the others may have had and forgotten them. */
+  | { readonly type: 'rejoined' }
   /** The others have forgotten what this replica still has: it must begin again without its values. */
   | { readonly type: 'outdated' };
 

@@ -43,7 +43,8 @@ export interface MergeReplicaEvents {
    * With code `too-large`: the replica dropped a transfer at `maxIncomingBytes`, and continues without the values in
    * that transfer. With code `clock-offset`: the replica's clock went back to a time before its last write to a
    * register. With code `closed` or `unreachable`: changes may be lost, since they came after `close`, or had reached no
-   * other replica by then. With code `invalid-option`: a running replica is missing in `members`. Without a listener,
+   * other replica by then. With code `invalid-option`: a running replica is missing in `members`. With code
+   * `replica-outdated`: this replica was listed again too late, so check the values that it wrote. Without a listener,
    * `onError` gets the error.
    */
   problem: [error: QuorateError];
@@ -271,6 +272,8 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
       case 'reported':
         if (this.#forgotten.reported(output.peer, output.answered, this.#peers)) this.#changed();
         return;
+      case 'rejoined':
+        return this.#report(rejoinedError(this.#options.transport.id));
       case 'outdated':
         return this.#driver.fail(outdatedError(this.#options.transport.id));
       case 'changed':
@@ -324,6 +327,11 @@ function unlistedError(peer: NodeId): QuorateError {
 function wentBackError(id: NodeId, ms: number): QuorateError {
   const problem = `the clock of replica ${JSON.stringify(id)} went back by ${Math.round(ms)} ms, so its last writes to registers may win against later ones`;
   return new QuorateError('clock-offset', `${problem}; synchronize the clock with NTP, and set those registers again`);
+}
+
+function rejoinedError(id: NodeId): QuorateError {
+  const problem = `replica ${JSON.stringify(id)} was removed from the members for too long, so its deleted values may be back, and its counts wrong`;
+  return new QuorateError('replica-outdated', `${problem}; check the values that it wrote`);
 }
 
 function outdatedError(id: NodeId): QuorateError {
