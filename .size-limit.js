@@ -36,7 +36,7 @@ const budgets = {
   './cache': 7_550,
   './cache/fleet': 21_350,
   './kubernetes': 19_350,
-  './merge/replica': 31_000,
+  './merge/replica': 31_700,
   './merge/ranges': 7_200,
   './detector': 6_350,
   './detector/heartbeats': 12_900,

@@ -1,4 +1,5 @@
 import { checkFunction, checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { isPromise, warnOfValue } from '../../base/core/returned.js';
 import { checkSignal, Feed, onAbort } from '../../base/waiting/index.js';
 import type { Endpoint } from '../../traffic/health/endpoint.js';
 import type { HealthSource } from '../../traffic/health/health-source.js';
@@ -43,8 +44,12 @@ export function memberEndpoints(
   const feed = new Feed<readonly Endpoint[]>({
     signal: checkSignal(options.signal),
     newest() {
-      const endpoints = membership.members().filter(isLiving).map(toEndpoint);
-      return endpoints.filter((one) => one !== null).map((one) => (typeof one === 'string' ? { node: one } : one));
+      return membership
+        .members()
+        .filter(isLiving)
+        .map(toEndpoint)
+        .map(readEndpoint)
+        .filter((one) => one !== null);
     },
     stop() {
       unwatch();
@@ -57,6 +62,13 @@ export function memberEndpoints(
   if (membership.ended.aborted) feed.end();
   // For `followEndpoints`: a member that names an invalid server must not hide the others.
   return Object.assign(feed, { skipInvalid: true });
+}
+
+/** Reads a result of `toEndpoint`. Like `null`, `undefined` and `false` leave the member out. */
+function readEndpoint(result: Endpoint | string | null): Endpoint | null {
+  if (typeof result === 'string') return { node: result };
+  if (isPromise(result)) warnOfValue('the result of toEndpoint', result, 'a name, an endpoint or null');
+  return result || null;
 }
 
 /**

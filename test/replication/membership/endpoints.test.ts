@@ -2,6 +2,7 @@ import { expect, it } from 'vitest';
 import { followEndpoints } from '../../../src/entries/balancer/layers.js';
 import { RendezvousHash } from '../../../src/entries/hashing.js';
 import { memberEndpoints, memberHealth } from '../../../src/entries/membership.js';
+import { catchWarnings } from '../../warnings.js';
 import { groupOf } from './members.js';
 
 it('a hash ring follows the members', async () => {
@@ -70,4 +71,17 @@ it('lists end when the membership closes', async () => {
   const next = endpoints.next();
   await a!.close();
   expect([(await next).done, (await memberEndpoints(a!).next()).done]).toEqual([true, true]);
+});
+
+it.each([undefined, false])('a member whose endpoint is %s is left out', async (none) => {
+  const [a] = await groupOf('a', 'b', 'c');
+  const endpoints = memberEndpoints(a!, { toEndpoint: ({ name }) => (name === 'b' ? name : (none as never)) });
+  expect((await endpoints.next()).value).toEqual([{ node: 'b' }]);
+});
+
+it('an async toEndpoint gives a warning', async () => {
+  const warnings = catchWarnings();
+  const [a] = await groupOf('a', 'b');
+  await memberEndpoints(a!, { toEndpoint: (async () => 'x') as never }).next();
+  expect(warnings[0]?.message).toContain('toEndpoint is a promise');
 });

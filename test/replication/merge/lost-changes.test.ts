@@ -1,4 +1,5 @@
 import { beforeEach, describe, expect, it, vi } from 'vitest';
+import { messagePackCodec } from '../../../src/entries/codec.js';
 import { seededRandom } from '../../../src/entries/core.js';
 import {
   counter,
@@ -185,5 +186,41 @@ describe('a replica', () => {
     expect(onError).not.toHaveBeenCalled();
     await time.run(60_000);
     expect(String(onError.mock.calls[0])).toContain('replica "c"');
+  });
+});
+
+describe('a replica that cannot send', () => {
+  async function setUp() {
+    const clock = new VirtualClock();
+    const network = new MemoryNetwork({ clock, codec: messagePackCodec() });
+    const onError = vi.fn<(error: unknown) => void>();
+    const options = { members: { a: null, b: null }, shape: { tags: set() }, clock, onError };
+    const transport = network.transport('a', { maxMessageBytes: 100_000 });
+    const a = await openMergeReplica({ ...options, transport });
+    const b = await openMergeReplica({ ...options, transport: network.transport('b', { maxMessageBytes: 100_000 }) });
+    return { clock, onError, transport, a, b };
+  }
+
+  it('reports a key that fits into no message, and goes on once that is deleted', async () => {
+    const { clock, onError, a, b } = await setUp();
+    const key = 'x'.repeat(100_000);
+    a.data.tags.add(key).add('small');
+    await clock.run(30_000);
+    expect(onError.mock.calls).toMatchObject([[{ code: 'too-large' }]]);
+    a.data.tags.delete(key);
+    await clock.run(120_000);
+    expect([...b.data.tags]).toEqual(['small']);
+  });
+
+  it('reports changes after its transport was closed, once a minute', async () => {
+    const { clock, onError, transport, a } = await setUp();
+    await transport.close();
+    await clock.run(30_000);
+    expect(onError).not.toHaveBeenCalled();
+    for (const tag of 'xyz') {
+      a.data.tags.add(tag);
+      await clock.run(40_000);
+    }
+    expect(onError.mock.calls).toMatchObject([[{ code: 'closed' }], [{ code: 'closed' }]]);
   });
 });

@@ -95,6 +95,7 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
     if (command.type === 'written') return;
     if (command.type === 'flush') return this.output({ type: 'flushed' });
     if (command.type === 'question') return void (state.question = command.number);
+    if (command.type === 'too-large') return this.#outgoing.drop(command.peer);
     const before = state.peers;
     const { members } = this.forgetting;
     state.peers = command.peers;

@@ -12,6 +12,8 @@ export type MergeCommand =
   | { readonly type: 'flush' }
   /** Wants to tell reports that are made from now on from earlier ones. */
   | { readonly type: 'question'; readonly number: number }
+  /** A part of the transfer to a peer was too large to send. */
+  | { readonly type: 'too-large'; readonly peer: NodeId }
   /** The other replicas, from now on. */
   | { readonly type: 'peers'; readonly peers: readonly NodeId[] };
 

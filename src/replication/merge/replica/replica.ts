@@ -3,6 +3,7 @@ import { QuorateError } from '../../../base/core/errors.js';
 import type { JournalRecord } from '../../../base/core/journal.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { seedRandom } from '../../../base/core/random.js';
+import type { DropReason } from '../../../base/core/transport.js';
 import { deferred, whileHeld, type Deferred } from '../../../base/waiting/index.js';
 import { blocksIn } from '../../../io/driver/blocks.js';
 import { ChannelDriver, type NodeStatus } from '../../../io/driver/channel-driver.js';
@@ -41,11 +42,13 @@ export interface MergeReplicaEvents {
   change: [];
   /**
    * With code `too-large`: the replica dropped a transfer at `maxIncomingBytes`, and continues without the values in
-   * that transfer. With code `clock-offset`: the replica's clock went back to a time before its last write to a
-   * register. With code `closed` or `unreachable`: changes may be lost, since they came after `close`, or had reached no
-   * other replica by then. With code `invalid-option`: a running replica is missing in `members`. With code
-   * `replica-outdated`: this replica was listed again too late, so check the values that it wrote. Without a listener,
-   * `onError` gets the error.
+   * that transfer; or a change is too large for the transport.
+   * With code `clock-offset`: the replica's clock went back to a time before its last write to a
+   * register. With code `closed` or `unreachable`: changes may be lost, since they came after the replica or its
+   * transport closed, or had reached no other replica by then.
+   * With code `invalid-option`: a running replica is missing in `members`.
+   * With code `replica-outdated`: this replica was listed again too late, so check the values that it wrote.
+   * Without a listener, `onError` gets the error.
    */
   problem: [error: QuorateError];
   /**
@@ -74,6 +77,9 @@ const FORGET_AFTER_MS = 3_600_000;
 /** After how many comparisons from unlisted replicas one is reported: lists differ for a moment while they change. */
 const UNLISTED_COMPARISONS = 10;
 
+/** How often a replica reports that it cannot send its changes. */
+const UNSENT_REPORT_MS = 60_000;
+
 const CHUNK_BYTES = 64 * 1024;
 
 /**
@@ -100,6 +106,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
   /** Peers to which a change could not be sent, and which have not fetched changes since. */
   readonly #behind = new Set<NodeId>();
   #isClosing = false;
+  #nextUnsentReportAt = -Infinity;
   #unlisted = 0;
   #malformed = 0;
   #droppedTransfers = 0;
@@ -128,7 +135,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
       parse: parseMergeMessage,
       store: this.#journal(),
       deliver: (output) => this.#deliver(output),
-      dropped: (to, { type }) => void (type === 'delta' && this.#behind.add(to)),
+      dropped: (to, message, reason) => this.#dropped(to, message, reason),
       received: (from, message) => this.#received(from, message),
       ended: (reason) => {
         for (const { reject } of this.#flushes) reject(reason);
@@ -247,6 +254,17 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
     this.#changed();
   }
 
+  /** Comparisons recover what an outage drops. They cannot help if the transport is closed, or a message too large. */
+  #dropped(to: NodeId, { type }: MergeMessage, reason: DropReason): void {
+    if (type === 'delta') this.#behind.add(to);
+    if (type === 'part' && reason === 'too-large') this.#driver.command({ type: 'too-large', peer: to });
+    const isLasting = reason === 'too-large' || (reason === 'closed' && type === 'delta' && !this.#isClosing);
+    const { clock, transport } = this.#options;
+    if (!isLasting || clock.now() < this.#nextUnsentReportAt) return;
+    this.#nextUnsentReportAt = clock.now() + UNSENT_REPORT_MS;
+    this.#report(unsentError(transport.id, reason));
+  }
+
   #received(from: NodeId, { type }: MergeMessage): void {
     if (type === 'fetch' || type === 'ask') this.#behind.delete(from);
     if (type === 'compare' && !this.#peers.includes(from) && ++this.#unlisted % UNLISTED_COMPARISONS === 0)
@@ -316,7 +334,18 @@ function lateError(id: NodeId): QuorateError {
 
 function unsharedError(id: NodeId): QuorateError {
   const problem = `replica ${JSON.stringify(id)} closed with changes that it could not send to any other, so they may be lost`;
-  return new QuorateError('unreachable', `${problem}; give it a journal to keep such changes`);
+  return new QuorateError(
+    'unreachable',
+    `${problem}; keep it open until transport.status() shows a connected peer, or give it a journal and reopen it later`,
+  );
+}
+
+function unsentError(id: NodeId, reason: 'closed' | 'too-large'): QuorateError {
+  const advice =
+    reason === 'closed'
+      ? 'its transport is closed; close the replica before its transport'
+      : 'a message is too large; delete very long keys and set elements, or raise maxMessageBytes of all transports';
+  return new QuorateError(reason, `replica ${JSON.stringify(id)} cannot send its changes: ${advice}`);
 }
 
 function unlistedError(peer: NodeId): QuorateError {

@@ -82,6 +82,11 @@ export class OutgoingTransfers {
     for (const [peer, sent] of this.#byPeer) if (++sent.idleRounds > most) this.#byPeer.delete(peer);
   }
 
+  /** Gives up the transfer to a peer, so that the next one leaves out what was deleted since. */
+  drop(peer: NodeId): void {
+    this.#byPeer.delete(peer);
+  }
+
   clear(): void {
     this.#byPeer.clear();
   }
