@@ -103,3 +103,33 @@ describe('a member that was removed, and comes back', () => {
     expect(textOf(a!)).toBe('[["kept","of c"],null,[]]');
   });
 });
+
+describe('two new replicas that exchange values before a group with forgotten runs lists them', () => {
+  it.each([
+    { aheadMs: 0, togetherMs: HOUR_MS / 3, count: 7, refused: [] },
+    { aheadMs: 0, togetherMs: HOUR_MS, count: 0, refused: ['d', 'e'] },
+    { aheadMs: HOUR_MS, togetherMs: 1000, count: 0, refused: ['d', 'e'] },
+  ])('join if both are too young to be forgotten: %j', async ({ aheadMs, togetherMs, count, refused }) => {
+    const group = new DurableGroup();
+    const a = await group.start('a', ['a', 'b']);
+    (await group.start('b', ['a', 'b'])).data.tags.add('old').delete('old');
+    await group.start('b', ['a', 'b']);
+    await group.clock.run(2 * HOUR_MS);
+    a.on('problem', () => {});
+    group.replicas.get('b')!.on('problem', () => {});
+
+    const ids = ['a', 'b', 'd', 'e'];
+    const errors: string[] = [];
+    const start = async (id: string, amount: number, waitMs: number) => {
+      const replica = await group.start(id, ids);
+      replica.on('failed', () => errors.push(id)).on('problem', ({ code }) => errors.push(code));
+      replica.data.counts.get('n').add(amount);
+      await group.clock.run(waitMs);
+    };
+    await start('d', 3, aheadMs);
+    await start('e', 4, togetherMs);
+    group.setMembers(ids);
+    await group.clock.run(300_000);
+    expect([a.data.counts.get('n').value, errors.sort()]).toEqual([count, refused]);
+  });
+});

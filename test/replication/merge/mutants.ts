@@ -153,8 +153,8 @@ export const mergeMutants: readonly Mutant[] = [
     replace: 'return Math.min(0, count);',
   },
   {
-    name: 'a new member is refused where others have forgotten runs',
-    suite: forgetting,
+    name: 'a member with only its own values is refused where others have forgotten runs',
+    suite: 'test/replication/merge/listed-again.system.test.ts',
     file: 'replication/merge/replica/machine.ts',
     find: 'some((actor) => actor !== run && actor !== RETIREMENTS)',
     replace: 'some((actor) => actor !== RETIREMENTS)',

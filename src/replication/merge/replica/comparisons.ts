@@ -9,6 +9,7 @@ import type { Forgetting } from './forgetting.js';
 import type { MergeStatement } from './messages.js';
 import type { OutgoingDeltas } from './outgoing-deltas.js';
 import type { MergeNode } from './protocol.js';
+import { YoungRuns } from './young-runs.js';
 
 /** Above so many events one side is far behind: it catches up first, and what was removed is looked for afterwards. */
 const FAR_BEHIND = 1000;
@@ -17,6 +18,7 @@ const FAR_BEHIND = 1000;
 export class Comparisons {
   /** Whether a peer has said that it has events of this run. */
   hasShared = false;
+  readonly young: YoungRuns;
   readonly #node: MergeNode;
   readonly #forgetting: Forgetting;
   readonly #catchingUp: CatchingUp;
@@ -25,6 +27,7 @@ export class Comparisons {
   readonly #ranges = new RangeSet();
 
   constructor(node: MergeNode, forgetting: Forgetting, catchingUp: CatchingUp, deltas: OutgoingDeltas) {
+    this.young = new YoungRuns(node.state.run, node.forgetAfterMs);
     this.#node = node;
     this.#forgetting = forgetting;
     this.#catchingUp = catchingUp;
@@ -49,8 +52,9 @@ export class Comparisons {
     const { run, question, questions } = this.#node.state;
     const answers = questions[peer];
     const asking = { ...(question > 0 && { question }), ...(answers && { answers }) };
+    const age = this.young.has(run) && { isYoung: true as const };
     const { members } = this.#forgetting;
-    this.#node.say(peer, { type: 'compare', context, ranges, run, members, fetches: true, ...asking });
+    this.#node.say(peer, { type: 'compare', context, ranges, run, members, fetches: true, ...age, ...asking });
   }
 
   /** Notes what a peer has, and sees to it that each side gets what it lacks. */
@@ -59,6 +63,7 @@ export class Comparisons {
     const { context, ranges, run, members, fetches, question, answers } = message;
     const theirs = decodeContext(context);
     this.hasShared ||= state.run in theirs.vector;
+    if (run !== undefined && message.isYoung) this.young.add(from, run);
     const lacking = store.lackingOf(theirs);
     if (run !== undefined && members === this.#forgetting.members && isEmpty(lacking)) {
       state.reports[from] = { run, vector: theirs.vector };

@@ -87,6 +87,7 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
   /** Changes of the program come first: no message may tell of them before they are written. */
   override step(input: Input<MergeMessage, MergeCommand>, now: number): void {
     this.#publish();
+    this.#comparisons.young.tick(now);
     super.step(input, now);
   }
 
@@ -161,11 +162,13 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
   #joinIn(from: NodeId, retirements: number): boolean {
     const { vector, beyond } = this.#store.context;
     const { run } = this.#state;
-    if (Object.keys({ ...vector, ...beyond }).some((actor) => actor !== run && actor !== RETIREMENTS)) {
+    const { young, hasShared } = this.#comparisons;
+    const older = Object.keys({ ...vector, ...beyond }).filter((actor) => !young.has(actor));
+    if (older.some((actor) => actor !== run && actor !== RETIREMENTS)) {
       this.outputAtOnce({ type: 'outdated' });
       return false;
     }
-    if (this.#comparisons.hasShared) this.outputAtOnce({ type: 'rejoined' });
+    if (hasShared && older.includes(run)) this.outputAtOnce({ type: 'rejoined' });
     this.#store.countRetirements(retirements);
     this.#publish();
     this.#comparisons.begin(from);

@@ -27,6 +27,8 @@ export type MergeStatement =
       readonly members?: string;
       /** The sender knows `fetch` and `part`. Older programs do not. */
       readonly fetches?: true;
+      /** The sender's run is too young to be forgotten. Older programs do not say it. */
+      readonly isYoung?: true;
       /** The number of the sender's latest question, and the latest one that it got from the receiver: see `ForgottenRuns`. */
       readonly question?: number;
       readonly answers?: Question;
@@ -90,7 +92,7 @@ function parseStatement(value: Record<string, unknown>): MergeStatement | undefi
 }
 
 function parseCompare(value: Record<string, unknown>): MergeStatement | undefined {
-  const { context, ranges, run, members, fetches, question, answers } = value;
+  const { context, ranges, run, members, fetches, isYoung, question, answers } = value;
   if (!isBytes(context) || !isBytes(ranges)) return undefined;
   return {
     type: 'compare',
@@ -98,6 +100,7 @@ function parseCompare(value: Record<string, unknown>): MergeStatement | undefine
     ranges,
     ...(isNodeId(run) && typeof members === 'string' && { run, members }),
     ...(fetches === true && { fetches }),
+    ...(isYoung === true && { isYoung }),
     ...(isCount(question) && { question }),
     ...(Array.isArray(answers) && isNodeId(answers[0]) && isCount(answers[1]) && { answers: [answers[0], answers[1]] }),
   };
