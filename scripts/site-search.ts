@@ -1,4 +1,4 @@
-/** What the search of the site knows of an API page. The whole text of all pages would be too large an index to load. */
+/** What the search of the site knows of API pages and error codes. The whole text of all pages would be too large to load. */
 
 /** A heading of a member, or the first cell of a row with its anchor, if it has one. */
 const NAME = /^### (?<heading>.+)|^\| (?:<a id="(?<id>[^"]+)"><\/a> )?[*~]*`(?<cell>[\w.-]+)\??`/gm;
@@ -28,6 +28,22 @@ export function searchableOf(markdown: string): string {
     result('h1', [name, ...codes].join(' '), slugify(name)) + words.join(' '),
     ...Array.from(members, ([anchor, title]) => result('h2', title, anchor)),
   ].join('\n');
+}
+
+/** Gives each row of the guide to errors an anchor, so that a search can lead to it. */
+export function withCodeAnchors(markdown: string): string {
+  return markdown.replace(/^\| `([a-z-]+)`/gm, '| <a id="code-$1"></a> `$1`');
+}
+
+/** A search result for each error code that has an anchor. */
+export function searchableCodesOf(markdown: string): string {
+  const anchors = markdown.matchAll(/<a id="(code-([a-z-]+))">/g);
+  return Array.from(anchors, ([, anchor, code]) => result('h2', code!, anchor!)).join('\n');
+}
+
+/** The words of a text. One with hyphens, such as an error code, also counts whole. VitePress sends this to the browser. */
+export function tokenize(text: string): string[] {
+  return [...text.split(/[\s\p{P}]+/u), ...(text.match(/\w+(?:-\w+)+/g) ?? [])];
 }
 
 /** VitePress skips a heading that nothing follows, so it ends with a line break. */

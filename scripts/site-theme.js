@@ -107,7 +107,7 @@ function signature(context, model, options) {
     comment &&
       partials
         .comment(comment, { showSummary: false, showTags: true })
-        .replace(/^(\*\*[\w ]+\*\*)\n+(?=[\w[`])/gm, '$1 '),
+        .replace(/^(\*\*[\w ]+\*\*)\n+(?=[\w[]|`[^`])/gm, '$1 '),
     typeLinks(context, [...parameters, model]),
   );
 }

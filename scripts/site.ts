@@ -5,6 +5,7 @@ import { dirname, join, posix } from 'node:path';
 import { Command } from 'commander';
 import { withNarrowCode } from './site-code.js';
 import { buildPlayground } from './site-playground.js';
+import { withCodeAnchors } from './site-search.js';
 
 const SITE = 'docs/site';
 /** Where all pages are gathered for VitePress. */
@@ -62,7 +63,7 @@ function copyPage(file: string): void {
   );
   const copy = join(PAGES, placeOf(file));
   mkdirSync(dirname(copy), { recursive: true });
-  writeFileSync(copy, text);
+  writeFileSync(copy, file === 'docs/guide/errors.md' ? withCodeAnchors(text) : text);
 }
 
 function run(...command: readonly string[]): void {

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { defineConfig, type DefaultTheme } from 'vitepress';
-import { searchableOf, slugify } from '../../scripts/site-search.js';
+import { searchableCodesOf, searchableOf, slugify, tokenize } from '../../scripts/site-search.js';
 import { readApiIndex } from './api-index.js';
 import { linkToApi } from './api-links.js';
 import { sidebars } from './sidebars.js';
@@ -11,8 +11,13 @@ const fromFolder = readFileSync('docs/.vitepress/from-folder.js', 'utf8');
 const search: DefaultTheme.LocalSearchOptions = {
   detailedView: true,
   _render: (source, page, markdown) =>
-    page.relativePath.startsWith('api/') ? searchableOf(source) : markdown.render(source, page),
-  miniSearch: { searchOptions: { boostDocument: (id: string) => (id.startsWith('/guide/') ? 2 : 1) } },
+    page.relativePath.startsWith('api/')
+      ? searchableOf(source)
+      : markdown.render(source, page) + searchableCodesOf(source),
+  miniSearch: {
+    options: { tokenize },
+    searchOptions: { boostDocument: (id: string) => (id.startsWith('/guide/') ? 2 : 1) },
+  },
 };
 
 export default defineConfig({

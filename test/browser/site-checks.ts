@@ -1,8 +1,15 @@
 import type { Page } from 'playwright-core';
+import { ERRORS } from '../../src/base/core/error-table.js';
 
 type Check = (page: Page, site: { readonly origin: string; readonly file: string }) => Promise<void>;
 
 const KINDS_OF_PAGES = ['', 'guide/raft.html', 'guide/choosing.html', 'api/', 'api/coordination/classes/Mutex.html'];
+
+const MAIN_CALLS = [
+  'raft/classes/RaftNode.html#propose',
+  'hashing/classes/HashRing.html#get',
+  'jobs/interfaces/Queue.html#add',
+];
 
 /** Words of a row in "Which tool to choose", and the import path of the program to which the row must lead. */
 const NEEDS = {
@@ -34,12 +41,28 @@ export const siteChecks: Readonly<Record<string, Check>> = {
       await page.locator(`.results a[href^="${link}"]`).first().waitFor();
   },
 
+  async 'finds each error code by search'(page) {
+    await page.getByRole('button', { name: 'Search' }).click();
+    for (const code of Object.keys(ERRORS)) {
+      await page.getByRole('searchbox').fill(code);
+      await page.locator(`.results a[href="/guide/errors.html#code-${code}"]`).waitFor();
+    }
+  },
+
   async 'shows the import line and an example on the first screen of a class and of a function'(page, { origin }) {
     for (const path of ['coordination/classes/Mutex', 'state/node/functions/openMember']) {
       await page.goto(`${origin}/api/${path}.html`);
       const example = page.locator('pre', { hasText: /import \{.*console\.log/s }).first();
       const { y } = (await example.boundingBox())!;
       if (y > page.viewportSize()!.height - 200) throw new Error(`the example of ${path} begins at ${y} px`);
+    }
+  },
+
+  async 'shows how to make an object, and its main call, within two screens'(page, { origin }) {
+    for (const path of MAIN_CALLS) {
+      await page.goto(`${origin}/api/${path}`);
+      const top = await page.$eval(':target', (heading) => heading.getBoundingClientRect().top + scrollY);
+      if (top > 2 * page.viewportSize()!.height) throw new Error(`${path} begins at ${top} px`);
     }
   },
 
