@@ -69,7 +69,7 @@ function problemOf(value: unknown): string | null {
       return Number.isFinite(value) ? null : `is ${value}; numbers must be finite`;
     case 'object':
       if (value === null || Array.isArray(value) || isBytes(value) || isPlain(value)) return null;
-      return `is a ${value.constructor?.name ?? 'special object'}; it must be null, a boolean, a finite number, a string, a Uint8Array, an array or a plain object`;
+      return `is a ${value.constructor?.name || 'special object'}; it must be null, a boolean, a finite number, a string, a Uint8Array, an array or a plain object`;
     case 'undefined':
       return 'is undefined; only fields of objects may be, and those are left out';
     default:

@@ -111,9 +111,10 @@ export class MergeStore {
     return this.forgotten.has(actor) || actor in this.#retired.vector;
   }
 
-  /** Whether anything is left that a run wrote. */
-  hasEntriesOf(actor: NodeId): boolean {
-    return this.#byActor.has(actor);
+  /** Whether anything is left that a run wrote, apart from the `ignored` entries. */
+  hasEntriesOf(actor: NodeId, ignored?: WeakSet<Entry>): boolean {
+    for (const entry of this.#byActor.get(actor)?.values() ?? []) if (!ignored?.has(entry)) return true;
+    return false;
   }
 
   /** The events of a set that this replica has not seen. */

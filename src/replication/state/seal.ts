@@ -89,7 +89,7 @@ function sealArray(value: readonly unknown[], path: string, depthLeft: number): 
 
 function notPlain(value: object, path: string): NotEncodableError {
   if ('next' in value) return new NotEncodableError(path, 'is an iterator; make an array of it: [...it]');
-  const name = (value.constructor as { readonly name?: string } | undefined)?.name ?? 'special object';
+  const name = (value.constructor as { readonly name?: string } | undefined)?.name || 'special object';
   const allowed = 'null, booleans, numbers, strings, Uint8Arrays, arrays and plain objects';
   return new NotEncodableError(path, `is a ${name}, which is not plain data: ${allowed}`);
 }

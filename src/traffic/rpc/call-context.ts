@@ -84,6 +84,8 @@ export class ServedCall implements CallContext, Observable {
   readonly stream: StreamKind;
   /** Whether its handler was called: from then on it may have had an effect. */
   hasBegun = false;
+  /** Whether the server's `close` waits for it. */
+  isRunning = true;
   /** What its handler returned, before middleware. */
   returned: unknown;
   /** Whether middleware writes its error to a log. */

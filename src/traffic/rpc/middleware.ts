@@ -1,7 +1,7 @@
 import { tell } from '../../base/core/call-listener.js';
 import { isQuorateError } from '../../base/core/errors.js';
-import { checkFunction } from '../../base/core/options.js';
-import { isPromise } from '../../base/core/returned.js';
+import { reporter } from '../../base/core/report.js';
+import { isPromise, warnOfValue } from '../../base/core/returned.js';
 import type { Metadata } from './metadata.js';
 
 /** The part of a call that both client and server middleware can see. */
@@ -30,10 +30,19 @@ export function compose<Context extends Call>(
   handler: Handler<Context>,
 ): Handler<Context> {
   const allowed = 'a handler, as in (next) => (input, context) => next(input, context)';
-  return middleware.reduceRight(
-    (next, around) => checkFunction('the result of a middleware', around(next), allowed),
-    handler,
-  );
+  return middleware.reduceRight((next, around) => {
+    const wrapped = around(next);
+    if (typeof wrapped !== 'function') warnOfValue('the result of a middleware', wrapped, allowed);
+    return wrapped;
+  }, handler);
+}
+
+/** Makes a function that takes the results of a middleware's callback, which nobody awaits, and reports rejections. */
+export function rejectionWatch(middleware: string): (returned: unknown) => void {
+  const report = reporter({}, `the callback of ${middleware} failed`);
+  return (returned) => {
+    if (returned instanceof Promise) returned.catch(report); // a query builder would run at `then`
+  };
 }
 
 const RECORDS = /* @__PURE__ */ Symbol.for('quorate.rpc.records');

@@ -262,6 +262,7 @@ export class RpcServer implements AsyncDisposable {
       return this.#fail(context, error, error as QuorateError);
     }
     if (isPromise(delivered)) {
+      this.#stopCounting(context); // a large answer may be read only after `close`, or never
       return delivered.then(
         () => this.#end(context, 'ok', undefined),
         (error: unknown) => this.#handlerFailed(context, error),
@@ -286,6 +287,12 @@ export class RpcServer implements AsyncDisposable {
 
   #end(context: ServedCall, code: string, error: unknown): void {
     context.end(code, error);
+    this.#stopCounting(context);
+  }
+
+  #stopCounting(context: ServedCall): void {
+    if (!context.isRunning) return;
+    context.isRunning = false;
     if (--this.#running === 0) this.#idle?.resolve();
   }
 

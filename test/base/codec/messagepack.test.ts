@@ -157,6 +157,13 @@ describe('what cannot be encoded', () => {
     ['a Set', new Set(), 'is a Set'],
     ['a Date', { at: new Date(0) }, 'at is a Date'],
     ['an instance of a class', [new Point()], '[0] is a Point'],
+    [
+      'an instance of a class without a name',
+      new (class {
+        x = 1;
+      })(),
+      'the value is a special object;',
+    ],
     ['a view that is no byte array', new Float64Array(1), 'is a Float64Array'],
     ['an own key __proto__', JSON.parse('{"a":{"__proto__":1}}'), 'a.__proto__ is a key that is not allowed'],
     ['a value that holds itself', { cycle }, 'nested too deep, or holds itself'],

@@ -70,8 +70,9 @@ describe('a replica that is listed again after hours', () => {
 
 it.each([
   { removed: 32, entries: 34, failures: [] },
+  { removed: 33, keepsTag: true, entries: 68, failures: [] },
   { removed: 33, entries: 2, failures: [[{ code: 'replica-outdated' }]] },
-])('a counter takes over the counts of many removed members, which cannot return then: %j', async (expected) => {
+])('removed members cannot return once many of them have left nothing but counts: %j', async (expected) => {
   const group = new DurableGroup();
   const stay = ['a', 'b'];
   const a = await group.start('a', stay);
@@ -79,7 +80,9 @@ it.each([
   a.data.tags.add('of a');
   for (let i = 0; i < expected.removed; i++) {
     group.setMembers([...stay, `c${i}`]);
-    (await group.start(`c${i}`, [...stay, `c${i}`])).data.counts.get('n').add(3);
+    const { data } = await group.start(`c${i}`, [...stay, `c${i}`]);
+    data.counts.get('n').add(3);
+    if (expected.keepsTag) data.tags.add(i);
     await group.equal();
     await group.close(`c${i}`);
   }

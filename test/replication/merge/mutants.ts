@@ -177,7 +177,7 @@ export const mergeMutants: readonly Mutant[] = [
     name: 'counters keep a share for each start of a program',
     suite: 'test/replication/merge/forgetting.system.test.ts',
     file: 'replication/merge/types/counter.ts',
-    find: '!past.inherits(other.owner) ||',
+    find: '!past.inherits(other.owner, other.entry) ||',
     replace: 'past !== undefined ||',
   },
   {

@@ -41,6 +41,15 @@ describe('seal', () => {
   });
 
   it.each<[string, unknown, string]>([
+    [
+      'an instance of a class without a name',
+      {
+        at: new (class {
+          x = 1;
+        })(),
+      },
+      'at is a special object',
+    ],
     ['a Date', { at: new Date(0) }, 'at is a Date'],
     ['a Map', [new Map()], '[0] is a Map'],
     ['an instance of a class', { a: { money: new Money() } }, 'a.money is a Money'],

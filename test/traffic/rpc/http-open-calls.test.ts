@@ -25,6 +25,18 @@ describe.each([
     expect([write.mock.calls, server.status().running, errors]).toMatchObject([[[{ code }]], 0, []]);
   });
 
+  it('closes without waiting for a large answer, which can still be read', async () => {
+    const write = vi.fn();
+    const options = { middleware: [logging(write)] };
+    const { send, server } = scene({ one: () => 'x'.repeat(1e6) }, {}, options);
+    const response = await send('echo/one', '1', headers);
+    expect(server.status().running).toBe(0);
+    await server.close({ timeoutMs: 1e6 });
+    expect(await response.json()).toHaveLength(1e6);
+    await turn();
+    expect([write.mock.calls, server.status().running]).toMatchObject([[[{ code: 'ok' }]], 0]);
+  });
+
   it('refuses calls beyond maxCalls until handlers end, even if their callers have left', async () => {
     const { promise, resolve } = deferred();
     const caller = new AbortController();

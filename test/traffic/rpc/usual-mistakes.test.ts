@@ -5,10 +5,12 @@ import {
   idempotencyKeys,
   implement,
   limited,
+  logging,
   method,
   RequestError,
   rpcClient,
   rpcServer,
+  tracing,
   type,
   type CallContext,
   type Middleware,
@@ -143,8 +145,24 @@ describe('middleware', () => {
     expect(runs).toBe(1);
   });
 
-  it('is refused if it returns no handler', () => {
-    expect(() => setUp([(async () => {}) as never])).toThrow('(next) => (input, context) =>');
+  it('that returns no handler gets a warning, and fails only the calls that reach it', async () => {
+    const warnings = catchWarnings();
+    const wrong = (async () => {}) as never;
+    expect(await setUp([() => () => 5, wrong]).order()).toBe(5);
+    expect(warnings[0]?.message).toContain('(next) => (input, context) =>');
+    await expect(setUp([wrong]).order()).rejects.toMatchObject({ code: 'internal' });
+  });
+
+  const failing = (() => Promise.reject(new Error('the collector is down'))) as () => void;
+
+  it.each([
+    ['logging', logging(failing)],
+    ['tracing', tracing({ onSpan: failing })],
+  ])('%s warns once if its async callback rejects', async (name, middleware) => {
+    const warnings = catchWarnings();
+    const { order } = setUp([middleware]);
+    expect([await order(), await order()]).toEqual([1, 2]);
+    expect(warnings.map(({ message }) => message)).toEqual([`the callback of ${name} failed: the collector is down`]);
   });
 
   it.each([

@@ -24,7 +24,7 @@ export interface ForgettingState {
   empty: { readonly runs: VersionVector; readonly seen: VersionVector } | null;
 }
 
-/** How many runs of unlisted replicas keep their shares in counters, before an empty retirement makes a fence. */
+/** How many runs of unlisted replicas are kept only for their shares, before an empty retirement makes a fence. */
 const MAX_WAITING = 32;
 
 /**
@@ -41,6 +41,7 @@ export class Forgetting implements Past {
   #fence: number | null = null;
   /** Runs of unlisted replicas whose shares a counter would take over, if there were a fence. */
   readonly #waiting = new Set<NodeId>();
+  readonly #waitingShares = new WeakSet<Entry>();
 
   constructor(store: MergeStore, state: ForgettingState) {
     this.#store = store;
@@ -73,12 +74,13 @@ export class Forgetting implements Past {
    * Whether this replica takes over what a run had added to counters. A share that is taken over must never change again.
    * An unlisted replica may still add to its share, so the first member waits until all would refuse that replica.
    */
-  readonly inherits = (run: NodeId): boolean => {
+  readonly inherits = (run: NodeId, share?: Entry): boolean => {
     const owner = replicaOf(run);
     if (owner === this.#id) return this.isOver(run);
     if (!this.#isFirst || this.#state.peers.includes(owner) || !this.isOver(run)) return false;
     if (this.#fence !== null) return this.#allHave({ [RETIREMENTS]: this.#fence + 1 });
     this.#waiting.add(run);
+    if (share !== undefined) this.#waitingShares.add(share);
     return false;
   };
 
@@ -92,7 +94,7 @@ export class Forgetting implements Past {
     const store = this.#store;
     const { retirements } = store;
     const count = store.context.vector[RETIREMENTS] ?? 0;
-    if (retirements.length === 0) return this.#waiting.size > MAX_WAITING ? this.#retire({}) : this.#lookForEmptyRuns();
+    if (retirements.length === 0) return this.#needsFence() ? this.#retire({}) : this.#lookForEmptyRuns();
     this.#state.empty = null;
     const [first] = retirements;
     if (retirements.length > 1 || count % 2 === 0) {
@@ -101,6 +103,12 @@ export class Forgetting implements Past {
       store.endRetirements();
       store.countRetirements(count + 1);
     }
+  }
+
+  /** A fence shuts unlisted replicas out, so it is made only if many runs can be forgotten after it. */
+  #needsFence(): boolean {
+    const freed = [...this.#waiting].filter((run) => !this.#store.hasEntriesOf(run, this.#waitingShares));
+    return freed.length > MAX_WAITING;
   }
 
   #lookForEmptyRuns(): void {

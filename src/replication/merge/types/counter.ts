@@ -81,7 +81,7 @@ export class MergedCounter {
       : [];
     let total = goesOn ? share.total + amount : amount;
     for (const other of parts.shares.values()) {
-      if (other.owner === actor || !past.inherits(other.owner) || !parts.isFinal(other)) continue;
+      if (other.owner === actor || !past.inherits(other.owner, other.entry) || !parts.isFinal(other)) continue;
       const left = parts.left(other);
       taken.push([other.owner, other.count, left, next]);
       replaced.push(...parts.of(other.owner));

@@ -1,7 +1,7 @@
 import { compareHybridTimestamps, isHybridTimestamp, type HybridTimestamp } from '../../../base/clock/hybrid.js';
 import { isQuorateError } from '../../../base/core/errors.js';
 import type { Entry } from '../store.js';
-import { plainType, valueOf, warnOfKind, type MergeType, type Site } from './type.js';
+import { encodeAfter, plainType, valueOf, warnOfKind, type MergeType, type Site } from './type.js';
 
 /** A last-writer-wins register. Of two concurrent writes, the one with the later timestamp wins on all replicas. */
 export class MergedRegister<Value> {
@@ -20,7 +20,7 @@ export class MergedRegister<Value> {
   /** Sets the value, which must be plain data. @throws NotEncodableError */
   set(value: Value): void {
     const { ms, counter } = this.#stamp();
-    this.#site.write([ms, counter, value]);
+    this.#site.writeBytes(encodeAfter([ms, counter], value));
   }
 
   /** Removes the value. A concurrent write on another replica is kept. */

@@ -25,8 +25,8 @@ export interface Replica {
 
 /** What a replica knows of runs of programs that have ended. */
 export interface Past {
-  /** Whether this replica takes over what a run had added to counters. */
-  readonly inherits: (run: NodeId) => boolean;
+  /** Whether this replica takes over what a run had added to a counter. */
+  readonly inherits: (run: NodeId, share: Entry) => boolean;
   /** Whether a run was not forgotten yet. */
   readonly isKnown: (run: NodeId) => boolean;
   /** Whether all replicas have had an entry. */
@@ -118,6 +118,16 @@ export function warnOfKind(place: Place): void {
   if (place.parent?.parent) return warnOfKind(place.parent); // keys of maps may be secret
   const problem = `the merged value "${place.key}" seems to hold data of another kind`;
   warnOnce(problem, 'invalid-option', () => `${problem}; to change a kind in the shape, use a new name`);
+}
+
+/** Encodes some numbers and a user's value as one array. @throws NotEncodableError with a path within the value */
+export function encodeAfter(numbers: readonly number[], value: unknown): Uint8Array {
+  try {
+    return codec.encode([...numbers, value]);
+  } catch (error) {
+    codec.encode(value);
+    throw error; // only the array exceeds a limit
+  }
 }
 
 /** The plain data of an entry; undefined when a program of another kind wrote it. */

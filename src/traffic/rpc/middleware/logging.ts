@@ -2,7 +2,7 @@ import type { Clock } from '../../../base/core/clock.js';
 import { checkFunction, checkOptionKeys } from '../../../base/core/options.js';
 import { isError, reasonOf } from '../../../base/core/reason.js';
 import { checkClock } from '../../../base/core/system.js';
-import { recorder, whenEnded, type CommonMiddleware } from '../middleware.js';
+import { recorder, rejectionWatch, whenEnded, type CommonMiddleware } from '../middleware.js';
 
 /** The log record of a call. All fields except `error` are plain data. */
 export interface CallRecord {
@@ -31,11 +31,13 @@ export interface LoggingOptions {
  * Middleware that logs each call when it ends, on servers and clients. Records omit inputs, outputs and all metadata
  * except the trace, since these may hold secrets.
  *
- * @param write - the function that gets each record, for instance `(record) => logger.info(record)`
+ * @param write - the function that gets each record, for instance `(record) => logger.info(record)`. If it returns
+ * a promise that rejects, the process gets a warning.
  */
 export function logging(write: (record: CallRecord) => void, options: LoggingOptions = {}): CommonMiddleware {
   checkFunction('write', write);
   const clock = checkClock(checkOptionKeys('logging', options, 'clock').clock);
+  const watch = rejectionWatch('logging');
   return recorder((next) => (input, call) => {
     const start = clock.now();
     return whenEnded(
@@ -45,7 +47,7 @@ export function logging(write: (record: CallRecord) => void, options: LoggingOpt
         const { service, method, metadata } = call;
         const { traceparent } = metadata;
         const stack = code === 'internal' && isError(error) ? error.stack : undefined;
-        write({
+        const returned: unknown = write({
           service,
           method,
           durationMs: clock.now() - start,
@@ -54,6 +56,7 @@ export function logging(write: (record: CallRecord) => void, options: LoggingOpt
           ...(error === undefined ? {} : { error, message: reasonOf(error) }),
           ...(stack === undefined ? {} : { stack }),
         });
+        watch(returned);
       },
       true,
     );

@@ -2,7 +2,7 @@ import type { Clock } from '../../../base/core/clock.js';
 import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { checkClock, systemRandom } from '../../../base/core/system.js';
-import { recorder, whenEnded, type Call, type CommonMiddleware } from '../middleware.js';
+import { recorder, rejectionWatch, whenEnded, type Call, type CommonMiddleware } from '../middleware.js';
 import { formatTraceparent, randomId, takeParent, type TraceContext } from '../trace-context.js';
 
 /** One call as a part of a trace. */
@@ -46,6 +46,7 @@ export function tracing(options: TracingOptions = {}): CommonMiddleware {
   const { onSpan, isSampled = () => true, random = systemRandom } = checkOptions('options', options);
   checkOptionKeys('tracing', options, 'onSpan isSampled random clock');
   const clock = checkClock(options.clock);
+  const watch = rejectionWatch('tracing');
   return recorder((next) => (input, call) => {
     const { metadata } = call;
     const parent = takeParent(metadata);
@@ -63,12 +64,14 @@ export function tracing(options: TracingOptions = {}): CommonMiddleware {
       call,
       () => next(input, call),
       (code, error) =>
-        onSpan({
-          ...about,
-          durationMs: clock.now() - start,
-          error,
-          ...(error !== undefined && { code, message: reasonOf(error) }),
-        }),
+        watch(
+          onSpan({
+            ...about,
+            durationMs: clock.now() - start,
+            error,
+            ...(error !== undefined && { code, message: reasonOf(error) }),
+          }),
+        ),
     );
   });
 }
