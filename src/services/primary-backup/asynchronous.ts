@@ -26,22 +26,23 @@ export function appliableIndex({ state }: Member): number {
     : commitIndex;
 }
 
-/** Reads the note after a replay. Without one, a server that stopped as the primary may have acknowledged all that it has. */
+/**
+ * Reads the note after a replay. Without one, a server that stopped as the primary may have acknowledged all that it has.
+ * The same holds if the note was written in an earlier epoch: version 0.2.0 has run since, and ignored it.
+ */
 export function recallAcknowledged(state: PrimaryBackupState, id: NodeId): void {
   const { log, votedFor, currentTerm } = state;
-  if (hasNote(state)) {
-    const [term, index] = state.acquaintances[NOTE]!.split(' ').map(Number);
-    state.acknowledged = { term: term!, index: index! };
-  } else if (votedFor === id && lastTerm(log) === currentTerm) {
+  const [term, index, notedIn = 0] = hasNote(state) ? state.acquaintances[NOTE]!.split(' ').map(Number) : [];
+  if (votedFor === id && lastTerm(log) === currentTerm && notedIn < currentTerm) {
     state.acknowledged = { term: currentTerm, index: log.lastIndex };
-  }
+  } else if (term !== undefined) state.acknowledged = { term, index: index! };
 }
 
-/** Writes the note, just before the journal gets a later epoch. */
+/** Writes the note, each time just before the journal gets a later epoch. */
 export function noteAcknowledged(member: Member): void {
   const { acknowledged, currentTerm } = member.state;
-  if (acknowledged === null || acknowledged.term === currentTerm || hasNote(member.state)) return;
-  writeNote(member, `${acknowledged.term} ${acknowledged.index}`);
+  if (acknowledged === null || acknowledged.term === currentTerm) return;
+  writeNote(member, `${acknowledged.term} ${acknowledged.index} ${currentTerm}`);
 }
 
 function hasNote({ acquaintances }: PrimaryBackupState): boolean {
@@ -78,7 +79,7 @@ function settle(member: Member, { term, index }: NonNullable<PrimaryBackupState[
   const { state } = member;
   const end = endOf(state, term);
   if (end === undefined && !knowsEnds(state)) return;
-  writeNote(member, `${term} ${index}`); // again: the end of this write starts the turn that drops the note
+  noteAcknowledged(member); // again: the end of this write starts the turn that drops the note
   state.acknowledged = null;
   if (end === undefined || end >= index) return;
   output<FailoverOutput>(member, { type: 'lostRange', range: { epoch: term, from: end + 1, to: index } });

@@ -124,6 +124,34 @@ describe('a former asynchronous primary', () => {
     }
   });
 
+  it('reports the loss of an epoch that it led with version 0.2.0, which leaves an earlier note as it is', () => {
+    const cluster = Cluster.led('ab', ASYNCHRONOUS);
+    cluster.command('a', { type: 'transfer', id: 1, to: 'b' });
+    cluster.pass(TIMEOUT);
+    const note = cluster.disk('a').find((one) => one.type === 'introduced' && one.member === '(acknowledged)')!;
+    cluster.command('b', { type: 'transfer', id: 2, to: 'a' });
+    cluster.pass(TIMEOUT);
+    cluster.isolate('a');
+    cluster.propose('a', 3);
+    cluster.promote('b');
+    cluster.start('a', [...cluster.disk('a'), note]);
+    cluster.heal();
+    cluster.pass(TIMEOUT);
+    expect(cluster.said('a', 'lostRange')).toMatchObject([{ range: { epoch: 4, from: 5, to: 7 } }]);
+  });
+
+  it('keeps its note through a later epoch of its own that has committed nothing', () => {
+    const cluster = aheadOfBackup();
+    cluster.start('a');
+    cluster.heal();
+    cluster.lose = ({ message }) => message.type === 'appendEntries';
+    for (const epoch of [3, 4]) {
+      cluster.promote('a');
+      cluster.start('a');
+      expect([cluster.epochs('a').at(-1), cluster.state('a').acknowledged]).toEqual([epoch, { term: 2, index: 6 }]);
+    }
+  });
+
   it('learns from the record what it has lost, when a snapshot has replaced its log', () => {
     const cluster = aheadOfBackup();
     cluster.promote('b');

@@ -3,7 +3,7 @@ import type { Input } from '../../../base/core/machine.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { checkNumber } from '../../../base/core/options.js';
 import type { HeuristicOutcome, Vote } from './participant.js';
-import type { CommitCommand, CommitOutput } from './protocol.js';
+import type { CommitCommand, CommitOutput, JournalLost } from './protocol.js';
 
 /** What a {@link LoopingMachine} needs of its state. */
 interface RoundState {
@@ -99,7 +99,7 @@ export abstract class LoopingMachine<Message, Write, State extends RoundState> e
       else this.sendAtOnce(to, message);
     },
     output: (output) => this.output(output),
-    outputAtOnce: (output) => this.outputAtOnce(output),
+    outputAtOnce: (output) => this.outputAtOnce(output as CommitOutput),
   };
 
   /** Takes one input in. */
@@ -146,5 +146,5 @@ export interface RoleEffects<Message, Write> {
   /** Tells the host something once all that was written is durable. */
   output(output: CommitOutput): void;
   /** Tells the host something that stays right if a crash takes back what is not durable yet. */
-  outputAtOnce(output: CommitOutput): void;
+  outputAtOnce(output: CommitOutput | JournalLost): void;
 }

@@ -40,6 +40,23 @@ export function oneOf<Value>(...values: readonly Value[]): Parse<Value> {
   return (given) => values.find((value) => value === given);
 }
 
+/** Adds those optional fields that are valid. Version 0.2.0 has none of them. */
+export function withOptional<Value extends object>(
+  parsed: Value | undefined,
+  given: unknown,
+  fields: Record<string, Parse<unknown>>,
+): Value | undefined {
+  if (parsed === undefined) return undefined;
+  for (const name in fields) {
+    const value = fields[name]!((given as Record<string, unknown>)[name]);
+    if (value !== undefined) (parsed as Record<string, unknown>)[name] = value;
+  }
+  return parsed;
+}
+
+/** Each kind of message or record, without its optional fields. */
+export type Plain<Value> = Value extends unknown ? Omit<Value, 'journal' | 'journals' | 'asks'> : never;
+
 // Parsers of the fields that the messages and records of all protocols have.
 export const transaction: Parse<string> = (given) => (isTransactionName(given) ? given : undefined);
 export const participants: Parse<NodeId[]> = (given) => parseList(given, nodeId, MAX_PARTICIPANTS);

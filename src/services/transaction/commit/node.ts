@@ -238,6 +238,8 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
         return this.#recorder?.forget(output.transaction);
       case 'journalLost':
         return this.#report(journalLostError(output));
+      case 'decisionLost':
+        return this.#report(decisionLostError(output));
       case 'heuristic':
         return tell(() => {
           if (!this.emit('heuristic', output.report)) this.#report(heuristicError(output.report));
@@ -258,9 +260,15 @@ function heuristicError({ transaction, participant, decision, outcome }: Heurist
   return new QuorateError('needs-attention', message, { outcome: 'unknown' });
 }
 
-function journalLostError({ transaction, acceptor }: JournalLost): QuorateError {
+function journalLostError({ transaction, acceptor }: JournalLost & { type: 'journalLost' }): QuorateError {
   const found = `the acceptor ${acceptor} has lost its journal, and may have forgotten votes of ${transaction}`;
   const remedy = 'start all other acceptors; if most have lost their journals, compare the outcome on all participants';
+  return new QuorateError('journal-lost', `${found}: ${remedy}`, { outcome: 'unknown' });
+}
+
+function decisionLostError({ transaction, participant }: JournalLost & { type: 'decisionLost' }): QuorateError {
+  const found = `this coordinator has lost its journal, so it tells ${participant} to abort ${transaction}`;
+  const remedy = 'if other participants have committed it, repair the data by hand';
   return new QuorateError('journal-lost', `${found}: ${remedy}`, { outcome: 'unknown' });
 }
 

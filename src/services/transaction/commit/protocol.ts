@@ -44,12 +44,11 @@ export type CommitOutput =
   /** A participant did not do what was decided. */
   | { readonly type: 'heuristic'; readonly report: HeuristicReport };
 
-/** A further output of a machine that was created with an identity: an acceptor may have forgotten a transaction. */
-export interface JournalLost {
-  readonly type: 'journalLost';
-  readonly transaction: string;
-  readonly acceptor: NodeId;
-}
+/** A further output of a machine that was created with an identity: a node may have forgotten a transaction. */
+export type JournalLost =
+  | { readonly type: 'journalLost'; readonly transaction: string; readonly acceptor: NodeId }
+  /** This coordinator began it with another journal, and now tells the participant to abort. */
+  | { readonly type: 'decisionLost'; readonly transaction: string; readonly participant: NodeId };
 
 /** Reports a participant whose outcome differs from the transaction's decision. An operator must repair the data. */
 export interface HeuristicReport {

@@ -107,7 +107,8 @@ function report(pc: PaxosCommit, known: Transaction): void {
 }
 
 /** A node has ended a transaction. */
-export function countEnded(pc: PaxosCommit, from: NodeId, { transaction, heuristic }: Ended): void {
+export function countEnded(pc: PaxosCommit, from: NodeId, { transaction, heuristic, asks }: Ended): void {
+  if (asks !== undefined) return; // only an introduction
   const known = pc.state.transactions[transaction];
   if (known?.owing?.includes(from) !== true) return;
   known.owing = known.owing.filter((id) => id !== from);

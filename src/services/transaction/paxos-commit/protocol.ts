@@ -11,7 +11,16 @@ import {
   type Parse,
 } from '../../../replication/consensus/fields.js';
 import { parseBallot, type Ballot } from '../../../replication/paxos/ballot.js';
-import { decision, heuristic, MAX_PARTICIPANTS, participants, transaction, vote } from '../commit/names.js';
+import {
+  decision,
+  heuristic,
+  MAX_PARTICIPANTS,
+  participants,
+  transaction,
+  vote,
+  withOptional,
+  type Plain,
+} from '../commit/names.js';
 import type { Vote } from '../commit/participant.js';
 import { statusOf, type CommitProtocol } from '../commit/protocol.js';
 import { PaxosCommitMachine } from './machine.js';
@@ -24,23 +33,6 @@ const votes: Parse<Vote[]> = (given) => parseList(given, vote, MAX_PARTICIPANTS)
 const acceptors: Parse<string[]> = (given) => parseList(given, nodeId, MAX_ACCEPTORS);
 
 const journals: Parse<(number | null)[]> = (given) => parseList(given, (one) => count(one) ?? null, MAX_ACCEPTORS);
-
-/** Adds those optional fields that are valid. Version 0.2.0 has none of them. */
-function withOptional<Value extends object>(
-  parsed: Value | undefined,
-  given: unknown,
-  fields: Record<string, Parse<unknown>>,
-): Value | undefined {
-  if (parsed === undefined) return undefined;
-  for (const name in fields) {
-    const value = fields[name]!((given as Record<string, unknown>)[name]);
-    if (value !== undefined) (parsed as Record<string, unknown>)[name] = value;
-  }
-  return parsed;
-}
-
-/** Each kind of message or record, without its optional fields. */
-type Plain<Value> = Value extends unknown ? Omit<Value, 'journal' | 'journals' | 'asks'> : never;
 
 const ROLES: Fields<Plain<Roles>> = { leader: nodeId, participants };
 const roles: Parse<Roles> = (given) => withOptional(parseFields(given, ROLES), given, { journals });

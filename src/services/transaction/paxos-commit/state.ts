@@ -85,8 +85,11 @@ export interface PaxosCommitState {
   journals?: { readonly known: Record<NodeId, number>; askAt: number };
 }
 
-/** The name in messages and records that are only about journals. To version 0.2.0, it is an unknown transaction. */
-export const NO_TRANSACTION = '(journal)';
+/**
+ * The name in messages and records that are only about journals. Version 0.2.0 would end a transaction of this name, so
+ * it has a random part.
+ */
+export const NO_TRANSACTION = '(journal-9c41e7b05d3a)';
 
 /** The record that stores the identity of a journal. */
 export function identityRecord(journal: number): PaxosCommitRecord {

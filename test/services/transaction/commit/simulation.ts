@@ -6,6 +6,7 @@ import type {
   CommitDecision,
   CommitOutput,
 } from '../../../../src/entries/transaction/commit.js';
+import type { JournalLost } from '../../../../src/services/transaction/commit/protocol.js';
 import type { RunResult, SeededRun } from '../../../commands/simulations.js';
 
 type Host = SimulatedHost<CommitCommand, unknown, unknown, null, unknown>;
@@ -45,11 +46,12 @@ export function simulateCommits(
     () => {
       resources = new Resources(seed);
       const made = resources;
+      let starts = 0;
       return {
         start: (id, disk) => {
           const state = protocol.initialState(id);
           for (const record of disk.records) protocol.replay(state, record);
-          const machine = protocol.create(id, state);
+          const machine = protocol.create(id, state, ++starts);
           for (const transaction of made.restart(id)) {
             machine.step({ type: 'command', command: { type: 'found', transaction } }, 0);
           }
@@ -92,7 +94,8 @@ class Resources {
     return prepared;
   }
 
-  carryOut(host: Host, output: CommitOutput): void {
+  carryOut(host: Host, output: CommitOutput | JournalLost): void {
+    if (output.type === 'decisionLost') throw new InvariantViolation(`${host.id} reports a journal that is not lost`);
     if (output.type === 'decided') return void this.#answers.set(output.transaction, output.decision);
     if (output.type !== 'prepare' && output.type !== 'end') return;
     const { transaction } = output;

@@ -6,6 +6,7 @@ import {
   type CommitNode,
   type CommitNodeOptions,
 } from '../../../../src/entries/transaction/commit.js';
+import { NO_TRANSACTION } from '../../../../src/services/transaction/paxos-commit/state.js';
 import { Cluster } from '../commit/cluster.js';
 
 const paxos = paxosCommit({ acceptors: ['a', 'b', 'c'], leaderTimeoutMs: 1000 });
@@ -101,6 +102,21 @@ it('an acceptor that restarts with its journal counts', async () => {
   for (const id of 'bcp') await open(id);
   await cluster.clock.run(10_000);
   expect([cluster.ledgers.p!.calls, reports]).toEqual([['prepare t', 'commit t'], []]);
+});
+
+it.each(['(journal)', NO_TRANSACTION])('an introduction does not end a transaction named %s', async (name) => {
+  const { cluster, nodes, open, crash } = await start();
+  const call = nodes.a!.commit(name, ['p']);
+  await cluster.clock.run(2.5);
+  await crash('p');
+  expect(await cluster.within(10, call)).toBe('committed');
+  await open('p');
+  await cluster.clock.run(1.5); // its introduction has arrived, but no answer
+  await crash('p');
+  await cluster.clock.run(10);
+  await open('p');
+  await cluster.clock.run(10_000);
+  expect(cluster.ledgers.p!.calls).toEqual([`prepare ${name}`, `commit ${name}`]);
 });
 
 it('a checkpoint keeps the identity of the journal', () => {

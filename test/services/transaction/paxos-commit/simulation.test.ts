@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { seedsFor } from '../../../budget.js';
 import { simulatePaxosCommit } from './simulation.js';
 
-it.each(seedsFor(1, 50))('all who decide agree, and nobody waits once faults end: seed %i', (seed) => {
+it.each(seedsFor(2, 50))('all who decide agree, and nobody waits once faults end: seed %i', (seed) => {
   const { committed, aborted } = simulatePaxosCommit({ seed });
   expect(committed + aborted).toBeGreaterThan(0);
 });

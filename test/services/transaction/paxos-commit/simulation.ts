@@ -9,7 +9,7 @@ import {
   type SimulatedHost,
 } from '../../../../src/entries/testing.js';
 import type { CommitDecision, Vote } from '../../../../src/services/transaction/commit/participant.js';
-import type { CommitCommand, CommitOutput } from '../../../../src/services/transaction/commit/protocol.js';
+import type { CommitCommand, CommitOutput, JournalLost } from '../../../../src/services/transaction/commit/protocol.js';
 import type { PaxosCommitMachine } from '../../../../src/services/transaction/paxos-commit/machine.js';
 import type {
   PaxosCommitMessage,
@@ -39,7 +39,10 @@ export interface PaxosCommitRun extends RunResult {
   readonly aborted: number;
 }
 
-/** Runs Paxos Commit with a seed: nodes of which some are acceptors, and transactions of a few participants each. */
+/**
+ * Runs Paxos Commit with a seed: nodes of which some are acceptors, and transactions of a few participants each. With an
+ * even seed, the last node is only an acceptor, and loses its journal in each crash.
+ */
 export function simulatePaxosCommit(run: SeededRun): PaxosCommitRun {
   const { seed, nodes: count, moderate = false, faultyMs = 3000, entriesPerSecond = 40 } = run;
   const random = seededRandom(seed, 2);
@@ -112,9 +115,12 @@ class Transactions implements PaxosCommitScenario {
   /** Where each transaction was begun. */
   readonly #begun = new Map<string, { readonly at: NodeId; readonly participants: readonly NodeId[] }>();
   readonly #decisions = new Map<string, CommitDecision>();
+  /** The acceptor that always starts with an empty journal. */
+  readonly #forgetful: NodeId | undefined;
 
   constructor(nodes: readonly NodeId[], options: PaxosCommitOptions, seed: number) {
-    this.#nodes = nodes;
+    this.#forgetful = seed % 2 === 0 ? nodes.at(-1) : undefined;
+    this.#nodes = nodes.filter((id) => id !== this.#forgetful);
     this.#options = options;
     this.#random = seededRandom(seed, 3);
   }
@@ -123,7 +129,7 @@ class Transactions implements PaxosCommitScenario {
   start(id: NodeId, disk: SimulatedDisk<PaxosCommitRecord, null>): PaxosCommitMachine {
     const protocol = paxosCommit(this.#options);
     const state = protocol.initialState(id);
-    for (const record of disk.records) protocol.replay(state, structuredClone(record));
+    if (id !== this.#forgetful) for (const record of disk.records) protocol.replay(state, structuredClone(record));
     const machine = protocol.create(id, state, Math.floor(this.#random() * 2 ** 32)) as PaxosCommitMachine;
     for (const [transaction, work] of this.#work) {
       const own = work.get(id);
@@ -134,9 +140,13 @@ class Transactions implements PaxosCommitScenario {
   }
 
   /** A program has had some nodes do work, and wants it committed. */
-  command({ id }: Host, random: Random): CommitCommand {
+  command(host: Host, random: Random): CommitCommand | null {
+    const { id } = host;
+    const forgetful = this.#forgetful;
+    // A loss can go unnoticed if the coordinator does not know the journal, or if a program asks again.
+    if (forgetful !== undefined && (id === forgetful || !(forgetful in host.state().journals!.known))) return null;
     const begun = [...this.#begun].filter(([, { at }]) => at === id);
-    if (begun.length > 0 && random() < 0.2) {
+    if (forgetful === undefined && begun.length > 0 && random() < 0.2) {
       const [transaction, { participants }] = one(random, ...begun);
       return { type: 'commit', transaction, attempt: 0, participants }; // a program asks again, perhaps after a crash
     }
@@ -152,7 +162,9 @@ class Transactions implements PaxosCommitScenario {
     return { type: 'commit', transaction, attempt: 0, participants };
   }
 
-  deliver(host: Host, output: CommitOutput): void {
+  deliver(host: Host, output: CommitOutput | JournalLost): void {
+    if (output.type === 'journalLost' && output.acceptor !== this.#forgetful)
+      throw new InvariantViolation(`${host.id} reports the journal of ${output.acceptor}, which is not lost`);
     if (output.type === 'decided') this.#decide(output.transaction, output.decision);
     if (output.type === 'prepare') {
       const vote = this.#prepare(output.transaction, host.id);

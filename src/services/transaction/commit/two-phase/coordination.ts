@@ -2,6 +2,7 @@ import type { NodeId } from '../../../../base/core/node-id.js';
 import { Role } from '../looping-machine.js';
 import type { CommitDecision } from '../participant.js';
 import type { CommitCommand } from '../protocol.js';
+import { identityRecord, isOfAnotherJournal, marked } from './identity.js';
 import type { Attempt, TwoPhaseMessage, TwoPhaseRecord } from './messages.js';
 import type { ResolvedTwoPhaseOptions } from './options.js';
 import { committedBefore, committing, end, type Coordinated, type TwoPhaseState } from './state.js';
@@ -12,9 +13,19 @@ import { committedBefore, committing, end, type Coordinated, type TwoPhaseState 
  */
 export class Coordination extends Role<TwoPhaseState, ResolvedTwoPhaseOptions, TwoPhaseMessage, TwoPhaseRecord> {
   #open = Object.keys(this.state.coordinated).length;
+  /** Whether a crash could still lose the identity. Until then no mark may leave, or the journal would seem lost. */
+  isStoringIdentity = false;
+
+  /** Gives the journal an identity, unless it has one or a decision log keeps the decisions. Must be the first write. */
+  identify(identity: number): void {
+    if (this.state.journal !== undefined || this.options.decisions !== null) return;
+    this.state.journal = identity;
+    this.effects.write(identityRecord(identity));
+    this.isStoringIdentity = true;
+  }
 
   /** A program wants a transaction committed. */
-  begin({ transaction, attempt, participants }: CommitCommand & { type: 'commit' }): void {
+  begin({ transaction, attempt: random, participants }: CommitCommand & { type: 'commit' }): void {
     const open = this.state.coordinated[transaction];
     if (open?.phase === 'voting' || open?.phase === 'recording') return;
     if (open !== undefined || committedBefore(this.state, transaction) !== undefined) {
@@ -22,6 +33,7 @@ export class Coordination extends Role<TwoPhaseState, ResolvedTwoPhaseOptions, T
     }
     const { maxTransactions: limit } = this.options;
     if (this.#open >= limit) return this.effects.output({ type: 'refused', transaction, limit });
+    const attempt = this.options.decisions === null ? marked(random, this.state.journal) : random;
     this.state.coordinated[transaction] = {
       attempt,
       participants,
@@ -105,6 +117,9 @@ export class Coordination extends Role<TwoPhaseState, ResolvedTwoPhaseOptions, T
       return this.#record({ transaction, attempt }, 'aborted', [from]);
     }
     const isCommitted = open !== undefined || committedBefore(this.state, transaction) === attempt;
+    if (!isCommitted && isOfAnotherJournal(attempt, this.state.journal)) {
+      this.effects.outputAtOnce({ type: 'decisionLost', transaction, participant: from });
+    }
     this.#tell(from, { transaction, attempt }, isCommitted ? 'committed' : 'aborted');
   }
 
@@ -143,7 +158,8 @@ export class Coordination extends Role<TwoPhaseState, ResolvedTwoPhaseOptions, T
   }
 
   #askForVotes(attempt: Attempt, participants: readonly NodeId[], of: readonly NodeId[]): void {
-    for (const id of of) this.effects.sendAtOnce(id, { type: 'prepare', ...attempt, participants });
+    const send = this.isStoringIdentity ? 'send' : 'sendAtOnce';
+    for (const id of of) this.effects[send](id, { type: 'prepare', ...attempt, participants });
   }
 
   #commit(transaction: string, open: Coordinated): void {

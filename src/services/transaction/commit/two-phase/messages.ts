@@ -42,6 +42,11 @@ export type TwoPhaseRecord =
   /** A participant that has not voted will not vote yes: others rely on that. */
   | (Attempt & { readonly type: 'refused'; readonly coordinator: NodeId })
   /** A participant forgets these: they were aborted, or are over everywhere. */
-  | { readonly type: 'forgotten'; readonly transactions: readonly string[] }
+  | {
+      readonly type: 'forgotten';
+      readonly transactions: readonly string[];
+      /** If set, the record only stores the identity of this journal. */
+      readonly journal?: number;
+    }
   /** This participant votes read-only from now on, which leaves no record: see `Participation`. */
   | { readonly type: 'read-only' };

@@ -1,3 +1,4 @@
+import type { Input } from '../../../../base/core/machine.js';
 import type { NodeId } from '../../../../base/core/node-id.js';
 import { checkOptionKeys } from '../../../../base/core/options.js';
 import {
@@ -10,8 +11,8 @@ import {
   type Parse,
 } from '../../../../replication/consensus/fields.js';
 import { LoopingMachine } from '../looping-machine.js';
-import { decision, heuristic, participants, transaction, vote } from '../names.js';
-import { statusOf, type CommitProtocol, type WaitingTransaction } from '../protocol.js';
+import { decision, heuristic, participants, transaction, vote, withOptional, type Plain } from '../names.js';
+import { statusOf, type CommitCommand, type CommitProtocol, type WaitingTransaction } from '../protocol.js';
 import { Coordination } from './coordination.js';
 import type { TwoPhaseMessage, TwoPhaseRecord } from './messages.js';
 import { resolveTwoPhaseOptions, type ResolvedTwoPhaseOptions, type TwoPhaseOptions } from './options.js';
@@ -32,7 +33,7 @@ const MESSAGES: Kinds<TwoPhaseMessage> = {
   settled: { transactions },
 };
 
-const RECORDS: Kinds<TwoPhaseRecord> = {
+const RECORDS: Kinds<Plain<TwoPhaseRecord>> = {
   decided: { ...ATTEMPT, participants },
   ended: ATTEMPT,
   prepared: { ...ATTEMPT, coordinator: nodeId, participants },
@@ -60,9 +61,9 @@ export function twoPhaseCommit(options: TwoPhaseOptions = {}): TwoPhaseCommit {
     ...(resolved.decisions !== null && { decisions: resolved.decisions }),
     initialState: initialTwoPhaseState,
     replay: replayTwoPhase,
-    create: (_, state) => new TwoPhaseMachine(resolved, state),
+    create: (_, state, identity) => new TwoPhaseMachine(resolved, state, identity),
     parseMessage: (given) => parseKind(given, MESSAGES),
-    parseRecord: (given) => parseKind(given, RECORDS),
+    parseRecord: (given) => withOptional(parseKind(given, RECORDS), given, { journal: count }),
     recordsOf: recordsOfTwoPhase,
     status: (state) => statusOf(waitingIn(state)),
   };
@@ -86,11 +87,17 @@ class TwoPhaseMachine extends LoopingMachine<TwoPhaseMessage, TwoPhaseRecord, Tw
   protected readonly coordination: Coordination;
   protected readonly participation: Participation;
 
-  constructor(options: ResolvedTwoPhaseOptions, state: TwoPhaseState) {
+  constructor(options: ResolvedTwoPhaseOptions, state: TwoPhaseState, identity?: number) {
     super(state, options.retryMs);
     this.#options = options;
     this.coordination = new Coordination(state, options, this.effects);
     this.participation = new Participation(state, options, this.effects);
+    if (identity !== undefined) this.coordination.identify(identity);
+  }
+
+  override step(input: Input<TwoPhaseMessage, CommitCommand>, now: number): void {
+    if (input.type === 'stored') this.coordination.isStoringIdentity = false;
+    super.step(input, now);
   }
 
   protected override onMessage(from: NodeId, message: TwoPhaseMessage): void {

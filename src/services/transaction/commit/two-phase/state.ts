@@ -1,5 +1,6 @@
 import type { NodeId } from '../../../../base/core/node-id.js';
 import { nothingRemembered, recall, recallAll, remember, type Remembered } from '../remembered.js';
+import { identityRecord } from './identity.js';
 import type { Attempt, TwoPhaseRecord } from './messages.js';
 
 /** A transaction that a node coordinates. */
@@ -44,6 +45,8 @@ export interface TwoPhaseState {
   remembered: Remembered<number>;
   /** Whether the participant here has ever voted read-only. */
   votesReadOnly: boolean;
+  /** The identity of this node's journal. */
+  journal?: number;
   readonly timers: { round: number };
 }
 
@@ -72,6 +75,7 @@ export function replayTwoPhase(state: TwoPhaseState, record: TwoPhaseRecord): vo
       joined[record.transaction] = joining(record, 'refused');
       return;
     case 'forgotten':
+      if (record.journal !== undefined) state.journal = record.journal;
       for (const transaction of record.transactions) delete joined[transaction];
       return;
     case 'read-only':
@@ -81,7 +85,8 @@ export function replayTwoPhase(state: TwoPhaseState, record: TwoPhaseRecord): vo
 
 /** The records that lead to a state, as far as it must be durable. */
 export function* recordsOfTwoPhase(state: TwoPhaseState): Generator<TwoPhaseRecord> {
-  const { coordinated, joined, remembered, votesReadOnly } = state;
+  const { coordinated, joined, remembered, votesReadOnly, journal } = state;
+  if (journal !== undefined) yield identityRecord(journal);
   if (votesReadOnly) yield { type: 'read-only' };
   for (const [transaction, attempt] of recallAll(remembered)) {
     yield { type: 'ended', transaction, attempt };

@@ -1,0 +1,25 @@
+import type { TwoPhaseRecord } from './messages.js';
+
+/*
+ * A coordinator presumes that an unknown transaction was aborted, which may be wrong if it has lost its journal. To notice
+ * that, it marks each attempt with the identity of its journal, in the 21 bits above the 32 random ones. Participants of
+ * every version store the attempt, and send it back when they ask. Attempts that version 0.2.0 began have no mark.
+ */
+
+const ATTEMPTS = 2 ** 32;
+const MARKS = 2 ** 21 - 1;
+
+/** The record that stores the identity of a journal. To version 0.2.0, it says nothing. */
+export function identityRecord(journal: number): TwoPhaseRecord {
+  return { type: 'forgotten', transactions: [], journal };
+}
+
+/** An attempt with the mark of a journal, if that has an identity. */
+export function marked(attempt: number, journal: number | undefined): number {
+  return journal === undefined ? attempt : (1 + (journal % MARKS)) * ATTEMPTS + (attempt % ATTEMPTS);
+}
+
+/** Whether an attempt has the mark of another journal. */
+export function isOfAnotherJournal(attempt: number, journal: number | undefined): boolean {
+  return attempt >= ATTEMPTS && attempt !== marked(attempt, journal);
+}

@@ -1,0 +1,78 @@
+import { describe, expect, it } from 'vitest';
+import { twoPhaseCommit, type DecisionLog } from '../../../../src/entries/transaction/commit.js';
+import { Cluster } from './cluster.js';
+
+const protocol = twoPhaseCommit();
+const COMMIT = {
+  type: 'command',
+  command: { type: 'commit', transaction: 't', attempt: 5, participants: ['a', 'b'] },
+} as const;
+
+/** `b` and the coordinator `c` crash, and return. The votes are cast at 1 ms, and arrive at 2 ms. */
+async function restart(atMs: number, isLost: boolean) {
+  const cluster = new Cluster();
+  const reports: unknown[] = [];
+  const open = (id: string) => cluster.open(id, { onError: (error) => reports.push(error) });
+  const [, b, c] = await Promise.all([open('a'), open('b'), open('c')]);
+  c.commit('t', ['a', 'b']).catch(() => {});
+  await cluster.clock.run(atMs);
+  await cluster.crash(b);
+  await cluster.clock.run(10);
+  await cluster.crash(c);
+  if (isLost) cluster.wipe('c');
+  for (const id of 'cb') await open(id);
+  await cluster.clock.run(2000);
+  return { ends: ['a', 'b'].map((id) => cluster.ledgers[id]!.calls.at(-1)), reports };
+}
+
+describe('a coordinator of two-phase commit', () => {
+  it('reports a transaction of a lost journal, and does not block it', async () => {
+    const { ends, reports } = await restart(2.5, true);
+    expect(ends).toEqual(['commit t', 'abort t']);
+    expect(reports).toMatchObject([{ code: 'journal-lost' }]);
+    expect(String(reports[0])).toContain('tells b to abort t');
+  });
+
+  it.each([
+    [1.5, 'abort t'],
+    [2.5, 'commit t'],
+  ])('reports nothing with its journal after a crash at %i ms: %s', async (atMs, end) => {
+    expect(await restart(atMs, false)).toEqual({ ends: [end, end], reports: [] });
+  });
+
+  it('reports nothing of an attempt that version 0.2.0 began', () => {
+    const machine = protocol.create('c', protocol.initialState('c'), 7);
+    const message = { type: 'ask', transaction: 't', attempt: 2 ** 32 - 1, coordinator: 'c' } as const;
+    machine.step({ type: 'message', from: 'a', message }, 0);
+    expect(machine.take().outputs).toEqual([]);
+  });
+
+  it.each([false, true])('waits for its disk only until the identity is stored: %s', (isStored) => {
+    const machine = protocol.create('c', protocol.initialState('c'), 7);
+    machine.take();
+    if (isStored) machine.step({ type: 'stored', upTo: 1 }, 0);
+    machine.step(COMMIT, 0);
+    expect(machine.take().messages[0]!.after).toBe(isStored ? 0 : 1);
+  });
+
+  it.each([0, 2 ** 21 - 2, 2 ** 21 - 1, 2 ** 32 - 1])('keeps the identity %i through a checkpoint', (identity) => {
+    const [before, after] = [protocol.initialState('c'), protocol.initialState('c')];
+    const first = protocol.create('c', before, identity);
+    for (const record of protocol.recordsOf(before)) protocol.replay(after, protocol.parseRecord(record)!);
+    const [one, other] = [first, protocol.create('c', after, 8)].map((machine) => {
+      machine.step(COMMIT, 0);
+      return machine.take().messages[0]!.message;
+    });
+    expect(protocol.parseMessage(one)).toEqual(other);
+    expect(one).not.toMatchObject({ attempt: 5 });
+  });
+
+  it('leaves attempts as they are for a decision log, whose column may have 32 bits', () => {
+    const decisions: DecisionLog = { record: async (one) => one, forget: async () => {}, unfinished: async () => [] };
+    const state = protocol.initialState('c');
+    protocol.create('c', state, 7);
+    const machine = twoPhaseCommit({ decisions, coordinators: ['c'] }).create('c', state, 7);
+    machine.step(COMMIT, 0);
+    expect(machine.take().messages[0]!.message).toMatchObject({ attempt: 5 });
+  });
+});
