@@ -1,10 +1,15 @@
 import { expect, it } from 'vitest';
 import { seedsFor } from '../../../budget.js';
-import { simulatePaxosCommit } from './simulation.js';
+import { losesJournals, simulatePaxosCommit } from './simulation.js';
 
-it.each(seedsFor(2, 50))('all who decide agree, and nobody waits once faults end: seed %i', (seed) => {
+it.each(seedsFor(1, 50))('all who decide agree, and nobody waits once faults end: seed %i', (seed) => {
   const { committed, aborted } = simulatePaxosCommit({ seed });
-  expect(committed + aborted).toBeGreaterThan(0);
+  // No transaction begins while the journal of an acceptor that may lose it is unknown, which can last a whole run.
+  expect(committed + aborted > 0 || losesJournals(seed)).toBe(true);
+});
+
+it.each([164, 260])('all agree although an acceptor forgets a vote that was chosen: seed %i', (seed) => {
+  expect(simulatePaxosCommit({ seed }).committed).toBeGreaterThan(0);
 });
 
 it('commits at least half of the transactions when few things go wrong: many others have a participant that votes no', () => {

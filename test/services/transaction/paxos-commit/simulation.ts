@@ -33,6 +33,9 @@ type PaxosCommitScenario = Scenario<
 
 const one = <T>(random: Random, ...choices: readonly T[]): T => choices[Math.floor(random() * choices.length)]!;
 
+/** Whether an acceptor loses its journal in the run of a seed. */
+export const losesJournals = (seed: number): boolean => seed % 2 === 0;
+
 /** What a run of {@link simulatePaxosCommit} did. */
 export interface PaxosCommitRun extends RunResult {
   readonly committed: number;
@@ -41,7 +44,7 @@ export interface PaxosCommitRun extends RunResult {
 
 /**
  * Runs Paxos Commit with a seed: nodes of which some are acceptors, and transactions of a few participants each. With an
- * even seed, the last node is only an acceptor, and loses its journal in each crash.
+ * even seed, the first acceptor has no other role, and loses its journal in each crash.
  */
 export function simulatePaxosCommit(run: SeededRun): PaxosCommitRun {
   const { seed, nodes: count, moderate = false, faultyMs = 3000, entriesPerSecond = 40 } = run;
@@ -51,6 +54,8 @@ export function simulatePaxosCommit(run: SeededRun): PaxosCommitRun {
   const acceptors = nodes.slice(-(size < 5 ? 3 : one(random, 3, 5)));
   // A node that is gone for good keeps the transactions of which it is a participant open.
   const weights: Partial<NemesisWeights> = { lostDiskEveryMs: Infinity, ...(moderate ? {} : drawWeights(random)) };
+  // A forgotten vote matters only if other nodes are away at the same time.
+  if (losesJournals(seed) && !moderate) Object.assign(weights, { crashEveryMs: 100, downMs: [1, 400] });
   const options = {
     acceptors,
     retryMs: one(random, 30, 60),
@@ -119,7 +124,7 @@ class Transactions implements PaxosCommitScenario {
   readonly #forgetful: NodeId | undefined;
 
   constructor(nodes: readonly NodeId[], options: PaxosCommitOptions, seed: number) {
-    this.#forgetful = seed % 2 === 0 ? nodes.at(-1) : undefined;
+    this.#forgetful = losesJournals(seed) ? options.acceptors[0] : undefined;
     this.#nodes = nodes.filter((id) => id !== this.#forgetful);
     this.#options = options;
     this.#random = seededRandom(seed, 3);
