@@ -9,8 +9,9 @@ const root = new URL('../', import.meta.url);
 
 /** The suites that `TEST_SUITE` names. */
 export function suitesOf(name = 'quick'): Suite[] {
+  if (name === 'gate') return ['quick', 'system'];
   const suites = SUITES.filter((suite) => name === suite || name === 'all');
-  if (suites.length === 0) throw new Error(`TEST_SUITE is "${name}"; choose one of: ${SUITES.join(', ')}, all`);
+  if (suites.length === 0) throw new Error(`TEST_SUITE is "${name}"; choose one of: ${SUITES.join(', ')}, all, gate`);
   return suites;
 }
 

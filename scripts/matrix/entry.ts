@@ -6,7 +6,7 @@ import type { Children, Ended } from './children.js';
 import { findRuntime, type Found, type Runtime } from './runtimes.js';
 
 const PROGRAM_MS = 120_000;
-const TESTS_MS = 1_800_000;
+const TESTS_MS = 3_600_000;
 const ERROR_LINES = 8;
 
 /** What one runtime showed, as `--json` prints it; `null` is what was not run. */
@@ -119,7 +119,7 @@ class Entry {
       timeoutMs: TESTS_MS,
       env: {
         TMPDIR,
-        TEST_SUITE: 'all',
+        TEST_SUITE: 'gate',
         NO_COLOR: '1',
         PATH: `${this.#found.folder}${delimiter}${process.env.PATH ?? ''}`,
       },

@@ -14,7 +14,7 @@ export function parseOptions(): Options {
   const names = runtimes.map(({ name }) => name).join(', ');
   const command = new Command('npm run matrix --')
     .description(
-      'Runs the tests on several versions of Node. In each, in the oldest and newest Node that engines allows,\n' +
+      'Runs the tests of the gate on several versions of Node. In each, in the oldest and newest Node that engines allows,\n' +
         'and in bun and deno, loads the packed tarball by import and by require and tries it out.',
     )
     .addOption(

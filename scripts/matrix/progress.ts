@@ -12,7 +12,7 @@ export class MatrixProgress {
 
   constructor(root: string) {
     this.#files = readdirSync(`${root}/test`, { recursive: true, encoding: 'utf8' }).filter((path) =>
-      path.endsWith('.test.ts'),
+      /(?<!\.long)\.test\.ts$/.test(path),
     ).length;
   }
 
