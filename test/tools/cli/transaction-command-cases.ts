@@ -108,12 +108,21 @@ export function transactionCommandCases(here: DatabasesHere): void {
     expect(await call('show', 't3')).toMatchObject({ code: 1, error: expect.stringContaining('no transaction t3') });
   });
 
+  /** Two drivers of SQLite in one process must not share a file. */
+  async function addressFor(driver: string): Promise<string> {
+    if (driver !== 'node:sqlite') return address;
+    const { database, close } = await openByFirst(drivers['sqlite:']!, address, FOR_ONE_COMMAND);
+    await database.connection((query) => query(`VACUUM INTO '${address.slice('sqlite:'.length)}-copy'`));
+    await close();
+    return `${address}-copy`;
+  }
+
   it('works with each driver that is installed', async () => {
     const scheme = address.slice(0, address.indexOf(':') + 1);
     const missing: string[] = [];
     for (const [name, open] of Object.entries(drivers[scheme]!)) {
       try {
-        const { database, close } = await openByFirst({ [name]: open }, address, FOR_ONE_COMMAND);
+        const { database, close } = await openByFirst({ [name]: open }, await addressFor(name), FOR_ONE_COMMAND);
         expect(await new TransactionTable(database).list()).toHaveLength(2);
         await close();
       } catch (error) {

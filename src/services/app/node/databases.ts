@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
-import { dirname } from 'node:path';
+import nodeModule from 'node:module'; // many bundles declare `createRequire` in a banner
+import { dirname, sep } from 'node:path';
 import type * as Mysql from 'mysql2/promise';
 import type Pg from 'pg';
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
@@ -121,13 +122,25 @@ const sqliteDrivers: Drivers = {
   libsql: sqliteDriver('libsql'),
 };
 
+/**
+ * Puts first the drivers that the program has loaded. Each brings its own copy of SQLite, and two copies in one process
+ * do not see each other's locks: on one file, they lose writes.
+ */
+function loadedFirst(candidates: Drivers): Drivers {
+  const files = Object.keys(nodeModule.createRequire(process.execPath).cache);
+  const isLoaded = (name: string): boolean => files.some((file) => file.includes(`node_modules${sep}${name}${sep}`));
+  return { ...Object.fromEntries(Object.entries(candidates).filter(([name]) => isLoaded(name))), ...candidates };
+}
+
 /** The drivers by the first part of an address. */
 export const drivers: Readonly<Record<string, Drivers>> = {
   'postgres:': postgresDrivers,
   'postgresql:': postgresDrivers,
   'mysql:': mysqlDrivers,
   'mariadb:': mysqlDrivers,
-  'sqlite:': sqliteDrivers,
+  get 'sqlite:'() {
+    return loadedFirst(sqliteDrivers);
+  },
 };
 
 /**
