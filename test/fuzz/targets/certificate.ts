@@ -36,9 +36,8 @@ export const certificateNames: Target = {
     const certificate = parsed(parts);
     if (certificate === undefined) return 'rejected';
     const names = namesIn(certificate);
-    const alternatives = certificate.subjectAltName ? parts : parts.filter(({ tag }) => TEXTS.includes(tag));
     const found = [...names.hosts, ...names.ids];
-    ensureSame('the names', expected(alternatives) ?? found, found);
+    ensureSame('the names', expected(readable(certificate, parts)) ?? found, found);
     for (const id of ['node', 'quorate:node']) {
       const stranger = findStranger(id, { names, problem: null });
       ensure((stranger === null) === found.includes(id), `${id} is taken for somebody else`);
@@ -107,6 +106,15 @@ function decode(input: Uint8Array): Part[] {
     at = end;
   }
   return parts;
+}
+
+/** The parts that Node.js shows. If a name is damaged, it leaves out the alternative names, or throws. */
+function readable(certificate: X509Certificate, parts: readonly Part[]): readonly Part[] {
+  try {
+    return certificate.subjectAltName ? parts : parts.filter(({ tag }) => TEXTS.includes(tag));
+  } catch {
+    return [];
+  }
 }
 
 /** Nobody has signed it. */

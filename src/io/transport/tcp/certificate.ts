@@ -10,9 +10,17 @@ const ALTERNATIVE_NAME = /(\w+(?: \w+)*):("(?:[^"\\]|\\.)*"|[^",]*)(?:, |$)/gy;
 
 /**
  * The nodes that a certificate names: by its alternative names that are DNS names or URIs of the form `quorate:ID`, and
- * only where it has neither, the common name of its subject.
+ * only where it has neither, the common name of its subject. One whose names cannot be read names no node.
  */
 export function namesIn(certificate: X509Certificate): CertificateNames {
+  try {
+    return readNames(certificate);
+  } catch {
+    return { ids: [], hosts: [] }; // Node.js 26 throws for a name that it cannot format
+  }
+}
+
+function readNames(certificate: X509Certificate): CertificateNames {
   const [ids, hosts]: [string[], string[]] = [[], []];
   for (const [, kind, text = ''] of (certificate.subjectAltName ?? '').matchAll(ALTERNATIVE_NAME)) {
     const value = text.startsWith('"') ? (JSON.parse(text) as string) : text;

@@ -1,0 +1,13 @@
+import type { X509Certificate } from 'node:crypto';
+import { expect, it } from 'vitest';
+import { namesIn } from '../../../src/io/transport/tcp/certificate.js';
+
+it('finds no node in a certificate whose alternative names cannot be read, not even by its common name', () => {
+  const certificate = {
+    get subjectAltName(): string {
+      throw new Error('Failed to format subject alternative name');
+    },
+    toLegacyObject: () => ({ subject: { CN: 'a' } }),
+  };
+  expect(namesIn(certificate as X509Certificate)).toEqual({ ids: [], hosts: [] });
+});
