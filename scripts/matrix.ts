@@ -2,7 +2,7 @@
  * Runs the tests on several versions of Node, and tries the packed tarball out in each of them, in bun and in deno. Leaves
  * neither processes nor files behind, however it ends.
  */
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { chmodSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -60,6 +60,7 @@ async function runMatrix(options: Options, folder: string, progress: MatrixProgr
 async function main(): Promise<number> {
   const options = parseOptions();
   const folder = mkdtempSync(join(tmpdir(), 'quorate-matrix-'));
+  chmodSync(folder, 0o755); // under root, PostgreSQL runs as another user
   const progress = new MatrixProgress(root);
   try {
     const outcomes = await runMatrix(options, folder, progress);

@@ -26,8 +26,11 @@ export function networkError(engine: string, url: string, cause: unknown, signal
 
 /** The error for a server that does not speak HTTP, if a {@link networkError} says so; otherwise the same error. */
 export function explainNotHttp(url: string, error: unknown): unknown {
-  const { cause } = Object(error) as { readonly cause?: { readonly cause?: { readonly code?: unknown } } };
-  if (!isQuorateError(error, 'unavailable') || cause?.cause?.code !== 'HPE_INVALID_CONSTANT') return error;
+  const { cause } = Object(error) as { readonly cause?: { readonly cause?: unknown } };
+  const { code, message } = Object(cause?.cause) as { readonly code?: unknown; readonly message?: unknown };
+  // From Node.js 24 on, the parser's error has no code.
+  const isNotHttp = code === 'HPE_INVALID_CONSTANT' || String(message).includes('(Expected HTTP/');
+  if (!isQuorateError(error, 'unavailable') || !isNotHttp) return error;
   return new QuorateError('wrong-server', `${url} does not answer in HTTP; check the port in endpoints`, { cause });
 }
 

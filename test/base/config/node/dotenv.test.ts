@@ -47,6 +47,7 @@ describe('a .env file', () => {
     fc.assert(
       fc.property(fc.array(part, { maxLength: 12 }), (parts) => {
         const text = `A=${parts.join('')}\nB=1`;
+        fc.pre(!/^A= +\n/.test(text)); // from version 22 on, Node.js takes the next line as the value
         let variables: Record<string, string>;
         try {
           variables = read(text);
