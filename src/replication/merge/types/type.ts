@@ -26,7 +26,7 @@ export interface Replica {
 /** What a replica knows of runs of programs that have ended. */
 export interface Past {
   /** Whether this replica takes over what a run had added to a counter. */
-  readonly inherits: (run: NodeId, share: Entry) => boolean;
+  readonly inherits: (run: NodeId, share?: Entry) => boolean;
   /** Whether a run was not forgotten yet. */
   readonly isKnown: (run: NodeId) => boolean;
   /** Whether all replicas have had an entry. */
