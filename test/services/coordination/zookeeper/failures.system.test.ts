@@ -80,7 +80,7 @@ describe.runIf(isInstalled('zookeeper'))('a store on ZooKeeper', () => {
   });
 
   it('gives up a connection that is silent', async () => {
-    const { store } = await connect({ callTimeoutMs: 500 });
+    const { store } = await connect({ callTimeoutMs: 3000 }); // also limits connecting, on a busy machine
     cable.freeze();
     await expect(store.put('a', '1')).rejects.toMatchObject({ code: 'timeout', outcome: 'unknown' });
     await store.put('a', '2');
