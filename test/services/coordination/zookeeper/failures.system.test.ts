@@ -1,5 +1,5 @@
 import { rm } from 'node:fs/promises';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import type { CoordinationStore } from '../../../../src/entries/coordination.js';
 import { connectZooKeeper, type ZooKeeperOptions } from '../../../../src/entries/coordination/zookeeper.js';
 import { systemClock, type Clock } from '../../../../src/entries/core.js';
@@ -80,8 +80,17 @@ describe.runIf(isInstalled('zookeeper'))('a store on ZooKeeper', () => {
   });
 
   it('gives up a connection that is silent', async () => {
-    const { store } = await connect({ callTimeoutMs: 3000 }); // also limits connecting, on a busy machine
-    cable.freeze();
+    // Its sessions outlast a time limit that leaves a busy machine room to connect.
+    const patient = await startZooKeeper({ maxSessionTimeout: 60_000 });
+    onTestFinished(() => patient.stop());
+    const line = await layCable(patient.port);
+    const store = await connectZooKeeper({ servers: `127.0.0.1:${line.port}`, callTimeoutMs: 2500 });
+    onTestFinished(async () => {
+      line.cut();
+      await store.close();
+      await line.close();
+    });
+    line.freeze();
     await expect(store.put('a', '1')).rejects.toMatchObject({ code: 'timeout', outcome: 'unknown' });
     await store.put('a', '2');
   });
