@@ -1,4 +1,4 @@
-import { afterAll, describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import * as primaryBackupModule from '../../../../src/entries/primary-backup.js';
 import { exploreMachines } from '../../../../src/entries/testing.js';
 import { budget, isThorough } from '../../../budget.js';
@@ -189,9 +189,8 @@ function mutantOf({ name, file, find, replace }: Bug): Mutant {
 }
 
 describe.runIf(isThorough)('the explorer finds a member that', () => {
-  afterAll(() => bugs.map(mutantOf).forEach(uproot));
-
   it.each(bugs)('$name', async (bug) => {
+    onTestFinished(() => uproot(mutantOf(bug)));
     const { create } = (await import(
       `${plant(mutantOf(bug))}services/primary-backup/machine.ts`
     )) as ExploredPrimaryBackup;
