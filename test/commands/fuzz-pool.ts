@@ -90,7 +90,7 @@ export class FuzzPool {
 
   #start(script: string): ChildProcess {
     const worker = fork(script, {
-      execArgv: ['--max-old-space-size=768'],
+      execArgv: ['--max-old-space-size=768', '--disable-warning=QuorateWarning'],
       stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
     });
     this.#workers.add(worker);
