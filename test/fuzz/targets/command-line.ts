@@ -21,7 +21,7 @@ const WORDS = [
 type Work = Exclude<Command, { type: 'help' | 'version' }>;
 
 /** What an error must name one of, so that somebody can tell what to change. */
-const NAMED = /DIRECTORY|TARGET|BACKUP|--as-new-cluster|--member|command|[Oo]ption|argument|needs one of/;
+const NAMED = /DIRECTORY|TARGET|BACKUP|--as-new-cluster|--member|command|[Oo]ption|argument|needs .+, found/;
 /** A path below which nothing can be, and nothing can be made. */
 const NOWHERE = '/dev/null/';
 
