@@ -50,8 +50,8 @@ export function readReport(file) {
   return /** @type {Report} */ (JSON.parse(readFileSync(file, 'utf8')));
 }
 
-/** @param {TestFile} file */
-function failedOutside({ status, assertionResults }) {
+/** Whether a file failed outside its tests. @param {TestFile} file */
+export function failedOutside({ status, assertionResults }) {
   return status === 'failed' && !assertionResults.some((assertion) => assertion.status === 'failed');
 }
 

@@ -31,9 +31,12 @@ describe('the gate', () => {
     expect(gate([])).toMatchObject({ status: 0, lastLine: '6 passed, 0 failed' });
   });
 
-  it.each(['check', 'npm test', 'test:system', 'test:released', 'demo'])('fails when %s does', (script) => {
-    expect(gate([], script)).toMatchObject({ status: 1, lastLine: '6 passed, 1 failed' });
-  });
+  it.each(['check', 'npm test', 'test:system', 'test:previous', 'test:released', 'demo'])(
+    'fails when %s does',
+    (script) => {
+      expect(gate([], script)).toMatchObject({ status: 1, lastLine: '6 passed, 1 failed' });
+    },
+  );
 
   it('stops when a server cannot be installed', () => {
     expect(gate([], 'install-servers')).toMatchObject({ status: 1, calls: ['npm ci', 'install-servers '] });
