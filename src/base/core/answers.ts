@@ -1,5 +1,5 @@
 import { QuorateError } from './errors.js';
-import { warnOnce } from './report.js';
+import { warnOnce as warnProcessOnce, type WarnOnce } from './report.js';
 import { isGenerator } from './returned.js';
 
 /** A deletion, or a write that is repeated or out of date, may rightly be answered with these. */
@@ -15,7 +15,12 @@ function isFailedWrite(status: number): boolean {
  * @param name - the user's function that gave the answer
  * @throws QuorateError with code `not-received`, whose `cause` is the response
  */
-export function checkResponse<Answer>(name: string, answer: Answer, isFailure = isFailedWrite): Answer {
+export function checkResponse<Answer>(
+  name: string,
+  answer: Answer,
+  isFailure = isFailedWrite,
+  warnOnce = warnProcessOnce,
+): Answer {
   if (answer instanceof Error) warnOfSuccess(name, 'an error', 'throw it');
   if (typeof answer === 'function' || isGenerator(answer))
     warnOfSuccess(name, 'a function or generator', 'its body never runs here, so return the promise of the work');
@@ -30,8 +35,8 @@ export function checkResponse<Answer>(name: string, answer: Answer, isFailure = 
 }
 
 /** Warns if what a handler returned suggests that its work is not done. That is a guess, so it still counts as a success. */
-export function warnIfUndone(name: string, returned: unknown): void {
-  if (returned !== undefined) checkResponse(name, returned, () => false);
+export function warnIfUndone(name: string, returned: unknown, warnOnce?: WarnOnce): void {
+  if (returned !== undefined) checkResponse(name, returned, () => false, warnOnce);
 }
 
 /** Also recognises the responses of packages such as undici, which `instanceof` does not. */
@@ -48,5 +53,5 @@ export function expectPromise<Value>(name: string, returned: Value): Value {
 /** Warns once of a result that counts as a success, although it may mean a failure. */
 export function warnOfSuccess(name: string, returned: string, remedy: string): void {
   const message = `${name} returned ${returned}, which counts as a success; ${remedy}`;
-  warnOnce(message, 'invalid-option', () => message);
+  warnProcessOnce(message, 'invalid-option', () => message);
 }

@@ -91,16 +91,29 @@ export function forgetWarnings(): void {
   isNew = onceInAWhile(Infinity);
 }
 
-/** Warns of a mistake in the program, such as an unknown option: by `log` if given, else once as a warning of the process. */
+/** Warns of an observed fact, such as an unknown option: through `log` if given, otherwise once as a process warning. */
 export function warn(options: LogOptions, code: string, message: string): void {
   const log = logIn(options);
   if (log !== undefined) log('warn', message, { code });
   else warnOnce(message, code, () => message);
 }
 
-/** Warns the process of the first case of a kind. The message is made only then. */
-export function warnOnce(kind: string, code: string, describe: () => string): void {
+/** Warns of the first case of each kind. The message is built only then. */
+export type WarnOnce = (kind: string, code: string, describe: () => string) => void;
+
+/** Emits a process warning, for primitives that have no `log` option. All others use {@link warner}. */
+export const warnOnce: WarnOnce = (kind, code, describe) => {
   if (isNew(kind, 0)) warnProcess(describe(), { code });
+};
+
+/** Creates an object's own {@link WarnOnce}, which writes to its `log` if it has one. */
+export function warner(options: LogOptions): WarnOnce {
+  const log = logIn(options);
+  if (log === undefined) return warnOnce;
+  const isFirst = onceInAWhile(Infinity);
+  return (kind, code, describe) => {
+    if (isFirst(kind, 0)) tell(() => log('warn', describe(), { code }));
+  };
 }
 
 /** The {@link Log} of the option `log`. Another value only gets a warning: settings often have a key such as `log: 'info'`. */

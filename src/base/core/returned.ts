@@ -40,6 +40,12 @@ export function checkSync<Value>(name: string, returned: Value): Value {
   throw new InvalidOptionError(`the result of ${name}`, returned, `a plain value, so ${name} must not be async`);
 }
 
+/** Returns a result that nobody awaits. If it is a promise, its rejection does not end the process. */
+export function ignoreRejection<Value>(returned: Value): Value {
+  if (isPromise(returned)) returned.then(null, () => {});
+  return returned;
+}
+
 /** Warns once of a wrong value with which a program may still work. It shows only the type, since keys may be secret. */
 export function warnOfValue(name: string, value: unknown, allowed: string): void {
   if (isPromise(value)) value.then(null, () => {}); // nobody awaits it

@@ -1,6 +1,7 @@
-import { warnIfUndone, warnOfSuccess } from '../../../base/core/answers.js';
+import { warnIfUndone } from '../../../base/core/answers.js';
 import type { Clock } from '../../../base/core/clock.js';
 import { QuorateError } from '../../../base/core/errors.js';
+import type { WarnOnce } from '../../../base/core/report.js';
 import { parseRetryAfter, systemRandom } from '../../../base/core/system.js';
 import { tracingChannel, type TracedWork } from '../../../io/requests/traced.js';
 
@@ -51,11 +52,9 @@ export function randomId(): string {
  *
  * @throws QuorateError with code `not-received`
  */
-export function checkAnswer(answer: unknown, clock: Clock): void {
-  // Only a warning: a stream's `write` returns false for data that it has accepted.
-  if (answer === false) warnOfSuccess('a send function', 'false', 'throw if the message must be sent again');
+export function checkAnswer(answer: unknown, clock: Clock, warnOnce?: WarnOnce): void {
   const { ok, status, headers } = Object(answer) as Partial<Response>;
-  if (ok !== false) return warnIfUndone('a send function', answer);
+  if (ok !== false) return warnIfUndone('a send function', answer, warnOnce);
   const error = new QuorateError('not-received', `the receiver answered with status ${String(status)}`);
   const askedMs =
     typeof headers?.get === 'function' ? parseRetryAfter(headers.get('retry-after') ?? '', clock) : undefined;
