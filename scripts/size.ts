@@ -5,8 +5,7 @@ import { formatTable } from './table.js';
 interface Measured {
   readonly name: string;
   readonly size: number;
-  readonly sizeLimit: number;
-  readonly passed: boolean;
+  readonly sizeLimit?: number;
 }
 
 const { stdout, stderr } = spawnSync('size-limit', ['--json'], { encoding: 'utf8' });
@@ -17,13 +16,13 @@ if (!stdout.startsWith('[')) {
 const entries = JSON.parse(stdout) as Measured[];
 if (process.argv.includes('--json'))
   for (const { name, size, sizeLimit } of entries)
-    process.stdout.write(`${JSON.stringify({ entry: name, bytes: size, budget: sizeLimit })}\n`);
+    process.stdout.write(`${JSON.stringify({ entry: name, bytes: size, budget: sizeLimit ?? null })}\n`);
 else process.stdout.write(table());
-const tooLarge = entries.filter(({ passed }) => !passed).map(({ name }) => name);
+const tooLarge = entries.filter(({ size, sizeLimit = Infinity }) => size > sizeLimit).map(({ name }) => name);
 if (tooLarge.length > 0) process.stderr.write(`Over budget: ${tooLarge.join(', ')}\n`);
 process.exitCode = tooLarge.length > 0 ? 1 : 0;
 
 function table(): string {
-  const rows = entries.map(({ name, size, sizeLimit }) => [name, `${size}`, `${sizeLimit}`]);
+  const rows = entries.map(({ name, size, sizeLimit }) => [name, `${size}`, `${sizeLimit ?? ''}`]);
   return formatTable({ entry: 'left', bytes: 'right', budget: 'right' }, rows);
 }
