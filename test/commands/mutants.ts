@@ -17,7 +17,7 @@ function parse(): { groups: [string, readonly Mutant[]][]; json: boolean } {
   const program = new Command('npm run mutants --')
     .description('Plants known bugs in copies of the sources, one at a time, and requires that a named suite fails.')
     .argument('[primitives...]', `some of: ${names}; by default all`)
-    .option('--folder <path>', 'only the bugs in this folder of src, such as services/jobs')
+    .option('--folder <path>', 'only the bugs in this folder of src, such as io/storage')
     .option('--name <texts...>', 'only the bugs whose names contain one of these texts')
     .option('--json', 'print one JSON object a line', false)
     .exitOverride((error) => process.exit(error.exitCode === 0 ? 0 : 2))
