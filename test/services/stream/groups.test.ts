@@ -29,12 +29,12 @@ describe('order', () => {
     expect([seen, other.mock.calls.length, await world.end(stream.groups())]).toEqual([range(5), 5, ['g', 'other']]);
   });
 
-  it('lets a busy key starve no other', async () => {
-    const { world, stream, seen, consume } = await filled(500, 1);
+  it.each([1, 5])('lets %d busy keys starve no other', async (keys) => {
+    const { world, stream, seen, consume } = await filled(500, keys);
     await world.end(stream.append({ key: 'rare', data: -1 }));
     consume(() => world.sleep(10), { concurrency: 2 });
     await world.run(100);
-    expect(seen.slice(0, 3)).toContain(-1);
+    expect(seen.indexOf(-1)).toBe(keys);
   });
 
   it('handles a backlog in the order of the log with one place', async () => {

@@ -38,7 +38,7 @@ class Lanes {
   readonly #run: PartitionRun;
   /** The last record of each key that has unfinished ones. */
   readonly #lastOfKey = new Map<string | null, Open>();
-  /** The records that wait only for a place, by offset. */
+  /** The records that wait only for a slot, in the order in which they get one. */
   readonly #ready: Open[] = [];
   readonly #room: WakeablePause;
   readonly #window = { records: 0, length: 0 };
@@ -107,15 +107,12 @@ class Lanes {
     return concurrency === 1 && !mayGiveUp && attempts <= RETRIES_IN_ORDER;
   }
 
-  /** Asks for one more place. Each place goes to the lowest offset that is ready by then. */
+  /** Asks for one more slot. Keys take turns, except that a consumer with a single slot keeps the order of the log. */
   async #offer(open: Open): Promise<void> {
     const ready = this.#ready;
-    const { offset } = open.record;
-    ready.splice(
-      countWhile(ready.length, (at) => ready[at]!.record.offset < offset),
-      0,
-      open,
-    );
+    const isEarlier = (at: number): boolean => ready[at]!.record.offset < open.record.offset;
+    if (this.#run.handling.parts.rules.concurrency === 1) ready.splice(countWhile(ready.length, isEarlier), 0, open);
+    else ready.push(open);
     this.#offers++;
     try {
       await this.#run.handling.inPlace((leave) => this.#handle(ready.shift()!, leave));

@@ -50,7 +50,12 @@ export interface FailedRecord {
 export interface ConsumeOptions extends LogOptions {
   /** Where a new group starts. A group that has a position continues from there, and `'end'` skips nothing in a partition that was added later. @defaultValue `'start'` */
   readonly from?: From;
-  /** How many keys this process handles at once, the lowest offsets first. Records without a key count as one key in each partition. @defaultValue 16 */
+  /**
+   * How many keys this process handles at once. Keys take turns; with 1, records run in the order of their offsets.
+   * Records without a key count as one key in each partition.
+   *
+   * @defaultValue 16
+   */
   readonly concurrency?: number;
   /**
    * How many times a record may fail before it becomes a dead letter and the next record of its key proceeds. With
