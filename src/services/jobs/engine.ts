@@ -112,6 +112,8 @@ export interface Claim {
   readonly maxJobs: number;
   readonly ttlMs: number;
   readonly limits: JobLimits;
+  /** The queue's `keep.done`, if the user has set it. A full engine must not evict the jobs that it covers. */
+  readonly keepDone?: { readonly maxAgeMs: number; readonly maxCount: number };
 }
 
 /** The engine's answer to a claim. */

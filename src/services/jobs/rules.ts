@@ -43,7 +43,8 @@ export interface QueueOptions<Schema extends StandardSchema = StandardSchema> {
   /** How many unfinished jobs the queue may have. `add` refuses more with `queue-full`. @defaultValue 1000000 */
   readonly maxJobs?: number;
   /**
-   * How long finished jobs are kept. Workers remove the jobs beyond these limits.
+   * How long finished jobs are kept. Workers remove the jobs beyond these limits. When Redis or an embedded engine is
+   * full, it evicts done jobs sooner, unless you set `keep.done`.
    *
    * @defaultValue up to 10,000 done jobs for a day, and all dead jobs for 30 days
    */
@@ -55,6 +56,8 @@ export interface QueueRules extends Required<Omit<QueueOptions, 'input' | 'keep'
   readonly name: string;
   readonly input: StandardSchema | undefined;
   readonly keep: Readonly<Record<'done' | 'dead', Required<Retention>>>;
+  /** Whether the user has set `keep.done`. */
+  readonly keepsDone: boolean;
 }
 
 const DAY_MS = 86_400_000;
@@ -91,6 +94,7 @@ export function rulesOf(name: string, options: QueueOptions, defaultAttempts = 5
       done: retentionOf('keep.done', keep.done, DAY_MS, 10_000),
       dead: retentionOf('keep.dead', keep.dead, 30 * DAY_MS, Infinity),
     },
+    keepsDone: (keep.done?.maxAgeMs ?? keep.done?.maxCount) !== undefined,
   };
 }
 

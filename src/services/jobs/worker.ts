@@ -252,7 +252,7 @@ export class Worker implements AsyncDisposable {
   async #claim(): Promise<number> {
     const link = this.#link;
     const { clock, random, engine } = link;
-    const { name, maxAttempts } = this.#rules;
+    const { name, maxAttempts, keep, keepsDone } = this.#rules;
     const id = link.newId();
     const ttlMs = this.#ttlMs;
     let maxJobs = 0;
@@ -265,7 +265,7 @@ export class Worker implements AsyncDisposable {
         maxJobs = Math.max(1, this.#room());
         this.#pause = new WakeablePause(clock); // this claim answers all earlier wake-ups
       }
-      return { id, isRepeat, maxJobs, ttlMs, limits: this.#limits() };
+      return { id, isRepeat, maxJobs, ttlMs, limits: this.#limits(), ...(keepsDone && { keepDone: keep.done }) };
     };
     const ask = async (): Promise<Claimed> => {
       await this.#leases.renewLapsed();

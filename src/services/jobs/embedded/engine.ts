@@ -64,7 +64,8 @@ export class EmbeddedEngine implements Seam.JobEngine {
   claim(queue: string, claim: Seam.Claim, options?: CallOptions): Promise<Seam.Claimed> {
     return this.#call(options, async (state) => {
       if (!this.#promising.delete(queue) && !claim.isRepeat) {
-        const nextInMs = await state.nextInMs(queue, claim.limits);
+        const { limits, keepDone } = claim;
+        const nextInMs = await (keepDone ? state.nextInMs(queue, limits, keepDone) : state.nextInMs(queue, limits));
         if (nextInMs !== 0) return { jobs: [], nextInMs };
       }
       return this.#received(state, queue, claim, await state.claim(queue, claim));

@@ -1,7 +1,7 @@
 import { QuorateError } from '../../../base/core/errors.js';
-import { MAX_CALL_BYTES, type Settlement } from '../engine.js';
+import { MAX_CALL_BYTES, type Claim, type Settlement } from '../engine.js';
 import type { Outcome } from '../values.js';
-import { firstRow, named, within, type Readable, type Row } from './rows.js';
+import { firstRow, named, within, type Readable, type Row, type Tally } from './rows.js';
 import { ENTRY_BYTES, type Write } from './write.js';
 
 /** A result of this length is kept however full the state is. */
@@ -27,21 +27,29 @@ export function requireRoom(write: Write, maxBytes: number): void {
   throw new QuorateError('queue-full', `${found}; ${remedy}`);
 }
 
-/** Removes the done jobs of all queues, oldest first, until that is enough or none is left. */
+/** Evicts done jobs of all queues, oldest first, until that is enough or none may be evicted. */
 function removeDone(write: Write, isEnough: () => boolean): void {
-  const { state } = write;
-  const heads = [...state.queues].flatMap(([queue, { done }]) => (done === 0 ? [] : oldestDone(state, queue)));
-  let least = Math.floor(state.queues.size / QUEUES_PER_REMOVAL);
+  const { queues } = write.state;
+  const heads = [...queues].flatMap(([queue, tally]) => oldestEvictable(write, queue, tally));
+  let least = Math.floor(queues.size / QUEUES_PER_REMOVAL);
   while (heads.length > 0 && (least-- > 0 || !isEnough())) {
     const oldest = heads.reduce((a, b) => (a.order < b.order ? a : b));
     write.remove(oldest);
-    heads.splice(heads.indexOf(oldest), 1, ...oldestDone(state, oldest.queue));
+    heads.splice(heads.indexOf(oldest), 1, ...oldestEvictable(write, oldest.queue, write.tally(oldest.queue)));
   }
 }
 
-function oldestDone(state: Readable, queue: string): [Row] | [] {
-  const row = firstRow(state, state.finished, within(named(queue, 'done')));
-  return row === undefined ? [] : [row];
+function oldestEvictable({ state, now }: Write, queue: string, { done, keepDone }: Readonly<Tally>): [Row] | [] {
+  if (done === 0) return [];
+  const row = firstRow(state, state.finished, within(named(queue, 'done')))!;
+  const isKept = keepDone !== undefined && done <= keepDone.maxCount && now - row.at! < keepDone.maxAgeMs;
+  return isKept ? [] : [row];
+}
+
+/** Whether a claim must store its retention. A queue without jobs stores nothing. */
+export function changesRetention({ queues }: Readable, queue: string, given: Claim['keepDone']): boolean {
+  const stored = queues.get(queue)?.keepDone;
+  return queues.has(queue) && (stored?.maxAgeMs !== given?.maxAgeMs || stored?.maxCount !== given?.maxCount);
 }
 
 /** Workers go on beyond `maxBytes`, but their results must not fill the heap: the member could then not even restart. */

@@ -3,7 +3,7 @@ import type { Range } from '../../../replication/state/collections/keys.js';
 import { map } from '../../../replication/state/collections/map.js';
 import { orderedMap, type OrderedMapReader } from '../../../replication/state/collections/ordered-map.js';
 import type { CommandState, QueryState } from '../../../replication/state/define.js';
-import type { ChildOutcome, JobState } from '../engine.js';
+import type { ChildOutcome, Claim, JobState } from '../engine.js';
 
 /*
  * A job has a number that no other has had. Rows and the keys of indexes are texts, which take half the memory of tuples. Each key
@@ -67,6 +67,8 @@ export interface Tally extends Record<JobState, number>, Partial<Record<Topic, n
   keyConcurrency: number;
   /** The window of the last claim's `rate`, which names the queue's bucket. */
   windowMs?: number | undefined;
+  /** The retention of the last claim. */
+  keepDone?: Claim['keepDone'];
 }
 
 const UNUSED: Readonly<Tally> = {

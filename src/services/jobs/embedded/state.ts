@@ -14,7 +14,7 @@ import type {
 import { claimJobs, nextInMs, stallsOf, type Terms } from './claim.js';
 import { pageOf, pageOfKey } from './lists.js';
 import { bytesOf, countsOf, outcomesOf, outdated, sentJob, type SentJob, type SweepRule } from './read.js';
-import { fitted, requireRoom } from './room.js';
+import { changesRetention, fitted, requireRoom } from './room.js';
 import {
   collections,
   firstRow,
@@ -34,10 +34,11 @@ import { Write } from './write.js';
 export interface JobsLimits {
   /**
    * The limit on the total size of all jobs, including finished ones, in bytes; at most 2 GiB. A job counts as the
-   * length of its strings plus about 300 bytes. At the limit, the oldest done jobs are removed to make room. If none
-   * is left, `add` rejects with `queue-full`, but workers keep running. The leader's limit applies, so give all members
-   * the same value. Allow a heap of four times this size: a member has a second copy of the data while it receives a
-   * snapshot.
+   * length of its strings plus about 300 bytes. At the limit, the oldest done jobs are evicted, except those that
+   * an explicit `keep.done` covers. If none is left, `add` rejects with `queue-full`, but workers keep running.
+   *
+   * The leader's limit applies, so give all members the same value. Allow a heap of four times this size: a member
+   * has a second copy of the data while it receives a snapshot.
    *
    * @defaultValue 2 GiB. With `openJobs`: about a quarter of the Node.js heap limit, up to 2 GiB.
    */
@@ -109,7 +110,8 @@ export function jobsState({ maxBytes = MAX_BYTES, ledForMs = () => Infinity }: S
     },
     {
       ...queries,
-      nextInMs: (state, queue: string, limits: JobLimits) => nextInMs(state, termsOf(state, queue, limits)),
+      nextInMs: (state, queue: string, limits: JobLimits, keepDone?: Claim['keepDone']) =>
+        changesRetention(state, queue, keepDone) ? 0 : nextInMs(state, termsOf(state, queue, limits)),
     },
   );
   return { ...definition, narrowQueries: new Map([['news', ['queues', 'forgotten']]]) } as typeof definition;
@@ -144,6 +146,7 @@ function upsertJob(write: Write, job: UpsertedJob): Row | null {
 }
 
 function claimAndCommit(write: Write, terms: Terms, claim: Claim, roomBytes: number): ClaimResult {
+  if (changesRetention(write.state, terms.queue, claim.keepDone)) write.tally(terms.queue).keepDone = claim.keepDone;
   const { jobs, bytes } = claimJobs(write, terms, claim);
   write.commit();
   const given = bytes <= roomBytes ? { jobs } : { numbers: jobs.map(([number]) => number) };

@@ -269,10 +269,11 @@ function argumentsOfSettlement(settlement: Seam.Settlement): ScriptArgument[] {
   return [id, claim, type, ms, Number(isUncounted), progress, checkpoint, outcome];
 }
 
-function argumentsOfClaim({ id, maxJobs, ttlMs, limits }: Seam.Claim): ScriptArgument[] {
+function argumentsOfClaim({ id, maxJobs, ttlMs, limits, keepDone }: Seam.Claim): ScriptArgument[] {
   const { concurrency, rate, keyConcurrency = 1, keyRate } = limits;
   const ofKeys = [keyConcurrency, keyRate?.limit, keyRate?.windowMs];
-  return [id, maxJobs, ttlMs, concurrency, rate?.limit, rate?.windowMs, ...ofKeys];
+  const retention = keepDone ? [`${keepDone.maxAgeMs} ${keepDone.maxCount}`] : [];
+  return [id, maxJobs, ttlMs, concurrency, rate?.limit, rate?.windowMs, ...ofKeys, ...retention];
 }
 
 function answerOf<Word extends string>(reply: Flag | Word): boolean | Word {

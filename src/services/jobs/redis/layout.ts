@@ -22,7 +22,7 @@ const FIELDS = [
  * | --- | --- |
  * | `records` | each job |
  * | `texts` | its long texts, and how its children ended |
- * | `values` | schedules and their places in `turns`, rate buckets, the last order and token, and the number of started jobs of each key that has any |
+ * | `values` | schedules and their places in `turns`, rate buckets, explicit retentions, the last order and token, and the number of started jobs of each key that has any |
  * | `states` | each job by state, group and order; the names of schedules; the mark of a paused queue |
  * | `turns` | what a claim looks at, by kind and number: see `turn_of` |
  */

@@ -126,8 +126,18 @@ function operations.upsert()
   return ids
 end
 
+-- The age and count of an explicit keep.done, or nil. An empty queue stores nothing.
+local function store_retention(queue, retention)
+  if retention and count(STATES, within(queue, '')) == 0 then retention = nil end
+  local field = within(queue, 'keep')
+  if get(VALUES, field) ~= retention then set(VALUES, field, retention) end
+end
+
 local function take_claim(queue)
   local claim = { queue = queue, id = text(), max_jobs = number(), ttl = number(), rows = {} }
+  local concurrency, rate = number(), rate_of(number(), number())
+  claim.key_concurrency, claim.key_rate = number(), rate_of(number(), number())
+  store_retention(queue, text())
   -- Any claim may be a repeat: a first attempt that was given up can arrive after the second.
   for at, own in ipairs(range(STATES, within(queue, 'running' .. sized(claim.id)), MAX_BATCH)) do
     local job = load_job(queue, id_after_group(own))
@@ -139,9 +149,8 @@ local function take_claim(queue)
   forget_full_buckets(queue)
   if is_paused(queue) then return { {}, false } end
 
-  claim.room = (number() or math.huge) - count(STATES, within(queue, 'running'))
-  claim.bucket = load_bucket(queue, '', rate_of(number(), number()))
-  claim.key_concurrency, claim.key_rate = number(), rate_of(number(), number())
+  claim.room = (concurrency or math.huge) - count(STATES, within(queue, 'running'))
+  claim.bucket = load_bucket(queue, '', rate)
   release_all(queue, turns_up_to(queue, 'crowded', claim.key_concurrency - 1))
   release_all(queue, turns_up_to(queue, 'throttled', now + claim.key_rate.slack))
   release_all(queue, over_throttled(claim, MAX_BATCH))
@@ -224,11 +233,18 @@ end
 
 function operations.remove() return each_job(text(), remove) end
 
--- Removes the oldest done jobs of all queues.
+-- The oldest finished jobs of a state that exceed an age or a count.
+local function outdated(prefix, max_age, max_count, limit)
+  local too_old = query('ZLEXCOUNT', STATES, '[' .. prefix, '(' .. prefix .. sized(digits(math.max(0, now - max_age))))
+  return range(STATES, prefix, math.min(limit, math.max(too_old, count(STATES, prefix) - max_count)))
+end
+
+-- Evicts the oldest done jobs of all queues, except those that an explicit retention covers.
 function operations.make_room()
   local limit, done = number(), {}
   for _, queue in ipairs(operations.queues()) do
-    for _, member in ipairs(range(STATES, within(queue, 'done'), limit)) do
+    local max_age, max_count = string.match(get(VALUES, within(queue, 'keep')) or '0 0', '(%d+) (%d+)')
+    for _, member in ipairs(outdated(within(queue, 'done'), max_age, max_count, limit)) do
       local rest = string.sub(member, #sized(digits(0)) + 1)
       table.insert(done, { queue = queue, order = number_of_turn(rest), id = id_after_group(rest) })
     end
@@ -240,9 +256,7 @@ end
 
 function operations.sweep()
   local queue = text()
-  local prefix, max_age, max_count = within(queue, text()), number(), number()
-  local too_old = query('ZLEXCOUNT', STATES, '[' .. prefix, '(' .. prefix .. sized(digits(math.max(0, now - max_age))))
-  local old = range(STATES, prefix, math.min(MAX_BATCH, math.max(too_old, count(STATES, prefix) - max_count)))
+  local old = outdated(within(queue, text()), number(), number(), MAX_BATCH)
   for at, member in ipairs(old) do old[at] = id_after_state(member) end
   read_jobs_ahead(queue, old)
   for _, id in ipairs(old) do delete_job(load_job(queue, id)) end

@@ -6,6 +6,7 @@ import { VirtualClock } from '../../../../src/entries/testing.js';
 import { indexAfterRestore } from '../../../../src/replication/log/restored-index.js';
 import { isEmpty } from '../../../../src/replication/state/store.js';
 import { budget, seedsFor } from '../../../budget.js';
+import { KEPT_WHEN_FULL, keptWhenFull } from '../full-engine.js';
 import { ModelEngine } from '../model-engine.js';
 import { claimOf, newJob, newJobs } from './drafts.js';
 import { open } from './open.js';
@@ -70,6 +71,20 @@ describe('maxBytes', () => {
     expect(await states()).toEqual([null, 'done', 'done', 'done', 'dead']);
     await engine.add([newJob('2'), newJob('3')]);
     expect(await states()).toEqual([null, null, null, 'done', 'dead']);
+  });
+
+  it.each(KEPT_WHEN_FULL)('spares the done jobs that keep %j covers', async (keep, count) => {
+    await using jobs = memoryJobs({ maxBytes: 3000 });
+    expect(await keptWhenFull(jobs, { keep })).toBe(count);
+  });
+
+  it('follows a change of keep in an idle queue', async () => {
+    const { engine } = open(301);
+    await finish(engine, 'q', 'a');
+    await engine.claim('q', claimOf('d', { keepDone: { maxAgeMs: 1000, maxCount: 1 } }));
+    await expect(engine.add([newJob('b')])).rejects.toMatchObject(full);
+    await engine.claim('q', claimOf('e'));
+    expect(await engine.add([newJob('b')])).toEqual([true]);
   });
 
   it('frees only the room of the new jobs when results have passed it', async () => {

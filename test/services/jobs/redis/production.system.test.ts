@@ -10,6 +10,7 @@ import { writeTlsFiles } from '../../../engines/tls-files.js';
 import { until } from '../../../engines/until.js';
 import { bundledForTests } from '../../../process/bundle.js';
 import { freePorts } from '../../../process/free-ports.js';
+import { KEPT_WHEN_FULL, keptWhenFull } from '../full-engine.js';
 
 const HOUR = 3_600_000;
 const program = bundledForTests(['test/services/jobs/redis/one-job.ts']);
@@ -110,6 +111,11 @@ describe.runIf(isInstalled('redis'))('jobs on Redis', () => {
     await jobs.queue('other').add(1);
     expect(await jobs.engine.states('q', ids)).toEqual(many(60, (at) => (at < 24 ? null : 'done')));
     expect(await queue.counts()).toMatchObject({ dead: 1 });
+  });
+
+  it.each(KEPT_WHEN_FULL)('that keep %j covers stay on a full server', async (keep, count) => {
+    const { server, jobs } = await start();
+    expect(await keptWhenFull(jobs, { keep }, () => server.call('CONFIG', 'SET', 'maxmemory', '1'))).toBe(count);
   });
 
   it('forget the due time of a schedule that version 0.2 has deleted', async () => {
