@@ -25,6 +25,7 @@ interface Part {
 /** The first letter is the key. */
 const IDS = ['a1', 'a2', 'b1'];
 const timeoutMs = 1000;
+const maxStuckMs = 6000;
 const drainMs = 100;
 
 let clock: VirtualClock;
@@ -43,7 +44,7 @@ const parts: Record<string, Part> = {
     has: ['timeout', 'order', 'keys', 'retries', 'final', 'drain'],
     async open(handle) {
       const jobs = memoryJobs({ clock, onError });
-      const queue = jobs.queue('q', { timeoutMs, backoffMs: 10 });
+      const queue = jobs.queue('q', { timeoutMs, maxStuckMs, backoffMs: 10 });
       await queue.addMany(IDS.map((id) => ({ id, input: 1, key: id[0]! })));
       queue.work(({ id, signal }) => handle(id, signal), { drainMs, ttlMs: 1000 });
       return jobs;
@@ -54,7 +55,8 @@ const parts: Record<string, Part> = {
     open(handle) {
       let runs = 0;
       const run = ({ signal }: { signal: AbortSignal }) => handle(`a${++runs}`, signal);
-      return openSchedule(memoryStore({ clock }), 's', { everyMs: 1000 }, run, { timeoutMs, drainMs, onError });
+      const options = { timeoutMs, maxStuckMs, drainMs, onError };
+      return openSchedule(memoryStore({ clock }), 's', { everyMs: 1000 }, run, options);
     },
   },
   consumers: {
@@ -65,6 +67,7 @@ const parts: Record<string, Part> = {
       await stream.append(IDS.map((id) => ({ id, data: 1, key: id[0]! })));
       stream.consume('g', ({ id }, { signal }) => handle(id, signal), {
         timeoutMs,
+        maxStuckMs,
         drainMs,
         backoffMs: 10,
         concurrency: 1,
@@ -91,6 +94,7 @@ const parts: Record<string, Part> = {
         await outbox.database.transaction((query) => outbox.add(query, { id, key: id[0]!, body: 1 }));
       return outbox.relay(({ id }, { signal }) => handle(id, signal), {
         timeoutMs,
+        maxStuckMs,
         pausesMs: [10],
         concurrency: 1,
         onError,
@@ -172,6 +176,14 @@ describe('a handler that ignores its signal', () => {
     expect(events.find((event) => event !== 'b1')).toBe('end');
     expect(events).toContain('a2');
     expect(reports.filter((report) => report.includes('has not stopped'))).toHaveLength(1);
+  });
+
+  it.each(having('order'))('loses its key after maxStuckMs: %s', async (name) => {
+    const { events } = await start(name, () => sleep(Infinity));
+    await pass(7500);
+    expect(events).not.toContain('a2');
+    await pass(2500);
+    expect(events).toContain('a2');
   });
 
   it.each(having('keys'))('holds up no other key: %s', async (name) => {

@@ -1,6 +1,7 @@
 import { warnIfUndone } from '../core/answers.js';
 import type { Cancel, Clock } from '../core/clock.js';
 import { QuorateError, TimeoutError } from '../core/errors.js';
+import { checkNumber } from '../core/options.js';
 import type { Report } from '../core/report.js';
 import { deferred, waitAtMost } from './limit.js';
 import { pauseInBackground } from './pause.js';
@@ -18,6 +19,12 @@ const MAX_STUCK = 1000;
 
 /** No handler starts after this much of one turn of the event loop, so that leases can be renewed between starts. */
 const TURN_MS = 10;
+
+/** Checks the option `maxStuckMs`, or gives its default (decision 30). @throws InvalidOptionError */
+export function checkMaxStuck(given: number | undefined, timeoutMs: number): number {
+  const range = { min: 0, max: Infinity, integer: false };
+  return checkNumber('maxStuckMs', given ?? Math.max(10 * timeoutMs, 600_000), range);
+}
 
 /** One call of a user's handler, and the means to stop it. */
 export class Attempt {
@@ -90,7 +97,7 @@ interface RunnerOptions {
 interface Terms {
   /** Names the work in messages, such as `the job 7`. */
   readonly what: string;
-  /** How long a stuck handler is awaited: `Infinity` if it has a key, and 0 if no work depends on its end. */
+  /** How long a stuck handler is awaited: `maxStuckMs` if it has a key, and 0 if no work depends on its end. */
   readonly holdMs: number;
   /** Aborts the attempt. */
   readonly signal?: AbortSignal;
@@ -185,8 +192,9 @@ export class Runner {
     this.#stuck++;
     for (let heldMs = 0; heldMs < holdMs && !signal.aborted; heldMs += REMINDER_MS) {
       if (heldMs === 0 && this.#stuck <= MAX_STUCK) onStuck?.();
-      const found = `${what} has not stopped ${GRACE_MS + heldMs} ms after its signal aborted, and the work behind it waits`;
-      const remedy = 'pass the signal to all that the handler awaits; if it never returns, restart this process';
+      const limit = holdMs === Infinity ? 'until it ends' : `up to ${holdMs - heldMs} ms more`;
+      const found = `${what} has not stopped ${GRACE_MS + heldMs} ms after its signal aborted, and the work behind it waits ${limit}`;
+      const remedy = 'pass the signal to all that the handler awaits';
       report(new QuorateError('timeout', `${found}; ${remedy}`, { cause: attempt.reason, outcome: 'unknown' }));
       await pauseInBackground(clock, Math.min(REMINDER_MS, holdMs - heldMs), signal);
     }

@@ -2,9 +2,11 @@ import { warn, type LogOptions } from '../../base/core/report.js';
 import type { QueueOptions, QueueRules } from './rules.js';
 
 /** The options of a queue that only its workers apply. */
-const OF_WORKERS = ['maxAttempts', 'backoffMs', 'maxBackoffMs', 'timeoutMs', 'limits', 'keep'] as const;
+const OF_WORKERS = ['maxAttempts', 'backoffMs', 'maxBackoffMs', 'timeoutMs', 'maxStuckMs', 'limits', 'keep'] as const;
 
 const MAX_QUEUES = 1000;
+
+const textOf = (value: unknown): string => (value === Infinity ? 'Infinity' : JSON.stringify(value));
 
 interface Uses {
   /** The last value that a call of `Jobs.queue` gave for each option, as JSON. */
@@ -24,7 +26,7 @@ export class OptionConflicts {
 
   noteQueue(rules: QueueRules, options: QueueOptions): void {
     const uses = this.#usesOf(rules.name);
-    for (const name of OF_WORKERS) if (options[name] !== undefined) uses.given.set(name, JSON.stringify(rules[name]));
+    for (const name of OF_WORKERS) if (options[name] !== undefined) uses.given.set(name, textOf(rules[name]));
     this.#compare(uses);
   }
 
@@ -44,8 +46,8 @@ export class OptionConflicts {
     const { given, worker, hasWarned } = uses;
     if (worker === undefined || hasWarned === true) return;
     const conflicts = [...given]
-      .filter(([name, value]) => JSON.stringify(worker[name]) !== value)
-      .map(([name, value]) => `${name} ${JSON.stringify(worker[name])} instead of ${value}`);
+      .filter(([name, value]) => textOf(worker[name]) !== value)
+      .map(([name, value]) => `${name} ${textOf(worker[name])} instead of ${value}`);
     if (conflicts.length === 0) return;
     uses.hasWarned = true;
     const found = `the queue ${worker.name} is defined twice, and its worker uses ${conflicts.join(', ')}`;

@@ -1,5 +1,6 @@
 import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { checkSchema, type StandardSchema } from '../../base/core/standard-schema.js';
+import { checkMaxStuck } from '../../base/waiting/runner.js';
 import type { JobLimits, JobRate } from './engine.js';
 import { checkName } from '../engine-client/texts.js';
 
@@ -38,6 +39,13 @@ export interface QueueOptions<Schema extends StandardSchema = StandardSchema> {
    * @defaultValue 3600000
    */
   readonly timeoutMs?: number;
+  /**
+   * How long a handler that ignores its aborted signal keeps its job's key, in milliseconds. Then the next attempt may
+   * run beside it. May be `Infinity`.
+   *
+   * @defaultValue ten times `timeoutMs`, and at least 600000
+   */
+  readonly maxStuckMs?: number;
   /** Limits that apply across all workers. @defaultValue none, except that jobs with the same key run one at a time */
   readonly limits?: JobLimits;
   /** How many unfinished jobs the queue may have. `add` refuses more with `queue-full`. @defaultValue 1000000 */
@@ -70,7 +78,7 @@ export const MAX_COUNT = 2 ** 31 - 1;
 
 /** @throws InvalidOptionError */
 export function rulesOf(name: string, options: QueueOptions, defaultAttempts = 5): QueueRules {
-  const keys = 'input maxAttempts backoffMs maxBackoffMs timeoutMs limits maxJobs keep';
+  const keys = 'input maxAttempts backoffMs maxBackoffMs timeoutMs maxStuckMs limits maxJobs keep';
   checkOptionKeys('queue', checkOptions('options', options), keys);
   const {
     input,
@@ -88,6 +96,7 @@ export function rulesOf(name: string, options: QueueOptions, defaultAttempts = 5
     backoffMs: duration('backoffMs', backoffMs, 0),
     maxBackoffMs: duration('maxBackoffMs', options.maxBackoffMs ?? Math.max(600_000, backoffMs), 0),
     timeoutMs: duration('timeoutMs', timeoutMs, 1),
+    maxStuckMs: checkMaxStuck(options.maxStuckMs, timeoutMs),
     limits: limitsOf(options.limits ?? {}),
     maxJobs: count('maxJobs', maxJobs, 1),
     keep: {

@@ -306,7 +306,7 @@ export class Worker implements AsyncDisposable {
 
   /** A handler that outlives its worker keeps its key for one more lease, as if the process had died. */
   #endingOf(run: Run, ending: Ending): Ending {
-    if (!run.isAbandoned || run.stored.key === null || ending.type !== 'retry') return ending;
+    if (!run.isAbandoned || !run.released.aborted || run.stored.key === null || ending.type !== 'retry') return ending;
     return { ...ending, delayMs: Math.max(ending.delayMs, this.#ttlMs) };
   }
 
@@ -378,7 +378,7 @@ export class Worker implements AsyncDisposable {
 
   #handle(run: Run): Promise<unknown> {
     const { id, key, input: text } = run.stored;
-    const { input: schema, limits } = this.#rules;
+    const { input: schema, limits, maxStuckMs } = this.#rules;
     const call = (input: unknown): unknown => {
       run.throwIfAborted();
       return this.#handler(run.jobWith(input, this.#link, (run) => this.#leases.write(run)));
@@ -388,8 +388,8 @@ export class Worker implements AsyncDisposable {
         ? call(decode(text))
         : parseInput(schema, text).then((input) => this.#runner.inTurn(() => call(input)));
     const onStuck = (): void => void this.#setAside(run);
-    // Without a key, only the queue's limit depends on the handler's end. Waiting for ever would stop the whole queue.
-    const holdMs = key !== null ? Infinity : limits.concurrency === undefined ? 0 : this.#ttlMs;
+    // Without a key, only the queue's limit depends on the handler's end. A long wait would stop the whole queue.
+    const holdMs = key !== null ? maxStuckMs : limits.concurrency === undefined ? 0 : this.#ttlMs;
     return this.#runner.run({ what: `the job ${id}`, holdMs, onStuck }, start, run);
   }
 

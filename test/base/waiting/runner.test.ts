@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { Runner } from '../../../src/base/waiting/runner.js';
+import { checkMaxStuck, Runner } from '../../../src/base/waiting/runner.js';
 import { FinalError, RetryLaterError, verdictOf } from '../../../src/base/waiting/verdict.js';
 
 const rules = { backoffMs: 10, maxBackoffMs: 10 };
@@ -14,6 +14,10 @@ it('starts handlers in order, for 10 ms of each turn of the event loop', async (
     [1, 2, 3, 4, 5].map((id) => runner.run({ what: 'it', holdMs: 0 }, () => (events.push(id), (now += 5)))),
   );
   expect(events).toEqual([1, 2, 'turn', 3, 4, 'turn', 5]);
+});
+
+it('holds a key for ten timeouts by default, and at least ten minutes', () => {
+  expect([1, 70_000, Infinity].map((ms) => checkMaxStuck(undefined, ms))).toEqual([600_000, 700_000, Infinity]);
 });
 
 it('repeats the last fixed pause, and gives up at maxAttempts', () => {

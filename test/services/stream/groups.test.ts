@@ -104,10 +104,8 @@ describe('failures', () => {
 
   it('gives up at once for a FinalError, and fails an attempt that takes too long', async () => {
     const { world, group, consume, caughtUp } = await filled(2, 2);
-    consume((n) => (n === 0 ? Promise.reject(new FinalError('no')) : world.sleep(3000)), {
-      timeoutMs: 50,
-      maxAttempts: 2,
-    });
+    consume((n) => (n === 0 ? Promise.reject(new FinalError('no')) : never()), { timeoutMs: 50, maxAttempts: 2 });
+    await world.end(world.sleep(2 * 600_000), 2000); // each attempt keeps its key for the default maxStuckMs
     await caughtUp();
     const letters = await world.end(group.deadLetters());
     expect(letters).toMatchObject([

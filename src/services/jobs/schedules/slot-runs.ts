@@ -2,7 +2,7 @@ import { ClosedError, isQuorateError, QuorateError } from '../../../base/core/er
 import { checkNumber, pickOptions } from '../../../base/core/options.js';
 import type { Report } from '../../../base/core/report.js';
 import { retryForever, withAnySignal } from '../../../base/waiting/index.js';
-import { Attempt, drain, Runner } from '../../../base/waiting/runner.js';
+import { Attempt, checkMaxStuck, drain, Runner } from '../../../base/waiting/runner.js';
 import { addWork } from '../../../base/waiting/work.js';
 import { reporterOf } from '../../coordination/background.js';
 import type { Grant } from '../../coordination/recipes/grant.js';
@@ -44,12 +44,18 @@ export interface SlotRunOptions extends OwnerOptions {
    * @defaultValue 3600000
    */
   readonly timeoutMs?: number;
+  /**
+   * How long a handler that ignores its aborted signal holds up the next run, in milliseconds. May be `Infinity`.
+   *
+   * @defaultValue ten times `timeoutMs`, and at least 600000
+   */
+  readonly maxStuckMs?: number;
   /** How long `close` lets runs finish, in milliseconds. @defaultValue 8000 */
   readonly drainMs?: number;
 }
 
 const LOCK_KEYS = 'ttlMs owner unsafe onError log';
-export const RUN_KEYS = `${LOCK_KEYS} timeoutMs drainMs`;
+export const RUN_KEYS = `${LOCK_KEYS} timeoutMs maxStuckMs drainMs`;
 
 /** A slot that kills its process must not do so for ever. */
 const MAX_ATTEMPTS = 5;
@@ -84,6 +90,7 @@ export class SlotRuns {
   readonly #handler: SlotHandler;
   readonly #lockOptions: OwnerOptions;
   readonly #runner: Runner;
+  readonly #maxStuckMs: number;
   readonly #drainMs: number;
   readonly #reportStore: Report;
   readonly #reportRun: Report<[{ readonly slot: number }]>;
@@ -103,6 +110,7 @@ export class SlotRuns {
     this.#handler = handler;
     this.#lockOptions = pickOptions(options, LOCK_KEYS);
     checkNumber('timeoutMs', timeoutMs, { min: 1, max: Infinity, integer: false });
+    this.#maxStuckMs = checkMaxStuck(options.maxStuckMs, timeoutMs);
     this.#drainMs = checkNumber('drainMs', drainMs, { min: 0, max: Infinity, integer: false });
     this.#reportStore = reporterOf(store, options, `the schedule ${name} needs attention`);
     this.#reportRun = reporterOf(store, options, `a run of the schedule ${name} failed`, ({ slot }) => ({
@@ -170,7 +178,8 @@ export class SlotRuns {
   /** Says whether the run is over; `false` if `close` has cut it short. @throws SessionLostError */
   async #run({ definition }: ScheduleRecord, slot: number, attempt: number, grant: Grant): Promise<boolean> {
     const { input, overlap } = definition;
-    const terms = { what: `the handler of the schedule ${this.#name}`, holdMs: overlap === 'allow' ? 0 : Infinity };
+    const holdMs = overlap === 'allow' ? 0 : this.#maxStuckMs;
+    const terms = { what: `the handler of the schedule ${this.#name}`, holdMs };
     const run = new Attempt();
     const given = {
       slot,

@@ -123,7 +123,7 @@ export class Projection<Written = unknown, Event = Written> {
   ): Promise<Projector> {
     const group = this.#groupOf(version);
     const keys =
-      'concurrency backoffMs maxBackoffMs timeoutMs ttlMs drainMs id database table maxLagMs signal onError log';
+      'concurrency backoffMs maxBackoffMs timeoutMs maxStuckMs ttlMs drainMs id database table maxLagMs signal onError log';
     const { maxLagMs = 5000, signal, ...rest } = checkOptionKeys('run', checkOptions('options', options), keys);
     checkNumber('maxLagMs', maxLagMs, { min: 500, max: Infinity, integer: false });
     checkHandler('handler', handler);

@@ -89,7 +89,7 @@ export class Handling {
     const record = schema === undefined ? plain : await unlessAborted(parseRecord(schema, plain), hold.holdUntil);
     const what = `the handler of the group ${group} for the record ${record.id}`;
     // A rollback undoes the work of a stuck handler, and its open transaction would hold up the whole partition.
-    const holdMs = delivery.query === undefined ? Infinity : 0;
+    const holdMs = delivery.query === undefined ? rules.maxStuckMs : 0;
     await trace(handlings, { stream, group, record, attempt: delivery.attempt }, () =>
       runner.run({ what, holdMs, signal: delivery.signal, ...hold }, (attempt) =>
         handler(record, rules.timeoutMs === Infinity ? delivery : { ...delivery, signal: attempt.signal }),

@@ -2,6 +2,7 @@ import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import type { LogOptions } from '../../../base/core/report.js';
 import type { BackOff } from '../../../base/waiting/index.js';
+import { checkMaxStuck } from '../../../base/waiting/runner.js';
 import type { Database } from '../../../io/sql/database.js';
 import type { Query } from '../../../io/sql/query.js';
 import { checkTtl } from '../../coordination/session.js';
@@ -80,6 +81,13 @@ export interface ConsumeOptions extends LogOptions {
    */
   readonly timeoutMs?: number;
   /**
+   * How long a handler that ignores its aborted signal keeps its key, in milliseconds. Then the next attempt may run
+   * beside it. May be `Infinity`. A handler in a transaction is rolled back instead.
+   *
+   * @defaultValue ten times `timeoutMs`, and at least 600000
+   */
+  readonly maxStuckMs?: number;
+  /**
    * What to do when retention has removed unread records. `stop`: the partition waits for `seek`. `skip`: it continues
    * after the gap. Both report the loss.
    *
@@ -139,7 +147,7 @@ export interface ConsumerRules extends BackOff, Required<Omit<ConsumeOptions, 'o
 /** @throws InvalidOptionError */
 export function rulesOf(options: Partial<ConsumeInOptions>, newId: string, defaultAttempts = 10): ConsumerRules {
   const keys =
-    'from concurrency maxAttempts backoffMs maxBackoffMs timeoutMs whenTrimmed ttlMs drainMs id database table onError log';
+    'from concurrency maxAttempts backoffMs maxBackoffMs timeoutMs maxStuckMs whenTrimmed ttlMs drainMs id database table onError log';
   checkOptionKeys('consume', checkOptions('options', options), keys);
   const {
     from = 'start',
@@ -161,6 +169,7 @@ export function rulesOf(options: Partial<ConsumeInOptions>, newId: string, defau
     backoffMs: checkNumber('backoffMs', backoffMs, { min: 1, integer: false }),
     maxBackoffMs: checkNumber('maxBackoffMs', maxBackoffMs, { min: 1, integer: false }),
     timeoutMs: checkNumber('timeoutMs', timeoutMs, { min: 1, max: Infinity, integer: false }),
+    maxStuckMs: checkMaxStuck(options.maxStuckMs, timeoutMs),
     whenTrimmed,
     ttlMs: checkTtl(options),
     drainMs: checkNumber('drainMs', drainMs, { min: 0, max: Infinity, integer: false }),

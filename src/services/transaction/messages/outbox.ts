@@ -53,6 +53,13 @@ export type SendMessage<Body = unknown> = (
 export type OutboxRelayOptions = RelayOptions &
   FailureOptions & {
     /**
+     * How long a send that ignores its aborted signal keeps its key, in milliseconds. Then the message is sent again,
+     * and later ones may overtake the stuck send. May be `Infinity`.
+     *
+     * @defaultValue ten times `timeoutMs`, and at least 600000
+     */
+    readonly maxStuckMs?: number;
+    /**
      * A name for the destination of the messages: 1 to 80 ASCII characters. Relays with the same name share the
      * messages, even if their send functions differ. A relay that finds another relay with a different name takes no
      * messages, and reports `relay-conflict`.
@@ -124,7 +131,7 @@ export class Outbox {
    */
   relay<Body = unknown>(send: SendMessage<Body>, options: OutboxRelayOptions = {}): Relay {
     checkHandler('send', send, 'a function that sends a message');
-    checkOptionKeys('relay', checkOptions('options', options), `${RELAY_KEYS} ${FAILURE_KEYS} target`);
+    checkOptionKeys('relay', checkOptions('options', options), `${RELAY_KEYS} ${FAILURE_KEYS} maxStuckMs target`);
     const target = targetOf(send, options.target);
     const local = { table: this.#table.name, send, target };
     const running = checkLocalRelays(this.database, local, options);

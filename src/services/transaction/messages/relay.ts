@@ -4,7 +4,7 @@ import { checkNumber, checkOptions } from '../../../base/core/options.js';
 import { reporter, warn, type Report, type ReportOptions } from '../../../base/core/report.js';
 import { backOffMs, holdProcess, pauseInBackground, waitAtMost, WakeablePause } from '../../../base/waiting/index.js';
 import { Batch } from '../../../base/waiting/batch.js';
-import { Attempt, Runner } from '../../../base/waiting/runner.js';
+import { Attempt, checkMaxStuck, Runner } from '../../../base/waiting/runner.js';
 import { addWork, drainBackground } from '../../../base/waiting/work.js';
 import { Lanes, type Group } from './lanes.js';
 import type { MessageTable, StoredMessage } from './message-table.js';
@@ -76,6 +76,7 @@ export class Relay implements AsyncDisposable {
   readonly #clock: Clock;
   readonly #leases: RangeLeases;
   readonly #timeoutMs: number;
+  readonly #holdMs: number;
   readonly #ttlMs: number;
   readonly #pollMs: number;
   readonly #report: Report;
@@ -97,7 +98,7 @@ export class Relay implements AsyncDisposable {
   readonly #end: Promise<void>;
 
   /** @throws InvalidOptionError */
-  constructor(table: MessageTable, work: RelayWork, options: RelayOptions) {
+  constructor(table: MessageTable, work: RelayWork, options: RelayOptions & { readonly maxStuckMs?: number }) {
     const { concurrency = 16, timeoutMs = 30_000, pollMs = 1000, ttlMs = 10_000 } = checkOptions('options', options);
     const { clock } = table.database;
     this.#table = table;
@@ -105,6 +106,7 @@ export class Relay implements AsyncDisposable {
     this.#clock = clock;
     this.#lanes = new Lanes(checkNumber('concurrency', concurrency, { min: 1, max: 1000 }));
     this.#timeoutMs = checkNumber('timeoutMs', timeoutMs, { min: 1, integer: false });
+    this.#holdMs = work.keepsOrder === true ? checkMaxStuck(options.maxStuckMs, timeoutMs) : 0;
     this.#ttlMs = checkNumber('ttlMs', ttlMs, { min: 10, max: 1e9 });
     this.#pollMs = Math.min(checkNumber('pollMs', pollMs, { min: 1, max: 1e9 }), ttlMs / 3);
     this.#pause = new WakeablePause(clock);
@@ -264,12 +266,12 @@ export class Relay implements AsyncDisposable {
     }
   }
 
-  /** A stuck send fails at once, so that operators see it. Its key is not read again until the send returns. */
+  /** A stuck send fails at once, so that operators see it. Its key is not read again until the send returns or is abandoned. */
   #call(message: StoredMessage, key: string, attempt: Attempt): Promise<unknown> {
     return new Promise((resolve, reject) => {
       const terms = {
         what: `the send function for the message ${message.id}`,
-        holdMs: this.#work.keepsOrder === true ? Infinity : 0,
+        holdMs: this.#holdMs,
         holdUntil: this.#closing.signal,
         onStuck: () => {
           this.#stuck.add(key);

@@ -276,7 +276,7 @@ class Subscription {
     const { signal } = this.#abandoning;
     const terms = {
       what: `the handler of the message ${message.id}`,
-      holdMs: Infinity,
+      holdMs: Infinity, // only the end of the subscription aborts a handler, and `drainMs` limits that wait
       signal,
       holdUntil: this.#drained.signal,
     };

@@ -160,8 +160,8 @@ it('hands a run back after drainMs, which costs it no attempt', async () => {
 });
 
 it('aborts a run after timeoutMs, reports it, and goes on', async () => {
-  const { owners, replica, runs, slots, codes } = world({ everyMs: 2000 }, 1500);
-  await replica({ timeoutMs: 100 });
+  const { owners, replica, runs, slots, codes } = world({ everyMs: 2000 }, 60_000);
+  await replica({ timeoutMs: 100, maxStuckMs: 0 });
   await owners.run(4050);
   expect([slots(), codes(), runs[0]!.signal.aborted]).toEqual([[2000, 4000], ['timeout'], true]);
 });
