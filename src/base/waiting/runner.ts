@@ -26,6 +26,29 @@ export function checkMaxStuck(given: number | undefined, timeoutMs: number): num
   return checkNumber('maxStuckMs', given ?? Math.max(10 * timeoutMs, 600_000), range);
 }
 
+const ATTEMPT = /* @__PURE__ */ Symbol('attempt');
+
+/**
+ * The property `signal` of a handler's argument. It is an own property, so that `{ ...job }` has it. All arguments share
+ * the getter, since V8 is slow to make and collect objects that each have their own.
+ */
+const SIGNAL = {
+  enumerable: true,
+  configurable: true,
+  get(this: { readonly [ATTEMPT]: Attempt }): AbortSignal {
+    return this[ATTEMPT].signal;
+  },
+};
+
+/** Omits `signal`, so that logging the argument does not count as reading the signal. */
+const TO_JSON = {
+  writable: true,
+  configurable: true,
+  value(this: Readonly<Record<string, unknown>>): object {
+    return Object.fromEntries(Object.keys(this).flatMap((key) => (key === 'signal' ? [] : [[key, this[key]]])));
+  },
+};
+
 /** One call of a user's handler, and the means to stop it. */
 export class Attempt {
   /** Why the handler must stop; `undefined` until then. */
@@ -47,7 +70,14 @@ export class Attempt {
     return this.#stop.signal;
   }
 
-  /** Whether the handler has its signal. If not, it cannot have returned early because of an abort. */
+  /** Completes a handler's argument with a `signal` that is made on first use. */
+  addSignalTo<Fields extends object>(fields: Fields): Fields & { readonly signal: AbortSignal } {
+    Object.defineProperty(fields, ATTEMPT, { value: this });
+    Object.defineProperty(fields, 'toJSON', TO_JSON);
+    return Object.defineProperty(fields, 'signal', SIGNAL) as Fields & { readonly signal: AbortSignal };
+  }
+
+  /** Compatibility: a handler that never read its signal may succeed after an abort, since it cannot have returned early. */
   get hasSignal(): boolean {
     return this.#stop !== undefined;
   }

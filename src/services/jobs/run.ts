@@ -26,7 +26,7 @@ export interface Job<Input = unknown> {
   /**
    * A signal that aborts when the handler must stop. The `code` of its reason is `timeout`, `cancelled`, `lease-lost`
    * (another worker may have the job, or it was removed) or `closed` (the worker stops). A handler that has read this
-   * property cannot succeed after the abort, since it may have returned early.
+   * property cannot succeed after the abort, since it may have returned early. `JSON.stringify(job)` omits it.
    */
   readonly signal: AbortSignal;
   /** The value saved by the last {@link Job.checkpoint}, in this or an earlier attempt. */
@@ -62,20 +62,6 @@ type Write = (run: Run) => Promise<boolean>;
 
 const MAX_PROGRESS_BYTES = 4096;
 const MAX_CHILDREN_MIB = 128;
-
-const RUN = Symbol('run');
-
-/**
- * The property `signal` of each job. It is an own property, so that `{ ...job }` has it. All jobs share the getter,
- * since V8 is slow to make and collect objects that each have their own.
- */
-const SIGNAL = {
-  enumerable: true,
-  configurable: true,
-  get(this: { readonly [RUN]: Run }): AbortSignal {
-    return this[RUN].signal;
-  },
-};
 
 /** One attempt at a job, from the claim until the engine has its end. */
 export class Run extends Attempt {
@@ -156,8 +142,7 @@ export class Run extends Attempt {
       },
       children: () => this.#children(link),
     };
-    Object.defineProperty(job, RUN, { value: this });
-    return Object.defineProperty(job, 'signal', SIGNAL) as typeof job & Pick<Job, 'signal'>;
+    return this.addSignalTo(job);
   }
 
   async #children(link: Link): Promise<PromiseSettledResult<unknown>[]> {

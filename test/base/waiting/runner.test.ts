@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { checkMaxStuck, Runner } from '../../../src/base/waiting/runner.js';
+import { Attempt, checkMaxStuck, Runner } from '../../../src/base/waiting/runner.js';
 import { FinalError, RetryLaterError, verdictOf } from '../../../src/base/waiting/verdict.js';
 
 const rules = { backoffMs: 10, maxBackoffMs: 10 };
@@ -18,6 +18,11 @@ it('starts handlers in order, for 10 ms of each turn of the event loop', async (
 
 it('holds a key for ten timeouts by default, and at least ten minutes', () => {
   expect([1, 70_000, Infinity].map((ms) => checkMaxStuck(undefined, ms))).toEqual([600_000, 700_000, Infinity]);
+});
+
+it('does not count logging an argument as reading its signal', () => {
+  const attempt = new Attempt();
+  expect([JSON.stringify(attempt.addSignalTo({ id: 7 })), attempt.hasSignal]).toEqual(['{"id":7}', false]);
 });
 
 it('repeats the last fixed pause, and gives up at maxAttempts', () => {

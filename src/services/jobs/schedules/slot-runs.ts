@@ -181,15 +181,7 @@ export class SlotRuns {
     const holdMs = overlap === 'allow' ? 0 : this.#maxStuckMs;
     const terms = { what: `the handler of the schedule ${this.#name}`, holdMs };
     const run = new Attempt();
-    const given = {
-      slot,
-      input,
-      attempt,
-      token: grant.token,
-      get signal() {
-        return run.signal;
-      },
-    };
+    const given = run.addSignalTo({ slot, input, attempt, token: grant.token });
     grant.requireHeld();
     if (this.#draining.signal.aborted) return false;
     try {
