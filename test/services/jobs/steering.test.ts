@@ -119,6 +119,24 @@ describe('cancel and remove', () => {
     },
   );
 
+  it('remove waits only a second for its own caller', async () => {
+    const { queue, clock, add, inputs } = open();
+    await add('ab', 'k');
+    queue.work(({ id }) => id === 'a' && queue.remove(id));
+    await clock.run(1100);
+    expect([await queue.get('a'), await inputs('done')]).toEqual([null, ['b']]);
+  });
+
+  it('remove frees the id for the next add, though the handler still runs', async () => {
+    const { queue, clock, add, inputs } = open();
+    await add('a', 'k');
+    queue.work(() => pauseInBackground(clock, 5000));
+    await clock.run(100);
+    void queue.remove('a').then(() => Promise.all([add('a', 'k'), add('b', 'k'), add('c', 'other')]));
+    await clock.run(25_000);
+    expect((await inputs('done')).reverse()).toEqual(['c', 'a', 'b']);
+  });
+
   it('remove frees the key of a silent worker after 15 s, and warns', async () => {
     const { queue, clock, add, start, inputs, log } = open();
     await add('a', 'k');
