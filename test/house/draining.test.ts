@@ -33,7 +33,7 @@ function openParts() {
   const order = saga('order', (step) => step('pay', ({ signal }) => handle(signal), { pivot: true }));
   const sagas = openCoordinator({ ...options, store: new MemoryTransactionStore({ clock }), transactions: [order] });
   const worker = jobs.queue('mails').work(({ signal }) => handle(signal));
-  streams.stream('sales', { partitions: 1 }).consume('mail', (_, { signal }) => handle(signal));
+  const consumer = streams.stream('sales', { partitions: 1 }).consume('mail', (_, { signal }) => handle(signal));
   const begin = {
     job: () => jobs.queue('mails').add(1),
     record: () => streams.stream('sales', { partitions: 1 }).append({ data: 1 }),
@@ -56,7 +56,7 @@ function openParts() {
       streams.stream('other').append({ data: 1 }),
       sagas.send('none', 'paid').catch((error: unknown) => expect(error).not.toBeInstanceOf(ClosedError)),
     ]);
-  return { clock, parts, worker, handle, begin, endsWithin, closeAll, useAll };
+  return { clock, parts, worker, consumer, handle, begin, endsWithin, closeAll, useAll };
 }
 
 describe.each(['job', 'record', 'step', 'slot'] as const)('a running %s can use all parts', (kind) => {
@@ -157,7 +157,7 @@ it('an app lets the work on its shards finish', async () => {
 it.each(['job', 'record'] as const)(
   'a later stop function gets a %s handled, once the engine has closed',
   async (kind) => {
-    const { clock, parts, handle, begin, endsWithin } = openParts();
+    const { clock, parts, worker, consumer, handle, begin, endsWithin } = openParts();
     handle.mockImplementationOnce(() => pause(clock, 5000));
     await endsWithin(2000, begin[kind]());
     setStopping(() => true);
@@ -169,6 +169,7 @@ it.each(['job', 'record'] as const)(
     resumeWork();
     await clock.run(2000);
     expect(handle).toHaveBeenCalledTimes(2);
+    expect([worker.status().state, consumer.status().state]).toEqual(['working', 'consuming']);
   },
 );
 

@@ -42,7 +42,7 @@ const ANY_TIME = { min: 0, max: Infinity, integer: false };
 const parts: Part[] = [];
 let isStopping = false;
 let stopped = Promise.resolve();
-/** Whether a handler stayed after the first signal. That of Nest removes itself when it is done, and raises the signal again. */
+/** Compatibility: whether a handler stayed after the first signal. That of Nest removes itself when it is done, and raises the signal again. */
 let mayBeRaisedAgain = false;
 
 /**
@@ -50,8 +50,7 @@ let mayBeRaisedAgain = false;
  * one at a time, in reverse order. Then the process exits, even as PID 1 in a container. A second signal ends it at
  * once.
  *
- * If `stop` closes a store, a member, jobs, streams or a coordinator while handlers of another part run, all work of the
- * process drains first.
+ * With an app, call `stopOnSignals(() => app.close())`: the app drains all its work before it closes its engine.
  *
  * If the program has its own handler for the signal, that handler runs once and may end the process. If it does so by
  * raising the signal again, as Nest does, the parts finish stopping first. A process that still runs 30 s (`exitAfterMs`)
@@ -135,12 +134,12 @@ async function stopPart({ stop, report }: Part): Promise<true> {
   return true;
 }
 
-/** Calls reject when their part stops. Uncaught, such an error would end the process before the other parts have stopped. */
+/** Compatibility: calls reject when their part stops. Uncaught, such an error would end the process before the other parts have stopped. */
 function ignoreClosed(error: unknown): void {
   if (!isQuorateError(error, 'closed') && process.listenerCount('uncaughtException') === 1) throw error;
 }
 
-/** The package `signal-exit`, which many others load, listens too. It acts only when it is the only listener. */
+/** Compatibility: the package `signal-exit`, which many others load, listens too. It acts only when it is the only listener. */
 function passiveHandlers(): number {
   type Counted = Readonly<Record<PropertyKey, { readonly count?: number } | undefined>>;
   const version3 = (process as unknown as Counted)['__signal_exit_emitter__'];

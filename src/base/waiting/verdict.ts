@@ -99,7 +99,7 @@ interface Wishes {
   readonly isFinal: boolean;
   readonly retryAfterMs?: number | undefined;
   readonly laterMs?: number | undefined;
-  /** Whether the handler called a part that a signal had closed. That is no fault of its work. */
+  /** Compatibility: whether the handler called a part that a signal had closed. That is no fault of its work. */
   readonly isCutOff?: boolean;
 }
 

@@ -24,7 +24,7 @@ export interface Work {
   isBusy?(): boolean;
   /** Lets running code finish. Background work must go on until `handlersEnded` resolves. */
   drain(handlersEnded?: Promise<unknown>): Promise<unknown>;
-  /** Begins again after `drain`, unless the part or its engine was closed. */
+  /** Ends the pause that `drain` began, unless the part or its engine was closed. */
   resume?(): void;
 }
 
@@ -95,7 +95,10 @@ export function isProcessStopping(): boolean {
 }
 
 /**
- * Calls `close`, as a rule at once. But if a stop function calls this while other work is busy, the work of the whole
+ * Compatibility: serves programs that register each engine with `stopOnSignals`, where an app would order its parts.
+ * Add no further kind of work to it.
+ *
+ * Calls `close`, usually at once. But if a stop function calls this while other work is busy, the work of the whole
  * process drains first. An idle process is left alone, since a later stop function may need its workers.
  *
  * @param owner - whose work `close` ends by itself

@@ -1,7 +1,7 @@
 import { ClosedError, isQuorateError, QuorateError } from '../../base/core/errors.js';
 import { Histogram, type HistogramStatus } from '../../base/core/histogram.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import { onErrorIn, reporter, type LogOptions, type Report } from '../../base/core/report.js';
+import { onErrorIn, reporter, type LogOptions, type Report, type ReportOptions } from '../../base/core/report.js';
 import {
   expectWork,
   holdProcess,
@@ -95,8 +95,7 @@ export class Worker implements AsyncDisposable {
   readonly #drainMs: number;
   readonly #reportEngine: Report;
   readonly #reportJob: Report<[FailedJob]>;
-  readonly #leases: Leases;
-  readonly #sweeper: Sweeper;
+  readonly #reporting: ReportOptions;
   readonly #runner: Runner;
   #pause: WakeablePause;
   /** The runs that count toward `concurrency` no more, since their handlers ignore an abort. */
@@ -107,18 +106,19 @@ export class Worker implements AsyncDisposable {
   readonly #lastOfKey = new Map<string | null, Run>();
   /** Each run until its end is written. */
   readonly #runs = new Map<Run, Promise<void>>();
-  readonly #draining = new AbortController();
-  readonly #ended = new AbortController();
   readonly #counts = { running: 0, done: 0, retried: 0, dead: 0, lost: 0 };
   readonly #waitSeconds = new Histogram(LIMITS_SECONDS);
   readonly #runSeconds = new Histogram(LIMITS_SECONDS);
-  readonly #claiming: Promise<void>;
   readonly #release: (() => void)[];
   /** Whether the last claim left jobs behind. */
   #hasMore = true;
-  /** Takes over if work resumes after a drain; `null` once `close` was called. */
-  #successor: Worker | null | undefined;
-  #closing: Promise<void> | undefined;
+  // `#start` renews these when the worker resumes.
+  #leases!: Leases;
+  #sweeper!: Sweeper;
+  #draining!: AbortController;
+  #ended!: AbortController;
+  #working!: Promise<void>;
+  #isClosed = false;
 
   /** @internal */
   constructor(link: Link, rules: QueueRules, handler: (job: Job) => unknown, options: WorkerOptions) {
@@ -129,6 +129,7 @@ export class Worker implements AsyncDisposable {
     const reporting = { clock, ...((onErrorIn(options) ?? options.log) === undefined ? link.reporting : options) };
     this.#link = link;
     this.#rules = rules;
+    this.#reporting = reporting;
     this.#handler = handler;
     this.#concurrency = checkNumber('concurrency', concurrency, { min: 1, max: 10_000 });
     this.#ttlMs = checkNumber('ttlMs', ttlMs, { min: 100, max: 86_400_000 });
@@ -145,34 +146,24 @@ export class Worker implements AsyncDisposable {
     this.#pause = new WakeablePause(clock);
     this.#release = [
       link.own(this),
-      holdProcess(clock),
-      engine.watch(queue, 'ready', () => this.#pause.wake()),
       addWork({
         kind: 'handlers',
         owner: engine,
         measured: { part: this, labels: [queue] },
         isBusy: () => this.#counts.running > 0,
-        drain: () => this.#drain(),
+        drain: () => this.#suspend(),
         resume: () => {
-          if (this.#successor === undefined && !link.isClosing)
-            this.#successor = new Worker(link, rules, handler, options);
+          if (this.#ended.signal.aborted && !this.#isClosed && !link.isClosing) this.#start();
         },
       }),
     ];
-    this.#leases = new Leases({ link, queue, ttlMs, report: this.#reportEngine, signal: this.#ended.signal });
-    if (engine.watchControl !== undefined)
-      this.#release.push(engine.watchControl(queue, 'cancelled', () => this.#leases.check()));
-    this.#sweeper = new Sweeper(link, rules, reporting, this.#draining.signal);
-    new ScheduleDispatcher(link, rules, reporting, this.#draining.signal).start();
-    this.#claiming = this.#claimAll().catch((error: unknown) => {
-      if (!this.#draining.signal.aborted) this.#reportEngine(error); // the engine was closed
-      void this.#drain();
-    });
+    this.#start();
   }
 
   /** Returns the worker's current activity and counters. */
   status(): WorkerStatus {
-    const state = this.#ended.signal.aborted ? 'closed' : this.#draining.signal.aborted ? 'draining' : 'working';
+    const hasClosed = this.#isClosed && this.#ended.signal.aborted;
+    const state = hasClosed ? 'closed' : this.#draining.signal.aborted ? 'draining' : 'working';
     return { state, ...this.#counts };
   }
 
@@ -185,13 +176,10 @@ export class Worker implements AsyncDisposable {
    * Takes no more jobs, and waits up to `drainMs` for those that run. Jobs that are still running then are aborted and
    * returned to the queue. The aborted attempt does not count toward `maxAttempts`. Closing twice is harmless.
    */
-  close(): Promise<void> {
-    this.#successor ??= null;
-    return this.#successor?.close() ?? this.#drain();
-  }
-
-  #drain(): Promise<void> {
-    return (this.#closing ??= this.#close());
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    await this.#suspend();
+    for (const release of this.#release) release();
   }
 
   /** The same as {@link Worker.close}. */
@@ -199,17 +187,43 @@ export class Worker implements AsyncDisposable {
     return this.close();
   }
 
-  async #close(): Promise<void> {
+  #start(): void {
+    const [link, rules] = [this.#link, this.#rules];
+    const { name: queue } = rules;
+    this.#draining = new AbortController();
+    this.#ended = new AbortController();
+    const { signal } = this.#draining;
+    const releases = [holdProcess(link.clock), link.engine.watch(queue, 'ready', () => this.#pause.wake())];
+    const report = this.#reportEngine;
+    this.#leases = new Leases({ link, queue, ttlMs: this.#ttlMs, report, signal: this.#ended.signal });
+    if (link.engine.watchControl !== undefined)
+      releases.push(link.engine.watchControl(queue, 'cancelled', () => this.#leases.check()));
+    this.#sweeper = new Sweeper(link, rules, this.#reporting, signal);
+    new ScheduleDispatcher(link, rules, this.#reporting, signal).start();
+    this.#working = this.#work(signal).then(() => releases.forEach((release) => release()));
+  }
+
+  /** Takes no more jobs until the next `#start`, and drains those that run. */
+  #suspend(): Promise<void> {
+    this.#draining.abort(new ClosedError('the worker', { outcome: 'unknown' }));
+    return this.#working;
+  }
+
+  /** Runs jobs until the signal aborts, and then drains them. */
+  async #work(draining: AbortSignal): Promise<void> {
     const { clock } = this.#link;
-    const closed = new ClosedError('the worker', { outcome: 'unknown' });
-    this.#draining.abort(closed);
-    const drained = this.#claiming.then(() => Promise.all(this.#runs.values()));
-    await drain(clock, this.#drainMs, drained, () => {
-      for (const run of this.#runs.keys()) run.release(closed);
+    const claiming = this.#claimAll().catch((error: unknown) => {
+      if (draining.aborted) return;
+      this.#reportEngine(error); // the engine was closed
+      void this.close();
     });
-    this.#ended.abort(closed);
+    await pauseInBackground(clock, Infinity, draining);
+    const drained = claiming.then(() => Promise.all(this.#runs.values()));
+    await drain(clock, this.#drainMs, drained, () => {
+      for (const run of this.#runs.keys()) run.release(draining.reason);
+    });
+    this.#ended.abort(draining.reason);
     await drained;
-    for (const release of this.#release) release();
   }
 
   async #claimAll(): Promise<void> {

@@ -71,12 +71,11 @@ export class Consumer implements AsyncDisposable {
   readonly #runs = new Set<PartitionRun>();
   /** By partition; -1 for the group. */
   readonly #problems = new Map<number, string>();
-  readonly #closing = new AbortController();
+  /** Aborts when the consumer pauses or closes. */
+  #draining = new AbortController();
   /** Its membership, and those of replays. */
   readonly #serving = new Set<Promise<unknown>>();
   readonly #release: readonly (() => void)[];
-  /** Takes over if work resumes after a drain; `null` once `close` was called. */
-  #successor: Consumer | null | undefined;
   #isClosed = false;
 
   /** @internal */
@@ -119,26 +118,22 @@ export class Consumer implements AsyncDisposable {
         await onClaim?.(isBehind, signal);
       },
     });
-    const { table } = rules;
-    const applied = table && ((info: StreamInfo): Promise<Offsets> => this.#appliedOrKnown(table, info));
-    const isBusy = (): boolean => this.#handling.counts.running > 0;
     this.#release = [
       link.own(this),
-      holdProcess(clock),
-      addLocal(link, { stream, group, applied }),
       addWork({
         kind: 'handlers',
         owner: link.engine,
         measured: { part: this, labels: [stream, group] },
-        isBusy,
-        drain: () => this.#drain(),
+        isBusy: () => this.#handling.counts.running > 0,
+        drain: () => this.#suspend(),
         resume: () => {
-          if (this.#successor === undefined && !link.isClosing)
-            this.#successor = new Consumer(parts, group, handler, options, { mayGiveUp, onClaim });
+          if (this.#serving.size > 0 || this.#isClosed || link.isClosing) return;
+          this.#draining = new AbortController();
+          this.#track(this.#consume());
         },
       }),
     ];
-    this.#serving.add(this.#consume());
+    this.#track(this.#consume());
   }
 
   /** Returns the consumer's current activity and counters. This makes no request. */
@@ -148,9 +143,10 @@ export class Consumer implements AsyncDisposable {
       const lag = countBetween(link.engine, source.opened.info, partition, offset ?? end, end);
       return { partition, offset, lag, stalledMs: lag === 0 ? 0 : link.clock.now() - progressAt };
     });
+    const hasClosed = this.#isClosed && this.#serving.size === 0;
     return {
       ...{ stream, group, ...this.#handling.counts },
-      state: this.#isClosed ? 'closed' : this.#closing.signal.aborted ? 'draining' : 'consuming',
+      state: hasClosed ? 'closed' : this.#draining.signal.aborted ? 'draining' : 'consuming',
       partitions: partitions.sort((a, b) => a.partition - b.partition),
       problems: [...this.#problems.values()],
     };
@@ -163,10 +159,9 @@ export class Consumer implements AsyncDisposable {
    * @returns the number of dead letters that were replayed
    */
   async replayDead(options?: CallOptions): Promise<number> {
-    const signals = [signalOf('replayDead', options), this.#closing.signal];
+    const signals = [signalOf('replayDead', options), this.#draining.signal];
     const replay = withAnySignal(signals, (signal) => this.#replay(signal));
-    const ended: Promise<unknown> = replay.catch(() => null).then(() => this.#serving.delete(ended)); // the caller gets the error
-    this.#serving.add(ended);
+    this.#track(replay.catch(() => null)); // the caller gets the error
     return replay;
   }
 
@@ -174,15 +169,9 @@ export class Consumer implements AsyncDisposable {
    * Stops reading, waits up to `drainMs` for running handlers, stores the positions, and releases the partitions to
    * other consumers. Closing twice is harmless.
    */
-  close(): Promise<void> {
-    this.#successor ??= null;
-    return this.#successor?.close() ?? this.#drain();
-  }
-
-  async #drain(): Promise<void> {
-    this.#closing.abort(new ClosedError('the consumer'));
-    await Promise.all(this.#serving);
+  async close(): Promise<void> {
     this.#isClosed = true;
+    await this.#suspend();
     for (const release of this.#release) release();
   }
 
@@ -191,11 +180,25 @@ export class Consumer implements AsyncDisposable {
     return this.close();
   }
 
+  /** Drains the handlers and leaves the group, until work resumes. */
+  #suspend(): Promise<unknown> {
+    this.#draining.abort(new ClosedError('the consumer'));
+    return Promise.all(this.#serving);
+  }
+
+  #track(membership: Promise<unknown>): void {
+    const ended: Promise<unknown> = membership.then(() => this.#serving.delete(ended));
+    this.#serving.add(ended);
+  }
+
   /** Joins, and joins again after the stream was deleted. */
   async #consume(): Promise<void> {
     const { log } = this.#parts.appender;
-    const { link, group, rules } = this.#handling.parts;
-    const { signal } = this.#closing;
+    const { link, stream, group, rules } = this.#handling.parts;
+    const { signal } = this.#draining;
+    const { table } = rules;
+    const applied = table && ((info: StreamInfo): Promise<Offsets> => this.#appliedOrKnown(table, info));
+    const releases = [holdProcess(link.clock), addLocal(link, { stream, group, applied })];
     const serve = async (): Promise<void> => {
       const opened = await link.attempt(signal, (signal) => log.open(signal));
       const ends = (signal: AbortSignal): Promise<Offsets> => startsAtEnd(log, opened.info, group, signal);
@@ -216,6 +219,7 @@ export class Consumer implements AsyncDisposable {
     await retryForever({ ...BACK_OFF, clock: link.clock, random: link.random, signal }, serve, failed).catch(
       (error: unknown) => signal.aborted || (failed(error), void this.close()), // the engine was closed
     );
+    for (const release of releases) release();
   }
 
   /** An idle partition writes nothing, so only a look finds that its database was restored. @throws the reason of the signal */
