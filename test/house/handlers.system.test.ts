@@ -1,5 +1,5 @@
 import Sqlite from 'libsql';
-import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { pauseInBackground } from '../../src/base/waiting/index.js';
 import { memoryStore, Tasks } from '../../src/entries/coordination.js';
 import { FinalError, openSchedule } from '../../src/entries/jobs.js';
@@ -35,6 +35,7 @@ beforeEach(() => {
   reports = [];
 });
 const onError = (error: unknown): void => void reports.push(String(error));
+const log = (_level: string, message: string): void => void reports.push(message);
 const sleep = (ms: number, signal?: AbortSignal) => pauseInBackground(clock, ms, signal);
 const pass = (ms: number) => drive(clock, sleep(ms), 100);
 const openDatabase = () => intercept(sqliteDatabase(new Sqlite(':memory:')), (_, run) => run(), clock);
@@ -43,10 +44,10 @@ const parts: Record<string, Part> = {
   jobs: {
     has: ['timeout', 'order', 'keys', 'retries', 'final', 'drain'],
     async open(handle) {
-      const jobs = memoryJobs({ clock, onError });
+      const jobs = memoryJobs({ clock, log });
       const queue = jobs.queue('q', { timeoutMs, maxStuckMs, backoffMs: 10 });
       await queue.addMany(IDS.map((id) => ({ id, input: 1, key: id[0]! })));
-      queue.work(({ id, signal }) => handle(id, signal), { drainMs, ttlMs: 1000 });
+      queue.work(({ id, signal }) => handle(id, signal), { drainMs, ttlMs: 1000, onError });
       return jobs;
     },
   },
@@ -56,13 +57,13 @@ const parts: Record<string, Part> = {
       let runs = 0;
       const run = ({ signal }: { signal: AbortSignal }) => handle(`a${++runs}`, signal);
       const options = { timeoutMs, maxStuckMs, drainMs, onError };
-      return openSchedule(memoryStore({ clock }), 's', { everyMs: 1000 }, run, options);
+      return openSchedule(memoryStore({ clock, log }), 's', { everyMs: 1000 }, run, options);
     },
   },
   consumers: {
     has: ['timeout', 'order', 'keys', 'retries', 'final', 'drain'],
     async open(handle) {
-      const streams = memoryStreams({ clock, onError });
+      const streams = memoryStreams({ clock, log, onError });
       const stream = streams.stream('s', { partitions: 1 });
       await stream.append(IDS.map((id) => ({ id, data: 1, key: id[0]! })));
       stream.consume('g', ({ id }, { signal }) => handle(id, signal), {
@@ -78,7 +79,7 @@ const parts: Record<string, Part> = {
   tasks: {
     has: ['timeout', 'retries', 'drain'],
     async open(handle) {
-      const tasks = new Tasks(memoryStore({ clock }), 't', { retryMs: 10, onError });
+      const tasks = new Tasks(memoryStore({ clock, log }), 't', { retryMs: 10, onError });
       for (const id of IDS) await tasks.add(id, 1);
       const stop = new AbortController();
       const working = tasks.work(({ id, signal }) => handle(id, signal), { timeoutMs, signal: stop.signal });
@@ -123,7 +124,7 @@ const parts: Record<string, Part> = {
       const inbox = new Inbox(openDatabase());
       await inbox.createTable();
       const broker = new MockAmqp();
-      const options = { queue: 'q', inbox, backoffMs: 10, drainMs, clock, onError };
+      const options = { queue: 'q', inbox, backoffMs: 10, drainMs, clock, log, onError };
       const consumer = consumeRabbitMq(
         async () => broker,
         options,
@@ -253,18 +254,15 @@ describe('a handler that leaves its work undone', () => {
   });
 
   it.each([
-    ['jobs', new FinalError('no'), 'returned an error'],
-    ['schedules', () => {}, 'returned a function'],
-    ['consumers', new Response('', { status: 503 }), 'status 503'],
-    ['tasks', new Response('', { status: 429 }), 'status 429'],
-    ['outboxes', false, 'returned false'],
-    ['outboxes', new Error('no'), 'returned an error'],
-    ['notifications', () => {}, 'returned a function'],
-  ])('gets a warning if its result suggests that: %s', async (name, result, text) => {
-    using warning = vi.spyOn(process, 'emitWarning').mockReturnValue();
-    const { events } = await start(name, async () => result);
+    ['jobs', 'queue q'],
+    ['schedules', 'schedule s'],
+    ['consumers', 'stream s'],
+    ['tasks', 'tasks t'],
+    ['RabbitMQ', 'queue q'],
+  ])("is named in its owner's log if it returns a failed response: %s", async (name, owner) => {
+    const { events } = await start(name, async () => new Response('', { status: 503 }));
     await pass(1000);
-    expect(warning.mock.calls.join()).toContain(text);
+    expect(reports).toContainEqual(expect.stringMatching(`${owner} .*status 503`));
     expect(events).not.toContain('a1');
   });
 });

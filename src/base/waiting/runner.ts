@@ -2,7 +2,7 @@ import { warnIfUndone } from '../core/answers.js';
 import type { Cancel, Clock } from '../core/clock.js';
 import { QuorateError, TimeoutError } from '../core/errors.js';
 import { checkNumber } from '../core/options.js';
-import type { Report } from '../core/report.js';
+import type { Report, WarnOnce } from '../core/report.js';
 import { deferred, waitAtMost } from './limit.js';
 import { pauseInBackground } from './pause.js';
 import { keepLastError, onAbort, withAnySignal, type LastError } from './signals.js';
@@ -114,6 +114,9 @@ export class Attempt {
 
 /** What a {@link Runner} is made with. */
 interface RunnerOptions {
+  /** Names the handler in warnings, such as `the handler of the queue mails`. */
+  readonly name: string;
+  readonly warnOnce: WarnOnce;
   readonly clock: Clock;
   /** The time limit of an attempt; may be `Infinity`. */
   readonly timeoutMs: number;
@@ -171,7 +174,7 @@ export class Runner {
   }
 
   async #run(terms: Terms, call: (attempt: Attempt) => unknown, attempt: Attempt): Promise<unknown> {
-    const { clock, timeoutMs, tooLong } = this.#options;
+    const { clock, timeoutMs, tooLong, name, warnOnce } = this.#options;
     const { what, signal } = terms;
     if (signal?.aborted === true) attempt.abort(signal.reason);
     attempt.throwIfAborted();
@@ -190,7 +193,7 @@ export class Runner {
       });
       if (timeout !== undefined) throw timeout;
       if (attempt.hasSignal) attempt.signal.throwIfAborted();
-      warnIfUndone('a handler', result);
+      warnIfUndone(name, result, warnOnce);
       return result;
     } catch (thrown) {
       throw attempt.reason ?? thrown;

@@ -3,7 +3,7 @@ import { constants } from 'node:os';
 import type { Cancel } from '../core/clock.js';
 import { isQuorateError, TimeoutError } from '../core/errors.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../core/options.js';
-import { reporter, warn, type Report, type ReportOptions } from '../core/report.js';
+import { reporter, warn, type LogOptions, type Report, type ReportOptions } from '../core/report.js';
 import { systemClock } from '../core/system.js';
 import { waitAtMost } from './limit.js';
 import { resumeWork, setStopping } from './work.js';
@@ -26,7 +26,7 @@ export interface StopOnSignalsOptions extends ReportOptions {
   readonly exitAfterMs?: number;
 }
 
-interface Part {
+interface Part extends LogOptions {
   readonly stop: () => unknown;
   readonly timeoutMs: number;
   readonly exitAfterMs: number | undefined;
@@ -66,6 +66,7 @@ export function stopOnSignals(stop: () => unknown, options: StopOnSignalsOptions
     stop: checkFunction('stop', stop),
     timeoutMs: checkNumber('timeoutMs', options.timeoutMs ?? 10_000, ANY_TIME),
     exitAfterMs: exitAfterMs === undefined ? undefined : checkNumber('exitAfterMs', exitAfterMs, ANY_TIME),
+    log: options.log,
     report: reporter(options, 'a part of the program did not stop'),
   };
   // Before other handlers, since those of `once` cannot be counted after they ran.
@@ -84,11 +85,13 @@ function onSignal(signal: NodeJS.Signals): void {
     mayBeRaisedAgain = lasting.length - passiveHandlers() > 1;
     process.on('uncaughtException', ignoreClosed);
     const graceMs = graceOfHandlers();
+    const logging = parts.find(({ log }) => log !== undefined) ?? {};
     const scope = new AsyncLocalStorage<true>();
     setStopping(() => scope.getStore() === true);
     stopped = scope.run(true, stopParts);
     void resumeUntilStopped();
-    if (!isOurs && graceMs !== Infinity) void stopped.then(() => systemClock.after(graceMs, () => exitLate(signal)));
+    if (!isOurs && graceMs !== Infinity)
+      void stopped.then(() => systemClock.after(graceMs, () => exitLate(signal, logging)));
   } else if (isOurs) {
     if (!mayBeRaisedAgain) exit(signal);
     mayBeRaisedAgain = false;
@@ -108,9 +111,9 @@ function graceOfHandlers(): number {
 }
 
 /** The program must not go on serving with its parts closed. */
-function exitLate(signal: NodeJS.Signals): void {
-  const remedy = 'end it in that handler, or set exitAfterMs of stopOnSignals';
-  warn({}, 'timeout', `the program's handler of ${signal} did not end the process in time, so it ends now; ${remedy}`);
+function exitLate(signal: NodeJS.Signals, logging: LogOptions): void {
+  const found = `the program's handler of ${signal} did not end the process in time, so it ends now`;
+  warn(logging, 'timeout', `${found}; end it in that handler, or set exitAfterMs of stopOnSignals`);
   setImmediate(exit, signal);
 }
 

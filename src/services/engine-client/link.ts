@@ -2,7 +2,7 @@ import type { Clock } from '../../base/core/clock.js';
 import { isTemporary, meaningOf, withUnknownOutcome } from '../../base/core/error-meaning.js';
 import { ClosedError, isQuorateError } from '../../base/core/errors.js';
 import { checkFunction, checkNumber, pickOptions } from '../../base/core/options.js';
-import type { ReportOptions } from '../../base/core/report.js';
+import { onErrorIn, warner, type ReportOptions, type WarnOnce } from '../../base/core/report.js';
 import { checkClock, systemLabel, systemRandom } from '../../base/core/system.js';
 import {
   checkSignal,
@@ -66,6 +66,8 @@ export class Link<Engine extends LinkedEngine> {
   readonly clock: Clock;
   readonly random: () => number;
   readonly reporting: ReportOptions;
+  /** @internal */
+  readonly warnOnce: WarnOnce;
   readonly timeoutMs: number;
   readonly pollMs: number;
   /** Replaces the default of `maxAttempts` for queues and consumers. @internal */
@@ -89,6 +91,7 @@ export class Link<Engine extends LinkedEngine> {
     this.clock = checkClock(options.clock);
     this.random = checkFunction('random', random ?? systemRandom);
     this.reporting = pickOptions(options, 'onError log');
+    this.warnOnce = warner(options);
     this.timeoutMs = checkNumber('timeoutMs', timeoutMs, { min: 1, max: Infinity, integer: false });
     this.pollMs = checkNumber('pollMs', pollMs, { min: 1, integer: false });
     this.#backgroundTimeout = new AdaptiveTimeout(this.clock, ATTEMPT_MS, Math.min(timeoutMs, MAX_ATTEMPT_MS));
@@ -99,6 +102,12 @@ export class Link<Engine extends LinkedEngine> {
   /** Aborts when the engine is about to close. */
   get closed(): AbortSignal {
     return this.#closed.signal;
+  }
+
+  /** Where a part with its own `onError` or `log` reports. Its own `log` also takes its failures. @internal */
+  reportingOf(own: ReportOptions): ReportOptions & { readonly clock: Clock } {
+    const inherited = own.log === undefined ? this.reporting : own;
+    return { clock: this.clock, log: inherited.log, onError: onErrorIn(own) ?? inherited.onError };
   }
 
   /** Returns an id that is unique across processes. */

@@ -132,7 +132,7 @@ export function draftOf(
   return new JobDraft(job, id !== undefined, rules.input, children);
 }
 
-/** How other queues name a delay. A job with such an option would start at once. */
+/** Compatibility: other libraries' names for a delay are refused, since the job would start at once. */
 const FOREIGN_DELAYS = ['delay', 'delaySeconds', 'startAfter', 'run_at'];
 
 const ISO_TIME = /^\d{4}-\d\d-\d\dT\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:\d\d)$/;

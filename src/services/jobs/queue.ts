@@ -1,6 +1,5 @@
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/core/errors.js';
 import { checkFunction, checkList, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import { warn } from '../../base/core/report.js';
 import { checkHandler } from '../../base/core/returned.js';
 import { checkSignal } from '../../base/waiting/index.js';
 import { checkCallOptions, type CallOptions } from '../../io/requests/call-options.js';
@@ -320,12 +319,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
    * @param name - up to 64 letters, digits and `_.-`
    * @throws InvalidOptionError; QuorateError with code `invalid-input`, `not-encodable` or `too-large`
    */
-  schedule(name: string, definition: ScheduleDefinition<Input> & CallOptions): Promise<Schedule>;
-  schedule(name: string, definition: ScheduleDefinition<Input> & CallOptions, ...extra: unknown[]): Promise<Schedule> {
-    if (extra.some((argument) => argument !== undefined)) {
-      const remedy = 'put all options into the second, as in { cron, zone, input }';
-      warn(this.#link.reporting, 'unknown-option', `schedule takes two arguments, and ignores the others; ${remedy}`);
-    }
+  schedule(name: string, definition: ScheduleDefinition<Input> & CallOptions): Promise<Schedule> {
     return new QueueSchedules(this.#link, this.#rules).define(name, definition);
   }
 

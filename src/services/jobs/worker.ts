@@ -1,7 +1,7 @@
 import { ClosedError, isQuorateError, QuorateError } from '../../base/core/errors.js';
 import { Histogram, type HistogramStatus } from '../../base/core/histogram.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import { onErrorIn, reporter, type LogOptions, type Report, type ReportOptions } from '../../base/core/report.js';
+import { reporter, warner, type LogOptions, type Report, type ReportOptions } from '../../base/core/report.js';
 import {
   expectWork,
   holdProcess,
@@ -126,7 +126,7 @@ export class Worker implements AsyncDisposable {
     const { concurrency = 1, ttlMs = 15_000, drainMs = 8000 } = options;
     const { clock, engine } = link;
     const { name: queue } = rules;
-    const reporting = { clock, ...((onErrorIn(options) ?? options.log) === undefined ? link.reporting : options) };
+    const reporting = link.reportingOf(options);
     this.#link = link;
     this.#rules = rules;
     this.#reporting = reporting;
@@ -138,6 +138,8 @@ export class Worker implements AsyncDisposable {
     this.#reportJob = reporter<[FailedJob]>(reporting, 'a job failed', (job) => ({ ...job }));
     const { timeoutMs } = rules;
     this.#runner = new Runner({
+      name: `the handler of the queue ${queue}`,
+      warnOnce: warner(reporting),
       clock,
       timeoutMs,
       tooLong: (what) => tooLong(what, timeoutMs),

@@ -7,7 +7,7 @@ import type { InTransaction, StoredRecord, StreamInfo } from './engine.js';
 import { checkFrom, notVersioned, requireVersioned, type From, type Log, type Opened } from './log.js';
 import { foreignPosition, positionHead, type Offsets } from './position.js';
 import { ReadAhead } from './read-ahead.js';
-import { parseRecord, toRecord, type Decoding, type StreamRecord } from './record.js';
+import { checkRounding, parseRecord, toRecord, type Decoding, type StreamRecord } from './record.js';
 import { Trail } from './trail.js';
 
 /** Options of `read` and `readBatches`. */
@@ -60,7 +60,7 @@ export async function* readBatches(
   const [opened, first] = await log.link.call(signal, begin);
   const offsets = new Map(first);
   for await (const page of (follow ? following : untilEnd)(log, opened, first, signal)) {
-    yield* decoded(page.records, page.partition, positionHead(opened.info, page.partition, offsets), decoding);
+    yield* decoded(log, page.records, page.partition, positionHead(opened.info, page.partition, offsets), decoding);
     offsets.set(page.partition, page.next);
   }
 }
@@ -147,11 +147,12 @@ export async function* readKey(
   };
   // A request that the reader does not await could outlive its transaction.
   for await (const { records, partition, head } of pagesOf(nextPage, query === undefined, given))
-    yield* decoded(records, partition, head, decoding);
+    yield* decoded(log, records, partition, head, decoding);
 }
 
 /** One batch, or none for no records. The records before a wrong one come before its error. */
 async function* decoded(
+  log: Log,
   stored: readonly StoredRecord[],
   partition: number,
   head: string,
@@ -161,6 +162,7 @@ async function* decoded(
   try {
     for (const one of stored) {
       const record = toRecord(one, partition, head, format);
+      checkRounding(record, log.name, log.link.warnOnce);
       records.push(schema === undefined ? record : await parseRecord(schema, record));
     }
   } catch (error) {

@@ -2,7 +2,7 @@ import { isWellFormed } from '../../base/codec/utf8.js';
 import { isBytes } from '../../base/core/bytes.js';
 import { InvalidOptionError, MalformedError, QuorateError } from '../../base/core/errors.js';
 import { checkOptionKeys, checkOptions, checkRecord } from '../../base/core/options.js';
-import { warnOnce } from '../../base/core/report.js';
+import type { WarnOnce } from '../../base/core/report.js';
 import { describeIssues, type StandardSchema } from '../../base/core/standard-schema.js';
 import { JSON_TOKENS } from '../../traffic/rpc/json.js';
 import { checkLabel, encode } from '../engine-client/texts.js';
@@ -104,15 +104,18 @@ export const JSON_FORMAT: Format = {
   decode({ key, data, headers }) {
     const json = textOfData(data);
     const content = { key, data: JSON.parse(json) as unknown, headers: withoutExact(headers) };
-    if (!hasLongNumber(json)) return content;
-    warnOnce(ROUNDED, 'not-encodable', () => ROUNDED);
-    return { ...content, json };
+    return hasLongNumber(json) ? { ...content, json } : content;
   },
 };
 
 const TO_COPY = "; to copy the records of other programs, open both streams with format: 'bytes'";
 const ROUNDED =
   "a record has a number that is too long for JavaScript, so its data is rounded; parse record.json yourself, or open the stream with format: 'bytes'";
+
+/** Warns once for each stream whose records lose digits when they are parsed. */
+export function checkRounding({ json }: StreamRecord, stream: string, warnOnce: WarnOnce): void {
+  if (json !== undefined) warnOnce(`rounded ${stream}`, 'not-encodable', () => `in the stream ${stream}, ${ROUNDED}`);
+}
 
 /** Whether JSON has a number with 16 or more digits before the point that JavaScript would write differently. */
 function hasLongNumber(json: string): boolean {

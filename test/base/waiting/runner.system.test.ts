@@ -6,7 +6,7 @@ import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
 it('reports stuck handlers each minute, and lets others replace 1,000 of them at a time', async () => {
   const clock = new VirtualClock();
   const counts = { reports: 0, replaced: 0 };
-  const runner = new Runner({ clock, timeoutMs: 100, report: () => void counts.reports++ });
+  const runner = new Runner({ name: 'it', warnOnce() {}, clock, timeoutMs: 100, report: () => void counts.reports++ });
   const terms = { what: 'it', holdMs: Infinity, onStuck: () => void counts.replaced++ };
   const hang = async (length: number, ms: number) => {
     const { promise, resolve } = deferred();

@@ -9,7 +9,7 @@ it('starts handlers in order, for 10 ms of each turn of the event loop', async (
   let now = 0;
   const soon = (call: () => void) => void setImmediate(() => (events.push('turn'), call()));
   const clock = { now: () => now, wall: () => now, after: () => () => {}, soon };
-  const runner = new Runner({ clock, timeoutMs: Infinity, report: vi.fn() });
+  const runner = new Runner({ name: 'it', warnOnce() {}, clock, timeoutMs: Infinity, report: vi.fn() });
   await Promise.all(
     [1, 2, 3, 4, 5].map((id) => runner.run({ what: 'it', holdMs: 0 }, () => (events.push(id), (now += 5)))),
   );

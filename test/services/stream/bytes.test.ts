@@ -1,8 +1,8 @@
-import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { toStream } from '../../../src/entries/stream.js';
 import { BYTES_FORMAT } from '../../../src/services/stream/bytes-format.js';
 import { eachOf } from '../../../src/services/stream/each-of.js';
-import { murmur2, toMessage } from '../../../src/services/stream/kafka/record.js';
+import { murmur2 } from '../../../src/services/stream/kafka/record.js';
 import { plainDraft, plainRecord } from '../../../src/services/stream/nats/format.js';
 import { toMap } from '../../../src/services/stream/nats/server.js';
 import { JSON_FORMAT, toNewRecord } from '../../../src/services/stream/record.js';
@@ -36,12 +36,6 @@ const contentOf = ({ key, data, headers }: Record<'key' | 'data' | 'headers', un
 
 function fail(): never {
   throw new Error('no');
-}
-
-function spyOnWarnings() {
-  const spy = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-  onTestFinished(() => spy.mockRestore());
-  return () => spy.mock.calls.map(([warning]) => String(warning)).join();
 }
 
 describe('a stream of bytes', () => {
@@ -116,13 +110,15 @@ describe('a long number in JSON', () => {
   const decode = (data: string) => JSON_FORMAT.decode({ id: 'i', key: null, headers: {}, data });
 
   it('comes with the exact text and a warning if it is rounded', async () => {
-    const warnings = spyOnWarnings();
+    const log = vi.fn();
     const all = ['9007199254740993', '{"id":-1234567890123456789}', '[1, 12345678901234567.89]'];
     const world = new World();
-    const streams = world.open();
+    const streams = world.open({}, { log });
     await world.end(streams.stream('s', { format }).append(all.map((text) => ({ data: bytes(text) }))));
     expect((await collect(streams.stream('s').read())).map(({ json }) => json)).toEqual(all);
-    expect(warnings()).toContain('record.json');
+    expect(log.mock.calls).toEqual([
+      ['warn', expect.stringMatching(/stream s.*record.json/), { code: 'not-encodable' }],
+    ]);
   });
 
   it.each(['[1.0,9007199254740992]', `${2 ** 62}`, '"a 9007199254740993"', '0.30000000000000004'])(
@@ -163,8 +159,7 @@ describe('on Kafka', () => {
     ['may not be described', denied, 'null'],
     ['has a client that cannot ask', undefined, 'null'],
   ] as const)
-    onKafka(`the null of JSON in a topic that ${how}`, async ({ streams, kafka }) => {
-      const warnings = spyOnWarnings();
+    onKafka(`the null of JSON in a topic that ${how}`, async ({ streams, kafka, warnings }) => {
       const admin = kafka.admin.bind(kafka);
       kafka.admin = () => Object.assign(admin(), describeConfigs && { describeConfigs });
       const stream = streams.stream('s', { partitions: 1 });
@@ -174,13 +169,12 @@ describe('on Kafka', () => {
         'null',
         keyed,
       ]);
-      expect(warnings().includes('DescribeConfigs')).toBe(describeConfigs === denied);
+      expect(warnings.join().includes('DescribeConfigs')).toBe(describeConfigs === denied);
     });
 
   onKafka(
     'on brokers that describe no topic, null stays JSON until a tombstone was read',
-    async ({ streams, kafka }) => {
-      const warnings = spyOnWarnings();
+    async ({ streams, kafka, warnings }) => {
       const admin = kafka.admin.bind(kafka);
       const missing = Object.assign(new Error('too old'), { name: 'KafkaJSServerDoesNotSupportApiKey' });
       kafka.admin = () => Object.assign(admin(), { describeConfigs: () => Promise.reject(missing) });
@@ -192,21 +186,13 @@ describe('on Kafka', () => {
         await stream.append({ key: 'a', data: null });
       }
       expect(kafka.partitionsOf('s')[0]!.messages.map(({ value }) => value?.toString())).toEqual(['null', undefined]);
-      expect(warnings()).toContain('does not tell');
+      expect(warnings.join()).toContain('does not tell');
     },
   );
 
-  it('JSON writes null as a tombstone, and warns of a key that stands for bytes', () => {
-    const warnings = spyOnWarnings();
-    const key = 'base64:/w==';
-    expect(
-      toMessage(
-        0,
-        toNewRecord({ key, data: null }, () => 'i'),
-        true,
-      ),
-    ).toMatchObject({ key, value: null });
-    expect(warnings()).toContain("format: 'bytes'");
+  onKafka('JSON warns of a key that stands for bytes', async ({ orders, warnings }) => {
+    await orders.append({ key: 'base64:/w==', data: 1 });
+    expect(warnings.join()).toMatch(/topic orders.*format: 'bytes'/);
   });
 });
 

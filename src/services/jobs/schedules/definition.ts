@@ -5,7 +5,7 @@ import { MAX_BATCH, MAX_TEXT_BYTES } from '../engine.js';
 import { MAX_MS } from '../rules.js';
 import { encode } from '../../engine-client/texts.js';
 import { decode } from '../values.js';
-import { aliasedZone, misreadingOf, warnOfSpelling } from './spelling.js';
+import { aliasedZone, misreadingOf } from './spelling.js';
 import { timingOf, type When } from './timing.js';
 
 /** What a schedule does with its slots, the times at which it is due. */
@@ -53,10 +53,23 @@ export interface ScheduleRules<Input = unknown> {
 export type ScheduleDefinition<Input = unknown> = ScheduleRules<Input> &
   (
     | {
-        /** Five fields (minute, hour, day, month, weekday), six with seconds first, or a name such as `@daily`. */
+        /**
+         * Five fields (minute, hour, day, month, weekday), six with seconds first, or a name such as `@daily`.
+         * Weekday 1 is Monday, unlike in Quartz.
+         */
         readonly cron: string;
-        /** Such as `Europe/Berlin`. @defaultValue `'UTC'`, not the zone of the machine */
+        /**
+         * A full name such as `Europe/Berlin`. Abbreviations are ambiguous, and `Etc/GMT+2` is two hours behind UTC.
+         *
+         * @defaultValue `'UTC'`, not the zone of the machine
+         */
         readonly zone?: string;
+        /** Another name for `zone`. @deprecated Use `zone`. @defaultValue none */
+        readonly tz?: string | null | undefined;
+        /** Another name for `zone`. @deprecated Use `zone`. @defaultValue none */
+        readonly timezone?: string | null | undefined;
+        /** Another name for `zone`. @deprecated Use `zone`. @defaultValue none */
+        readonly timeZone?: string | null | undefined;
         readonly everyMs?: undefined;
       }
     | {
@@ -78,7 +91,7 @@ type Rules = Required<Omit<ScheduleRules, 'input' | 'runBy'>> & {
 /** A definition with its defaults, as it is stored. */
 export type Definition = When & Rules;
 
-export const DEFINITION_KEYS = 'cron zone everyMs input missed overlap maxBacklog version runBy';
+export const DEFINITION_KEYS = 'cron zone tz timezone timeZone everyMs input missed overlap maxBacklog version runBy';
 
 /** The same definition always gives the same JSON. @throws InvalidOptionError; QuorateError with code `not-encodable` or `too-large` */
 export function checkDefinition(given: ScheduleDefinition, logging: LogOptions = {}): Definition {
@@ -90,7 +103,6 @@ export function checkDefinition(given: ScheduleDefinition, logging: LogOptions =
     } catch (error) {
       throw misreadingOf({ cron: when.cron, zone: 'UTC' }) ?? error;
     }
-    warnOfSpelling(when.cron, when.zone, logging);
   }
   return { ...when, ...checkRules(given) };
 }

@@ -1,10 +1,10 @@
 import { ClosedError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { checkNumber, pickOptions } from '../../../base/core/options.js';
-import type { Report } from '../../../base/core/report.js';
+import { warner, type Report } from '../../../base/core/report.js';
 import { retryForever, withAnySignal } from '../../../base/waiting/index.js';
 import { Attempt, checkMaxStuck, drain, Runner } from '../../../base/waiting/runner.js';
 import { addWork } from '../../../base/waiting/work.js';
-import { reporterOf } from '../../coordination/background.js';
+import { logOf, reporterOf } from '../../coordination/background.js';
 import type { Grant } from '../../coordination/recipes/grant.js';
 import { Mutex } from '../../coordination/recipes/mutex.js';
 import type { OwnerOptions } from '../../coordination/recipes/queue.js';
@@ -116,7 +116,13 @@ export class SlotRuns {
     this.#reportRun = reporterOf(store, options, `a run of the schedule ${name} failed`, ({ slot }) => ({
       slot: isoOf(slot),
     }));
-    this.#runner = new Runner({ clock: store.clock, timeoutMs, report: this.#reportStore });
+    this.#runner = new Runner({
+      name: `the handler of the schedule ${name}`,
+      warnOnce: warner({ log: options.log ?? logOf(store) }),
+      clock: store.clock,
+      timeoutMs,
+      report: this.#reportStore,
+    });
     this.#lockOf(0); // checks its options now
     const isBusy = (): boolean => this.#turns.size > 0;
     this.#release = addWork({ kind: 'handlers', owner: store, isBusy, drain: () => this.close() });

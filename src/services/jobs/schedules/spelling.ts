@@ -15,39 +15,19 @@ const MISREAD_ZONES: Readonly<Record<string, string>> = {
   SST: 'Pacific/Pago_Pago',
 };
 
-/** Zones that are right for some writers and wrong for others. */
-const UNCLEAR_ZONES: readonly (readonly [RegExp, string])[] = [
-  [/^[EM]ST$/i, 'has no summer time'],
-  [/^CST$/i, 'is read as America/Chicago'],
-  [/^ACT$/i, 'is read as Australia/Darwin'],
-  [/^ECT$/i, 'is read as Europe/Paris'],
-  [/^IST$/i, 'is read as Asia/Kolkata'],
-  [/^Etc\/GMT[+-][1-9]/i, 'has a reversed sign (Etc/GMT+2 is two hours behind UTC)'],
-];
-
-/** The zone that a definition gives under the name that another library has for the option. A guess, so it never throws. */
+/** The zone from a deprecated alias of `zone`. Compatibility: an invalid one is ignored, not refused. */
 export function aliasedZone(given: object, logging: LogOptions): string | undefined {
   for (const alias of ZONE_ALIASES) {
     const zone: unknown = Reflect.get(given, alias);
     if (typeof zone !== 'string' || zone === '') continue;
-    if (!isZone(zone) || zone.toUpperCase() in MISREAD_ZONES) {
-      const remedy = 'set zone to a full name such as America/New_York';
-      warn(logging, 'unknown-option', `the ${alias} ${describeValue(zone)} of a schedule is ignored; ${remedy}`);
-      continue;
-    }
-    warn(logging, 'unknown-option', `the ${alias} of a schedule is used as its zone; rename the option to zone`);
-    return zone;
+    if (isZone(zone) && !(zone.toUpperCase() in MISREAD_ZONES)) return zone;
+    const remedy = 'set zone to a full name such as America/New_York';
+    warn(logging, 'unknown-option', `the ${alias} ${describeValue(zone)} of a schedule is ignored; ${remedy}`);
   }
   return undefined;
 }
 
 const WEEKDAYS = 'write weekdays as names such as MON, since 1 is Monday here';
-
-/** The fields of an expression, and the positions of those that are `?`. */
-function split(cron: string): { readonly fields: string[]; readonly marks: string } {
-  const fields = cron.trim().split(/\s+/);
-  return { fields, marks: fields.flatMap((field, at) => (field === '?' ? [at] : [])).join() };
-}
 
 /** Whether the fields are valid in AWS: a minute, an hour, a day, a month, a weekday and a year. */
 function fitsAws(fields: readonly string[]): boolean {
@@ -64,7 +44,8 @@ function fitsAws(fields: readonly string[]): boolean {
 export function misreadingOf(when: When): InvalidOptionError | undefined {
   if ('everyMs' in when) return undefined;
   const { cron, zone } = when;
-  const { fields, marks } = split(cron);
+  const fields = cron.trim().split(/\s+/);
+  const marks = fields.flatMap((field, at) => (field === '?' ? [at] : [])).join();
   // AWS needs one `?`, as the day or the weekday. With seconds first, those fields would be the hour and the month.
   if ((marks === '2' || marks === '4') && fitsAws(fields)) {
     const why = 'six fields begin with the second here, but end with the year in AWS';
@@ -78,14 +59,4 @@ export function misreadingOf(when: When): InvalidOptionError | undefined {
   if (meant === undefined) return undefined;
   const read = new Intl.DateTimeFormat('en-US', { timeZone: zone }).resolvedOptions().timeZone;
   return new InvalidOptionError('zone', zone, `a full name such as ${meant}, since ${zone} would be read as ${read}`);
-}
-
-/** Warns of a zone that may be misread, and of weekdays that may be Quartz's. */
-export function warnOfSpelling(cron: string, zone: string, logging: LogOptions): void {
-  const doubt = UNCLEAR_ZONES.find(([pattern]) => pattern.test(zone))?.[1];
-  if (doubt !== undefined)
-    warn(logging, 'invalid-option', `the zone ${zone} ${doubt}; use a full name such as America/New_York`);
-  const { fields, marks } = split(cron);
-  if (marks === '3' && /^\d/.test(fields[5] ?? ''))
-    warn(logging, 'invalid-option', `in the cron expression "${cron}", ${WEEKDAYS}, but Sunday in Quartz`);
 }

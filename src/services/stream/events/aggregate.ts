@@ -1,7 +1,6 @@
 import { withUnknownOutcome } from '../../../base/core/error-meaning.js';
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { warnOfValue } from '../../../base/core/returned.js';
 import type { StandardSchema } from '../../../base/core/standard-schema.js';
 import { backOffMs, checkSignal, KeyTurns, pause, withLimit } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
@@ -265,8 +264,6 @@ export class Aggregate<State, Command, Written, Event = Written> {
     if (decided === undefined || decided === null)
       throw new InvalidOptionError('the result of decide', decided, 'an event or a list of events, or [] for none');
     const list = (Array.isArray(decided) ? decided : [decided]) as readonly unknown[];
-    if (list.includes(false))
-      warnOfValue('an event of decide', false, 'left out if it means no event, since it is stored');
     const records = list.map((data) => toNewRecord({ data }, () => link.newId()));
     if (records.length === 0) return resultOf(current, [], false);
     const asRead = async ({ data }: { readonly data: string }): Promise<Event> =>

@@ -1,5 +1,5 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
-import { warn, warnOnce, type LogOptions } from '../../../base/core/report.js';
+import { warn, type LogOptions } from '../../../base/core/report.js';
 import { checkSync, isGenerator } from '../../../base/core/returned.js';
 import type { Log } from '../log.js';
 import type { Offsets } from '../position.js';
@@ -11,14 +11,15 @@ const SHARED_STATE =
   'the results of initial share an object that was changed, so keys get the state of other keys; return structuredClone(state)';
 
 /** Wraps `initial` to warn if its results share objects that get changed: a result that nobody gets then changes too. */
-export function checkedInitial<State>(initial: () => State): () => State {
+export function checkedInitial<State>({ name, link }: Log, initial: () => State): () => State {
   const make = (): State => checkSync('initial', initial());
   let spare: { readonly state: State; readonly text: string | undefined } | undefined;
   return () => {
     const state = spare === undefined ? make() : spare.state;
     const text = textOf(state);
     spare ??= { state, text };
-    if (text !== spare.text) warnOnce(SHARED_STATE, 'invalid-option', () => SHARED_STATE);
+    if (text !== spare.text)
+      link.warnOnce(`shared ${name}`, 'invalid-option', () => `in the stream ${name}, ${SHARED_STATE}`);
     return make();
   };
 }
@@ -50,9 +51,5 @@ export function partsOf(stream: Pick<Stream, 'parts'>): StreamParts {
 export function warnIfTrimmed({ name, link }: Log, start: Offsets, options: LogOptions): void {
   if ([...start.values()].every((offset) => offset === 0)) return;
   const found = `the stream ${name} was trimmed, so a projection that is not built yet may lack its oldest records`;
-  warn(
-    options.log === undefined ? link.reporting : options,
-    'trimmed',
-    `${found}; if it needs them all, use a stream without retention`,
-  );
+  warn(link.reportingOf(options), 'trimmed', `${found}; if it needs them all, use a stream without retention`);
 }

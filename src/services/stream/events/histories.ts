@@ -47,7 +47,7 @@ export class Histories<State, Event> {
     this.#schema = schema;
     this.#snapshots = snapshots;
     this.#rules = {
-      initial: checkedInitial(checkFunction('initial', rules.initial, 'a function that makes the first state')),
+      initial: checkedInitial(log, checkFunction('initial', rules.initial, 'a function that makes the first state')),
       evolve: checkFunction('evolve', rules.evolve),
     };
   }

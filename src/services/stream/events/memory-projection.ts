@@ -1,7 +1,7 @@
 import { ClosedError } from '../../../base/core/errors.js';
 import { checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { checkSync } from '../../../base/core/returned.js';
-import { onErrorIn, reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
+import { reporter, warner, type WarnOnce, type Report, type ReportOptions } from '../../../base/core/report.js';
 import type { StandardSchema } from '../../../base/core/standard-schema.js';
 import { checkSignal, deferred, unlessAborted, withAnySignal } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
@@ -9,7 +9,7 @@ import { Cursor, type PartitionPage } from '../cursor.js';
 import { withinWait, type GroupWaitOptions } from '../groups/group.js';
 import type { From, Log, Opened } from '../log.js';
 import { checkPosition, positionHead, type Offsets, type Position } from '../position.js';
-import { parseRecord, toRecord, type StreamRecord } from '../record.js';
+import { checkRounding, parseRecord, toRecord, type StreamRecord } from '../record.js';
 import type { Stream, StreamParts } from '../stream.js';
 import { checkEvolved, partsOf, warnIfTrimmed } from './checks.js';
 
@@ -64,6 +64,7 @@ export async function openMemoryProjection<State, Written, Event>(
  */
 export class MemoryProjection<State> implements AsyncDisposable {
   readonly #log: Log;
+  readonly #warnOnce: WarnOnce;
   readonly #opened: Opened;
   readonly #schema: StandardSchema | undefined;
   readonly #evolve: MemoryProjectionOptions<State, unknown>['evolve'];
@@ -80,9 +81,9 @@ export class MemoryProjection<State> implements AsyncDisposable {
   /** @internal */
   constructor(parts: StreamParts, opened: Opened, start: Offsets, options: MemoryProjectionOptions<State, unknown>) {
     const { log } = parts.appender;
-    const { clock, reporting } = log.link;
-    const own = (onErrorIn(options) ?? options.log) === undefined ? reporting : options;
-    const report = reporter({ ...own, clock }, `a projection of the stream ${log.name} has trouble`);
+    const reporting = log.link.reportingOf(options);
+    this.#warnOnce = warner(reporting);
+    const report = reporter(reporting, `a projection of the stream ${log.name} has trouble`);
     this.#log = log;
     this.#opened = opened;
     this.#schema = parts.schema;
@@ -153,6 +154,7 @@ export class MemoryProjection<State> implements AsyncDisposable {
     const [schema, evolve] = [this.#schema, this.#evolve];
     const head = positionHead(this.#opened.info, partition);
     const plain = stored.map((record) => toRecord(record, partition, head));
+    for (const record of plain) checkRounding(record, this.#log.name, this.#warnOnce);
     const records = schema === undefined ? plain : await Promise.all(plain.map((one) => parseRecord(schema, one)));
     for (const record of records) this.#state = checkEvolved(evolve(this.#state, record.data, record));
     this.#offsets.set(partition, next);

@@ -1,7 +1,7 @@
 import { ClosedError, InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { checkHandler } from '../../../base/core/returned.js';
-import { onErrorIn, reporter } from '../../../base/core/report.js';
+import { reporter } from '../../../base/core/report.js';
 import { checkSignal, retryForever, WakeablePause, withAnySignal } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import type { Database } from '../../../io/sql/database.js';
@@ -131,7 +131,7 @@ export class Projection<Written = unknown, Event = Written> {
       throw new InvalidOptionError('database', undefined, 'given to run too, since the projection has one');
     const { link } = this.#log;
     const { clock, random } = link;
-    const reporting = { clock, ...((onErrorIn(options) ?? options.log) === undefined ? link.reporting : options) };
+    const reporting = link.reportingOf(options);
     const report = reporter(reporting, `the projection ${group} could not be marked as ready; retrying`);
     const { ready, latest } = this.#requireUsable(await this.#marks(checkSignal(signal)), version);
     const rules = { ...rest, from: 'start', whenTrimmed: 'stop' } as const;

@@ -1,6 +1,6 @@
 import { ClosedError, isQuorateError, QuorateError, TimeoutError } from '../../../base/core/errors.js';
 import { reasonOf } from '../../../base/core/reason.js';
-import { onErrorIn, reporter, warn, type Report } from '../../../base/core/report.js';
+import { reporter, warn, warner, type Report } from '../../../base/core/report.js';
 import {
   holdProcess,
   linkAbort,
@@ -89,7 +89,7 @@ export class Consumer implements AsyncDisposable {
     const { link, name: stream } = parts.appender.log;
     const { clock } = link;
     const rules = { ...rulesOf(options, link.newId(), link.defaultAttempts), mayGiveUp };
-    const reporting = { clock, ...((onErrorIn(options) ?? options.log) === undefined ? link.reporting : options) };
+    const reporting = link.reportingOf(options);
     const report = reporter<[FailedRecord]>(reporting, 'a record failed', (record) => ({ ...record }));
     const warnOfRestore = (message: string): void => warn(reporting, 'foreign-position', message);
     this.#warnOfRestore = warnOfRestore;
@@ -100,7 +100,9 @@ export class Consumer implements AsyncDisposable {
     const { timeoutMs } = rules;
     const tooLong = (_: string, cause: unknown): Error =>
       new TimeoutError(`the handler of the group ${group}`, timeoutMs, { cause });
-    const runner = new Runner({ clock, timeoutMs, tooLong, report: this.#report });
+    const name = `the handler of the group ${group} of the stream ${stream}`;
+    const warnOnce = warner(reporting);
+    const runner = new Runner({ name, warnOnce, clock, timeoutMs, tooLong, report: this.#report });
     this.#handling = new Handling({
       link,
       stream,
@@ -111,6 +113,7 @@ export class Consumer implements AsyncDisposable {
       handler: handler as never,
       dead,
       report,
+      warnOnce,
       runner,
       batching: new Batching(clock, this.#report),
       async onClaim(isBehind, signal) {

@@ -1,7 +1,7 @@
 import { LinkedMap } from '../../../base/collections/linked-map.js';
 import { isQuorateError } from '../../../base/core/errors.js';
 import { causesOf } from '../../../base/core/reason.js';
-import type { Report } from '../../../base/core/report.js';
+import type { Report, WarnOnce } from '../../../base/core/report.js';
 import { unlessAborted } from '../../../base/waiting/index.js';
 import type { Runner } from '../../../base/waiting/runner.js';
 import { verdictOf } from '../../../base/waiting/verdict.js';
@@ -11,7 +11,7 @@ import type { Appender } from '../appender.js';
 import type { StreamInfo } from '../engine.js';
 import type { StreamLink } from '../log.js';
 import { positionHead } from '../position.js';
-import { parseRecord, toRecord, type Decoding, type StreamRecord } from '../record.js';
+import { checkRounding, parseRecord, toRecord, type Decoding, type StreamRecord } from '../record.js';
 import { handlings } from '../traced.js';
 import type { Batching } from './batching.js';
 import { deathOf, toLetter, type Death, type Original } from './dead-letters.js';
@@ -28,6 +28,7 @@ interface HandlingParts extends Decoding {
   readonly handler: (record: StreamRecord, delivery: Delivery) => unknown;
   readonly dead: Appender;
   readonly report: Report<[FailedRecord]>;
+  readonly warnOnce: WarnOnce;
   readonly runner: Runner;
   readonly batching: Batching;
   /** Called when a row of positions is taken over, before the engine's copy of it changes. */
@@ -86,6 +87,7 @@ export class Handling {
     const { stream, group, rules, schema, handler, runner } = this.parts;
     const copy = { ...original.record, headers: { ...original.record.headers } }; // the handler may change it
     const plain = toRecord(copy, original.partition, positionHead(info, original.partition), this.parts.format);
+    checkRounding(plain, stream, this.parts.warnOnce);
     const record = schema === undefined ? plain : await unlessAborted(parseRecord(schema, plain), hold.holdUntil);
     const what = `the handler of the group ${group} for the record ${record.id}`;
     // A rollback undoes the work of a stuck handler, and its open transaction would hold up the whole partition.

@@ -73,7 +73,7 @@ class KafkaStreamEngine implements Seam.StreamEngine {
 
   constructor(options: KafkaStreamsOptions) {
     const clock = (this.#clock = checkClock(options.clock));
-    this.#topics = new Topics(options.kafka, clock, new GroupIds(options.groupIds));
+    this.#topics = new Topics(options.kafka, clock, new GroupIds(options.groupIds), options);
     this.#writer = new Writer(this.#topics, options);
     this.groups = new KafkaGroups(this.#topics, { ...BACK_OFF, clock, random: options.random });
   }

@@ -1,4 +1,3 @@
-import { warnOnce } from '../../../base/core/report.js';
 import { bytesOf } from '../../../base/hashing/key.js';
 import * as Bytes from '../bytes.js';
 import type { NewRecord, StoredRecord, StreamInfo } from '../engine.js';
@@ -10,8 +9,6 @@ const ID_HEADER = 'quorate-id';
 
 /** What `shortKey` makes of a binary or a long key. */
 const STAND_IN = /^base64:|^hash:[\da-f]{32}$/;
-const WRITTEN_AS_TEXT =
-  "a key such as base64:... or hash:... is written to Kafka as that text; to copy binary or long keys, open both streams with format: 'bytes'";
 
 /** MurmurHash2 with the seed of Kafka's Java client, as a signed integer. */
 export function murmur2(bytes: Uint8Array): number {
@@ -36,6 +33,11 @@ export function mayDelete(record: NewRecord): boolean {
   return Bytes.JSON_NULL in record && record.key !== null;
 }
 
+/** Whether a record has the stand-in for a binary or long key, but not that key's bytes. */
+export function lacksExactKey({ key, headers }: NewRecord): boolean {
+  return !(Bytes.EXACT in headers) && STAND_IN.test(key ?? '');
+}
+
 export function isTombstone({ key, value }: KafkaMessage): boolean {
   return key !== null && value === null;
 }
@@ -48,10 +50,7 @@ export function toMessage(partition: number, record: NewRecord, isCompacted = fa
 }
 
 function keyAndHeaders(record: NewRecord): { readonly key: Bytes.Value | null; readonly headers: object } {
-  if (!(Bytes.EXACT in record.headers)) {
-    if (STAND_IN.test(record.key ?? '')) warnOnce(WRITTEN_AS_TEXT, 'not-encodable', () => WRITTEN_AS_TEXT);
-    return record;
-  }
+  if (!(Bytes.EXACT in record.headers)) return record;
   const { key, headers } = Bytes.exactOf(record);
   const lists = Object.entries(headers).map(([name, text]) => [name, Bytes.unescapeValues(text).map(toSent)] as const);
   return { key: key && toSent(Bytes.unescapeValue(key)), headers: Object.fromEntries(lists) };

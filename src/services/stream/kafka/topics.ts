@@ -2,7 +2,7 @@ import { evictOldest } from '../../../base/collections/evict.js';
 import type { Clock } from '../../../base/core/clock.js';
 import { isTemporary } from '../../../base/core/error-meaning.js';
 import { QuorateError } from '../../../base/core/errors.js';
-import { warnOnce } from '../../../base/core/report.js';
+import { warner, type LogOptions, type WarnOnce } from '../../../base/core/report.js';
 import { hashKey128 } from '../../../base/hashing/key.js';
 import { unlessAborted, waitAtMost } from '../../../base/waiting/index.js';
 import { unavailableError } from '../../../io/client/errors.js';
@@ -54,9 +54,11 @@ export class Topics {
     string,
     { readonly partitions: number; readonly at: number; isCompacted?: boolean | null }
   >();
+  readonly #warnOnce: WarnOnce;
   #leaders: Leaders | null | undefined;
 
-  constructor(kafka: KafkaClient, clock: Clock, groupIds = new GroupIds()) {
+  constructor(kafka: KafkaClient, clock: Clock, groupIds = new GroupIds(), logging: LogOptions = {}) {
+    this.#warnOnce = warner(logging);
     this.groupIds = groupIds;
     this.kafka = kafka;
     this.clock = clock;
@@ -178,12 +180,18 @@ export class Topics {
       return answer?.resources[0]?.configEntries[0]?.configValue.includes('compact') ?? false;
     }, signal);
     const unlessDenied = unlessKafka(/AUTHORIZATION_FAILED/, asking).then((answer) => {
-      if (answer === null) warnOnce(HIDDEN_POLICY, 'unsafe-setting', () => HIDDEN_POLICY);
+      if (answer === null) this.warnAbout(name, 'unsafe-setting', HIDDEN_POLICY);
       return answer ?? false;
     });
     const isCompacted = await unlessKafka(/DoesNotSupportApiKey/, unlessDenied);
     if (seen !== undefined) seen.isCompacted = isCompacted;
     return isCompacted;
+  }
+
+  /** Gives a warning once for each topic. */
+  warnAbout(topic: string, code: string, problem: string): void {
+    const message = `in the topic ${topic}, ${problem}`;
+    this.#warnOnce(message, code, () => message);
   }
 
   /** A request of the admin for a stream. */

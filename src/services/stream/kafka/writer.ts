@@ -1,12 +1,12 @@
 import { isTemporary, withUnknownOutcome } from '../../../base/core/error-meaning.js';
-import { warn, warnOnce, type LogOptions } from '../../../base/core/report.js';
+import { warn, type LogOptions } from '../../../base/core/report.js';
 import { KeyTurns } from '../../../base/waiting/index.js';
 import { unavailableError } from '../../../io/client/errors.js';
 import { MAX_APPEND_BYTES, recordBytes, type Append, type Appended, type StreamInfo } from '../engine.js';
 import type { KafkaProducer } from './client.js';
 import { connected, Connection } from './connection.js';
 import { unlessKafka } from './errors.js';
-import { mayDelete, toMessage } from './record.js';
+import { lacksExactKey, mayDelete, toMessage } from './record.js';
 import type { Topics } from './topics.js';
 
 /** Why a cluster gives out no producer id: it names no controller, is too old, or the user lacks `IdempotentWrite`. */
@@ -14,6 +14,8 @@ const NO_PRODUCER_ID = /BrokerNotFound|DoesNotSupportApiKey|^CLUSTER_AUTHORIZATI
 
 const UNKNOWN_POLICY =
   "Kafka does not tell whether a topic is compacted, so the data null is written as JSON until a tombstone was read, and then as a tombstone; delete keys with format: 'bytes', and wrap a null in an object";
+const WRITTEN_AS_TEXT =
+  "a key such as base64:... or hash:... is written to Kafka as that text; to copy binary or long keys, open both streams with format: 'bytes'";
 
 /** Appends. A topic has one request under way, also after its caller has given up, so that a late one overtakes nothing. */
 export class Writer {
@@ -40,7 +42,9 @@ export class Writer {
       this.#topics.checked(stream, signal, async () => {
         const hasNull = appends.some(({ records }) => records.some(mayDelete));
         const isCompacted = hasNull && (await this.#topics.isCompacted(stream.name, signal));
-        if (isCompacted === null) warnOnce(UNKNOWN_POLICY, 'unsafe-setting', () => UNKNOWN_POLICY);
+        if (isCompacted === null) this.#topics.warnAbout(stream.name, 'unsafe-setting', UNKNOWN_POLICY);
+        if (appends.some(({ records }) => records.some(lacksExactKey)))
+          this.#topics.warnAbout(stream.name, 'not-encodable', WRITTEN_AS_TEXT);
         const deletes = isCompacted ?? this.#topics.hasReadTombstone;
         const answers = new Map<Append, Appended>();
         for (let left = appends; left.length > 0; left = left.filter((append) => !answers.has(append))) {

@@ -1,7 +1,7 @@
 import type { Clock } from '../../../base/core/clock.js';
 import { TimeoutError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptions } from '../../../base/core/options.js';
-import { reporter, warn, type Report, type ReportOptions } from '../../../base/core/report.js';
+import { reporter, warn, warner, type Report, type ReportOptions } from '../../../base/core/report.js';
 import { backOffMs, holdProcess, pauseInBackground, waitAtMost, WakeablePause } from '../../../base/waiting/index.js';
 import { Batch } from '../../../base/waiting/batch.js';
 import { Attempt, checkMaxStuck, Runner } from '../../../base/waiting/runner.js';
@@ -112,7 +112,8 @@ export class Relay implements AsyncDisposable {
     this.#pause = new WakeablePause(clock);
     this.#report = reporter({ ...options, clock }, `the relay of ${table.name} cannot go on`);
     const tooLong = (_: string, cause: unknown): Error => new TimeoutError('the call', timeoutMs, { cause });
-    this.#runner = new Runner({ clock, timeoutMs, tooLong, report: this.#report });
+    const name = `the relay of ${table.name}`;
+    this.#runner = new Runner({ name, warnOnce: warner(options), clock, timeoutMs, tooLong, report: this.#report });
     const owner = `relay ${randomId()}${work.rivals?.suffix ?? ''}`;
     this.#leases = new RangeLeases(table.database, table.leases, owner, ttlMs, {
       onLost: (lost) =>

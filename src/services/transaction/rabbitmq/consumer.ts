@@ -9,7 +9,7 @@ import {
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { checkHandler } from '../../../base/core/returned.js';
 import { reasonOf } from '../../../base/core/reason.js';
-import { reporter, type LogOptions, type Report } from '../../../base/core/report.js';
+import { reporter, warner, type LogOptions, type Report, type WarnOnce } from '../../../base/core/report.js';
 import { systemClock } from '../../../base/core/system.js';
 import { createDecoder } from '../../../base/core/utf8.js';
 import { backOffMs, holdProcess, linkAbort, pauseInBackground, withLimit } from '../../../base/waiting/index.js';
@@ -142,6 +142,7 @@ export function consumeRabbitMq<Body = unknown>(
 /** The options, checked. */
 interface Rules extends Required<Omit<RabbitMqConsumerOptions, 'onError' | 'log'>> {
   readonly handler: RabbitMqHandler;
+  readonly warnOnce: WarnOnce;
   readonly report: Report;
   readonly reportMessage: Report<[FailedDelivery]>;
 }
@@ -164,6 +165,7 @@ function rulesOf(options: RabbitMqConsumerOptions, handler: RabbitMqHandler): Ru
     backoffMs: checkNumber('backoffMs', backoffMs, { min: 1, integer: false }),
     maxBackoffMs: checkNumber('maxBackoffMs', maxBackoffMs, { min: 1, integer: false }),
     drainMs: checkNumber('drainMs', drainMs, { min: 0, max: Infinity, integer: false }),
+    warnOnce: warner(options),
     report: reporter(options, `a consumer of the RabbitMQ queue ${queue} is reconnecting`),
     reportMessage: reporter<[FailedDelivery]>(options, `a message of the RabbitMQ queue ${queue} failed`, fieldsOf),
   };
@@ -214,7 +216,7 @@ class Subscription {
   constructor(line: Line, rules: Rules, closing: AbortSignal) {
     this.#line = line;
     this.#rules = rules;
-    this.#runner = new Runner({ clock: rules.clock, timeoutMs: Infinity, report: rules.report });
+    this.#runner = new Runner({ ...rules, name: `the handler of the queue ${rules.queue}`, timeoutMs: Infinity });
     this.#unlink = [
       linkAbort(this.#stopping, [closing, line.lost]),
       linkAbort(this.#abandoning, [line.lost, this.#drained.signal]),

@@ -36,7 +36,6 @@ const EMPTY = { items: [] as unknown[] };
 
 it.each([
   ['a first state that keys share', () => ({ ...EMPTY }), [{}], 1],
-  ['false among its events', () => ({ items: [] }), [{}, false], 1],
   ['nothing else', () => ({ items: [] }), [{}, 0], 0],
 ])('an aggregate warns of %s', async (_, initial: () => typeof EMPTY, events, count) => {
   forgetWarnings();

@@ -10,6 +10,7 @@ class World {
   readonly clock = new VirtualClock(0, 1.8e12);
   readonly kafka = new FakeKafka(this.clock);
   readonly errors: unknown[] = [];
+  readonly warnings: string[] = [];
   readonly opened: AsyncDisposable[] = [];
   readonly streams = this.open();
   readonly orders = this.streams.stream<unknown>('orders');
@@ -21,7 +22,7 @@ class World {
       kafka,
       clock,
       onError: (error) => void this.errors.push(error),
-      log: () => {},
+      log: (_level, message) => void this.warnings.push(message),
       ...options,
     });
     this.opened.push(streams);

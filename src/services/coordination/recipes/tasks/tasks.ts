@@ -1,11 +1,11 @@
 import { InvalidOptionError } from '../../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../../base/core/options.js';
 import { checkHandler } from '../../../../base/core/returned.js';
-import type { LogOptions, Report } from '../../../../base/core/report.js';
+import { warner, type LogOptions, type Report, type WarnOnce } from '../../../../base/core/report.js';
 import { systemRandom } from '../../../../base/core/system.js';
 import { checkSignal, deferred, whileHeld } from '../../../../base/waiting/index.js';
 import type { CallOptions } from '../../../../io/requests/call-options.js';
-import { randomOf, reporterOf } from '../../background.js';
+import { logOf, randomOf, reporterOf } from '../../background.js';
 import { requireFencing } from '../../checks.js';
 import type { CoordinationStore, ListOptions } from '../../store.js';
 import { retryCall, signalOf } from '../../waits.js';
@@ -109,6 +109,7 @@ export class Tasks<Input = unknown, Result = unknown> {
   readonly #rules: TaskRules;
   readonly #options: Required<Pick<TasksOptions, 'ttlMs' | 'random'>>;
   readonly #report: Report;
+  readonly #warnings: { readonly name: string; readonly warnOnce: WarnOnce };
   readonly #room: Room;
 
   /**
@@ -130,6 +131,10 @@ export class Tasks<Input = unknown, Result = unknown> {
     checkNumber('maxAttempts', maxAttempts, { min: 1 });
     checkNumber('maxTasks', maxTasks, { min: 1 });
     this.#store = store;
+    this.#warnings = {
+      name: `the handler of the tasks ${name}`,
+      warnOnce: warner({ log: options.log ?? logOf(store) }),
+    };
     this.#report = reporterOf(store, options, 'a task worker had an error and continues');
     this.#table = new TaskTable(store, name, this.#report);
     const fieldsOf = ({ id, attempt }: TaskFailure): Record<string, unknown> => ({ task: id, attempt });
@@ -188,7 +193,7 @@ export class Tasks<Input = unknown, Result = unknown> {
     const stop = checkSignal(signal) ?? new AbortController().signal;
     const { ttlMs, random } = this.#options;
     const run = handler as (task: Task<never, never>) => unknown;
-    const common = { table: this.#table, rules: this.#rules, ttlMs, report: this.#report, random };
+    const common = { table: this.#table, rules: this.#rules, ttlMs, report: this.#report, random, ...this.#warnings };
     const worker = new TaskWorker({ ...common, handler: (task) => run(task as never), concurrency, timeoutMs, stop });
     await whileHeld(this.#store.clock, worker.run());
   }

@@ -1,6 +1,6 @@
 import { isTemporary } from '../../../../base/core/error-meaning.js';
 import { isQuorateError, QuorateError } from '../../../../base/core/errors.js';
-import type { Report } from '../../../../base/core/report.js';
+import type { Report, WarnOnce } from '../../../../base/core/report.js';
 import {
   backOffMs,
   onAbort,
@@ -31,6 +31,9 @@ export interface TaskWorkerOptions {
   readonly ttlMs: number;
   /** Gets trouble with the store. */
   readonly report: Report;
+  /** Names the handler in warnings. */
+  readonly name: string;
+  readonly warnOnce: WarnOnce;
   readonly random: () => number;
   /** Ends it. */
   readonly stop: AbortSignal;
@@ -65,11 +68,11 @@ export class TaskWorker {
   #identity: WorkerIdentity | null = null;
 
   constructor(options: TaskWorkerOptions) {
-    const { table, timeoutMs, report } = options;
+    const { table, timeoutMs, report, name, warnOnce } = options;
     const why = `the handler took longer than timeoutMs (${timeoutMs} ms); allow more time, or split the task`;
     const tooLong = (): Error => new QuorateError('timeout', why, { outcome: 'unknown' });
     this.#options = options;
-    this.#runner = new Runner({ clock: table.store.clock, timeoutMs, tooLong, report });
+    this.#runner = new Runner({ name, warnOnce, clock: table.store.clock, timeoutMs, tooLong, report });
     this.#free = options.concurrency;
     this.#agenda = new Agenda(table);
     this.#bell = new WakeablePause(table.store.clock);
