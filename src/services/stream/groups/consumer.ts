@@ -1,14 +1,7 @@
-import { ClosedError, isQuorateError, QuorateError, TimeoutError } from '../../../base/core/errors.js';
+import { ClosedError, isQuorateError, TimeoutError } from '../../../base/core/errors.js';
 import { reasonOf } from '../../../base/core/reason.js';
-import { reporter, warn, warner, type Report } from '../../../base/core/report.js';
-import {
-  holdProcess,
-  linkAbort,
-  pauseInBackground,
-  retryForever,
-  waitAtMost,
-  withAnySignal,
-} from '../../../base/waiting/index.js';
+import { reporter, warner, type Report } from '../../../base/core/report.js';
+import { holdProcess, linkAbort, pauseInBackground, retryForever, withAnySignal } from '../../../base/waiting/index.js';
 import { GRACE_MS, Runner } from '../../../base/waiting/runner.js';
 import { addWork } from '../../../base/waiting/work.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
@@ -23,17 +16,13 @@ import { Trail } from '../trail.js';
 import { Batching } from './batching.js';
 import { handleByKey } from './by-key.js';
 import { openLetter } from './dead-letters.js';
-import { deadLogOf, deadRange, Group, untilAt } from './group.js';
+import { deadLogOf, Group, untilAt } from './group.js';
 import { Handling } from './handling.js';
 import { handleInTransactions } from './in-transactions.js';
 import { PartitionRun, type Source } from './partition-run.js';
-import { rowName, type PositionTable } from './position-table.js';
-import { addLocal, hasGoneBack } from './progress.js';
-import { Repeats } from './repeats.js';
+import { addLocal } from './progress.js';
+import { RestoreWatch } from './reconcile.js';
 import { rulesOf, type ConsumeOptions, type FailedRecord } from './rules.js';
-
-/** How long a wait gives the database to confirm positions, in milliseconds. */
-const CONFIRM_MS = 1000;
 
 /** A consumer's current activity, and its counters since it started. */
 export interface ConsumerStatus {
@@ -67,7 +56,8 @@ export class Consumer implements AsyncDisposable {
   readonly #parts: StreamParts;
   readonly #handling: Handling;
   readonly #report: Report;
-  readonly #warnOfRestore: (message: string) => void;
+  /** `undefined` without a database. */
+  readonly #restores: RestoreWatch | undefined;
   readonly #runs = new Set<PartitionRun>();
   /** By partition; -1 for the group. */
   readonly #problems = new Map<number, string>();
@@ -84,15 +74,13 @@ export class Consumer implements AsyncDisposable {
     group: string,
     handler: (...values: never[]) => unknown,
     options: ConsumeOptions,
-    { mayGiveUp = true, onClaim }: { mayGiveUp?: boolean; onClaim?: Handling['parts']['onClaim'] | undefined } = {},
+    { mayGiveUp = true, onClaim }: { mayGiveUp?: boolean; onClaim?: Handling['parts']['onClaim'] } = {},
   ) {
     const { link, name: stream } = parts.appender.log;
     const { clock } = link;
     const rules = { ...rulesOf(options, link.newId(), link.defaultAttempts), mayGiveUp };
     const reporting = link.reportingOf(options);
     const report = reporter<[FailedRecord]>(reporting, 'a record failed', (record) => ({ ...record }));
-    const warnOfRestore = (message: string): void => warn(reporting, 'foreign-position', message);
-    this.#warnOfRestore = warnOfRestore;
     this.group = new Group(parts, group);
     this.#parts = parts;
     this.#report = reporter(reporting, `a consumer of the stream ${stream} in the group ${group} has trouble`);
@@ -116,11 +104,10 @@ export class Consumer implements AsyncDisposable {
       warnOnce,
       runner,
       batching: new Batching(clock, this.#report),
-      async onClaim(isBehind, signal) {
-        if (isBehind) warnOfRestore(wentBack(stream, group));
-        await onClaim?.(isBehind, signal);
-      },
+      logging: reporting,
+      onClaim,
     });
+    this.#restores = rules.table && new RestoreWatch(rules.table, this.#handling.parts, this.#runs);
     this.#release = [
       link.own(this),
       addWork({
@@ -199,9 +186,7 @@ export class Consumer implements AsyncDisposable {
     const { log } = this.#parts.appender;
     const { link, stream, group, rules } = this.#handling.parts;
     const { signal } = this.#draining;
-    const { table } = rules;
-    const applied = table && ((info: StreamInfo): Promise<Offsets> => this.#appliedOrKnown(table, info));
-    const releases = [holdProcess(link.clock), addLocal(link, { stream, group, applied })];
+    const releases = [holdProcess(link.clock), addLocal(link, { stream, group, applied: this.#restores?.applied })];
     const serve = async (): Promise<void> => {
       const opened = await link.attempt(signal, (signal) => log.open(signal));
       const ends = (signal: AbortSignal): Promise<Offsets> => startsAtEnd(log, opened.info, group, signal);
@@ -212,7 +197,8 @@ export class Consumer implements AsyncDisposable {
       };
       await this.#serve(source, signal, async (signal) => {
         this.#problems.clear();
-        await this.#watchDatabase(opened.info, signal);
+        await (this.#restores?.poll(opened.info, signal) ?? pauseInBackground(link.clock, Infinity, signal));
+        signal.throwIfAborted();
       });
     };
     const failed = (error: unknown): void => {
@@ -225,53 +211,6 @@ export class Consumer implements AsyncDisposable {
     for (const release of releases) release();
   }
 
-  /** An idle partition writes nothing, so only a look finds that its database was restored. @throws the reason of the signal */
-  async #watchDatabase(info: StreamInfo, signal: AbortSignal): Promise<never> {
-    const { link, rules } = this.#handling.parts;
-    const { table } = rules;
-    for (;;) {
-      if (table !== undefined)
-        await link.attempt(signal, (signal) => this.#checkReplays(table, signal)).catch(() => null); // the next round tries again
-      await pauseInBackground(link.clock, table === undefined ? Infinity : rules.ttlMs, signal);
-      signal.throwIfAborted();
-      await link.attempt(signal, () => this.#applied(table!, info)).catch(() => null); // the next write reports an outage
-    }
-  }
-
-  /** Warns if the database has lost a replay. Its letters are gone, so the position moves past them. */
-  async #checkReplays(table: PositionTable, signal: AbortSignal): Promise<void> {
-    const { link, stream, group, dead } = this.#handling.parts;
-    const info = await dead.log.stored(signal);
-    if (info === undefined || !(await hasGoneBack({ log: dead.log, group, table }, signal))) return;
-    this.#warnOfRestore(lostReplay(stream, group));
-    const { from } = await deadRange(link.engine, info, group, signal);
-    const told = { offset: from, isCopy: false, seek: null, requireValid: () => signal.throwIfAborted() };
-    await table.claim({ name: rowName(info, group, 0), owner: link.newId() }, told, async () => from);
-  }
-
-  /** The caller of a wait may hold the pool's last connection. So without an answer, what the runs have committed counts. */
-  async #appliedOrKnown(table: PositionTable, info: StreamInfo): Promise<Offsets> {
-    const reading = this.#applied(table, info);
-    const applied = await waitAtMost({ clock: this.#handling.parts.link.clock, timeoutMs: CONFIRM_MS }, reading);
-    const runs = [...this.#runs];
-    if (applied !== undefined || runs.length === 0 || runs.some(({ offset }) => offset === null)) return reading;
-    // For the partitions of other processes, the engine's copy decides.
-    const known = new Map(Array.from({ length: info.partitions }, (_, partition) => [partition, Infinity]));
-    for (const { assignment, offset } of runs) known.set(assignment.partition, offset!);
-    return known;
-  }
-
-  /** Reads the positions in the database, and restarts the partitions whose positions have gone back. */
-  async #applied(table: PositionTable, info: StreamInfo): Promise<Offsets> {
-    const { stream, group } = this.#handling.parts;
-    const reached = Array.from(this.#runs, (run) => ({ run, offset: run.offset ?? 0 }));
-    const applied = await table.read(info, group);
-    for (const { run, offset } of reached)
-      if ((applied.get(run.assignment.partition) ?? 0) < offset)
-        run.fail(new QuorateError('not-held', wentBack(stream, group)));
-    return applied;
-  }
-
   async #replay(signal: AbortSignal): Promise<number> {
     const { link, group, dead } = this.#handling.parts;
     const { count, until } = (await deadLogOf(dead.log, group, signal)) ?? { count: 0, until: 0 };
@@ -279,7 +218,7 @@ export class Consumer implements AsyncDisposable {
     const [origin, opened] = await link.call(signal, (signal) =>
       Promise.all([this.#parts.appender.log.open(signal), dead.log.open(signal)]),
     );
-    await this.#addRepeats(origin.info, signal);
+    await this.#restores?.beforeReplay(this.#parts.appender.log, origin.info, signal);
     const source = { ...sourceOf(dead.log, opened, 'start'), origin: origin.info, originalOf: openLetter };
     await this.#serve({ ...source, skipsTrimmed: true, until }, signal, (signal) =>
       untilAt({ log: dead.log, group }, new Map([[0, until]]), signal),
@@ -287,16 +226,6 @@ export class Consumer implements AsyncDisposable {
     if (link.engine.caps.administers)
       await dead.log.call(signal, (info, signal) => link.engine.trim(info, 0, until, { signal }));
     return count;
-  }
-
-  /** A replay may come before the partitions have noticed a restore, as in a paused group. */
-  async #addRepeats(info: StreamInfo, signal: AbortSignal): Promise<void> {
-    const { link, group, dead, rules } = this.#handling.parts;
-    const { table } = rules;
-    if (table === undefined || !(await hasGoneBack({ log: this.#parts.appender.log, group, table }, signal))) return;
-    const applied = await link.call(signal, () => table.read(info, group));
-    const positions = new Map(Array.from({ length: info.partitions }, (_, at) => [at, applied.get(at) ?? 0]));
-    await new Repeats(table, info, group).add(dead.log, positions, signal);
   }
 
   /** Is a member of the group on a source until `wait` ends, whose signal also aborts when that stream was deleted. */
@@ -337,17 +266,6 @@ export class Consumer implements AsyncDisposable {
       this.#runs.delete(run);
     }
   }
-}
-
-function wentBack(stream: string, group: string): string {
-  const found = `the database lacks records that the group ${group} of the stream ${stream} has handled`;
-  return `${found}, so they are handled again; unless it is new or restored, check that all consumers use the same database`;
-}
-
-function lostReplay(stream: string, group: string): string {
-  const found = `the database lacks what replayDead has applied in the group ${group} of the stream ${stream}`;
-  const remedy = 'if it was restored, append again the records that were dead letters at its backup, or rebuild it';
-  return `${found}; ${remedy}`;
 }
 
 /** `from: 'end'` holds only for a new group. In any other, a partition without a position was added later, and is read whole. */

@@ -1,7 +1,7 @@
 import { LinkedMap } from '../../../base/collections/linked-map.js';
 import { isQuorateError } from '../../../base/core/errors.js';
 import { causesOf } from '../../../base/core/reason.js';
-import type { Report, WarnOnce } from '../../../base/core/report.js';
+import type { LogOptions, Report, WarnOnce } from '../../../base/core/report.js';
 import { unlessAborted } from '../../../base/waiting/index.js';
 import type { Runner } from '../../../base/waiting/runner.js';
 import { verdictOf } from '../../../base/waiting/verdict.js';
@@ -28,11 +28,12 @@ interface HandlingParts extends Decoding {
   readonly handler: (record: StreamRecord, delivery: Delivery) => unknown;
   readonly dead: Appender;
   readonly report: Report<[FailedRecord]>;
+  readonly logging: LogOptions;
   readonly warnOnce: WarnOnce;
   readonly runner: Runner;
   readonly batching: Batching;
   /** Called when a row of positions is taken over, before the engine's copy of it changes. */
-  readonly onClaim: (hasGoneBack: boolean, signal: AbortSignal) => Promise<void>;
+  readonly onClaim: ((hasGoneBack: boolean, signal: AbortSignal) => Promise<void>) | undefined;
 }
 
 /** What to do after a failed attempt. */

@@ -8,9 +8,10 @@ import type { RecordPage, StoredRecord } from '../engine.js';
 import type { Death } from './dead-letters.js';
 import type { Verdict } from './handling.js';
 import type { PartitionRun } from './partition-run.js';
-import { rowName, type Claim, type PositionTable } from './position-table.js';
-import { Repeats } from './repeats.js';
-import { isIn, newSeekOf } from './resume.js';
+import type { Claim, PositionTable } from './position-table.js';
+import { reconcile } from './reconcile.js';
+import type { Repeats } from './repeats.js';
+import { isIn } from './resume.js';
 
 /** A transaction takes no further record after so many, or after so many milliseconds. */
 const [MAX_RECORDS, MAX_MS] = [100, 50];
@@ -20,23 +21,7 @@ const OF_THE_DATABASE = ['not-held', 'commit-unknown', 'database-unavailable', '
 
 /** Handles each record exactly once: one after another, in transactions that also move the position. */
 export async function handleInTransactions(run: PartitionRun, table: PositionTable): Promise<void> {
-  const { assignment, source, handling, handover } = run;
-  const { partition } = assignment;
-  const claim = {
-    name: rowName(source.opened.info, handling.parts.group, partition),
-    owner: source.log.link.newId(),
-  };
-  assignment.requireValid();
-  const first = (): Promise<number> => source.first(partition, run.releasing);
-  const { offset, death, last, skips } = await table.claim(claim, assignment, first, handover.note);
-  const isBehind = assignment.isCopy && offset < (assignment.offset ?? 0);
-  await handling.parts.onClaim(isBehind, run.releasing);
-  const repeats = await repeatsOf(run, table, offset, isBehind);
-  if (assignment.seek !== null) {
-    handover.note.seek = assignment.seek.id;
-    handover.note.skips = skips;
-    await handover.save(offset);
-  }
+  const { claim, offset, death, last, skips, repeats } = await reconcile(table, run);
   run.begin(offset, last);
   if (last !== undefined) await run.requireLast(last);
   const transactions = new Transactions(run, table, claim, repeats);
@@ -46,20 +31,6 @@ export async function handleInTransactions(run: PartitionRun, table: PositionTab
     const records = page.records.filter((record) => !skips.some((range) => isIn(range, record.offset)));
     await transactions.handle({ ...page, records });
   }
-}
-
-/** Must come before the engine's copy of the position changes, since only that copy shows a restore. */
-async function repeatsOf(run: PartitionRun, table: PositionTable, offset: number, isBehind: boolean): Promise<Repeats> {
-  const { assignment, source } = run;
-  const { group, dead } = run.handling.parts;
-  const repeats = new Repeats(table, source.origin, group);
-  const isReplay = source.until !== Infinity;
-  if (isBehind && !isReplay) await repeats.add(dead.log, new Map([[assignment.partition, offset]]), run.releasing);
-  await repeats.load(isReplay ? undefined : assignment.partition);
-  if (isReplay) return repeats;
-  const anewFrom = assignment.offset === null ? offset : newSeekOf(assignment, run.handover.note)?.offset;
-  if (anewFrom !== undefined) await repeats.reset(anewFrom);
-  return repeats;
 }
 
 class Transactions {
