@@ -22,7 +22,10 @@ interface Trial {
   readonly complaints: string[];
 }
 
-/** The environment has only texts, and people put numbers in quotes. The last reading is a list. */
+/**
+ * The environment has only strings, and people put numbers in quotes. The last reading is a list. Compatibility: programs
+ * rely on these readings and their order, so add none.
+ */
 export function readingsOf(value: unknown): unknown[] {
   if (typeof value !== 'string') return [value];
   const text = value.trim();

@@ -138,13 +138,6 @@ function listOf(keys: string): ReadonlySet<string> {
   return lists.get(keys) ?? lists.set(keys, new Set(keys.trim().split(/\s+/))).get(keys)!;
 }
 
-/** Whether the options are an object. Warns of a number, which would silently give the defaults. */
-function hasKeys(call: string, options: unknown): options is object {
-  if (typeof options === 'number')
-    warnOnce(call, 'invalid-option', () => `${call} takes an object of options, not a number`);
-  return typeof options === 'object' && options !== null;
-}
-
 /**
  * Warns of each unknown option, with the nearest name. It never throws, since programs pass whole sections of their
  * settings. Values are never shown. About 20 ns for each key.
@@ -158,7 +151,7 @@ export function checkOptionKeys<Options extends object | undefined, const Keys e
   options: Options,
   keys: Keys & NoInfer<AllKeys<NonNullable<Options>, Keys>>,
 ): Options {
-  if (!hasKeys(call, options)) return options;
+  if (typeof options !== 'object' || options === null) return options;
   const known = listOf(keys);
   const given = options as Readonly<Record<string, unknown>>;
   for (const key of Object.keys(given)) {
@@ -180,7 +173,7 @@ export function checkFewKeys<Options extends object | undefined, const Keys exte
   options: Options,
   keys: Keys & NoInfer<AllKeys<NonNullable<Options>, Keys>>,
 ): Options {
-  if (!hasKeys(call, options)) return options;
+  if (typeof options !== 'object' || options === null) return options;
   const known = listOf(keys);
   for (const key of Object.keys(options)) {
     if (known.has(key) || Reflect.get(options, key) === undefined) continue;

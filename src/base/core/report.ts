@@ -101,10 +101,25 @@ export function warn(options: LogOptions, code: string, message: string): void {
 /** Warns of the first case of each kind. The message is built only then. */
 export type WarnOnce = (kind: string, code: string, describe: () => string) => void;
 
-/** Emits a process warning, for primitives that have no `log` option. All others use {@link warner}. */
-export const warnOnce: WarnOnce = (kind, code, describe) => {
+const warnProcessOnce: WarnOnce = (kind, code, describe) => {
   if (isNew(kind, 0)) warnProcess(describe(), { code });
 };
+
+let currentOwner = warnProcessOnce;
+
+/** For primitives that have no `log` option: a process warning, except inside {@link warningTo}. Others use {@link warner}. */
+export const warnOnce: WarnOnce = (kind, code, describe) => currentOwner(kind, code, describe);
+
+/** Makes a synchronous call of a primitive that has no `log`, such as a shared codec, and sends its warnings to `owner`. */
+export function warningTo<Result>(owner: WarnOnce, call: () => Result): Result {
+  const outer = currentOwner;
+  if (owner !== warnOnce) currentOwner = owner;
+  try {
+    return call();
+  } finally {
+    currentOwner = outer;
+  }
+}
 
 /** Creates an object's own {@link WarnOnce}, which writes to its `log` if it has one. */
 export function warner(options: LogOptions): WarnOnce {

@@ -36,7 +36,7 @@ export function checkHandler<F extends (...values: never[]) => unknown>(name: st
  */
 export function checkSync<Value>(name: string, returned: Value): Value {
   if (!isPromise(returned)) return returned;
-  returned.then(null, () => {}); // the caller gets the error below
+  void ignoreRejection(returned); // the caller gets the error below
   throw new InvalidOptionError(`the result of ${name}`, returned, `a plain value, so ${name} must not be async`);
 }
 
@@ -59,21 +59,14 @@ export function warnIfAsync<Value>(name: string, returned: Value): Value {
   return returned;
 }
 
-/** Reads a yes or no. The text `'false'`, as from the environment, is a no. An unclear yes gets a warning. */
-export function readFlag(name: string, value: unknown): boolean {
-  if (!value || value === 'false' || value === '0') return false;
-  if (value !== true) warnOfValue(name, value, 'true or false');
-  return true;
+/** Reads a boolean option. Compatibility: the strings `'false'` and `'0'`, as from the environment, are false. */
+export function readFlag(value: unknown): boolean {
+  return Boolean(ignoreRejection(value)) && value !== 'false' && value !== '0';
 }
 
-/** Reads an option such as `now` or `random`. A user's function gets a warning when it does not return a number. */
+/** Reads an option such as `now` or `random`. Compatibility: a result such as a `Date` is converted to a number. */
 export function numberSource(name: string, given: (() => number) | undefined, byDefault: () => number): () => number {
   if (given === undefined || given === null) return byDefault;
   checkFunction(name, given);
-  return () => {
-    const value: unknown = given();
-    const number = Number(value);
-    if (Number.isNaN(number)) warnOfValue(`the result of ${name}`, value, 'a number');
-    return number;
-  };
+  return () => Number(ignoreRejection(given()));
 }

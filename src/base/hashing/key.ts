@@ -48,13 +48,9 @@ function checkZero(value: number, name: string, remedy: string): void {
   warnOnce(name, 'invalid-option', () => `${name} is ${value}, which counts as 0; it must be ${allowed}`);
 }
 
-let firstWord: string | undefined;
-
-/** A word counts as 0, and stored data may rely on that. Another word is refused, since it would give the same hashes. */
+/** Compatibility: a word counts as 0, and stored data may rely on that. */
 function checkSeed(seed: number): number {
-  const isWord = typeof seed !== 'number' && Number.isNaN(Number(seed));
-  const isAccepted = isWord && (firstWord ??= String(seed)) === String(seed);
-  return bitsOf(isAccepted ? NaN : seed, 'seed', '; use 0 to keep stored hashes');
+  return bitsOf(Number.isNaN(Number(seed)) ? NaN : seed, 'seed', '; use 0 to keep stored hashes');
 }
 
 const BUFFER_BYTES = 1024;
@@ -69,7 +65,7 @@ const views: Uint8Array[] = [];
  * with a probability of one half; {@link hashKey128} avoids that. Lone surrogates hash as U+FFFD. O(length).
  *
  * @param seed - a whole number of 32 bits; each gives a different hash function. @defaultValue 0
- * @throws InvalidOptionError for an invalid key, or a second word as a seed: all words count as 0
+ * @throws InvalidOptionError for an invalid key
  */
 export function hashKey32(key: KeyLike, seed = 0): number {
   const bytes = bytesOf(key);

@@ -1,6 +1,5 @@
-import { describeValue, InvalidOptionError, MalformedError } from '../core/errors.js';
+import { InvalidOptionError, MalformedError } from '../core/errors.js';
 import { checkNumber, checkOptions } from '../core/options.js';
-import { warnOnce } from '../core/report.js';
 import { canonicalIp } from './ip.js';
 
 /**
@@ -136,21 +135,11 @@ export function isRestartOf(newer: Gpid | string, older: Gpid | string): boolean
   return newer.ip === older.ip && newer.port === older.port && newer.startTimeUs > older.startTimeUs;
 }
 
-/** The fields of a gpid in either form. `''` and `{}` only get a warning: they may stand for "no run is known". */
+/** The fields of a gpid in either form. `''` and `{}` are accepted: they may stand for "no run is known". */
 function fieldsOf(name: string, gpid: Gpid | string): Gpid {
   if (typeof gpid === 'string' && gpid !== '') return parseGpidFields(gpid);
   if (gpid === undefined || gpid === null) throw new InvalidOptionError(name, gpid, 'a gpid or its text');
-  const fields = gpid as Gpid;
-  if (!(fields.startTimeUs >= 0)) warnOfMissingStart(name, gpid);
-  return fields;
-}
-
-function warnOfMissingStart(name: string, gpid: unknown): void {
-  warnOnce(
-    'gpid',
-    'invalid-option',
-    () => `${name} is ${describeValue(gpid)} without startTimeUs; pass a gpid or its text`,
-  );
+  return gpid as Gpid;
 }
 
 /** The start of the field before the one at `next`; 0 if no colon precedes it. */

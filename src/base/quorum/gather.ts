@@ -4,10 +4,10 @@ import { isUnavailable } from '../core/http-status.js';
 import type { NodeId } from '../core/node-id.js';
 import { checkFunction, checkList, checkNumber, checkOptionKeys, checkOptions } from '../core/options.js';
 import { reasonOf } from '../core/reason.js';
-import { isPromise, warnOfValue } from '../core/returned.js';
+import { ignoreRejection, isPromise } from '../core/returned.js';
 import { checkClock } from '../core/system.js';
 import { checkSignal, deferred, holdProcess, onAbort, onDeadline, type Deferred } from '../waiting/index.js';
-import { checkResponse, expectPromise } from '../core/answers.js';
+import { checkResponse } from '../core/answers.js';
 import { hasReached } from './reached.js';
 import { checkSystem, formatSystem, type QuorumSystem } from './system.js';
 
@@ -217,7 +217,7 @@ class Gathering<Answer> {
       return isPromise(verdict) ? verdict.then(count) : count(verdict);
     };
     const request = this.#request;
-    new Promise<Answer>((answer) => answer(expectPromise('request', request(member, this.#stopping.signal))))
+    new Promise<Answer>((answer) => answer(request(member, this.#stopping.signal)))
       .then(judge)
       .catch((error: unknown) => take(isRefusal(error) ? this.#no : this.#unknown, error));
     return !this.#isDecided;
@@ -232,7 +232,7 @@ class Gathering<Answer> {
   #mayAsk(member: NodeId): boolean {
     const { mayAsk } = this.#options;
     try {
-      return !mayAsk || allowsAsking(mayAsk(member));
+      return !mayAsk || ignoreRejection(mayAsk(member)) !== false;
     } catch (error) {
       this.#giveUp(error); // nobody would catch it in the callback of a timer
       return false;
@@ -290,13 +290,6 @@ function needsNobody(system: QuorumSystem): boolean {
     system.members.map(() => NOT_ASKED),
     YES,
   );
-}
-
-/** Only `false` skips a member: asking one too many does not make a decision wrong. */
-function allowsAsking(verdict: unknown): boolean {
-  if (verdict === false) return false;
-  if (!verdict || isPromise(verdict)) warnOfValue('the result of mayAsk', verdict, 'true, or false to skip the member');
-  return true;
 }
 
 /** Whether an error says that nothing has happened. */

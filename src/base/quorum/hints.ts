@@ -1,9 +1,8 @@
 import { OverloadedError } from '../core/errors.js';
 import type { NodeId } from '../core/node-id.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../core/options.js';
-import { warnOnce } from '../core/report.js';
 import { checkSignal } from '../waiting/index.js';
-import { checkResponse, expectPromise } from '../core/answers.js';
+import { checkResponse } from '../core/answers.js';
 
 /** A value that is kept for its home, the member that should have stored it. Plain data. */
 export type Hint<Value> = readonly [home: NodeId, value: Value];
@@ -62,12 +61,6 @@ export class Hints<Value> {
    * @throws OverloadedError if `maxHints` or `maxHintsPerMember` is reached; the value is then not kept
    */
   add(home: NodeId, value: Value): void {
-    if (home === undefined || home === null)
-      warnOnce(
-        'home',
-        'invalid-option',
-        () => 'a hint has no home, so no member will get it; add it only if hintFor is set',
-      );
     const values = this.#values.get(home) ?? new Fifo<Value>();
     if (this.#count >= this.#maxHints) throw new OverloadedError('the number of hints', this.#maxHints);
     if (values.length >= this.#maxPerMember)
@@ -99,7 +92,7 @@ export class Hints<Value> {
       let delivered = 0;
       for (; values.length > 0; delivered++) {
         checkSignal(signal);
-        checkResponse('deliver', await expectPromise('deliver', deliver(values.first, signal)));
+        checkResponse('deliver', await deliver(values.first, signal));
         values.removeFirst();
         this.#count--;
       }

@@ -1,5 +1,4 @@
-import { describeValue, InvalidOptionError } from '../core/errors.js';
-import { warnOnce } from '../core/report.js';
+import { InvalidOptionError } from '../core/errors.js';
 import { checkSystem, MAX_QUORUM_PARTS, type QuorumSystem } from './system.js';
 
 // Not typed arrays: engines would return their integers as boxed doubles, which then spread to logs and messages.
@@ -80,9 +79,6 @@ function comparable(member: string, value: unknown, missing: number): number {
   const number = Number(value);
   if (typeof value === 'string') {
     if (Math.abs(number) <= Number.MAX_SAFE_INTEGER) return number;
-    const describe = (): string =>
-      `the value of ${member} is ${describeValue(value)}, which sorts as text; pass a number`;
-    warnOnce('reached', 'invalid-option', describe);
   } else if (Number.isNaN(number)) throw new InvalidOptionError(`the value of ${member}`, value, 'a number');
   return value as number;
 }

@@ -1,7 +1,7 @@
 import type { NodeId } from '../core/node-id.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../core/options.js';
 import { checkClock } from '../core/system.js';
-import { checkResponse, expectPromise } from '../core/answers.js';
+import { checkResponse } from '../core/answers.js';
 import { isQuorum } from './decide.js';
 import { DEFAULT_TIMEOUT_MS, gather, QUORUM_KEYS, type MemberRequest, type QuorumOptions } from './gather.js';
 import type { ReadWriteSystem } from './pairs.js';
@@ -67,7 +67,7 @@ export async function readRepair<Answer>(options: ReadRepairOptions<Answer>): Pr
   if (isQuorum(systems.write, holders)) return { value, repaired: [] };
 
   const store = async (member: NodeId, signal: AbortSignal): Promise<void> => {
-    if (!holders.includes(member)) checkResponse('write', await expectPromise('write', write(member, value, signal)));
+    if (!holders.includes(member)) checkResponse('write', await write(member, value, signal));
   };
   const written = await gather(store, systems.write, {
     ...shared,

@@ -1,6 +1,4 @@
-import { describeValue, QuorateError } from '../../base/core/errors.js';
-import { isPlain } from '../../base/core/is-plain.js';
-import { warnOnce } from '../../base/core/report.js';
+import { QuorateError } from '../../base/core/errors.js';
 import { isPromise } from '../../base/core/returned.js';
 import type { WaitOptions } from '../resilience/policy.js';
 
@@ -116,7 +114,7 @@ export class NoNodeError extends QuorateError {
 
 /**
  * Reads what a program passed to `done`. It never throws, since `done` is called in `finally` blocks and listeners.
- * An unclear value gets a warning and blames no server: `false` may mean "not ok" as well as "not failed".
+ * An unclear value blames no server: `false` may mean "not ok" as well as "not failed".
  */
 export function readResult(given: unknown): RequestResult | undefined {
   if (given === undefined || given === null) return undefined;
@@ -124,6 +122,7 @@ export function readResult(given: unknown): RequestResult | undefined {
   return typeof failed === 'boolean' && typeof aborted === 'boolean' ? given : readOtherResult(given);
 }
 
+/** Compatibility: programs also pass errors and response bodies, as in `promise.then(done, done)`. */
 function readOtherResult(given: NonNullable<unknown>): RequestResult | undefined {
   if (typeof given === 'object') {
     const { failed, aborted, name } = given as Readonly<Record<string, unknown>>;
@@ -133,10 +132,7 @@ function readOtherResult(given: NonNullable<unknown>): RequestResult | undefined
       return { failed: Boolean(failed), aborted: Boolean(aborted) };
     const isError = given instanceof Error || ('stack' in given && 'message' in given); // also from other realms
     if (isError) return name === 'AbortError' ? { aborted: true } : { failed: true };
-    if (isPlain(given) && Object.keys(given).length === 0) return undefined;
   }
-  const remedy = 'call done() after a success, and done({ failed: true }) after a failure';
-  warnOnce('done', 'invalid-option', () => `done() got ${describeValue(given)} and counts no failure; ${remedy}`);
   return undefined;
 }
 

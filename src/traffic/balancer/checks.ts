@@ -1,6 +1,5 @@
 import { InvalidOptionError } from '../../base/core/errors.js';
 import { checkList } from '../../base/core/options.js';
-import { warnOnce } from '../../base/core/report.js';
 import { isPromise } from '../../base/core/returned.js';
 import { isWeights } from '../../base/core/weighted-nodes.js';
 import type { Balancer, NodesLike } from './balancer.js';
@@ -34,7 +33,6 @@ export function checkNodes(nodes: NodesLike): (readonly [node: string, weight: n
 /** Reads the argument of `setAvailable`. @throws InvalidOptionError for a promise, which would always be a yes */
 export function checkAvailable(available: unknown): boolean {
   if (isPromise(available)) throw new InvalidOptionError('available', available, 'true or false');
-  if (typeof available !== 'boolean') warnOnce('available', 'invalid-option', () => 'setAvailable takes true or false');
   return Boolean(available);
 }
 

@@ -1,6 +1,5 @@
 import { InvalidOptionError } from '../../base/core/errors.js';
 import { checkFewKeys, checkOptions } from '../../base/core/options.js';
-import { warnOnce } from '../../base/core/report.js';
 import { checkSync } from '../../base/core/returned.js';
 import type { Lease, NodesLike } from './balancer.js';
 import { checkFunction } from './checks.js';
@@ -104,9 +103,7 @@ export class NginxIpHash<Context> extends Members<Peer, Context> {
 
 function hashedBytes(address: string | null | undefined): Uint8Array {
   if (!address) return NO_ADDRESS;
-  if (typeof checkSync('address', address) !== 'string')
-    warnOnce('address', 'invalid-option', () => 'address must return a string; other values all go to one server');
-  const bytes = ipBytes(address);
+  const bytes = ipBytes(checkSync('address', address));
   if (bytes === undefined) return NO_ADDRESS;
   return bytes.length === 4 ? bytes.subarray(0, 3) : bytes;
 }

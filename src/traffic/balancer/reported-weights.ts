@@ -1,5 +1,5 @@
 import { checkNumber, checkFewKeys, checkOptions } from '../../base/core/options.js';
-import { checkSameClock, readTime } from '../detector/times.js';
+import { readTime } from '../detector/times.js';
 import type { Balancer, NodeState } from './balancer.js';
 import { checkBalancer, checkNode, MAX_WEIGHT } from './checks.js';
 
@@ -124,7 +124,6 @@ export class ReportedWeights {
     const nodes = new Set(this.#balancer.nodes);
     const known = new Map<string, number>();
     for (const [node, { weight, since, at }] of this.#reporters) {
-      checkSameClock(now, at);
       if (!nodes.has(node) || now - at >= this.#expirationMs) this.#reporters.delete(node);
       else if (now - since >= this.#blackoutMs) known.set(node, weight);
     }

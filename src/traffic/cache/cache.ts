@@ -2,7 +2,7 @@ import type { Cancel, Clock } from '../../base/core/clock.js';
 import { describeValue, InvalidOptionError, OverloadedError, TimeoutError } from '../../base/core/errors.js';
 import { checkNumber, checkOptionKeys } from '../../base/core/options.js';
 import { reporter, type Report } from '../../base/core/report.js';
-import { isGenerator, warnIfAsync, warnOfValue } from '../../base/core/returned.js';
+import { ignoreRejection } from '../../base/core/returned.js';
 import { checkSignal, Deadlines, deferred, soon, watchLimit } from '../../base/waiting/index.js';
 import { Entry, type EvictionPolicy } from './entry.js';
 import {
@@ -98,7 +98,7 @@ export class Cache<Key, Value> {
       return value;
     }
     this.#misses++;
-    if (warnIfAsync('mayExist', this.#options.mayExist?.(key)) === false) return undefined;
+    if (ignoreRejection(this.#options.mayExist?.(key)) === false) return undefined;
     let load: Load<Key, Value> | undefined;
     try {
       load = this.#join(key, value);
@@ -125,14 +125,12 @@ export class Cache<Key, Value> {
 
   /**
    * Removes a key, so that the next `fetch` loads it again. A running load of this key will not be stored. Returns
-   * whether the key was cached.
+   * whether the key was cached. Keys are compared as in a `Map`, so `42` does not delete `'42'`.
    */
   delete(key: Key): boolean {
     this.#loads?.void(key);
     const entry = this.#entries.get(key);
     if (entry !== undefined) this.#remove(entry);
-    else if (formsOf(key).some((form) => this.#entries.has(form as Key)))
-      warnOfValue('the key of delete', key, "of the same type as the cached key: 42 does not delete '42'");
     return entry !== undefined;
   }
 
@@ -198,7 +196,6 @@ export class Cache<Key, Value> {
 
   /** The load has succeeded, even if `ttlMs` or `sizeOf` fails for its value. */
   #storeLoaded(key: Key, value: Value | undefined, loadMs: number): void {
-    if (isGenerator(value)) warnOfValue('the result of load', value, 'readable many times, unlike a generator');
     try {
       this.#store(key, value, loadMs);
     } catch (error) {
@@ -269,12 +266,6 @@ export class Cache<Key, Value> {
     this.#entries.delete(entry.key as Key);
     this.#bytes -= entry.size;
   }
-}
-
-/** A key as a string and as a number, if it is an id that programs have in both forms. */
-export function formsOf(key: unknown): readonly unknown[] {
-  if (typeof key === 'number') return [key, String(key)];
-  return typeof key === 'string' && String(Number(key)) === key ? [key, Number(key)] : [key];
 }
 
 /**

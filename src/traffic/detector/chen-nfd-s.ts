@@ -1,7 +1,6 @@
 import { checkNumber, checkFewKeys, checkOptions } from '../../base/core/options.js';
 import { Detector, evenly, Slot } from './detector.js';
 import { checkDuration, type Configured } from './durations.js';
-import { checkSameClock } from './times.js';
 
 /** Options of {@link ChenNfdS}. */
 export interface ChenNfdSOptions {
@@ -59,11 +58,6 @@ export class ChenNfdS extends Detector {
   override deadline(): number {
     const freshness = this.firstSentAt + (this.at(Slot.Highest) + 1) * this.intervalMs + this.shiftMs;
     return this.at(Slot.Arrival) > -Infinity ? freshness : Math.max(freshness, this.due());
-  }
-
-  /** @internal */
-  protected override learn(at: number, sequence: number): void {
-    checkSameClock(at, this.firstSentAt + sequence * this.intervalMs);
   }
 
   /** @internal */

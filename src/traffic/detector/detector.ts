@@ -1,7 +1,6 @@
 import { InvalidOptionError } from '../../base/core/errors.js';
-import { warnOnce } from '../../base/core/report.js';
 import type { FailureDetector } from './failure-detector.js';
-import { checkSameClock, CLOCKS_APART_MS, readTime } from './times.js';
+import { CLOCKS_APART_MS, readTime } from './times.js';
 
 /** 64 KiB of numbers. */
 const MOST_SHARED = 8192;
@@ -74,8 +73,6 @@ export abstract class Detector implements FailureDetector {
   heartbeat(at: number, sequence?: number): void {
     const { memory, start } = this;
     sequence ??= memory[start + Slot.Highest]! + 1;
-    if (typeof sequence !== 'number' && isNaN(sequence))
-      warnOnce('sequence', 'invalid-option', () => 'a heartbeat is ignored, since its sequence is not a number');
     if (!(sequence > memory[start + Slot.Highest]! && sequence < Infinity)) return;
     checkTime(at, memory[start + Slot.From]!);
     this.learn(at, sequence);
@@ -97,7 +94,7 @@ export abstract class Detector implements FailureDetector {
   /** Checks the time of a query, which may be a little before the last heartbeat, or 0 for "not started". @internal */
   protected readNow(now: number): number {
     const from = this.memory[this.start + Slot.From]!;
-    return isSoonAfter(now, from) ? now : readUnusualTime(now, from);
+    return isInOrder(now, from) ? now : readUnusualTime(now, from);
   }
 
   /** When the process will be suspected unless a heartbeat arrives first; `Infinity` while none is expected. */
@@ -119,8 +116,8 @@ export abstract class Detector implements FailureDetector {
 }
 
 /** The usual case, which needs no further check. */
-function isSoonAfter(time: number, last: number): boolean {
-  return typeof time === 'number' && time >= last && time - last < CLOCKS_APART_MS;
+function isInOrder(time: number, last: number): boolean {
+  return typeof time === 'number' && time >= last;
 }
 
 /** @throws InvalidOptionError unless `now` is a time on the same clock as `from` */
@@ -128,13 +125,12 @@ function readUnusualTime(now: number, from: number): number {
   const ms = readTime('now', now);
   if (ms > 0 && from - ms > CLOCKS_APART_MS)
     throw new InvalidOptionError('now', now, `on the clock of the last heartbeat, ${from}`);
-  checkSameClock(ms, from);
   return ms;
 }
 
 /** @throws InvalidOptionError unless `at` is a finite time, `last` or later */
 function checkTime(at: number, last: number): void {
-  if (isSoonAfter(at, last)) return;
+  if (isInOrder(at, last)) return;
   if (typeof at === 'bigint') throw new InvalidOptionError('at', at, 'a time in milliseconds, not a bigint');
   if (!(at >= last && at < Infinity))
     throw new InvalidOptionError(
@@ -142,7 +138,7 @@ function checkTime(at: number, last: number): void {
       at,
       `a finite time, ${last > -Infinity ? `${last} or later` : 'in milliseconds'}`,
     );
-  checkSameClock(readTime('at', at), last);
+  readTime('at', at);
 }
 
 /** A suspicion that rises linearly from 0, `horizonMs` before the deadline, to 1 at the deadline. */

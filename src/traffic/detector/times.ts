@@ -1,5 +1,4 @@
 import { InvalidOptionError } from '../../base/core/errors.js';
-import { warnOnce } from '../../base/core/report.js';
 
 /** About 32 years: `Date.now()` is further than this from `performance.now()`. */
 export const CLOCKS_APART_MS = 1e12;
@@ -13,15 +12,4 @@ function convertTime(name: string, time: unknown): number {
   const ms = Number(time || NaN);
   if (Number.isNaN(ms)) throw new InvalidOptionError(name, time, 'a time in milliseconds, such as performance.now()');
   return ms;
-}
-
-/** Warns if two times seem to come from different clocks. A far larger gap stands for "never". */
-export function checkSameClock(time: number, other: number): void {
-  const gap = Math.abs(time - other);
-  if (gap > CLOCKS_APART_MS && gap < 10 * CLOCKS_APART_MS)
-    warnOnce(
-      'clocks',
-      'invalid-option',
-      () => 'two times are decades apart; do not mix Date.now() and performance.now()',
-    );
 }

@@ -131,7 +131,7 @@ function reading(response: Answered): FetchAttempt {
   return attempt;
 }
 
-/** A prototype for responses that does what theirs does, and ends turns. */
+/** Compatibility: callers get the very `Response` of `fetch`, so this prototype is what notices the end of its body. */
 function listening(original: Response, answers: AnswerWatch): object {
   const prototype = {
     get body(): ReadableStream | null {

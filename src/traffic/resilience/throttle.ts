@@ -1,11 +1,11 @@
 import type { Clock } from '../../base/core/clock.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import { numberSource } from '../../base/core/returned.js';
+import { ignoreRejection, numberSource } from '../../base/core/returned.js';
 import { checkClock, systemRandom } from '../../base/core/system.js';
 import { TimeWindow } from './breaker/outcome-window.js';
 import { failureIn, tryToJudge } from './http-answers.js';
 import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from './policy.js';
-import { checkVerdict, verdictOf, type Verdict } from './verdict.js';
+import { verdictOf, type Verdict } from './verdict.js';
 
 /** Options of {@link AdaptiveThrottle}. */
 export interface AdaptiveThrottleOptions {
@@ -97,10 +97,11 @@ export class AdaptiveThrottle implements Policy {
     try {
       const result = await task(signal);
       const failure = failureIn(result);
-      isAccepted = failure === undefined || tryToJudge(() => checkVerdict(this.#judge(failure, signal))) !== 'failed';
+      isAccepted =
+        failure === undefined || tryToJudge(() => ignoreRejection(this.#judge(failure, signal))) !== 'failed';
       return result;
     } catch (error) {
-      isAccepted = checkVerdict(this.#judge(error, signal)) === 'ignored';
+      isAccepted = ignoreRejection(this.#judge(error, signal)) === 'ignored';
       throw error;
     } finally {
       if (isAccepted) this.accept();

@@ -2,18 +2,10 @@ import { meaningOf } from '../../base/core/error-meaning.js';
 import { ERRORS } from '../../base/core/error-table.js';
 import { isQuorateError } from '../../base/core/errors.js';
 import { causesOf } from '../../base/core/reason.js';
-import { warnOfValue } from '../../base/core/returned.js';
 import { ReturnedFailure, statusOf } from './http-answers.js';
 
 /** Whether an error counts as a failure of the service or is ignored. */
 export type Verdict = 'failed' | 'ignored';
-
-/** Returns the result of a user's `judge`, and warns if it is not a verdict. */
-export function checkVerdict<Result extends string>(result: Result): Result {
-  if (result !== 'succeeded' && result !== 'failed' && result !== 'ignored')
-    warnOfValue('the verdict from judge or for leave', result, "'failed' or 'ignored', or for leave 'succeeded'");
-  return result;
-}
 
 /** The HTTP statuses by which a server refuses the content of a request. */
 const REFUSED_INPUT: readonly (number | undefined)[] = [400, 413, 414, 415, 422];

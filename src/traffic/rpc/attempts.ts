@@ -3,7 +3,7 @@ import { meaningOf } from '../../base/core/error-meaning.js';
 import { isQuorateError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import { retryAfterOf } from '../../base/core/reason.js';
-import { warnOnce } from '../../base/core/report.js';
+import type { WarnOnce } from '../../base/core/report.js';
 import type { Waiter } from '../../io/requests/request.js';
 import { NoNodeError, type Balancer, type Lease } from '../balancer/balancer.js';
 import { AttemptNodes, type Send } from '../balancer/layers/attempts.js';
@@ -52,6 +52,7 @@ export interface AttemptsOptions {
   readonly hedgeMs: number | undefined;
   /** No server could be picked. */
   readonly onNoServer: () => void;
+  readonly warnOnce: WarnOnce;
 }
 
 /** How long a call without a time limit waits for a server. */
@@ -99,7 +100,7 @@ export class Attempts implements Waiter {
     const call = this.#call;
     budget.deposit();
     if (call.metadata['idempotency-key'] && call.key === undefined && balancer.nodes.length > 1)
-      warnOnce(SCATTERED, 'invalid-option', () => SCATTERED);
+      this.#options.warnOnce(SCATTERED, 'invalid-option', () => SCATTERED);
     if (hedgeMs !== undefined && call.idempotent && call.stream === 'none') return this.#hedge(hedgeMs);
     const output = new Promise((resolve) => (this.#settle = resolve));
     try {

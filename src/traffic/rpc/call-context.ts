@@ -1,6 +1,6 @@
 import { tell } from '../../base/core/call-listener.js';
 import { isQuorateError, TimeoutError, type QuorateError } from '../../base/core/errors.js';
-import { warn, type Report } from '../../base/core/report.js';
+import { warnOnce, type Report, type WarnOnce } from '../../base/core/report.js';
 import { isPromise } from '../../base/core/returned.js';
 import { onAbort } from '../../base/waiting/index.js';
 import type { StreamKind } from './contract.js';
@@ -77,6 +77,11 @@ const EARLY_MS = 5;
 
 type Called = Pick<ServedCall, 'service' | 'method' | 'stream'>;
 
+/** Where middleware sends its warnings: to the `log` of the server that serves the call. */
+export function warnerOf(context: CallContext): WarnOnce {
+  return (context as Partial<ServedCall>).warnOnce ?? warnOnce;
+}
+
 /** The context of one call while it is served. */
 export class ServedCall implements CallContext, Observable {
   readonly service: string;
@@ -93,6 +98,7 @@ export class ServedCall implements CallContext, Observable {
   /** Whether its signal has aborted at the deadline. */
   hasExpired = false;
   readonly deadline: number;
+  readonly warnOnce: WarnOnce;
   readonly #call: ArrivedCall;
   readonly #signals: Signals;
   readonly #report: Report<[CallContext]>;
@@ -102,7 +108,13 @@ export class ServedCall implements CallContext, Observable {
   #observers: Ended[] | null = null;
   #isOver = false;
 
-  constructor({ service, method, stream }: Called, call: ArrivedCall, signals: Signals, report: Report<[CallContext]>) {
+  constructor(
+    { service, method, stream }: Called,
+    call: ArrivedCall,
+    signals: Signals,
+    report: Report<[CallContext]>,
+    warnOnce: WarnOnce,
+  ) {
     this.service = service;
     this.method = method;
     this.stream = stream;
@@ -110,6 +122,7 @@ export class ServedCall implements CallContext, Observable {
     this.deadline = signals.clock.now() + call.timeoutMs;
     this.#signals = signals;
     this.#report = report;
+    this.warnOnce = warnOnce;
   }
 
   /** Reports a failure that the caller cannot be told of. */
@@ -121,10 +134,8 @@ export class ServedCall implements CallContext, Observable {
   warnIfOutputLost(): void {
     if (isPromise(this.returned) && !(this.returned instanceof Promise)) return; // a query builder runs at each `then`
     const message = `a middleware dropped the output or error of ${this.service}/${this.method}; return the result of next, or null`;
-    Promise.resolve(this.returned).then(
-      (output) => output !== undefined && warn({}, 'invalid-middleware', message),
-      () => warn({}, 'invalid-middleware', message),
-    );
+    const warnOfLoss = (): void => this.warnOnce(message, 'invalid-middleware', () => message);
+    Promise.resolve(this.returned).then((output) => output !== undefined && warnOfLoss(), warnOfLoss);
   }
 
   /** For a handler that knows the size of its answer, and can wait before it makes it. See `Budget.exchange`. */

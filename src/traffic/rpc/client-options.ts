@@ -1,4 +1,5 @@
 import { checkList, checkNumber } from '../../base/core/options.js';
+import { warner } from '../../base/core/report.js';
 import { checkClock, systemRandom } from '../../base/core/system.js';
 import { budgetOf } from '../balancer/layers/attempts.js';
 import { TwoChoicesByWeight } from '../balancer/power-of-two-choices.js';
@@ -8,7 +9,8 @@ import { checkCodecs, type CallCodec } from './codecs.js';
 import type { ClientSettings } from './service-client.js';
 
 /** The options that all clients with a balancer have, checked. */
-export interface ClientRules extends Omit<AttemptsOptions, 'sender' | 'onNoServer'>, Omit<ClientSettings, 'send'> {
+export interface ClientRules
+  extends Omit<AttemptsOptions, 'sender' | 'onNoServer'>, Omit<ClientSettings, 'send' | 'warnOnce'> {
   readonly codecs: readonly CallCodec[];
 }
 
@@ -22,6 +24,7 @@ export function checkClientOptions(
   return {
     clock,
     random,
+    warnOnce: warner(options),
     balancer: options.balancer ?? new TwoChoicesByWeight([], random),
     maxAttempts: checkNumber('maxAttempts', options.maxAttempts ?? 3, { min: 1 }),
     timeoutMs: checkNumber('timeoutMs', options.timeoutMs ?? 5000, { min: 1, integer: false }),

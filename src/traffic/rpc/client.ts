@@ -95,13 +95,13 @@ export class RpcClient implements AsyncDisposable {
       throw error;
     }
     this.#endpoint.addClient(this);
-    const common = new TransportSender(this.#endpoint, codecs, clock);
+    const common = new TransportSender(this.#endpoint, codecs, rules);
     this.#settingsWith = (own) => {
       const sender =
-        own === undefined ? common : new TransportSender(this.#endpoint, preferredCodecs(own, codecs), clock);
+        own === undefined ? common : new TransportSender(this.#endpoint, preferredCodecs(own, codecs), rules);
       const shared = { ...rules, sender, onNoServer: this.#servers.takeAll };
       const send: ClientSettings['send'] = (input, call) => new Attempts(shared, input, call).send();
-      return { middleware, timeoutMs, send: this.#servers.explaining(send) };
+      return { middleware, timeoutMs, warnOnce: rules.warnOnce, send: this.#servers.explaining(send) };
     };
   }
 

@@ -3,6 +3,7 @@ import type { Codec } from '../../base/core/codec.js';
 import { InvalidOptionError, isQuorateError, MalformedError } from '../../base/core/errors.js';
 import { checkList } from '../../base/core/options.js';
 import { reasonOf } from '../../base/core/reason.js';
+import { warningTo, type WarnOnce } from '../../base/core/report.js';
 import { RequestError } from '../../io/requests/request.js';
 import { notEncodable } from './errors.js';
 import { json } from './json.js';
@@ -76,6 +77,18 @@ const CONTENT_TYPE = /^[a-z0-9.+-]+\/[a-z0-9.+-]+$/;
 /** The codecs for the calls of a service, in order of preference: its own comes before those of the client. */
 export function preferredCodecs(own: CallCodec | undefined, given: readonly CallCodec[]): readonly CallCodec[] {
   return own === undefined ? given : [own, ...given];
+}
+
+/** The codecs of a method, by default MessagePack, with their warnings sent to a client or server. */
+export function ownedBy(
+  owner: WarnOnce,
+  codecs: MethodCodecs = { input: messagePack, output: messagePack },
+): MethodCodecs {
+  const owned = (codec: Codec): Codec => ({
+    encode: (value) => warningTo(owner, () => codec.encode(value)),
+    decode: (bytes) => warningTo(owner, () => codec.decode(bytes)),
+  });
+  return { ...codecs, input: owned(codecs.input), output: owned(codecs.output) };
 }
 
 /** A value as a codec writes it; `null` stays what it is, also for codecs without it. */

@@ -1,6 +1,6 @@
 import type { Cancel } from '../../base/core/clock.js';
 import { TimeoutError, type QuorateError } from '../../base/core/errors.js';
-import type { Report } from '../../base/core/report.js';
+import { warningTo, type Report } from '../../base/core/report.js';
 import { Interruptible, onDeadline } from '../../base/waiting/index.js';
 import { RequestError } from '../../io/requests/request.js';
 import { SMALL_BYTES } from './budget.js';
@@ -110,7 +110,7 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
       if (expectedBytes !== undefined) await this.#serving.memory.sending.reserve(this, expectedBytes);
       this.room.release();
       if (this.isOver) return;
-      const input = decodeValue(this.codecs.input, this.#message);
+      const input = this.#logged(() => decodeValue(this.codecs.input, this.#message));
       this.#message = null;
       this.timeoutMs = this.deadline - server.clock.now();
       if (this.isTooLate()) return this.expire();
@@ -127,9 +127,15 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
     if (this.sentHeaders !== undefined && this.endedWith === undefined) this.#warnOfLateHeaders(this.sentHeaders);
   }
 
+  /** Sends the warnings of codecs and metadata to the server's log. */
+  #logged<Result>(call: () => Result): Result {
+    return warningTo(this.server.warnOnce, call);
+  }
+
   #warnOfLateHeaders(sent: Metadata): void {
     const late = Object.entries(this.answerMetadata.headers).find(([name, value]) => sent[name] !== value);
-    if (late !== undefined) warnOfDropped(late[0], 'the headers were sent before; set it earlier, or use trailers');
+    if (late !== undefined)
+      this.#logged(() => warnOfDropped(late[0], 'the headers were sent before; set it earlier, or use trailers'));
   }
 
   /** Whether the handler is not to run any more. */
@@ -181,7 +187,7 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
     if (this.isOver) return;
     this.isOver = true;
     if (!this.#hasBegun) this.server.recordRefusal(this.path, this, error);
-    this.sendError(error);
+    this.#logged(() => this.sendError(error));
   }
 
   protected abort(reason: QuorateError, abortReason: unknown): void {
@@ -205,7 +211,7 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
     try {
       for (let bytes; (bytes = await this.input!.next()) !== undefined;) {
         this.room.release();
-        yield this.decodeItem(bytes);
+        yield this.#logged(this.decodeItem.bind(this, bytes));
       }
     } finally {
       this.stopReading();
@@ -223,7 +229,7 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
 
   sendAll(items: AsyncIterable<unknown> | Iterable<unknown>, report?: (error: unknown) => void): Promise<void> {
     const send = async (item: unknown): Promise<void> => {
-      await this.sending.wait(() => this.#sendItem(item));
+      await this.sending.wait(() => this.#logged(() => this.#sendItem(item)));
       this.sent++;
     };
     return sendEach(items, this.sending, send, report);

@@ -1,6 +1,5 @@
 import { InvalidOptionError } from '../../base/core/errors.js';
 import { warnOnce } from '../../base/core/report.js';
-import { warnOfValue } from '../../base/core/returned.js';
 import { parseTraceparent, validTracestate } from './trace-context.js';
 
 /**
@@ -29,7 +28,6 @@ const VALUE = /^[\x20-\x7e]*$/;
 
 /** Copies the metadata of a caller. A missing value is left out: as the text `undefined`, it would be one key for all calls. */
 export function copyMetadata(given: Readonly<Record<string, string | null | undefined>>): Metadata {
-  if (Symbol.iterator in Object(given)) warnOfValue('metadata', given, 'a plain object; use Object.fromEntries');
   const metadata = { ...given };
   for (const name in metadata) if (metadata[name] === undefined || metadata[name] === null) delete metadata[name];
   return metadata as Metadata;

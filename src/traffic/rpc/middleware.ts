@@ -1,7 +1,7 @@
 import { tell } from '../../base/core/call-listener.js';
 import { isQuorateError } from '../../base/core/errors.js';
 import { reporter } from '../../base/core/report.js';
-import { isPromise, warnOfValue } from '../../base/core/returned.js';
+import { isPromise } from '../../base/core/returned.js';
 import type { Metadata } from './metadata.js';
 
 /** The part of a call that both client and server middleware can see. */
@@ -17,7 +17,8 @@ export type Handler<Context extends Call> = (input: unknown, context: Context) =
 
 /**
  * Wraps each call: takes the next handler and returns a new one. The first middleware in a list is the outermost: it
- * sees the input first and the answer last. Servers validate the input after all middleware.
+ * sees the input first and the answer last. Servers validate the input after all middleware. On a server, pass
+ * `next` the context that you received: a copy fails the call.
  */
 export type Middleware<Context extends Call> = (next: Handler<Context>) => Handler<Context>;
 
@@ -29,12 +30,7 @@ export function compose<Context extends Call>(
   middleware: readonly Middleware<Context>[],
   handler: Handler<Context>,
 ): Handler<Context> {
-  const allowed = 'a handler, as in (next) => (input, context) => next(input, context)';
-  return middleware.reduceRight((next, around) => {
-    const wrapped = around(next);
-    if (typeof wrapped !== 'function') warnOfValue('the result of a middleware', wrapped, allowed);
-    return wrapped;
-  }, handler);
+  return middleware.reduceRight((next, around) => around(next), handler);
 }
 
 /** Makes a function that takes the results of a middleware's callback, which nobody awaits, and reports rejections. */

@@ -3,7 +3,15 @@ import type { Clock } from '../../base/core/clock.js';
 import { ClosedError, MalformedError, type QuorateError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import { checkList, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import { onErrorIn, reporter, warn, type LogOptions, type Report } from '../../base/core/report.js';
+import {
+  onErrorIn,
+  reporter,
+  warner,
+  warningTo,
+  type LogOptions,
+  type Report,
+  type WarnOnce,
+} from '../../base/core/report.js';
 import { isPromise } from '../../base/core/returned.js';
 import { checkClock } from '../../base/core/system.js';
 import type { Transport } from '../../base/core/transport.js';
@@ -11,7 +19,15 @@ import { deferred, waitAtMost, type Deferred } from '../../base/waiting/index.js
 import { RequestError } from '../../io/requests/request.js';
 import type { RequestContext } from '../../io/requests/serve.js';
 import { ServedCall, type ArrivedCall, type CallContext, type Deliver, type Signals } from './call-context.js';
-import { checkCodecs, decodeValue, encodeOutput, unsupported, type CallCodec, type MethodCodecs } from './codecs.js';
+import {
+  checkCodecs,
+  decodeValue,
+  encodeOutput,
+  ownedBy,
+  unsupported,
+  type CallCodec,
+  type MethodCodecs,
+} from './codecs.js';
 import { streamsOutput } from './contract.js';
 import { Endpoint, LEAVING } from './endpoint.js';
 import { errorForCaller } from './errors.js';
@@ -93,11 +109,11 @@ export class RpcServer implements AsyncDisposable {
   readonly middleware: readonly Middleware<CallContext>[];
   /** @internal */
   readonly clock: Clock;
+  /** @internal */
+  readonly warnOnce: WarnOnce;
   readonly #report: Report<[CallContext]>;
   /** Whether errors become warnings of the process. */
   readonly #warns: boolean;
-  readonly #logOptions: LogOptions;
-  readonly #warned = new Set<string>();
   readonly #signals: Signals;
   /** Who has called, on each transport: a server that stops waits longer for them. */
   readonly #callers = new Map<Endpoint, Set<NodeId>>();
@@ -118,9 +134,9 @@ export class RpcServer implements AsyncDisposable {
     const named = ({ service, method }: CallContext): Record<string, string> => ({ service, method });
     this.#report = reporter<[CallContext]>(options, 'a call failed on the server', named);
     this.#warns = !onErrorIn(options) && options.log === undefined;
-    this.#logOptions = { log: options.log };
+    this.warnOnce = warner(options);
     this.middleware = checkList('middleware', options.middleware ?? [], 'functions');
-    this.routes = routesOf(services, this.middleware, checkCodecs(options.codecs));
+    this.routes = warningTo(this.warnOnce, () => routesOf(services, this.middleware, checkCodecs(options.codecs)));
     this.#signals = new OpenCalls(this.clock);
   }
 
@@ -163,7 +179,7 @@ export class RpcServer implements AsyncDisposable {
       this.recordRefusal(path, call, error);
       throw error;
     }
-    const context = new ServedCall(route, call, this.#signals, this.#report);
+    const context = new ServedCall(route, call, this.#signals, this.#report, this.warnOnce);
     this.#running++;
     let result: unknown;
     try {
@@ -190,7 +206,7 @@ export class RpcServer implements AsyncDisposable {
   /** Logs, counts and traces a call that ended before it reached the middleware. Never throws. @internal */
   recordRefusal(path: string, { from, metadata }: Pick<ArrivedCall, 'from' | 'metadata'>, error: unknown): void {
     const call = { from, metadata, timeoutMs: Infinity, caller: new AbortController() };
-    const context = new ServedCall(this.routes.get(path) ?? UNKNOWN, call, this.#signals, this.#report);
+    const context = new ServedCall(this.routes.get(path) ?? UNKNOWN, call, this.#signals, this.#report, this.warnOnce);
     const told = errorForCaller(error, false);
     tell(() => compose(this.middleware.filter(isRecorder), () => null)(null, context));
     context.end(told.code, error);
@@ -200,9 +216,7 @@ export class RpcServer implements AsyncDisposable {
   /** Warns once for each method and code, unless middleware logs the call. */
   #warnOfRefusal({ service, method, isLogged }: ServedCall, { code, message }: QuorateError): void {
     const what = `the server refused a call of ${service}/${method} as ${code}`;
-    if (isLogged || this.#warned.has(what)) return;
-    this.#warned.add(what);
-    tell(() => warn(this.#logOptions, code, `${what}: ${message} (the logging middleware shows each such call)`));
+    if (!isLogged) this.warnOnce(what, code, () => `${what}: ${message} (the logging middleware shows each such call)`);
   }
 
   /** @internal */
@@ -218,7 +232,7 @@ export class RpcServer implements AsyncDisposable {
     if (this.#state !== 'open') this.#told.get(endpoint)?.delete(caller.from);
     if (call.type === undefined && call.stream === undefined)
       return this.answerBy(endpoint.deliver, call.path, call.input, call);
-    const { deliver, input, streams } = this.#open(call, endpoint);
+    const { deliver, input, streams } = warningTo(this.warnOnce, () => this.#open(call, endpoint));
     if (streams === undefined) return this.answerBy(deliver, call.path, input, call);
     return Promise.resolve()
       .then(() => this.answerBy(deliver, call.path, input, { ...call, streams }))
@@ -228,7 +242,9 @@ export class RpcServer implements AsyncDisposable {
   /** Decodes the input of a call on a transport, and opens its streams. */
   #open(call: ParsedCall, endpoint: Endpoint): { deliver: Deliver; input: unknown; streams: Link | undefined } {
     const accept = (codecs?: MethodCodecs): Link | undefined =>
-      call.stream === undefined ? undefined : endpoint.streams.accept(call.from, call.stream, codecs);
+      call.stream === undefined
+        ? undefined
+        : endpoint.streams.accept(call.from, call.stream, ownedBy(this.warnOnce, codecs));
     try {
       if (call.type === undefined) return { deliver: endpoint.deliver, input: call.input, streams: accept() };
       const { stream, codecs: all } = this.route(call.path);
@@ -257,7 +273,7 @@ export class RpcServer implements AsyncDisposable {
     let delivered: unknown;
     try {
       if (context.hasExpired) throw context.givenUp();
-      delivered = deliver(output, call, context);
+      delivered = warningTo(this.warnOnce, () => deliver(output, call, context));
     } catch (error) {
       return this.#fail(context, error, error as QuorateError);
     }

@@ -1,12 +1,12 @@
 import { ClosedError, InvalidOptionError } from '../../base/core/errors.js';
 import { checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import { isPromise, warnOfValue } from '../../base/core/returned.js';
+import { warner, warningTo, type WarnOnce } from '../../base/core/report.js';
+import { isPromise } from '../../base/core/returned.js';
 import { checkSignal, deferred, withAnySignal } from '../../base/waiting/index.js';
 import {
   checkedItems,
   checkValue,
   isUnchecked,
-  NO_INPUT,
   streamsInput,
   streamsOutput,
   type AnySchema,
@@ -42,6 +42,8 @@ export interface ClientSettings {
   readonly timeoutMs: number;
   /** Sends the call to a server, and returns the answer. */
   readonly send: (input: unknown, call: OutgoingCall) => Promise<unknown>;
+  /** @internal */
+  readonly warnOnce?: WarnOnce;
 }
 
 /** The functions by which a service is called. */
@@ -59,7 +61,7 @@ const CALL_KEYS = 'signal timeoutMs metadata within key onMetadata';
 type AnyCall = (input: unknown, options?: CallOptions) => unknown;
 
 function callOf(service: string, name: string, method: Method, settings: ClientSettings): AnyCall {
-  const { timeoutMs, middleware, send } = settings;
+  const { timeoutMs, middleware, send, warnOnce = warner({}) } = settings;
   const { output, stream } = method;
   const isStream = streamsOutput(stream);
   const handler = compose(middleware, isStream ? untilRead(send) : checked(method, send));
@@ -67,11 +69,9 @@ function callOf(service: string, name: string, method: Method, settings: ClientS
   const called = { service, name, head: new Head(path), method };
   const begin: Begin = (input, options, reader) => {
     try {
-      const call = new OutgoingCall(called, timeoutMs, options);
+      const call = warningTo(warnOnce, () => new OutgoingCall(called, timeoutMs, options));
       if (streamsInput(stream) && !isSource(input))
         throw new InvalidOptionError('input', input, 'an async iterable or a list, since the method takes a stream');
-      if (method.input === NO_INPUT && isLikeOptions(input))
-        warnOfValue(`the input of ${path}`, input, 'undefined; options are the second argument');
       call.reader = reader;
       const result = handler(input, call);
       return result instanceof Promise ? result : Promise.resolve(result); // middleware may have answered
@@ -150,8 +150,4 @@ function checked({ output: schema }: Method, send: ClientSettings['send']): Hand
       throw error;
     }
   };
-}
-
-function isLikeOptions(input: unknown): boolean {
-  return typeof input === 'object' && input !== null && CALL_KEYS.split(' ').some((key) => key in input);
 }

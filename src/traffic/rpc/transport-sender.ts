@@ -1,11 +1,12 @@
 import type { Clock } from '../../base/core/clock.js';
 import { checkNodeId, type NodeId } from '../../base/core/node-id.js';
+import { warningTo, type WarnOnce } from '../../base/core/report.js';
 import type { Transport } from '../../base/core/transport.js';
 import { MemberAddresses } from '../../io/driver/member-addresses.js';
 import type { Waiter } from '../../io/requests/request.js';
 import { tracesRequests } from '../../io/requests/traced.js';
-import { LEAST_MS, wholeMs, type Attempt, type Sender } from './attempts.js';
-import { decodeOutput, encodeValue, type CallCodec } from './codecs.js';
+import { LEAST_MS, wholeMs, type Attempt, type AttemptsOptions, type Sender } from './attempts.js';
+import { decodeOutput, encodeValue, ownedBy, type CallCodec } from './codecs.js';
 import { streamsInput, streamsOutput } from './contract.js';
 import type { Endpoint } from './endpoint.js';
 import { Negotiation } from './negotiation.js';
@@ -17,25 +18,37 @@ import type { CallBody } from './wire.js';
 export class TransportSender implements Sender {
   readonly #endpoint: Endpoint;
   readonly #clock: Clock;
+  readonly #warnOnce: WarnOnce;
   /** Finds how values are written; `undefined` when all go as MessagePack. */
   readonly #negotiation: Negotiation | undefined;
 
-  constructor(endpoint: Endpoint, codecs: readonly CallCodec[], clock: Clock) {
+  constructor(
+    endpoint: Endpoint,
+    codecs: readonly CallCodec[],
+    { clock, warnOnce }: Pick<AttemptsOptions, 'clock' | 'warnOnce'>,
+  ) {
     this.#endpoint = endpoint;
     this.#clock = clock;
+    this.#warnOnce = warnOnce;
     this.#negotiation = codecs.length === 0 ? undefined : new Negotiation(codecs, clock);
   }
 
   begin({ to, input, call, leftMs, signal }: Attempt, waiter: Waiter): boolean {
     if (call.stream !== 'none' || this.#negotiation !== undefined || tracesRequests()) return false;
     const timeoutMs = wholeMs(leftMs);
-    const body: CallBody = [call.head.with(call.metadata), checkTexts(input ?? null), timeoutMs];
-    this.#endpoint.requests.begin(to, body, { timeoutMs, signal }, waiter);
+    warningTo(this.#warnOnce, () => {
+      const body: CallBody = [call.head.with(call.metadata), checkTexts(input ?? null), timeoutMs];
+      this.#endpoint.requests.begin(to, body, { timeoutMs, signal }, waiter);
+    });
     return true;
   }
 
-  /** Sends the call in the best way that its server is known to take. */
   request(attempt: Attempt): Promise<unknown> {
+    return warningTo(this.#warnOnce, () => this.#request(attempt));
+  }
+
+  /** Sends the call in the best way that its server is known to take. */
+  #request(attempt: Attempt): Promise<unknown> {
     const { to, input, call, leftMs, signal } = attempt;
     const [endpoint, negotiation] = [this.#endpoint, this.#negotiation];
     const { metadata, stream } = call;
@@ -47,11 +60,12 @@ export class TransportSender implements Sender {
     const answer =
       stream === 'none'
         ? endpoint.requests.request(to, body, options)
-        : endpoint.streams.request(endpoint.requests, attempt, body, codecs);
+        : endpoint.streams.request(endpoint.requests, attempt, body, ownedBy(this.#warnOnce, codecs));
     if (codecs === undefined) return answer;
     const deadline = this.#clock.now() + leftMs;
     return answer.then(
-      (output) => (streamsOutput(stream) ? output : decodeOutput(codecs.output, output)),
+      (output) =>
+        streamsOutput(stream) ? output : warningTo(this.#warnOnce, () => decodeOutput(codecs.output, output)),
       (error: unknown) => {
         if (!negotiation!.isRefusal(error, to, call, codecs)) throw error;
         return this.request({ ...attempt, leftMs: Math.max(LEAST_MS, deadline - this.#clock.now()) });

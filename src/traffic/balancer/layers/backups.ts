@@ -41,7 +41,7 @@ export class Backups<Context = void> extends Grouped<boolean, Context> {
     const { make, isBackup, all = false } = checkOptions('options', options, 'an object with make and isBackup');
     super(make);
     this.#isBackup = checkFunction('isBackup', isBackup);
-    this.#all = readFlag('all', all);
+    this.#all = readFlag(all);
   }
 
   /**

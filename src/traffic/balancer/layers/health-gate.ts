@@ -1,5 +1,5 @@
 import { checkBoolean, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { readFlag, warnIfAsync } from '../../../base/core/returned.js';
+import { ignoreRejection, readFlag } from '../../../base/core/returned.js';
 import type { HealthSource } from '../../health/health-source.js';
 import type { Balancer } from '../balancer.js';
 import { Layer, withAllInside } from './layer.js';
@@ -51,7 +51,7 @@ export class HealthGate<Context = void> extends Layer<Context> implements Dispos
 
   /** Marks a server as healthy or unhealthy. Ignored for unknown servers. */
   setHealthy(node: string, healthy: boolean): void {
-    const isHealthy = readFlag('healthy', healthy);
+    const isHealthy = readFlag(healthy);
     const recovers = isHealthy && this.#unhealthy.delete(node);
     if (!isHealthy && this.has(node)) this.#unhealthy.add(node);
     this.tell(node);
@@ -81,7 +81,7 @@ export class HealthGate<Context = void> extends Layer<Context> implements Dispos
   }
 
   protected override added(node: string): void {
-    if (warnIfAsync('isHealthy', this.#source?.isHealthy(node)) === false) this.#unhealthy.add(node);
+    if (ignoreRejection(this.#source?.isHealthy(node)) === false) this.#unhealthy.add(node);
   }
 
   protected override removed(node: string): void {

@@ -1,6 +1,6 @@
 import type { Cancel, Clock } from '../../../base/core/clock.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { readFlag, warnOfValue } from '../../../base/core/returned.js';
+import { readFlag } from '../../../base/core/returned.js';
 import { deferred, watchLimit } from '../../../base/waiting/index.js';
 import type { RetryBudget } from '../../resilience/retry-budget.js';
 import { isSameEverywhere } from '../../resilience/verdict.js';
@@ -75,9 +75,7 @@ export async function hedged<Context, T>(
   checkOptionKeys('hedged', options, 'idempotent budget delayMs maxAttempts signal clock');
   const delayMs = checkNumber('delayMs', options.delayMs, { min: 0, integer: false });
   const nodes = beginAttempts(balancer, context, send, options, 2);
-  const idempotent: unknown = options.idempotent;
-  if (idempotent !== true) warnOfValue('idempotent of hedged', idempotent, 'true; use retrying for other requests');
-  const maxAttempts = readFlag('idempotent of hedged', idempotent ?? true) ? nodes.rules.maxAttempts : 1;
+  const maxAttempts = readFlag(options.idempotent ?? true) ? nodes.rules.maxAttempts : 1;
   return new Hedge(nodes, { send, delayMs, maxAttempts, mayRepeat: (error) => !isSameEverywhere(error) }).run();
 }
 

@@ -2,7 +2,7 @@ import type { Clock } from '../../../base/core/clock.js';
 import { wasNotSent, wasNotSentTo } from '../../../base/core/error-meaning.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { warnOnce } from '../../../base/core/report.js';
-import { numberSource, warnIfAsync } from '../../../base/core/returned.js';
+import { ignoreRejection, numberSource } from '../../../base/core/returned.js';
 import { systemRandom } from '../../../base/core/system.js';
 import { whileHeld } from '../../../base/waiting/index.js';
 import { canRepeat, isSafeToRepeat, type RepeatRules } from '../../resilience/calls/repeating.js';
@@ -114,5 +114,5 @@ function mayRepeat(error: unknown, node: string, options: RetryOptions): boolean
   if (options.wasNotDone === undefined && wasNotSent(error) && !canRepeat(error, rules))
     warnOnce('not retried', 'invalid-option', () => NOT_RETRIED);
   if (isRetryable === undefined) return isSafeToRepeat(error, rules);
-  return canRepeat(error, rules) && warnIfAsync('isRetryable', isRetryable(error));
+  return canRepeat(error, rules) && ignoreRejection(isRetryable(error));
 }

@@ -10,7 +10,6 @@ import {
   pickOptions,
 } from '../../../base/core/options.js';
 import { onErrorIn, reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
-import { warnOfValue } from '../../../base/core/returned.js';
 import { checkClock } from '../../../base/core/system.js';
 import type { Transport } from '../../../base/core/transport.js';
 import { HashRing } from '../../../base/hashing/ring.js';
@@ -18,7 +17,7 @@ import { backOffMs } from '../../../base/waiting/index.js';
 import { openRequests, type Requests } from '../../../io/requests/request.js';
 import { followEndpoints, sourceReporter } from '../../balancer/endpoints/follow-endpoints.js';
 import type { Endpoint } from '../../health/endpoint.js';
-import { Cache, formsOf } from '../cache.js';
+import { Cache } from '../cache.js';
 import {
   CACHE_KEYS,
   type CacheOptions,
@@ -203,10 +202,7 @@ export class FleetCache<Value> implements AsyncDisposable {
   }
 
   async #ask(key: string, { signal }: LoadContext): Promise<Answer<Value>> {
-    if (typeof key !== 'string') {
-      warnOfValue('the key of a FleetCache', key, 'a string, or each member loads the value itself');
-      return this.#answer(key, signal);
-    }
+    if (typeof key !== 'string') return this.#answer(key, signal);
     const owner = this.#ownerOf(key);
     try {
       const answer = await this.#requests.request(owner, { type: 'fetch', key }, { signal });
@@ -407,4 +403,10 @@ class Deletes {
 
 function dropOldest(unlisted: Set<NodeId> | Map<NodeId, number>): void {
   while (unlisted.size > MOST_UNLISTED) unlisted.delete(unlisted.keys().next().value!);
+}
+
+/** A key as a string and as a number, if it is an id that programs have in both forms. */
+function formsOf(key: unknown): readonly unknown[] {
+  if (typeof key === 'number') return [key, String(key)];
+  return typeof key === 'string' && String(Number(key)) === key ? [key, Number(key)] : [key];
 }

@@ -2,7 +2,14 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Http2ServerRequest, Http2ServerResponse } from 'node:http2';
 import { checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
-import { reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
+import {
+  reporter,
+  warner,
+  warningTo,
+  type Report,
+  type ReportOptions,
+  type WarnOnce,
+} from '../../../base/core/report.js';
 import { onAbort } from '../../../base/waiting/index.js';
 import { toRequest } from './fetch-request.js';
 import { sendResponse } from './fetch-response.js';
@@ -30,7 +37,9 @@ export function fetchListener(
   checkFunction('handler', handler);
   checkOptionKeys('fetchListener', checkOptions('options', options), 'onError log');
   const report = reporter(options, 'the handler of an HTTP request failed');
-  return (incoming, outgoing) => void serve(handler, incoming as IncomingMessage, outgoing as ServerResponse, report);
+  const warnOnce = warner(options);
+  return (incoming, outgoing) =>
+    void serve(handler, incoming as IncomingMessage, outgoing as ServerResponse, report, warnOnce);
 }
 
 async function serve(
@@ -38,6 +47,7 @@ async function serve(
   incoming: IncomingMessage,
   outgoing: ServerResponse,
   report: Report,
+  warnOnce: WarnOnce,
 ): Promise<void> {
   if (hasLeft(outgoing)) return;
   const gone = new AbortController();
@@ -52,7 +62,7 @@ async function serve(
   incoming.once('aborted', leave);
   onOver(outgoing, leave);
   try {
-    await sendResponse(await answer(handler, incoming, upload, gone.signal), exchange);
+    await sendResponse(await answer(handler, incoming, upload, gone.signal, warnOnce), exchange);
   } catch (error) {
     if (!gone.signal.aborted) reportOnce(error);
     if (outgoing.headersSent) cutShort(outgoing);
@@ -65,12 +75,13 @@ function answer(
   incoming: IncomingMessage,
   upload: Upload,
   signal: AbortSignal,
+  warnOnce: WarnOnce,
 ): Response | Promise<Response> {
   // It asks about the server as a whole, and has no URL.
   if (incoming.method === 'OPTIONS' && incoming.url === '*') return new Response(null, { status: 204 });
   let request: Request;
   try {
-    request = toRequest(incoming, upload, signal);
+    request = warningTo(warnOnce, () => toRequest(incoming, upload, signal));
   } catch (error) {
     return new Response(`${reasonOf(error)}\n`, { status: 400, headers: { 'x-content-type-options': 'nosniff' } });
   }

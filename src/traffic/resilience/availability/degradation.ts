@@ -125,7 +125,7 @@ export class Degradation implements Policy {
   setFeature(name: string, isOn: boolean | null): void {
     this.#featureOf(name);
     if (isOn === null || isOn === undefined) this.#switches.delete(name);
-    else this.#switches.set(name, readFlag('isOn', isOn));
+    else this.#switches.set(name, readFlag(isOn));
   }
 
   /** Whether a feature is on. */

@@ -133,7 +133,7 @@ export class Failover {
    * gets no calls until you pass `true`.
    */
   setAvailable(target: string, isAvailable: boolean): void {
-    this.#breakers[this.#placeOf(target)]!.force(readFlag('isAvailable', isAvailable) ? null : 'open');
+    this.#breakers[this.#placeOf(target)]!.force(readFlag(isAvailable) ? null : 'open');
     if (this.#isStandby) this.#choose();
   }
 

@@ -2,12 +2,12 @@ import { tell } from '../../../base/core/call-listener.js';
 import type { Clock } from '../../../base/core/clock.js';
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { numberSource } from '../../../base/core/returned.js';
+import { ignoreRejection, numberSource } from '../../../base/core/returned.js';
 import { checkClock, systemRandom } from '../../../base/core/system.js';
 import { doubled } from '../../../base/waiting/index.js';
 import { failureIn, tryToJudge } from '../http-answers.js';
 import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
-import { breakerVerdictOf, checkVerdict, type Verdict } from '../verdict.js';
+import { breakerVerdictOf, type Verdict } from '../verdict.js';
 import { CountWindow, TimeWindow, type OutcomeWindow } from './outcome-window.js';
 
 /**
@@ -185,7 +185,7 @@ export class CircuitBreaker implements Policy {
 
   /** Ends a call that {@link CircuitBreaker.enter} began. */
   leave(pass: number, result: 'succeeded' | Verdict, now = this.#clock.now()): void {
-    checkVerdict(result);
+    ignoreRejection(result);
     if (pass !== this.#generation) return;
     if (this.#state === 'half-open') return this.#judgeProbe(result, now);
     if (result === 'ignored') return;

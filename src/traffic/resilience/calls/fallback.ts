@@ -1,6 +1,6 @@
 import { meaningOf } from '../../../base/core/error-meaning.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { isPromise, warnIfAsync } from '../../../base/core/returned.js';
+import { ignoreRejection, isPromise } from '../../../base/core/returned.js';
 import { signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
 import { isSameEverywhere } from '../verdict.js';
 
@@ -73,11 +73,7 @@ export class Fallback<Result> implements Policy {
     try {
       return await task(signal);
     } catch (error) {
-      if (
-        signal?.aborted === true ||
-        this.#inFlight >= this.#maxConcurrent ||
-        !warnIfAsync('applies', this.#applies(error))
-      )
+      if (signal?.aborted === true || this.#inFlight >= this.#maxConcurrent || !ignoreRejection(this.#applies(error)))
         throw error;
       const { fault, duration, outcome } = meaningOf(error);
       const isRefused = fault === 'caller' && duration === 'temporary' && outcome === 'failed';

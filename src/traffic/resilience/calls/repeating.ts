@@ -2,7 +2,7 @@ import type { Clock } from '../../../base/core/clock.js';
 import { isFinal } from '../../../base/core/error-meaning.js';
 import { isQuorateError } from '../../../base/core/errors.js';
 import { causesOf } from '../../../base/core/reason.js';
-import { readFlag, warnIfAsync, warnOfValue } from '../../../base/core/returned.js';
+import { ignoreRejection, readFlag } from '../../../base/core/returned.js';
 import { checkClock, systemRandom } from '../../../base/core/system.js';
 import { checkSignal, pause } from '../../../base/waiting/index.js';
 import { isBadArgument, isCallersMistake, isSameEverywhere } from '../verdict.js';
@@ -35,21 +35,19 @@ export function canRepeat(error: unknown, rules: RepeatRules): boolean {
   if (isBadArgument(error)) return false;
   // A refused connection alone is not enough: the task may have sent other requests before.
   const own = causesOf(error).find((cause) => isQuorateError(cause));
-  return readFlag('idempotent', rules.idempotent) || own?.outcome === 'failed' || saysNotDone(rules, error);
+  return readFlag(rules.idempotent) || own?.outcome === 'failed' || saysNotDone(rules, error);
 }
 
 /** Whether another attempt may end better, as `Retry` and `Failover` see it by default. */
 export function isWorthRepeating(error: unknown, rules: RepeatRules): boolean {
   const wrapsFinalError = !isQuorateError(error) && isFinal(error); // the task has seen it, and has given up
-  const isLastWord = isCallersMistake(error) || (wrapsFinalError && !readFlag('idempotent', rules.idempotent));
+  const isLastWord = isCallersMistake(error) || (wrapsFinalError && !readFlag(rules.idempotent));
   return !isLastWord || saysNotDone(rules, error);
 }
 
 /** Asks `wasNotDone`. A value that is not a function counts as a no, so the caller gets the request's own error. */
 function saysNotDone(rules: RepeatRules, error: unknown): boolean {
-  if (typeof rules.wasNotDone === 'function') return warnIfAsync('wasNotDone', rules.wasNotDone(error)) === true;
-  if (rules.wasNotDone) warnOfValue('wasNotDone', rules.wasNotDone, 'a function that takes the error');
-  return false;
+  return typeof rules.wasNotDone === 'function' && ignoreRejection(rules.wasNotDone(error)) === true;
 }
 
 /** Options of {@link backOff}. */

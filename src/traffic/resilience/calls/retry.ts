@@ -2,7 +2,7 @@ import type { Clock } from '../../../base/core/clock.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { causesOf } from '../../../base/core/reason.js';
 import { warn } from '../../../base/core/report.js';
-import { numberSource, warnIfAsync } from '../../../base/core/returned.js';
+import { ignoreRejection, numberSource } from '../../../base/core/returned.js';
 import { checkClock, systemRandom } from '../../../base/core/system.js';
 import { backOffMs, noteError, pause, type BackOff } from '../../../base/waiting/index.js';
 import { askedWaitOf, discard, failureIn, ReturnedFailure, tryToJudge } from '../http-answers.js';
@@ -131,7 +131,7 @@ export class Retry implements Policy {
     const isTooLong = leastMs > this.#backOff.maxBackoffMs;
     if (signal?.aborted === true || attempt >= this.#maxAttempts || (isTooLong && isWaitBinding(error)))
       return undefined;
-    if (!canRepeat(error, this.#rules) || !warnIfAsync('isRetryable', this.#isRetryable(error))) return undefined;
+    if (!canRepeat(error, this.#rules) || !ignoreRejection(this.#isRetryable(error))) return undefined;
     if (!this.#budget.withdraw()) return undefined;
     noteError(signal, error);
     this.#retries++;

@@ -1,6 +1,5 @@
 import { OverloadedError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { warnIfObject } from '../limit-key.js';
 import { signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
 
 /** Options of {@link Bulkhead}. */
@@ -48,7 +47,6 @@ export class Bulkhead implements Policy {
    * {@link Bulkhead.leave}.
    */
   enter(key = ''): boolean {
-    warnIfObject(key);
     const ofKey = this.#perKey.get(key) ?? 0;
     if (this.#inFlight >= this.#maxConcurrent || ofKey >= this.#maxPerKey) {
       this.#refused++;

@@ -3,7 +3,7 @@ import { meaningOf } from '../../../base/core/error-meaning.js';
 import { InvalidOptionError, OverloadedError } from '../../../base/core/errors.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { isShortage } from '../../../base/core/reason.js';
-import { warnIfAsync, warnOfValue } from '../../../base/core/returned.js';
+import { ignoreRejection } from '../../../base/core/returned.js';
 import { checkClock } from '../../../base/core/system.js';
 import { failureIn, statusOf, tryToJudge } from '../http-answers.js';
 import { signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
@@ -103,7 +103,6 @@ export class ConcurrencyLimiter implements Policy {
     if (result === 'ignored') return;
     this.#calls++;
     if (rttMs >= 0) this.#sumMs += Number(rttMs);
-    else warnOfValue('rttMs', rttMs, 'the duration of the call in milliseconds');
     if (result === 'dropped') this.#dropped = true;
     if (this.#calls >= this.#minCalls && now >= this.#windowEndsAt) this.#endWindow(now);
   }
@@ -123,10 +122,10 @@ export class ConcurrencyLimiter implements Policy {
       const value = await task(signal);
       const failure = failureIn(value);
       if (failure === undefined) result = 'succeeded';
-      else if (tryToJudge(() => warnIfAsync('isDrop', this.#isDrop(failure, signal)))) result = 'dropped';
+      else if (tryToJudge(() => ignoreRejection(this.#isDrop(failure, signal)))) result = 'dropped';
       return value;
     } catch (error) {
-      if (warnIfAsync('isDrop', this.#isDrop(error, signal))) result = 'dropped';
+      if (ignoreRejection(this.#isDrop(error, signal))) result = 'dropped';
       throw error;
     } finally {
       const now = this.#clock.now();

@@ -49,6 +49,7 @@ export class DividedRateLimiter implements Policy {
     this.#report = reporter(options, 'the rate limiter keeps its previous member count');
     const own = pickOptions(options, 'limit windowMs burst maxKeys clock');
     this.#limiter = new RateLimiter({ ...own, algorithm: (rule) => this.#shared(rule) });
+    this.#limiter.log = options.log;
     this.#clock = checkClock(options.clock);
     this.#share = this.#shareOf(members);
   }

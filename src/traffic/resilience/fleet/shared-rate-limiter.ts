@@ -3,7 +3,6 @@ import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkNumber, pickOptions } from '../../../base/core/options.js';
 import { reporter } from '../../../base/core/report.js';
 import { checkClock } from '../../../base/core/system.js';
-import { warnIfObject } from '../limit-key.js';
 import type { RateRule } from '../limits/algorithm.js';
 import { KeyedNumbers } from '../limits/keyed-numbers.js';
 import { ruleOf } from '../limits/rate-limiter.js';
@@ -200,7 +199,6 @@ export abstract class SharedRateLimiter implements Policy {
 
   /** Programs in JavaScript also give numbers as keys: 7 and '7' must be one key in a request. */
   #ask(key: unknown, calls: number, signal?: AbortSignal): Promise<Answer | undefined> {
-    warnIfObject(key);
     return this.#requests.ask(String(key), calls * this.#pace, signal);
   }
 

@@ -1,5 +1,3 @@
-import { warnIfObject } from '../limit-key.js';
-
 /** A part of the table: where the numbers of each key begin, and the numbers. */
 interface Generation {
   readonly places: Map<string, number>;
@@ -79,7 +77,6 @@ export class KeyedNumbers {
   }
 
   #add(key: string, now: number): number {
-    warnIfObject(key);
     if (this.#newer.places.size >= this.#maxPerGeneration) {
       this.forgotten += this.#older.places.size;
       this.#turn(now);

@@ -1,7 +1,7 @@
 import type { Clock } from '../../../base/core/clock.js';
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { warn } from '../../../base/core/report.js';
+import { warn, type LogOptions } from '../../../base/core/report.js';
 import { checkClock } from '../../../base/core/system.js';
 import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
 import type { LimitAlgorithm, RateRule } from './algorithm.js';
@@ -62,6 +62,8 @@ export class RateLimiter implements Policy {
   #allowed = 0;
   #refused = 0;
   #hasWarned = false;
+  /** The `log` of a limiter that is built on this one. @internal */
+  log: LogOptions['log'];
 
   /** @throws InvalidOptionError */
   constructor(options: RateLimiterOptions) {
@@ -189,7 +191,7 @@ export class RateLimiter implements Policy {
   #warnOfForgetting(): void {
     this.#hasWarned = true;
     const found = `a rate limiter has too many keys for maxKeys (${this.#maxKeys}), so limits may be reset early`;
-    warn({}, 'store-full', `${found}; raise maxKeys to twice the number of keys in a window`);
+    warn({ log: this.log }, 'store-full', `${found}; raise maxKeys to twice the number of keys in a window`);
   }
 }
 

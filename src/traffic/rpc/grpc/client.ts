@@ -1,11 +1,11 @@
 import { parseAddress } from '../../../base/core/address.js';
 import { ClosedError, InvalidOptionError, OverloadedError } from '../../../base/core/errors.js';
 import { checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { reporter, type Report } from '../../../base/core/report.js';
+import { reporter, warningTo, type Report, type WarnOnce } from '../../../base/core/report.js';
 import { skipsInvalid } from '../../balancer/endpoints/follow-endpoints.js';
 import { Attempts, type Attempt, type AttemptsOptions } from '../attempts.js';
 import { checkClientOptions, type ClientRules } from '../client-options.js';
-import { encodeMessage, preferredCodecs, type CallCodec } from '../codecs.js';
+import { encodeMessage, ownedBy, preferredCodecs, type CallCodec } from '../codecs.js';
 import { streamsInput, type Methods, type ServiceDefinition } from '../contract.js';
 import { withMetadata } from '../header-metadata.js';
 import { OpenCalls } from '../open-calls.js';
@@ -13,7 +13,6 @@ import type { OutgoingCall } from '../outgoing-call.js';
 import { Servers, type Addresses } from '../servers.js';
 import { serviceClient, type ServiceClient } from '../service-client.js';
 import { isSource } from '../streams/send-each.js';
-import { messagePack } from '../whole-texts.js';
 import { checkGrpcOptions, secureContextOf, type GrpcClientOptions, type GrpcSettings } from './client-options.js';
 import { ClientStream, type Target } from './client-stream.js';
 import { Connections, type GrpcConnectionStatus } from './connections.js';
@@ -67,14 +66,16 @@ export class GrpcClient implements AsyncDisposable {
     const { name, methods, codec } = checkOptions('service', definition, 'a result of defineService()');
     const { middleware, timeoutMs, codecs: given, ...rules } = this.#rules;
     const codecs = preferredCodecs(codec, given);
-    const targets = new Map(Object.keys(methods).map((method) => [method, targetOf(codecs, name, method)]));
+    const targets = new Map(
+      Object.keys(methods).map((method) => [method, targetOf(codecs, name, method, rules.warnOnce)]),
+    );
     const options: AttemptsOptions = {
       ...rules,
       sender: { request: (attempt) => this.#request(attempt, targets.get(attempt.call.method)!) },
       onNoServer: () => this.#checkOpen(), // which ends a call that waits for a server
     };
     const send = this.#servers.explaining((input, call) => this.#send(options, targets.get(call.method)!, input, call));
-    return serviceClient(definition, { middleware, timeoutMs, send });
+    return serviceClient(definition, { middleware, timeoutMs, send, warnOnce: rules.warnOnce });
   }
 
   /** Returns the current state and counts. */
@@ -111,7 +112,9 @@ export class GrpcClient implements AsyncDisposable {
     signal?.throwIfAborted();
     if (this.#streams.size >= maxCalls)
       throw new OverloadedError('the gRPC client', `${maxCalls} open calls (maxCalls)`);
-    const fields = withMetadata(headOf(target, authority?.text ?? to), call.metadata);
+    const fields = warningTo(this.#rules.warnOnce, () =>
+      withMetadata(headOf(target, authority?.text ?? to), call.metadata),
+    );
     if (compresses) fields['grpc-encoding'] = 'gzip';
     const body = input instanceof OutgoingItems ? input : encodeMessage(target.codecs, 'input', input);
     const connection = this.#connections.to(to);
@@ -165,13 +168,14 @@ function headOf({ path, contentType }: Target, authority: string): Record<string
   };
 }
 
-function targetOf(all: readonly CallCodec[], service: string, method: string): Target {
+function targetOf(all: readonly CallCodec[], service: string, method: string, owner: WarnOnce): Target {
   const path = `${service}/${method}`;
   for (const codec of all) {
-    const codecs = codec.of(service, method);
-    if (codecs !== undefined) return { path: codecs.path ?? path, contentType: grpcTypeOf(codec.type), codecs };
+    const codecs = warningTo(owner, () => codec.of(service, method));
+    if (codecs !== undefined)
+      return { path: codecs.path ?? path, contentType: grpcTypeOf(codec.type), codecs: ownedBy(owner, codecs) };
   }
-  return { path, contentType: 'application/grpc+msgpack', codecs: { input: messagePack, output: messagePack } };
+  return { path, contentType: 'application/grpc+msgpack', codecs: ownedBy(owner) };
 }
 
 /**

@@ -1,8 +1,9 @@
-import { isQuorateError } from '../../../base/core/errors.js';
+import { describeValue, isQuorateError } from '../../../base/core/errors.js';
 import { isError } from '../../../base/core/reason.js';
-import { isGenerator, isPromise, warnOfValue } from '../../../base/core/returned.js';
+import type { WarnOnce } from '../../../base/core/report.js';
+import { isGenerator, isPromise } from '../../../base/core/returned.js';
 import { RequestError } from '../../../io/requests/request.js';
-import type { CallContext } from '../call-context.js';
+import { warnerOf, type CallContext } from '../call-context.js';
 import type { Handler } from '../middleware.js';
 
 /** Middleware that identifies the caller. Made by {@link authentication}. */
@@ -21,7 +22,7 @@ export const callers = /* @__PURE__ */ new WeakMap<CallContext, unknown>();
  *
  * @param identify - returns the caller's identity, for example from `metadata.authorization`, or `null` or `undefined`
  * for an unknown caller. If it throws a `QuorateError`, the caller gets that error; any other error counts as an
- * unknown caller. So do the results `false`, `''`, `NaN` and an `Error`.
+ * unknown caller. So do the results `false`, `''`, `NaN` and an `Error`. 0 and an empty array are identities.
  */
 export function authentication<Identity extends NonNullable<unknown>>(
   identify: (context: CallContext) => Identity | null | undefined | Promise<Identity | null | undefined>,
@@ -29,7 +30,7 @@ export function authentication<Identity extends NonNullable<unknown>>(
   const identities = new WeakMap<CallContext, Identity>();
   const middleware = (next: Handler<CallContext>): Handler<CallContext> => {
     const begin = (identity: unknown, input: unknown, context: CallContext): unknown => {
-      if (!isKnown(identity)) throw unauthenticated();
+      if (!isKnown(identity, warnerOf(context))) throw unauthenticated();
       callers.set(context, identity);
       identities.set(context, identity as Identity);
       return next(input, context);
@@ -57,12 +58,16 @@ export function authentication<Identity extends NonNullable<unknown>>(
 }
 
 /** `token && isValid(token)` refuses with `''` or `false`. 0 and an empty list may be an id and roles, or a query that found no user. */
-function isKnown(identity: unknown): boolean {
+function isKnown(identity: unknown, warnOnce: WarnOnce): boolean {
   const isUnclear = identity === 0 || identity === 0n || (Array.isArray(identity) && identity.length === 0);
-  if (isUnclear)
-    warnOfValue('the result of identify', identity, 'null to refuse a caller: 0 and an empty list let it in');
-  if (identity === '' || identity === false)
-    warnOfValue('a refused identity', identity, "null to refuse a caller, or a value such as 'guest' to let it in");
+  if (identity === '' || identity === false) {
+    const remedy = "null to refuse a caller, or a value such as 'guest' to let it in";
+    warnOnce(
+      'identity',
+      'invalid-option',
+      () => `a refused identity is ${describeValue(identity)}; it must be ${remedy}`,
+    );
+  }
   return isUnclear || (Boolean(identity) && !isError(identity) && !isGenerator(identity));
 }
 

@@ -5,11 +5,11 @@ import { crc32 } from '../../../base/core/crc32.js';
 import { isQuorateError, OverloadedError } from '../../../base/core/errors.js';
 import { isPlain } from '../../../base/core/is-plain.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { warn } from '../../../base/core/report.js';
+import type { WarnOnce } from '../../../base/core/report.js';
 import { isPromise } from '../../../base/core/returned.js';
 import { checkClock } from '../../../base/core/system.js';
 import { RequestError } from '../../../io/requests/request.js';
-import type { CallContext, ServedCall } from '../call-context.js';
+import { warnerOf, type CallContext, type ServedCall } from '../call-context.js';
 import { streamsOutput } from '../contract.js';
 import { errorForCaller } from '../errors.js';
 import type { Handler, Middleware } from '../middleware.js';
@@ -50,11 +50,12 @@ function ownerOf(context: CallContext): string {
   const user = [caller, id, sub].find(
     (one) => typeof one === 'string' || typeof one === 'number' || typeof one === 'bigint',
   );
+  const warnOnce = warnerOf(context);
   if (user === undefined && metadata.authorization === undefined)
-    warn(
-      {},
+    warnOnce(
+      'owner',
       'invalid-option',
-      'idempotencyKeys cannot tell users apart, so one may get the answer of another; set its option owner',
+      () => 'idempotencyKeys cannot tell users apart, so one may get the answer of another; set its option owner',
     );
   return `${from} ${metadata.authorization ?? ''} ${user ?? ''}`;
 }
@@ -102,10 +103,10 @@ export function idempotencyKeys(options: IdempotencyKeysOptions = {}): Middlewar
   const calls = new LinkedMap<string, Kept>();
   const whenFull = `idempotencyKeys reached maxKeys (${maxKeys}) and drops keys before ttlMs, so a retry can run twice; raise maxKeys, or lower ttlMs`;
 
-  const makeRoom = (now: number): void => {
+  const makeRoom = (now: number, warnOnce: WarnOnce): void => {
     for (const { name, until, isOver } of calls.values()) {
       if (until > now && calls.size < maxKeys) break;
-      if (until > now && isOver) warn({}, 'store-full', whenFull);
+      if (until > now && isOver) warnOnce(whenFull, 'store-full', () => whenFull);
       if (until <= now || isOver) calls.delete(name);
     }
     if (calls.size >= maxKeys) throw new OverloadedError('the store of idempotency keys', maxKeys);
@@ -125,7 +126,7 @@ export function idempotencyKeys(options: IdempotencyKeysOptions = {}): Middlewar
       if (known.inputSum === inputSum) return answerAgain(known, context as ServedCall);
       throw new RequestError('key-reused', 'this idempotency key was already used with another input; use a new key');
     }
-    makeRoom(now);
+    makeRoom(now, warnerOf(context));
     const answer = Promise.resolve().then(() => next(input, context));
     const kept: Kept = { name, inputSum, until: now + ttlMs, answer, isOver: false, hasBegun: true };
     calls.set(name, kept);

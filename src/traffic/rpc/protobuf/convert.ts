@@ -42,14 +42,13 @@ export function convertKey(type: string, key: string): string {
   return /^[01]$/.test(key) ? String(key === '1') : key;
 }
 
-/** Converts a value, such as `'42'` in a database row, to the type of its field, unless that would change its meaning. */
+/** Compatibility: converts a value, such as `'42'` in a database row, to the type of its field, unless that would change its meaning. */
 export function convertScalar(type: string, value: unknown): unknown {
   if (typeof value === 'symbol' || typeof value === 'function') return value;
   if (type === 'string') return toText(value) ?? value;
   if (type === 'bool') return toBoolean(value) ?? value;
   if (type === 'bytes') return toBytes(value) ?? value;
-  if (type === 'double') return toNumber(value) ?? value;
-  if (type === 'float') return toFloat(value) ?? value;
+  if (type === 'double' || type === 'float') return toNumber(value) ?? value;
   const integer = toInteger(value);
   return integer === undefined ? value : type.endsWith('64') ? integer : Number(integer);
 }
@@ -82,11 +81,6 @@ function toNumber(value: unknown): number | undefined {
   if (Array.isArray(value) || ArrayBuffer.isView(value)) return undefined;
   const number = Number(value);
   return Number.isNaN(number) && value !== undefined && value !== 'NaN' ? undefined : number;
-}
-
-function toFloat(value: unknown): number | undefined {
-  const number = toNumber(value);
-  return number !== undefined && Number.isSafeInteger(number) ? Math.fround(number) : number;
 }
 
 /** The part of a number that may be cut off, as from `Date.now() / 1000` or `1.1 * 100`. But 19.99 is not 19. */

@@ -40,8 +40,6 @@ export interface Layout {
   readonly names: ReadonlySet<string>;
   /** The name of a well-known type that has its own form in JSON. All wrappers are `Wrapper`. */
   readonly special: string | undefined;
-  /** Whether a message has arrived with unknown fields since the program last sent one of this type. */
-  sawUnknown: boolean;
 }
 
 /** By the list of fields, which `protobufjs` replaces when a later file extends the type. */
@@ -63,7 +61,6 @@ function createLayout(type: MessageType): Layout {
     byId: Object.fromEntries(by(({ id }) => id)),
     byJsonKey: new Map([...by(protoNameOf), ...by(jsonNameOf)]),
     names: new Set(Object.keys(type.fields)),
-    sawUnknown: false,
     special: isWrapper(name)
       ? 'Wrapper'
       : /^(Any|Duration|FieldMask|ListValue|Struct|Timestamp|Value)$/.exec(name)?.[0],

@@ -67,7 +67,7 @@ function defaultOf(slot: Slot, form: ValueForm): unknown {
 /** A field with the wrong wire type is an unknown field, as the specification says. */
 function readField(layout: Layout, wire: WireReader, tag: number, values: Values, form: ValueForm): void {
   const slot = layout.byId[tag >>> 3];
-  if (slot === undefined) return readUnknown(layout, wire, tag, values, form);
+  if (slot === undefined) return readUnknown(wire, tag, values, form);
   const { name } = slot;
   const sent = tag & 7;
   // A delimited field may also come with a length: grpcurl writes no groups in editions.
@@ -81,11 +81,10 @@ function readField(layout: Layout, wire: WireReader, tag: number, values: Values
     const list = values[name] as unknown[];
     for (const items = wire.items(); items.hasMore;) list.push(readValue(slot, items, 0, form));
   } else if (sent === DELIMITED && slot.key !== undefined) readEntry(slot, wire.items(), values[name] as Values, form);
-  else readUnknown(layout, wire, tag, values, form);
+  else readUnknown(wire, tag, values, form);
 }
 
-function readUnknown(layout: Layout, wire: WireReader, tag: number, values: Values, form: ValueForm): void {
-  layout.sawUnknown = true;
+function readUnknown(wire: WireReader, tag: number, values: Values, form: ValueForm): void {
   if (form.keepUnknownFields === true) (values[UNKNOWN_FIELDS] ??= []).push(wire.field(tag));
   else wire.skip(tag);
 }

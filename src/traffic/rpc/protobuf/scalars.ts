@@ -137,8 +137,7 @@ function standsForBytes(value: unknown): boolean {
   return Array.isArray(value) && value.findIndex((byte) => typeof byte !== 'number' || byte !== (byte & 255)) === -1;
 }
 
-/** To round a fraction is what the type is for. But it must keep a safe integer, and a finite number finite. */
+/** A float rounds, but a finite number must stay finite. */
 function fitsFloat(value: number): boolean {
-  const rounded = Math.fround(value);
-  return Number.isSafeInteger(value) ? rounded === value : Number.isFinite(rounded) === Number.isFinite(value);
+  return Number.isFinite(Math.fround(value)) === Number.isFinite(value);
 }

@@ -1,7 +1,7 @@
 import { NotEncodableError, pathTo } from '../../../base/codec/encode-error.js';
 import { QuorateError } from '../../../base/core/errors.js';
 import { reasonOf } from '../../../base/core/reason.js';
-import { warn, warnOnce } from '../../../base/core/report.js';
+import { warnOnce } from '../../../base/core/report.js';
 import { toJsonText } from '../json.js';
 import {
   convertKey,
@@ -17,7 +17,7 @@ import { layoutOf, type Slot } from './layout.js';
 import { Misfit, refuse } from './misfit.js';
 import { isExtra, isObject, isPlainValue } from './plain-values.js';
 import { setOwn, UNKNOWN_FIELDS, type Values } from './read.js';
-import { isMessage, nameOf, type MessageType } from './reflected.js';
+import { isMessage, type MessageType } from './reflected.js';
 import { isKey } from './scalars.js';
 import { MAX_DEPTH } from './wire-reader.js';
 
@@ -41,8 +41,6 @@ export function writeMessage(type: MessageType, given: unknown, source: Source):
     throw new QuorateError('not-encodable', message, { cause });
   }
 }
-
-const typesWithExtras = /* @__PURE__ */ new WeakSet<MessageType>();
 
 /** Copies one message into the exact form that the encoder of `protobufjs` needs, which checks nothing itself. */
 class Fitter {
@@ -86,10 +84,6 @@ class Fitter {
     const unknown = isInstance ? given['$unknowns'] : given[UNKNOWN_FIELDS];
     if (unknown !== undefined) message['$unknowns'] = unknown;
     else if (special === 'Value' && Object.values(message).every((kind) => kind === undefined)) this.#noValue(source);
-    if (layout.sawUnknown && source === 'program') {
-      layout.sawUnknown = false;
-      if (unknown === undefined && slots.length > 0) warnOfErasing(type);
-    }
     return message;
   }
 
@@ -128,13 +122,8 @@ class Fitter {
     if (special !== undefined && special !== 'Value' && isEmpty && !name.startsWith('$'))
       refuse(`${problem}; write { ${Object.keys(type.fields).join(', ')} }`);
     if (meant !== undefined) this.#convert(`${problem}; write ${meant.name}`, source);
-    if (!typesWithExtras.has(type))
-      warn(
-        {},
-        'not-encodable',
-        `${this.path} ${problem}, so it is not sent; add it to the .proto file, or leave it out`,
-      );
-    typesWithExtras.add(type);
+    const describe = () => `${this.path} ${problem}, so it is not sent; add it to the .proto file, or leave it out`;
+    warnOnce(type.fullName, 'not-encodable', describe);
     this.#keys.pop();
   }
 
@@ -229,13 +218,6 @@ class Fitter {
     const converted = convertScalar(field.type, value);
     return scalar.fit(converted) ?? refuse(scalar.problem(converted));
   }
-}
-
-/** A guess by the type, since the copy of a message does not show where it came from. */
-function warnOfErasing(type: MessageType): void {
-  const problem = `${nameOf(type)} arrived with fields that the .proto file lacks, and is sent without them`;
-  const remedy = 'update the file, or use binary with keepUnknownFields and copy messages only by spreading';
-  warnOnce(problem, 'not-encodable', () => `${problem}; if you write back what you read, ${remedy}`);
 }
 
 /** The same for `user_id` and `userId`. */

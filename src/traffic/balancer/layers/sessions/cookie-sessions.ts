@@ -110,8 +110,8 @@ export class CookieSessions<Context = void> {
     this.#name = name;
     this.#mode = mode;
     this.#refuse = options.whenUnavailable === 'refuse';
-    this.#indirect = readFlag('indirect', options.indirect ?? true);
-    this.#preserve = readFlag('preserve', options.preserve);
+    this.#indirect = readFlag(options.indirect ?? true);
+    this.#preserve = readFlag(options.preserve);
     this.#maxIdleMs = maxIdleMs;
     this.#maxLifeMs = maxLifeMs;
     this.#attributes = mode === 'insert' ? cookieAttributes(options) : '';

@@ -1,5 +1,6 @@
 import { InvalidOptionError } from '../../../../base/core/errors.js';
-import { warnOfValue } from '../../../../base/core/returned.js';
+import { warnOnce } from '../../../../base/core/report.js';
+import { ignoreRejection } from '../../../../base/core/returned.js';
 import type { Balancer } from '../../balancer.js';
 import type { Member, Members } from '../../members.js';
 
@@ -82,8 +83,12 @@ export class CookieTokens {
 /** Some libraries return the verified text for a yes. A promise or another object may hold a no. */
 function isVerified(result: unknown): boolean {
   if (typeof result === 'boolean') return result;
-  warnOfValue('the result of verify', result, 'true or false');
-  return typeof result !== 'object' && Boolean(result);
+  warnOnce(
+    'verify',
+    'invalid-option',
+    () => `the result of verify is of type ${typeof result}; it must be true or false`,
+  );
+  return typeof ignoreRejection(result) !== 'object' && Boolean(result);
 }
 
 /** Whether a text can be the id of a node in a token, or a signature. */
