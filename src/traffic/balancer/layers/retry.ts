@@ -1,5 +1,5 @@
 import type { Clock } from '../../../base/core/clock.js';
-import { wasNotSent, wasNotSentTo } from '../../../base/core/error-meaning.js';
+import { wasNotSent } from '../../../base/core/error-meaning.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { warnOnce } from '../../../base/core/report.js';
 import { ignoreRejection, numberSource } from '../../../base/core/returned.js';
@@ -53,14 +53,15 @@ const KEYS = 'idempotent wasNotDone budget maxAttempts isRetryable backoffMs max
 const NOT_RETRIED =
   'retrying did not retry a failed connection, since it cannot tell whether that is safe. If send makes one ' +
   'request, follows no redirects and pipes no body, pass wasNotDone: wasNotSent (from quorate/core); ' +
-  'otherwise wasNotDone: () => false';
+  'otherwise idempotent: false';
 
 /**
  * Sends a request, and retries it on other servers if it fails. It retries only if that is safe and the budget allows
  * it. The balancer learns how each attempt ended.
  *
- * By default, any request is retried if an error of `fetch` shows that the picked server took no connection. If `send`
- * makes several requests, turn that off with `idempotent: false`. With another client, pass `wasNotDone`.
+ * A request is retried only if you pass `idempotent: true`, or its error proves that it had no effect. A refused
+ * connection is no proof, since `send` may have made other requests before. If `send` makes one request, follows no
+ * redirects and pipes no body, pass `wasNotDone: wasNotSent`.
  *
  * Call `retrying(balancer, send)`, or `retrying(balancer, key, send)` if the strategy needs a key. With
  * `CookieSessions`, pass the request: `retrying(sessions, request, (node, { forward, respond }) => ...)`. If servers
@@ -97,7 +98,7 @@ export async function retrying<Context, T>(
   const { clock, signal } = nodes.rules;
   const answer = nodes.run({
     send: (lease, attempt) => send(lease.node, attemptOf(lease, attempt, signal ?? new AbortController().signal)),
-    mayRepeat: (error, node) => mayRepeat(error, node, options),
+    mayRepeat: (error) => mayRepeat(error, options),
     backoffMs,
     maxBackoffMs,
     random,
@@ -106,12 +107,9 @@ export async function retrying<Context, T>(
   return whileHeld(clock, answer);
 }
 
-function mayRepeat(error: unknown, node: string, options: RetryOptions): boolean {
-  // `fetch` fails with a TypeError. Other clients may have used up a piped body, and would send an empty one.
-  const mayResend = error instanceof TypeError && options.idempotent !== false;
-  const { idempotent = false, isRetryable, wasNotDone = () => mayResend && wasNotSentTo(error, node) } = options;
-  const rules = { idempotent, wasNotDone };
-  if (options.wasNotDone === undefined && wasNotSent(error) && !canRepeat(error, rules))
+function mayRepeat(error: unknown, rules: RetryOptions): boolean {
+  const { idempotent, wasNotDone, isRetryable } = rules;
+  if (idempotent === undefined && wasNotDone === undefined && wasNotSent(error) && !canRepeat(error, rules))
     warnOnce('not retried', 'invalid-option', () => NOT_RETRIED);
   if (isRetryable === undefined) return isSafeToRepeat(error, rules);
   return canRepeat(error, rules) && ignoreRejection(isRetryable(error));

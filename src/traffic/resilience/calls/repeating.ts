@@ -20,7 +20,7 @@ export interface RepeatRules {
    * Returns true for additional errors that mean the request had no effect, such as a refused connection. These errors
    * are retried even if they have an application's own code or a status such as 400.
    *
-   * @defaultValue none; in `retrying`, a failed connection of `fetch` whose error names the picked server
+   * @defaultValue none
    */
   readonly wasNotDone?: (error: unknown) => boolean;
 }
