@@ -9,7 +9,7 @@ import { checkClock } from '../core/system.js';
 import { checkSignal, deferred, holdProcess, onAbort, onDeadline, type Deferred } from '../waiting/index.js';
 import { checkResponse } from '../core/answers.js';
 import { hasReached } from './reached.js';
-import { checkSystem, formatSystem, type QuorumSystem } from './system.js';
+import { checkSystem, formatSystem, isSystem, type Part, type QuorumSystem } from './system.js';
 
 /** Asks one member. It should stop when the signal aborts. */
 export type MemberRequest<Answer> = (member: NodeId, signal: AbortSignal) => PromiseLike<Answer>;
@@ -109,7 +109,7 @@ export interface Gathered<Answer> {
  *
  * @param request - sends the request to one member, usually with `request` of `quorate/host`
  * @throws QuorumNotReachedError if no quorum says yes, with outcome `failed` or `unknown`. After a timeout, its `cause`
- * is a TimeoutError. Also if the system needs no member, such as `majority([])`
+ * is a TimeoutError. Also for `majority([])`, whereas `and()` succeeds at once
  * @throws `signal.reason` if the signal aborts
  * @throws InvalidOptionError
  */
@@ -180,7 +180,7 @@ class Gathering<Answer> {
     this.#options = options;
     this.#caller = caller;
     this.#states = members.map(() => NOT_ASKED);
-    if (needsNobody(system)) {
+    if (lacksMembers(system)) {
       this.#settled.resolve(this.#gathered());
       throw this.#notReached();
     }
@@ -283,13 +283,17 @@ class Gathering<Answer> {
   }
 }
 
-/** Whether even the empty set is a quorum. */
-function needsNobody(system: QuorumSystem): boolean {
-  return hasReached(
-    system,
-    system.members.map(() => NOT_ASKED),
-    YES,
-  );
+/** Whether the empty set is a quorum only because of an empty majority, which would acknowledge a write that nobody has. */
+function lacksMembers(system: QuorumSystem): boolean {
+  const nobody = system.members.map(() => NOT_ASKED);
+  return hasReached(system, nobody, YES) && !isVacuous(system);
+}
+
+/** Whether parts of the form `and()` are enough for a quorum. */
+function isVacuous(part: Part): boolean {
+  if (!isSystem(part)) return false;
+  if (part.parts.length === 0) return part.isVacuous === true;
+  return part.weights.reduce((sum, weight, i) => sum + (isVacuous(part.parts[i]!) ? weight : 0), 0) >= part.threshold;
 }
 
 /** Whether an error says that nothing has happened. */
@@ -341,7 +345,7 @@ export class QuorumNotReachedError extends QuorateError implements Gathered<unkn
     const said = `${yes.size} agreed, ${no.size} refused or could not be reached, ${unknown.size} unknown, ${pending.length} pending`;
     const reasons = Array.from(unknown, ([id, error]) => `; ${id}: ${reasonOf(error)}`).slice(0, MOST_REASONS);
     const outcome = yes.size + unknown.size + pending.length > 0 ? 'unknown' : 'failed';
-    const message = needsNobody(system)
+    const message = lacksMembers(system)
       ? 'a quorum without members cannot agree to anything; wait until the list of members is filled'
       : `${formatNeed(system)} must agree: ${said}${reasons.join('')}`;
     super('quorum-not-reached', message, { cause, outcome });

@@ -27,6 +27,8 @@ export interface QuorumSystem {
    * part's position in `members`, nested systems first (their positions are unused), and then the weights.
    */
   readonly program: readonly number[];
+  /** Set by `and()`: all of no members agree, whereas there is no majority of them. @internal */
+  readonly isVacuous?: true;
 }
 
 /** The maximum number of parts in a system, including nested parts. Evaluation uses a buffer of this size. */
@@ -99,7 +101,8 @@ export function choose(threshold: number, ...parts: readonly Part[]): QuorumSyst
   if (parts.some((part) => Array.isArray(part)))
     throw new InvalidOptionError('parts', parts, 'members and systems as separate arguments, as in or(...members)');
   checkNumber('threshold', threshold, { min: Math.min(1, parts.length), max: parts.length });
-  return makeSystem(threshold, parts);
+  const system = makeSystem(threshold, parts);
+  return parts.length === 0 ? { ...system, isVacuous: true } : system;
 }
 
 /**
