@@ -19,7 +19,7 @@ export function toKey(key: KeyLike): Key {
 
 /**
  * A hash function for keys. It returns an integer from 0 to 2^32 - 1, which must be the same everywhere for the same
- * key and seed. If you look up a number, it gets that number; if it throws for it, it gets the number's text.
+ * key and seed. A numeric key arrives as a string, unless the function also gives different results for numbers.
  */
 export type KeyHash = (key: Key, seed?: number) => number;
 
