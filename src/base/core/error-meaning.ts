@@ -1,5 +1,5 @@
 import { ERRORS, OTHER, type ErrorCode, type ErrorMeaning } from './error-table.js';
-import { isQuorateError, QuorateError } from './errors.js';
+import { hasBrand, isQuorateError, QuorateError } from './errors.js';
 import { causesOf, isShortage } from './reason.js';
 
 /** What Node.js, `undici` and database drivers add to their errors. */
@@ -52,15 +52,17 @@ export function meaningOf(error: unknown): ErrorMeaning {
   return causes.some(({ code }) => LOST.test(String(code))) ? ERRORS['connection-lost'] : ERRORS.failed;
 }
 
-function meaningOfOwn({ name, code, outcome, details }: QuorateError & { readonly details?: unknown }): ErrorMeaning {
+function meaningOfOwn(error: QuorateError & { readonly details?: unknown }): ErrorMeaning {
+  const { code, outcome, details } = error;
   const row = Object.hasOwn(ERRORS, code) ? ERRORS[code as ErrorCode] : OTHER;
   // This process could not read what it got. A server that cannot read a call answers with a `RequestError`.
-  if (name === 'MalformedError') return { ...row, outcome, kind: 'broken', duration: 'unsure', fault: 'server' };
+  if (hasBrand(error, 'MalformedError'))
+    return { ...row, outcome, kind: 'broken', duration: 'unsure', fault: 'server' };
   // The answer met a full send queue, which drains.
   if (code === 'reply-dropped' && (Object(details) as { readonly reason?: unknown }).reason === 'queue-full')
     return { ...row, outcome, duration: 'temporary' };
   // These two classes come from limits of this process. The same codes from a server come as a `RequestError`.
-  const isOwnLimit = name === 'OverloadedError' || name === 'RefusedError';
+  const isOwnLimit = hasBrand(error, 'OverloadedError') || hasBrand(error, 'RefusedError');
   return { ...row, outcome, ...(isOwnLimit && { fault: 'caller' }) };
 }
 

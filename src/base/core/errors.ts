@@ -2,6 +2,7 @@ import type { ErrorCode } from './error-table.js';
 import { isError } from './reason.js';
 
 const BRAND = Symbol.for('quorate.error');
+const CLASS = /* @__PURE__ */ Symbol.for('quorate.error.class');
 
 /**
  * Whether a request that ended in an error took effect. `failed`: it had no effect and will have none. `unknown`: it
@@ -53,6 +54,19 @@ export class QuorateError extends Error {
 export function isQuorateError(error: unknown, code?: ErrorCode | (string & {})): error is QuorateError {
   if (!(error instanceof Error) || !(BRAND in error)) return false;
   return code === undefined || ('code' in error && error.code === code);
+}
+
+/** The classes that change what an error's code means. */
+type BrandedClass = 'RequestError' | 'MalformedError' | 'OverloadedError' | 'RefusedError';
+
+/** Marks an error for {@link hasBrand}. Called by constructors, so that subclasses inherit the mark. */
+export function brand(error: QuorateError, name: BrandedClass): void {
+  Object.defineProperty(error, CLASS, { value: name });
+}
+
+/** Like `instanceof`, but across copies of the package. Compatibility: errors of older copies have only their name. */
+export function hasBrand(error: QuorateError, name: BrandedClass): boolean {
+  return (CLASS in error ? error[CLASS] : error.name) === name;
 }
 
 /** An option is wrong. Code `invalid-option`. The message names the option, the value and what is allowed. */
@@ -107,6 +121,7 @@ export class OverloadedError extends QuorateError {
 
   constructor(what: string, limit: number | string, options: QuorateErrorOptions = {}) {
     super('overloaded', `${what} reached its limit of ${limit}; try again later`, options);
+    brand(this, 'OverloadedError');
   }
 }
 
@@ -118,6 +133,7 @@ export class MalformedError extends QuorateError {
 
   constructor(message: string, options: QuorateErrorOptions = {}) {
     super('malformed', message, options);
+    brand(this, 'MalformedError');
   }
 }
 

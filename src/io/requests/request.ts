@@ -1,6 +1,7 @@
 import { NumberMap } from '../../base/collections/number-map.js';
 import type { Cancel, Clock } from '../../base/core/clock.js';
 import {
+  brand,
   ClosedError,
   OverloadedError,
   QuorateError,
@@ -130,6 +131,7 @@ export class RequestError extends QuorateError {
     options: QuorateErrorOptions & { readonly details?: unknown; readonly retryAfterMs?: number | undefined } = {},
   ) {
     super(code, message, options);
+    brand(this, 'RequestError');
     if (options.outcome === undefined && UNCERTAIN.test(code)) warnOfOutcome(code);
     this.details = options.details;
     this.retryAfterMs = options.retryAfterMs;

@@ -1,4 +1,4 @@
-import { QuorateError } from '../../base/core/errors.js';
+import { brand, QuorateError } from '../../base/core/errors.js';
 import { checkOptionKeys } from '../../base/core/options.js';
 import { checkSignal } from '../../base/waiting/index.js';
 
@@ -88,6 +88,7 @@ export class RefusedError extends QuorateError {
   constructor(code: RefusalCode, message: string, retryAfterMs?: number) {
     const when = retryAfterMs === undefined ? '' : `; try again after ${Math.ceil(retryAfterMs)} ms`;
     super(code, message + when);
+    brand(this, 'RefusedError');
     this.retryAfterMs = retryAfterMs;
   }
 }

@@ -1,6 +1,6 @@
 import { meaningOf } from '../../base/core/error-meaning.js';
 import { ERRORS } from '../../base/core/error-table.js';
-import { isQuorateError } from '../../base/core/errors.js';
+import { hasBrand, isQuorateError } from '../../base/core/errors.js';
 import { causesOf } from '../../base/core/reason.js';
 import { ReturnedFailure, statusOf } from './http-answers.js';
 
@@ -45,7 +45,7 @@ export function isCallersMistake(error: unknown): boolean {
   if (meaningOf(error).kind !== 'other') return isSameEverywhere(error);
   const own = causesOf(error).find((cause) => isQuorateError(cause));
   if (own === undefined) return REFUSED_INPUT.includes(statusOf(error));
-  return own.name === 'RequestError' && own.outcome === 'failed' && !Object.hasOwn(ERRORS, own.code);
+  return hasBrand(own, 'RequestError') && own.outcome === 'failed' && !Object.hasOwn(ERRORS, own.code);
 }
 
 /** What throttles learn from an error by default: nothing if the caller gave up (unless its time was up), or is at fault. */

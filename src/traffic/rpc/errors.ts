@@ -1,4 +1,4 @@
-import { isQuorateError, type QuorateError } from '../../base/core/errors.js';
+import { hasBrand, isQuorateError, type QuorateError } from '../../base/core/errors.js';
 import { reasonOf, retryAfterOf } from '../../base/core/reason.js';
 import { RequestError } from '../../io/requests/request.js';
 
@@ -31,7 +31,7 @@ function errorOfHandler(error: unknown): unknown {
     const retryAfterMs = retryAfterOf(error);
     return new RequestError('dependency-failed', message, { outcome: 'unknown', cause: error, details, retryAfterMs });
   }
-  return error.name === 'RequestError' ? error : afterEffect(error);
+  return hasBrand(error, 'RequestError') ? error : afterEffect(error);
 }
 
 /** The error that a caller gets for what middleware or a handler threw. @param hasBegun - whether the handler was called */

@@ -1,6 +1,6 @@
 import type { Clock } from '../../../base/core/clock.js';
 import { meaningOf } from '../../../base/core/error-meaning.js';
-import { isQuorateError, QuorateError, type Outcome } from '../../../base/core/errors.js';
+import { hasBrand, isQuorateError, QuorateError, type Outcome } from '../../../base/core/errors.js';
 import { causesOf, reasonOf } from '../../../base/core/reason.js';
 import { parseRetryAfter } from '../../../base/core/system.js';
 import { FinalError } from '../../../base/waiting/verdict.js';
@@ -46,7 +46,7 @@ export function isFinal(error: unknown): boolean {
   if (DURING_RELEASE.includes(refusal.code)) return false;
   const { kind, duration, outcome } = meaningOf(own);
   if (duration !== 'unsure') return duration === 'final';
-  return own.name === 'RequestError' && outcome === 'failed' && (kind === 'other' || kind === 'outdated');
+  return hasBrand(own, 'RequestError') && outcome === 'failed' && (kind === 'other' || kind === 'outdated');
 }
 
 /** The errors for statuses of HTTP from 400 to 499. */

@@ -72,7 +72,7 @@ export async function followEndpoints(
     try {
       const endpoints = checkEndpoints(list, maxNodes, skipped);
       if (endpoints.length === 0 && errors.length > 0) throw errors.pop();
-      if (endpoints.length === 0 && !allowEmpty) throw new EndpointsRefusedError(IS_EMPTY);
+      if (endpoints.length === 0 && !allowEmpty) throw emptyListError();
       onEndpoints?.(endpoints);
       replaceValidNodes(
         balancer,
@@ -135,6 +135,9 @@ export class EndpointsRefusedError extends QuorateError {
     return 'EndpointsRefusedError';
   }
 
+  /** Whether the list had no servers. @internal */
+  declare isEmpty?: true;
+
   constructor(message: string, options: { readonly cause?: unknown; readonly isEntry?: boolean } = {}) {
     const what = options.isEntry ? 'an entry in a server list was skipped' : 'a server list was rejected';
     super('endpoints-refused', `${what}: ${message}`, options);
@@ -143,8 +146,11 @@ export class EndpointsRefusedError extends QuorateError {
 
 const NAME = /^[\x21-\x7e]{1,512}$/;
 
-/** Why a list without servers is refused. */
-const IS_EMPTY = 'it is empty; set allowEmpty to accept empty lists';
+function emptyListError(): EndpointsRefusedError {
+  const error = new EndpointsRefusedError('it is empty; set allowEmpty to accept empty lists');
+  error.isEmpty = true;
+  return error;
+}
 
 /** The remedy for a list of instances in place of servers. */
 export const USE_ENDPOINTS = '; with a registry, pass endpoints(), not watch() or list()';
@@ -156,8 +162,8 @@ export function skipsInvalid(source: object): boolean {
 
 /** What the last error of a source adds to "there are no servers"; `undefined` for none, and for an empty list. */
 export function reasonForNone(error: unknown): string | undefined {
-  const reason = error === undefined ? IS_EMPTY : reasonOf(error);
-  return reason.endsWith(IS_EMPTY) ? undefined : reason;
+  const isEmpty = error instanceof EndpointsRefusedError && error.isEmpty === true;
+  return error === undefined || isEmpty ? undefined : reasonOf(error);
 }
 
 /**
