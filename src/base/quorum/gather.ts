@@ -1,6 +1,5 @@
 import type { Cancel, Clock } from '../core/clock.js';
 import { InvalidOptionError, isQuorateError, QuorateError, TimeoutError } from '../core/errors.js';
-import { isUnavailable } from '../core/http-status.js';
 import type { NodeId } from '../core/node-id.js';
 import { checkFunction, checkList, checkNumber, checkOptionKeys, checkOptions } from '../core/options.js';
 import { reasonOf } from '../core/reason.js';
@@ -225,7 +224,7 @@ class Gathering<Answer> {
 
   #accepts(answer: Answer, member: NodeId): boolean | PromiseLike<boolean> {
     if (this.#options.accepts) return this.#options.accepts(answer, member);
-    checkResponse('request', answer, isUnavailable); // the caller may read other statuses itself
+    checkResponse('request', answer, 'gather');
     return true;
   }
 

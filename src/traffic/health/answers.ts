@@ -1,6 +1,7 @@
 import { describeValue, QuorateError } from '../../base/core/errors.js';
-import { isErrorStatus, isServerFailure, statusIn } from '../../base/core/http-status.js';
+import { isErrorStatus, statusIn } from '../../base/core/http-status.js';
 import { warnOnce } from '../../base/core/report.js';
+import { FAILS } from '../../base/core/response.js';
 import { numberSource } from '../../base/core/returned.js';
 import { systemRandom } from '../../base/core/system.js';
 
@@ -20,7 +21,7 @@ export function failureIn(name: string, answer: unknown): Error | null {
   const isResponse = isErrorStatus(status);
   const says = `${name} returned ${isResponse ? `status ${status}` : describeValue(answer)}`;
   const isNo = answer === false || healthy === false || (ok === false && typeof status !== 'number');
-  if (isNo || (isResponse && isServerFailure(status))) return new QuorateError('health-check-failed', says);
+  if (isNo || (isResponse && FAILS.healthCheck(status))) return new QuorateError('health-check-failed', says);
   if (looksBad(status ?? answer))
     warnOnce(name, 'invalid-option', () => `${says}, which counts as healthy; return true or false`);
   return null;

@@ -1,13 +1,12 @@
 import type { Clock } from '../../base/core/clock.js';
-import { isErrorStatus, isUnavailable, statusIn } from '../../base/core/http-status.js';
+import { isErrorStatus, statusIn } from '../../base/core/http-status.js';
 import { causesOf, retryAfterOf } from '../../base/core/reason.js';
 import { warn } from '../../base/core/report.js';
+import { isFailedResponse } from '../../base/core/response.js';
 import { parseRetryAfter } from '../../base/core/system.js';
 
 /** What is read of a `Response`, also of one from `undici` or `node-fetch`. */
 interface HttpResponse {
-  readonly ok?: unknown;
-  readonly status?: unknown;
   readonly headers?: { get?(name: string): unknown; readonly 'retry-after'?: unknown };
   readonly body?: { cancel?(): Promise<void>; destroy?(): void } | null;
 }
@@ -15,11 +14,6 @@ interface HttpResponse {
 /** What clients such as axios, got and ky add to their errors. */
 interface HttpError extends Error {
   readonly response?: HttpResponse | null;
-}
-
-/** Whether the same request would get this status again, however healthy the server is. */
-function isFinalStatus(status: number): boolean {
-  return !isUnavailable(status) || status === 505;
 }
 
 /** The error by which policies judge a task that returned the `Response` of a failure. It is never thrown. */
@@ -36,10 +30,7 @@ export class ReturnedFailure extends Error {
 
 /** None for a result that is not the `Response` of a failure. */
 export function failureIn(result: unknown): ReturnedFailure | undefined {
-  const response = result as HttpResponse | null | undefined;
-  if (response?.ok !== false || typeof response.headers?.get !== 'function') return undefined;
-  const { status } = response;
-  return typeof status !== 'number' || isFinalStatus(status) ? undefined : new ReturnedFailure(status, response);
+  return isFailedResponse(result, 'policy') ? new ReturnedFailure(result.status, result) : undefined;
 }
 
 /**

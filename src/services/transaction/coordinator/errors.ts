@@ -2,6 +2,7 @@ import type { Clock } from '../../../base/core/clock.js';
 import { meaningOf } from '../../../base/core/error-meaning.js';
 import { hasBrand, isQuorateError, QuorateError, type Outcome } from '../../../base/core/errors.js';
 import { causesOf, reasonOf } from '../../../base/core/reason.js';
+import { isFailedResponse } from '../../../base/core/response.js';
 import { parseRetryAfter } from '../../../base/core/system.js';
 import { FinalError } from '../../../base/waiting/verdict.js';
 import { fullReasonOf, isPermanent } from '../../../io/sql/errors.js';
@@ -75,8 +76,8 @@ const TEMPORARY_STATUSES: readonly number[] = [401, 408, 425, 429];
  * @throws QuorateError with code `not-received` for a status after which the request is repeated
  */
 export function checkResponse(result: unknown, clock: Clock): void {
-  const { ok, status = 0, headers } = Object(result) as Partial<Response>;
-  if (ok !== false || typeof headers?.get !== 'function') return; // plain data may have such names too
+  if (!isFailedResponse(result, 'transaction')) return;
+  const { status, headers } = result;
   const message = `the service answered with status ${status}`;
   const isRefusal = status >= 400 && status < 500;
   const error =

@@ -2,6 +2,7 @@ import { warnIfUndone } from '../../../base/core/answers.js';
 import type { Clock } from '../../../base/core/clock.js';
 import { QuorateError } from '../../../base/core/errors.js';
 import type { WarnOnce } from '../../../base/core/report.js';
+import { isErrorResponse } from '../../../base/core/response.js';
 import { parseRetryAfter, systemRandom } from '../../../base/core/system.js';
 import { tracingChannel, type TracedWork } from '../../../io/requests/traced.js';
 
@@ -53,11 +54,11 @@ export function randomId(): string {
  * @throws QuorateError with code `not-received`
  */
 export function checkAnswer(answer: unknown, clock: Clock, warnOnce?: WarnOnce): void {
-  const { ok, status, headers } = Object(answer) as Partial<Response>;
+  // Compatibility: any `{ ok: false }` fails, as some SDKs return it.
+  const { ok, status } = Object(answer) as Partial<Response>;
   if (ok !== false) return warnIfUndone('a send function', answer, warnOnce);
   const error = new QuorateError('not-received', `the receiver answered with status ${String(status)}`);
-  const askedMs =
-    typeof headers?.get === 'function' ? parseRetryAfter(headers.get('retry-after') ?? '', clock) : undefined;
+  const askedMs = isErrorResponse(answer) ? parseRetryAfter(answer.headers.get('retry-after') ?? '', clock) : undefined;
   throw askedMs === undefined ? error : Object.assign(error, { retryAfterMs: Math.min(askedMs, MAX_RETRY_AFTER_MS) });
 }
 

@@ -1,0 +1,34 @@
+import { isServerFailure, isUnavailable } from './http-status.js';
+
+/** A deletion, or a write that is repeated or out of date, may rightly be answered with these. */
+const AMBIGUOUS_STATUSES: readonly number[] = [400, 404, 409, 410, 412, 422];
+
+/**
+ * `fetch` resolves for every status. This table says which of them each part counts as a failure, when a user's function
+ * returns a `Response` that is not `ok`. Compatibility: programs rely on the differences. The guides teach throwing instead.
+ */
+export const FAILS = {
+  /** The caller of `gather` may read other statuses itself. */
+  gather: isUnavailable,
+  /** Read repair and hinted handoff. */
+  repair: (status: number): boolean => status >= 400 && !AMBIGUOUS_STATUSES.includes(status),
+  /** Retries, breakers and limiters. The same request would get any other status again, however healthy the server is. */
+  policy: (status: number): boolean => isUnavailable(status) && status !== 505,
+  /** A server that answers 404 or 429 is alive. */
+  healthCheck: isServerFailure,
+  /** Saga steps, branches and messages. */
+  transaction: (): boolean => true,
+  /** Jobs and records. */
+  handler: (): boolean => false,
+};
+
+/** Whether a value is a `Response` that is not `ok`, from `fetch` or from a package such as undici or node-fetch. */
+export function isErrorResponse(value: unknown): value is Response {
+  const response = value as Partial<Response> | null | undefined;
+  return response?.ok === false && typeof response.headers?.get === 'function';
+}
+
+/** Whether a user's function has returned a `Response` that this part counts as a failure. */
+export function isFailedResponse(value: unknown, part: keyof typeof FAILS): value is Response {
+  return isErrorResponse(value) && FAILS[part](value.status);
+}
