@@ -10,6 +10,7 @@ export { HealthChecks, countResult } from '../traffic/health/health-checks.js';
 export type {
   HealthCheck,
   HealthChecksOptions,
+  IsHealthyOptions,
   HealthCheckStatus,
   Thresholds,
   ThresholdState,

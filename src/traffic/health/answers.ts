@@ -1,6 +1,6 @@
 import { describeValue, QuorateError } from '../../base/core/errors.js';
 import { isErrorStatus, statusIn } from '../../base/core/http-status.js';
-import { warnOnce } from '../../base/core/report.js';
+import type { WarnOnce } from '../../base/core/report.js';
 import { FAILS } from '../../base/core/response.js';
 import { numberSource } from '../../base/core/returned.js';
 import { systemRandom } from '../../base/core/system.js';
@@ -9,12 +9,12 @@ import { systemRandom } from '../../base/core/system.js';
 const BAD_NEWS = /^(false|down|unhealthy|error|fail(ed)?)$/i;
 
 /**
- * The failure that a user's check reports by its result in place of throwing, or `null`. Checks may return whatever
- * their last call did, so a result that only looks bad gets a warning: a server that answers 404 or 501 is alive.
+ * The failure that a user's check reports by its result in place of throwing, or `null`. Compatibility: checks may
+ * return whatever their last call did, so a result that only looks bad passes with a warning.
  *
  * @param name - the option that holds the check
  */
-export function failureIn(name: string, answer: unknown): Error | null {
+export function failureIn(name: string, answer: unknown, warnOnce: WarnOnce): Error | null {
   if (answer instanceof Error) return answer;
   const { ok, healthy } = Object(answer) as Readonly<Record<string, unknown>>;
   const status = statusIn(answer);
@@ -23,23 +23,24 @@ export function failureIn(name: string, answer: unknown): Error | null {
   const isNo = answer === false || healthy === false || (ok === false && typeof status !== 'number');
   if (isNo || (isResponse && FAILS.healthCheck(status))) return new QuorateError('health-check-failed', says);
   if (looksBad(status ?? answer))
-    warnOnce(name, 'invalid-option', () => `${says}, which counts as healthy; return true or false`);
+    warnOnce(name, 'invalid-option', () => `${says}, which counts as healthy; return true or false from isHealthy`);
   return null;
 }
 
 /**
- * Reads the results of one check, for all its servers. `false` fails only after the check has passed with another
- * result, since `!response.ok && fail()` gives `false` for every healthy server.
+ * Reads the results of one `check`, for all its servers. Compatibility: `false` fails only after the check has passed
+ * with another result, since `!response.ok && fail()` gives `false` for every healthy server.
  */
-export function resultReader(): (answer: unknown) => Error | null {
+export function resultReader(warnOnce: WarnOnce): (answer: unknown) => Error | null {
   let hasPassed = false;
   return (answer) => {
     if (answer === false && !hasPassed) {
-      const message = 'check returned false, which counts as healthy until it has returned true once; throw to fail';
+      const message =
+        'check returned false, which counts as healthy until it has returned true once; throw to fail, or use isHealthy';
       warnOnce(message, 'invalid-option', () => message);
       return null;
     }
-    const failure = failureIn('check', answer);
+    const failure = failureIn('check', answer, warnOnce);
     hasPassed ||= failure === null;
     return failure;
   };

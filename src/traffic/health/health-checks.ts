@@ -1,9 +1,15 @@
 import type { Cancel, Clock } from '../../base/core/clock.js';
-import { ClosedError, InvalidOptionError, OverloadedError, TimeoutError } from '../../base/core/errors.js';
+import {
+  ClosedError,
+  InvalidOptionError,
+  OverloadedError,
+  QuorateError,
+  TimeoutError,
+} from '../../base/core/errors.js';
 import { Listeners } from '../../base/core/listeners.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { isShortage } from '../../base/core/reason.js';
-import { reporter, type LogOptions, type Report } from '../../base/core/report.js';
+import { reporter, warner, type LogOptions, type Report } from '../../base/core/report.js';
 import { checkClock } from '../../base/core/system.js';
 import { forBackground } from '../../base/waiting/index.js';
 import { checkRandom, resultReader } from './answers.js';
@@ -48,6 +54,7 @@ export function countResult(state: ThresholdState, success: boolean, thresholds:
  * Checks a server. It fails if it throws or rejects, or if its result is an error, `{ ok: false }`,
  * `{ healthy: false }` or a response with a 5xx status other than 501. `false` fails once the check has passed with
  * another result for any server; until then it passes with a warning. Any other result passes, also `undefined`.
+ * For a function that returns a boolean, use the option `isHealthy`.
  *
  * The signal aborts after `timeoutMs`, or when the server is removed; a later result is ignored.
  */
@@ -58,8 +65,15 @@ const LONGEST_MS = 86_400_000;
 
 /** Options of {@link HealthChecks}. */
 export interface HealthChecksOptions extends Partial<Thresholds>, LogOptions {
-  /** The function that checks one server: `httpCheck()` or `tcpCheck()` of `quorate/health/node`, or your own. */
+  /** Checks one server, and throws if it is unhealthy: `httpCheck()` or `tcpCheck()` from `quorate/health/node`. */
   readonly check: HealthCheck;
+  /**
+   * Returns whether a server is healthy. Throwing or timing out counts as `false`. Pass it instead of `check`; if you
+   * pass both, both must succeed.
+   *
+   * @defaultValue none
+   */
+  readonly isHealthy?: (node: string, options: { readonly signal: AbortSignal }) => boolean | PromiseLike<boolean>;
   /**
    * The time between the starts of two checks of a server, in milliseconds, up to a day. A check that takes longer
    * delays the next one.
@@ -125,13 +139,16 @@ export interface HealthChecksOptions extends Partial<Thresholds>, LogOptions {
   readonly clock?: Clock;
 }
 
-const HEALTH_CHECKS_KEYS = `check intervalMs firstCheckWithinMs fastIntervalMs downIntervalMs timeoutMs
+/** Options of {@link HealthChecks} with `isHealthy` in place of `check`. */
+export type IsHealthyOptions = Partial<HealthChecksOptions> & Required<Pick<HealthChecksOptions, 'isHealthy'>>;
+
+const HEALTH_CHECKS_KEYS = `check isHealthy intervalMs firstCheckWithinMs fastIntervalMs downIntervalMs timeoutMs
   healthyThreshold unhealthyThreshold initiallyHealthy firstDecides jitter maxConcurrent maxNodes onError log random
   clock`;
 
-type Settings = Required<Omit<HealthChecksOptions, 'check' | 'onError' | 'log' | 'random' | 'clock'>>;
+type Settings = Required<Omit<HealthChecksOptions, 'check' | 'isHealthy' | 'onError' | 'log' | 'random' | 'clock'>>;
 
-function settingsOf(options: HealthChecksOptions): Settings {
+function settingsOf(options: Partial<HealthChecksOptions>): Settings {
   const { intervalMs = 2000, timeoutMs = 5000, healthyThreshold = 2, unhealthyThreshold = 3, jitter = 0.1 } = options;
   const { fastIntervalMs = intervalMs, downIntervalMs = intervalMs, firstCheckWithinMs = intervalMs } = options;
   const { initiallyHealthy = true, firstDecides = false, maxConcurrent = 100, maxNodes = 10_000 } = options;
@@ -142,6 +159,18 @@ function settingsOf(options: HealthChecksOptions): Settings {
   checkNumber('firstCheckWithinMs', firstCheckWithinMs, { min: 0, max: LONGEST_MS });
   checkNumber('jitter', jitter, { min: 0, max: 0.5, integer: false });
   return { ...times, ...counts, firstCheckWithinMs, jitter, initiallyHealthy, firstDecides };
+}
+
+/** Combines the options `check` and `isHealthy`. @throws InvalidOptionError */
+function checkOf({ check, isHealthy }: Partial<HealthChecksOptions>): HealthCheck {
+  const allowed = 'a function such as httpCheck() of quorate/health/node, unless you pass isHealthy';
+  if (isHealthy === undefined) return checkFunction('check', check!, allowed);
+  checkFunction('isHealthy', isHealthy);
+  if (check !== undefined) checkFunction('check', check, allowed);
+  return async (node, options) => {
+    if (!(await isHealthy(node, options))) throw new QuorateError('health-check-failed', 'isHealthy returned false');
+    return check?.(node, options);
+  };
 }
 
 /** What is known about a server. */
@@ -187,15 +216,16 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
   readonly #recoveries = new Listeners<[node: string]>();
   /** Servers that wait for their check, oldest first. */
   readonly #due = new Set<Checked>();
-  readonly #failureIn = resultReader();
+  readonly #failureIn: (answer: unknown) => Error | null;
   #underWay = 0;
   #closed = false;
 
   /** @throws InvalidOptionError */
-  constructor(options: HealthChecksOptions) {
+  constructor(options: HealthChecksOptions | IsHealthyOptions) {
     checkOptions('options', options, 'an object with a check');
     checkOptionKeys('HealthChecks', options, HEALTH_CHECKS_KEYS);
-    this.#check = checkFunction('check', options.check, 'a function such as httpCheck() of quorate/health/node');
+    this.#failureIn = resultReader(warner(options));
+    this.#check = checkOf(options);
     this.#report = reporter(options, 'a health check failed', (node: string) => ({ node }));
     this.#settings = settingsOf(options);
     this.#random = checkRandom(options.random);

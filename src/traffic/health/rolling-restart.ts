@@ -2,7 +2,7 @@ import type { Clock } from '../../base/core/clock.js';
 import { InvalidOptionError, QuorateError, TimeoutError } from '../../base/core/errors.js';
 import { checkFunction, checkList, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { reasonOf } from '../../base/core/reason.js';
-import { reporter, type Report, type ReportOptions } from '../../base/core/report.js';
+import { reporter, warner, type Report, type ReportOptions, type WarnOnce } from '../../base/core/report.js';
 import { checkClock } from '../../base/core/system.js';
 import { checkSignal, pause, pauseInBackground, whileHeld } from '../../base/waiting/index.js';
 import { failureIn } from './answers.js';
@@ -215,6 +215,7 @@ class Restart {
   readonly #options: RollingRestartOptions;
   readonly #clock: Clock;
   readonly #report: Report<[node: string, call: string]>;
+  readonly #warnOnce: WarnOnce;
   readonly #times: Readonly<Record<keyof RollingRestartOptions & `${string}Ms`, number>>;
 
   constructor(nodes: readonly string[], actions: RestartActions, options: RollingRestartOptions) {
@@ -224,6 +225,7 @@ class Restart {
     this.#clock = checkClock(options.clock);
     const fieldsOf = (node: string, call: string): Record<string, string> => ({ node, call });
     this.#report = reporter<[string, string]>(options, 'a call in a rolling restart failed', fieldsOf);
+    this.#warnOnce = warner(options);
     this.#times = {
       noticeMs: checkNumber('noticeMs', options.noticeMs ?? 5000, { min: 0 }),
       idleDeadlineMs: checkNumber('idleDeadlineMs', options.idleDeadlineMs ?? 30_000, { min: 0 }),
@@ -330,7 +332,7 @@ class Restart {
     try {
       const answer = await this.#within(withinMs, node, () => this.#actions.isHealthy(node));
       if (!answer) return { healthy: false };
-      const cause = failureIn('isHealthy', answer) ?? undefined;
+      const cause = failureIn('isHealthy', answer, this.#warnOnce) ?? undefined;
       return { healthy: cause === undefined, cause };
     } catch (cause) {
       return { healthy: false, cause };

@@ -6,7 +6,7 @@ import type { Balancer } from '../balancer/balancer.js';
 import { USE_ENDPOINTS } from '../balancer/endpoints/follow-endpoints.js';
 import type { HttpRequest } from '../balancer/keys/http-request.js';
 import type { Endpoint } from '../health/endpoint.js';
-import type { HealthChecksOptions } from '../health/health-checks.js';
+import type { HealthChecksOptions, IsHealthyOptions } from '../health/health-checks.js';
 import type { OutlierDetectorOptions } from '../health/outlier-detector.js';
 import type { RetryBudget } from '../resilience/retry-budget.js';
 
@@ -93,11 +93,11 @@ export interface ServersOptions extends LogOptions {
   readonly servers: Iterable<HttpServer> | AsyncIterable<Iterable<HttpServer>>;
   /**
    * Checks each server regularly, and sends requests only to healthy ones. Pass a path such as `'/health'`, or an
-   * object with a `path` and options of `HealthChecks`.
+   * object with a `path` or `isHealthy`, and other options of `HealthChecks`.
    *
    * @defaultValue none: only failed requests reveal a bad server
    */
-  readonly checks?: string | HttpChecks;
+  readonly checks?: string | HttpChecks | IsHealthyOptions;
   /**
    * When to take a server out for a while because it fails more than the others; `false` disables this.
    *

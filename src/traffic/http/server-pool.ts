@@ -22,7 +22,12 @@ import { SessionTable } from '../balancer/layers/sessions/session-table.js';
 import { NginxLeastConnections } from '../balancer/nginx-least-connections.js';
 import { replaceNodes } from '../balancer/replace-nodes.js';
 import type { Endpoint } from '../health/endpoint.js';
-import { HealthChecks, type HealthCheck, type HealthChecksOptions } from '../health/health-checks.js';
+import {
+  HealthChecks,
+  type HealthCheck,
+  type HealthChecksOptions,
+  type IsHealthyOptions,
+} from '../health/health-checks.js';
 import type { RetryBudget } from '../resilience/retry-budget.js';
 import { isRepeatable, type Repeatable } from './attempts.js';
 import { innermost, NoServerError } from './errors.js';
@@ -30,6 +35,7 @@ import {
   parseOrigin,
   parseServers,
   rotate,
+  type HttpChecks,
   type HttpServer,
   type ParseName,
   type ServersOptions,
@@ -46,7 +52,7 @@ type Picker<Context> = Pick<Balancer<Context>, 'pick'>;
 export interface PoolParts<Context> {
   /** What it belongs to, for errors. */
   readonly name: string;
-  readonly checks: HealthChecksOptions | undefined;
+  readonly checks: HealthChecksOptions | IsHealthyOptions | undefined;
   /** @defaultValue `parseOrigin` */
   readonly parseName?: ParseName;
   /** Returns the session key of a request; undefined without sticky sessions. */
@@ -259,10 +265,15 @@ export class ServerPool<Context = HttpRequest> {
 export function pathChecks(
   checks: ServersOptions['checks'],
   check: (path: string) => HealthCheck,
-): HealthChecksOptions | undefined {
+): HealthChecksOptions | IsHealthyOptions | undefined {
   if (checks === undefined) return undefined;
   const given = typeof checks === 'string' ? { path: checks } : checks;
-  const { path, ...options } = checkOptions('checks', given, "a path such as '/health', or an object with a path");
+  const { path, ...options } = checkOptions<Partial<HttpChecks>>(
+    'checks',
+    given,
+    "a path such as '/health', or an object with a path",
+  );
+  if (path === undefined && options.isHealthy !== undefined) return { ...options, isHealthy: options.isHealthy };
   if (typeof path !== 'string' || !/^\/[\x21-\x7e]*$/.test(path))
     throw new InvalidOptionError('path of checks', path, 'a path that begins with / and has no spaces');
   return { check: check(path), ...options };

@@ -8,7 +8,7 @@ import { checkEmpty } from '../../balancer/checks.js';
 import { ConsistentHashing } from '../../balancer/consistent-hashing.js';
 import { formatProxyHeader } from '../../balancer/keys/proxy-header.js';
 import type { Endpoint } from '../../health/endpoint.js';
-import type { HealthChecksOptions } from '../../health/health-checks.js';
+import type { HealthChecksOptions, IsHealthyOptions } from '../../health/health-checks.js';
 import { connectCheck, targetOf } from '../../health/node/checks.js';
 import type { ServersOptions } from '../../http/server-options.js';
 import { ServerPool } from '../../http/server-pool.js';
@@ -34,8 +34,8 @@ export interface TcpProxyOptions extends Pick<ServersOptions, 'ejection' | 'log'
    */
   readonly servers: Iterable<TcpServer> | AsyncIterable<Iterable<TcpServer>>;
   /**
-   * Checks regularly that each server accepts connections: `true`, or options of `HealthChecks`. A `check` of your own
-   * gets `host:port`, and must send the PROXY header itself if the server needs one.
+   * Checks regularly that each server accepts connections: `true`, or options of `HealthChecks`. Your `isHealthy` or
+   * `check` gets `host:port`, and must send the PROXY header itself if the server needs one.
    *
    * @defaultValue false: only failed connects reveal a bad server
    */
@@ -142,10 +142,14 @@ function balancerOf({ sticky, balancer }: TcpProxyOptions): TcpProxyOptions['bal
   return new ConsistentHashing<Socket>([], { key: (client) => plainIp(client.remoteAddress) });
 }
 
-function checksOf({ checks = false, proxyProtocol }: TcpProxyOptions): HealthChecksOptions | undefined {
+function checksOf({
+  checks = false,
+  proxyProtocol,
+}: TcpProxyOptions): HealthChecksOptions | IsHealthyOptions | undefined {
   if (checks === false) return undefined;
   const given =
     checks === true ? {} : checkOptions('checks', checks, 'true, or an object with options of HealthChecks');
   const header = proxyProtocol ? formatProxyHeader(proxyProtocol) : undefined;
+  if (given.isHealthy !== undefined) return { ...given, isHealthy: given.isHealthy };
   return { ...given, check: given.check ?? connectCheck(targetOf(undefined), header) };
 }
