@@ -70,3 +70,12 @@ export function numberSource(name: string, given: (() => number) | undefined, by
   checkFunction(name, given);
   return () => Number(ignoreRejection(given()));
 }
+
+/** The result of a call, or `undefined` if it throws. */
+export function unlessThrown<Value>(action: () => Value): Value | undefined {
+  try {
+    return action();
+  } catch {
+    return undefined;
+  }
+}

@@ -1,5 +1,5 @@
-import { unlessThrown } from '../../traffic/rpc/status.js';
 import { checkFunction } from '../core/options.js';
+import { unlessThrown } from '../core/returned.js';
 import { bitsOf, hashKey32, toKey, type Key, type KeyHash, type KeyLike } from './key.js';
 
 /** Gives 32 unsigned bits for any key that a lookup takes. */

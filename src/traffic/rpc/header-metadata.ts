@@ -1,6 +1,6 @@
+import { unlessThrown } from '../../base/core/returned.js';
 import { notEncodable } from './errors.js';
 import { formatMetadata, warnOfDropped, type Metadata } from './metadata.js';
-import { unlessThrown } from './status.js';
 
 /** Fields that describe one message or connection. Metadata has them when a handler passes all of its own on. */
 const OWN_FIELDS =

@@ -3,6 +3,7 @@ import { meaningOf } from '../../base/core/error-meaning.js';
 import type { QuorateError } from '../../base/core/errors.js';
 import { wellFormed } from '../../base/core/key.js';
 import { parseWaitMs, retryAfterOf } from '../../base/core/reason.js';
+import { unlessThrown } from '../../base/core/returned.js';
 import { decoder } from '../../base/core/utf8.js';
 import { RequestError } from '../../io/requests/request.js';
 import { json } from './json.js';
@@ -165,13 +166,4 @@ function ownFields({ type, value }: StatusDetail): ReadonlyMap<string | undefine
 function delayOf({ type, value }: StatusDetail): number | undefined {
   const delay = type === RETRY_INFO ? unlessThrown(() => retryInfo.decode(value))?.delay : undefined;
   return delay && parseWaitMs(Number(delay.seconds ?? 0) * 1000 + (delay.nanos ?? 0) / 1e6);
-}
-
-/** The status is worth more than its details, so bad ones are passed over. */
-export function unlessThrown<Value>(action: () => Value): Value | undefined {
-  try {
-    return action();
-  } catch {
-    return undefined;
-  }
 }

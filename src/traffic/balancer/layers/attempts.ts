@@ -123,7 +123,7 @@ export interface AttemptRules {
 export interface Repeating<T> extends BackOff {
   readonly send: (lease: Lease, attempt: number) => T | Promise<T>;
   /** Whether it is safe and useful to send the request again. */
-  readonly mayRepeat: (error: unknown, node: string) => boolean;
+  readonly mayRepeat: (error: unknown) => boolean;
   readonly random?: (() => number) | undefined;
   readonly onRetry?: ((node: string, error: unknown, attempt: number) => void) | undefined;
   /**
@@ -195,7 +195,7 @@ export class AttemptNodes<Context> {
     const { mayRepeat, onRetry, onNoneLeft } = repeating;
     signal?.throwIfAborted();
     const isFree = wasNotTaken?.(error) === true;
-    if (!(isFree ? this.leftMs > 0 : this.#mayTryAgain()) || !mayRepeat(error, this.#lastNode)) throw error;
+    if (!(isFree ? this.leftMs > 0 : this.#mayTryAgain()) || !mayRepeat(error)) throw error;
     if (!isFree) budget.withdraw();
     onRetry?.(this.#lastNode, error, this.#begun);
     noteError(signal, error);

@@ -1,8 +1,9 @@
 import type { IncomingHttpHeaders } from 'node:http2';
 import { MalformedError } from '../../../base/core/errors.js';
+import { unlessThrown } from '../../../base/core/returned.js';
 import { PROTOBUF_TYPE } from '../codecs.js';
 import { messageCodec } from '../protobuf/messages.js';
-import { unlessThrown, type Status, type StatusDetail } from '../status.js';
+import { type Status, type StatusDetail } from '../status.js';
 
 /** The content type of gRPC for that of a codec: `application/grpc+json` for `application/json`. */
 export function grpcTypeOf(codecType: string): string {

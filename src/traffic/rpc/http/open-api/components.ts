@@ -1,4 +1,4 @@
-import { unlessThrown } from '../../status.js';
+import { unlessThrown } from '../../../../base/core/returned.js';
 
 /** Any object within an OpenAPI document. */
 export type Part = Record<string, unknown>;
