@@ -1,5 +1,8 @@
 import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import type { RateRule } from '../limits/algorithm.js';
 import type { RateLimitResult } from '../limits/result.js';
+import { prefixOf } from './limit-store.js';
+import { nameIn, UnnamedRedisStore } from './redis-compat.js';
 import { RedisStore } from './redis-store.js';
 import {
   SHARED_KEYS,
@@ -28,8 +31,7 @@ export interface RedisRateLimiterOptions extends SharedRateLimiterOptions {
   readonly redis: ScriptClient | NodeRedisClient;
   /**
    * The prefix of the keys in Redis. The limiter appends its `name`, its limit settings and the caller's key. If you
-   * set `keyPrefix` without `name`, only the caller's key is appended, so each limit needs its own prefix. With
-   * neither option, the limiter keeps each count under both forms of key, so that it shares counts with all versions.
+   * set `keyPrefix` without `name`, only the caller's key is appended, so each limit needs its own prefix.
    *
    * @defaultValue `'quorate:limit:'`
    */
@@ -49,13 +51,18 @@ export type RedisRateLimiterStatus = SharedRateLimiterStatus;
 /**
  * A {@link SharedRateLimiter} that keeps its counts in Redis and uses the Redis clock. A key expires once its full
  * limit is available again.
+ *
+ * Give it a `name`: leaving that out is deprecated. With neither `name` nor `keyPrefix`, the limiter keeps a copy of each
+ * count under the key of version 0.1, such as `quorate:limit:ann`. On Redis Cluster, or if you set `batchSize: 1`, the
+ * copy costs a second request, and a call that races with version 0.1 may pass beyond the limit. If the Redis user may
+ * write only one of the two keys, the limiter counts under that one.
  */
 export class RedisRateLimiter extends SharedRateLimiter {
   /** @throws InvalidOptionError */
   constructor(options: RedisRateLimiterOptions) {
     checkOptions('options', options, 'an object with redis, limit and windowMs');
     checkOptionKeys('RedisRateLimiter', options, `${SHARED_KEYS} redis keyPrefix batchSize`);
-    super(options, (rule) => new RedisStore(options, rule));
+    super(options, (rule) => redisStoreOf(options, rule));
   }
 
   /**
@@ -65,4 +72,10 @@ export class RedisRateLimiter extends SharedRateLimiter {
   override consume(key?: string, calls?: number): Promise<RateLimitResult> {
     return super.consume(key, calls);
   }
+}
+
+/** @internal */
+export function redisStoreOf(options: RedisRateLimiterOptions, rule: RateRule): RedisStore {
+  const name = nameIn(options);
+  return name === undefined ? new UnnamedRedisStore(options, rule) : new RedisStore(options, prefixOf(rule, name));
 }

@@ -1,79 +1,20 @@
-import { crc32 } from '../../../base/core/crc32.js';
-import { describeValue, InvalidOptionError } from '../../../base/core/errors.js';
+import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkNumber } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
-import { warn } from '../../../base/core/report.js';
-import { encoder } from '../../../base/core/utf8.js';
-import type { RateRule } from '../limits/algorithm.js';
-import { escaped, isValidName, prefixOf, VALID_NAME, type Charge, type LimitStore } from './limit-store.js';
+import { escaped, type Charge, type LimitStore } from './limit-store.js';
 import type { RedisRateLimiterOptions } from './redis-rate-limiter.js';
 
-/*
- * With default options, version 0.1 counts under a short key, `quorate:limit:ann`, and version 0.2 under a long one that
- * has the rule. To share counts with both, a limiter counts under the long key, and keeps a copy under the short one. If
- * a limiter without copies wrote the short key last, its debt is the least that the long key has.
- *
- * Limiters of different rules meet at a short key, and must stay apart. So its value ends with a mark: `.00`, the role,
- * and a checksum of the rule. Earlier versions read that as a fraction of a microsecond, and write no mark.
- */
-const DEFAULT_PREFIX = 'quorate:limit:';
-
-/** The roles of a key: a count that needs no mark, a count under a short key, and a copy. */
-const UNMARKED = '0';
-const COUNT = '1';
-const COPY = '2';
+export const DEFAULT_PREFIX = 'quorate:limit:';
 
 /**
- * Where a count is kept: under the limiter's own prefix, under the short key, or both. A limiter with default options
- * takes the first layout that its Redis user may write.
+ * {@link LimitStore.charge}. The arguments are the capacity, then the cost and times of each key. It is kept short, since
+ * Redis reads and hashes a script on each call.
  */
-const LAYOUTS = ['both', 'own', 'short'] as const;
-type Layout = (typeof LAYOUTS)[number];
-
-/** A caller's key whose short key would be a long key of another limiter. */
-const LIKE_LONG_KEY = /^[\w./-]{1,64}:[\d.]+\/[\d.]+\/[\d.]+:/;
-
-/**
- * {@link LimitStore.charge}. Value and expiry of a key are always set together. The arguments are the capacity, the
- * checksum of the rule and the least debt of the first key, then cost, times and role of each key. A copy comes right
- * before its count. If it comes alone, the answer is the least debt of that count.
- */
-const SCRIPT = `local time = redis.call('TIME')
-local now = time[1] * 1000000 + time[2]
-local capacity, rule, least, debts = tonumber(ARGV[1]), ARGV[2], tonumber(ARGV[3]), {}
-local function read(key)
-  local text = key and redis.call('GET', key) or ''
-  return math.max(0, (tonumber(text) or 0) - now), string.match(text, '%.00(%d)(%d+)$')
-end
-for i, key in ipairs(KEYS) do
-  local cost, times, role = tonumber(ARGV[3 * i + 1]), tonumber(ARGV[3 * i + 2]), ARGV[3 * i + 3]
-  local stored, storedRole, storedRule = read(key)
-  local hasOtherRule = storedRule and storedRule ~= rule
-  local function charge(atLeast)
-    local debt = math.min(math.max(stored, atLeast), math.floor(capacity))
-    if cost > 0 then times = math.min(times, math.floor((capacity - debt) / cost)) end
-    local after = math.max(0, math.floor(debt + cost * times))
-    local value = string.format('%.0f', now + after) .. (role == '${UNMARKED}' and '' or '.00' .. role .. rule)
-    if after ~= stored then redis.call('SET', key, value, 'PX', math.floor(after / 1000) + 1) end
-    return debt
-  end
-  if role ~= '${COPY}' then
-    if hasOtherRule and storedRole == '${COPY}' then stored = 0 end
-    debts[#debts + 1] = charge(least)
-    least = 0
-  elseif not hasOtherRule and stored <= capacity then
-    charge(read(KEYS[i + 1]))
-    if storedRole ~= '${COPY}' then least = stored end
-  end
-end
-return #debts > 0 and debts or least`;
-
-/** The same for a limiter with a name, whose keys have no marks or copies. Redis reads and hashes a script on each call. */
-const SHORT_SCRIPT = `local call, floor, min, max = redis.call, math.floor, math.min, math.max
+const SCRIPT = `local call, floor, min, max = redis.call, math.floor, math.min, math.max
 local time, capacity, debts = call('TIME'), ARGV[1] + 0, {}
 local now = time[1] * 1e6 + time[2]
 for i = 1, #KEYS do
-  local cost, times = ARGV[3 * i + 1] + 0, ARGV[3 * i + 2]
+  local cost, times = ARGV[2 * i] + 0, ARGV[2 * i + 1]
   local stored = max(0, (tonumber(call('GET', KEYS[i])) or 0) - now)
   debts[i] = min(stored, floor(capacity))
   if cost > 0 then times = min(times, floor((capacity - debts[i]) / cost)) end
@@ -81,11 +22,6 @@ for i = 1, #KEYS do
   if after ~= stored then call('SET', KEYS[i], ('%.0f'):format(now + after), 'PX', floor(after / 1000) + 1) end
 end
 return debts`;
-
-/** A charge of one key in Redis. */
-interface KeyCharge extends Charge {
-  readonly role: typeof UNMARKED | typeof COUNT | typeof COPY;
-}
 
 /** The counts of a `RedisRateLimiter`. */
 export class RedisStore implements LimitStore {
@@ -95,125 +31,58 @@ export class RedisStore implements LimitStore {
   readonly prefix: string;
   batchSize: number;
   readonly #redis: RedisRateLimiterOptions['redis'];
-  readonly #script: string;
-  readonly #checksum: number;
-  /** Whether keys are stored as they come, as servers of all releases do under a `keyPrefix`. */
-  readonly #isVerbatim: boolean;
-  #layout: Layout;
   /** Whether each key needs a script of its own, since keys may be on different servers. */
   #isSplit: boolean;
-  /** Whether the Redis user is known to have access to both a copy and its count. */
-  #mayWriteBoth = false;
 
-  constructor(options: RedisRateLimiterOptions, rule: RateRule) {
-    const name = nameIn(options);
-    // Programs of version 0.1 have no name. They may be behind a proxy that shards, which cannot be detected.
-    const { redis, keyPrefix = DEFAULT_PREFIX, batchSize = name === undefined ? 1 : 32 } = options;
+  /** @param limitPrefix - what follows `keyPrefix` in all keys of this limit */
+  constructor(options: RedisRateLimiterOptions, limitPrefix: string, defaultBatchSize = 32) {
+    const { redis, keyPrefix = DEFAULT_PREFIX, batchSize = defaultBatchSize } = options;
     if (typeof (redis as Partial<typeof redis> | undefined)?.eval !== 'function')
       throw new InvalidOptionError('redis', redis, 'a Redis client with eval, such as an ioredis client');
     if (typeof keyPrefix !== 'string') throw new InvalidOptionError('keyPrefix', keyPrefix, 'a string');
     this.#redis = redis;
-    this.#script = name === undefined ? SCRIPT : SHORT_SCRIPT;
-    this.#checksum = crc32(encoder.encode(prefixOf(rule)));
-    this.#isVerbatim = options.keyPrefix !== undefined && name === undefined;
-    this.#layout = options.keyPrefix === undefined && name === undefined ? 'both' : 'own';
     this.#isSplit = options.batchSize === 1;
-    this.prefix = this.#isVerbatim ? keyPrefix : keyPrefix + prefixOf(rule, name);
+    this.prefix = keyPrefix + limitPrefix;
     this.batchSize = checkNumber('batchSize', batchSize, { min: 1, max: 1000 });
-    if (this.#isVerbatim) warnOfOtherRule(options, keyPrefix, rule);
   }
 
   async charge(charges: readonly Charge[], capacity: number): Promise<readonly number[]> {
-    const layouts = this.#layout === 'both' ? LAYOUTS : [this.#layout];
-    let refusal: unknown;
-    for (const layout of layouts) {
-      const groups = charges.map((charge) => this.#keysOf(charge, layout));
-      try {
-        const debts = await this.#runAll(groups, capacity);
-        this.#layout = layout;
-        return debts;
-      } catch (error) {
-        if (!isKeyForbidden(error)) throw error;
-        refusal ??= error;
-      }
+    const run = (batch: readonly Charge[]): Promise<readonly unknown[]> => {
+      const keys = batch.map(({ key }) => this.prefix + escaped(key));
+      return this.eval(SCRIPT, keys, [capacity, ...batch.flatMap(({ cost, times }) => [cost, times])]);
+    };
+    const answers = await this.unlessSplit(() => run(charges));
+    if (answers !== undefined) return charges.map((_, at) => debtOf(answers[at]));
+    return Promise.all(charges.map(async (charge) => debtOf((await run([charge]))[0])));
+  }
+
+  /** Runs a script with several keys. Resolves with `undefined` if each key needs a script of its own. */
+  protected async unlessSplit(run: () => Promise<readonly unknown[]>): Promise<readonly unknown[] | undefined> {
+    if (this.#isSplit) return undefined;
+    try {
+      return await run();
+    } catch (error) {
+      if (!/CROSSSLOT|same (hash )?slot/i.test(reasonOf(error))) throw error;
+      this.#isSplit = true; // a cluster, which has run nothing of the script
+      this.batchSize = 1;
+      return undefined;
     }
-    throw refusal;
   }
 
-  #keysOf({ key, cost, times }: Charge, layout: Layout): readonly KeyCharge[] {
-    const role = this.prefix === DEFAULT_PREFIX ? COUNT : UNMARKED;
-    const count: KeyCharge = { key: this.prefix + (this.#isVerbatim ? key : escaped(key)), cost, times, role };
-    if (layout === 'own' || LIKE_LONG_KEY.test(key)) return [count];
-    const short = { key: DEFAULT_PREFIX + key, cost, times };
-    return layout === 'short' ? [{ ...short, role: COUNT }] : [{ ...short, role: COPY }, count];
-  }
-
-  async #runAll(groups: readonly (readonly KeyCharge[])[], capacity: number): Promise<readonly number[]> {
-    if (!this.#isSplit) {
-      try {
-        const answers = await this.#run(groups.flat(), capacity, 0);
-        return groups.map((_, at) => debtOf(answers[at]));
-      } catch (error) {
-        if (!/CROSSSLOT|same (hash )?slot/i.test(reasonOf(error))) throw error;
-        this.#isSplit = true; // a cluster, which has run nothing of the script
-        this.batchSize = 1;
-      }
-    }
-    if (!this.#mayWriteBoth && groups.some((keys) => keys.length > 1)) await this.#checkRights(groups.flat(), capacity);
-    return Promise.all(groups.map((keys) => this.#runInTurn(keys, capacity)));
-  }
-
-  /** Tries keys without a charge. If one were refused after another was charged, the next layout would charge again. */
-  async #checkRights(keys: readonly KeyCharge[], capacity: number): Promise<void> {
-    await Promise.all(keys.map((key) => this.#run([{ ...key, times: 0 }], capacity, 0)));
-    this.#mayWriteBoth = true;
-  }
-
-  async #runInTurn(keys: readonly KeyCharge[], capacity: number): Promise<number> {
-    let debt = 0;
-    for (const key of keys) debt = debtOf((await this.#run([key], capacity, debt))[0]);
-    return debt;
-  }
-
-  async #run(charges: readonly KeyCharge[], capacity: number, leastDebt: number): Promise<readonly unknown[]> {
+  protected async eval(
+    script: string,
+    keys: string[],
+    args: readonly (string | number)[],
+  ): Promise<readonly unknown[]> {
     const redis = this.#redis;
-    const keys = charges.map(({ key }) => key);
-    const values = [capacity, this.#checksum, leastDebt].map(String);
-    for (const { cost, times, role } of charges) values.push(String(cost), String(times), role);
+    const values = args.map(String);
     const answer = await ('evalSha' in redis
-      ? redis.eval(this.#script, { keys, arguments: values })
-      : redis.eval(this.#script, keys.length, ...keys, ...values));
+      ? redis.eval(script, { keys, arguments: values })
+      : redis.eval(script, keys.length, ...keys, ...values));
     return Array.isArray(answer) ? (answer as unknown[]) : [answer];
   }
 }
 
-/** An invalid name only gets a warning, since version 0.1 ignored the option. */
-function nameIn(options: RedisRateLimiterOptions): string | undefined {
-  const { name } = options;
-  if (name === undefined || isValidName(name)) return name;
-  const problem = `name is ${describeValue(name)}; it must be ${VALID_NAME}`;
-  warn(options, 'invalid-option', `${problem}. It is ignored, so this limiter shares its counts with unnamed ones`);
-  return undefined;
-}
-
-function debtOf(answer: unknown): number {
+export function debtOf(answer: unknown): number {
   return checkNumber('the answer of Redis', Number(answer), { min: 0, max: 2 ** 63, integer: false });
-}
-
-function isKeyForbidden(error: unknown): boolean {
-  return /NOPERM.*\bkeys?\b/.test(reasonOf(error));
-}
-
-/** The rule that each `keyPrefix` of this process was last used with. */
-const rules = new Map<string, string>();
-const MAX_RULES = 1000;
-
-function warnOfOtherRule(options: RedisRateLimiterOptions, keyPrefix: string, rule: RateRule): void {
-  const own = `${rule.limit} calls in ${rule.windowMs} ms with a burst of ${rule.burst}`;
-  const other = rules.get(keyPrefix) ?? own;
-  if (rules.size === MAX_RULES) rules.clear();
-  rules.set(keyPrefix, own);
-  if (other === own) return;
-  const problem = `two limiters with the keyPrefix "${keyPrefix}" share their counts but have different limits: ${other}, and ${own}`;
-  warn(options, 'invalid-option', `${problem}; give each a name`);
 }

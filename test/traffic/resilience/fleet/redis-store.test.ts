@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { RedisStore } from '../../../../src/traffic/resilience/fleet/redis-store.js';
+import { redisStoreOf } from '../../../../src/traffic/resilience/fleet/redis-rate-limiter.js';
 
 const RULE = { limit: 3, windowMs: 900, burst: 3 };
 
@@ -9,13 +9,16 @@ function setUp(options: object, replies: unknown[]) {
   const redis = {
     evalSha: null,
     async eval(_: string, given: { keys: string[]; arguments: string[] }): Promise<unknown> {
-      scripts.push({ keys: given.keys, values: given.arguments.filter((_value, at) => at !== 1).join() });
+      scripts.push({
+        keys: given.keys,
+        values: given.arguments.filter((_value, at) => at !== 1 || 'name' in options).join(),
+      });
       const reply = replies.shift();
       if (reply instanceof Error) throw reply;
       return reply;
     },
   };
-  const store = new RedisStore({ ...RULE, ...options, redis }, RULE);
+  const store = redisStoreOf({ ...RULE, ...options, redis }, RULE);
   const charge = (...keys: string[]) =>
     store.charge(
       keys.map((key, at) => ({ key, cost: 7, times: at + 1 })),
@@ -28,7 +31,7 @@ describe('limits on Redis', () => {
   it('send the cost and count of each key, and read its debt', async () => {
     const { scripts, charge } = setUp({ name: 'n', keyPrefix: 'p:' }, [[4, '5']]);
     expect(await charge('a', '%')).toEqual([4, 5]);
-    expect(scripts).toEqual([{ keys: ['p:n:3/900/3:a', 'p:n:3/900/3:%0025'], values: '100,0,7,1,0,7,2,0' }]);
+    expect(scripts).toEqual([{ keys: ['p:n:3/900/3:a', 'p:n:3/900/3:%0025'], values: '100,7,1,7,2' }]);
   });
 
   it.each([
@@ -36,7 +39,7 @@ describe('limits on Redis', () => {
     [{ name: 'n' }, false],
   ])('with %j send a script that reads marks: %s', async (options, reads) => {
     const redis = { eval: async (script: string) => Number(script.includes('storedRole')) };
-    const store = new RedisStore({ ...RULE, ...options, redis }, RULE);
+    const store = redisStoreOf({ ...RULE, ...options, redis }, RULE);
     expect(await store.charge([{ key: 'a', cost: 1, times: 1 }], 100)).toEqual([Number(reads)]);
   });
 

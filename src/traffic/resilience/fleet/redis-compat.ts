@@ -1,0 +1,157 @@
+import { crc32 } from '../../../base/core/crc32.js';
+import { describeValue } from '../../../base/core/errors.js';
+import { reasonOf } from '../../../base/core/reason.js';
+import { warn } from '../../../base/core/report.js';
+import { encoder } from '../../../base/core/utf8.js';
+import type { RateRule } from '../limits/algorithm.js';
+import { escaped, isValidName, prefixOf, VALID_NAME, type Charge } from './limit-store.js';
+import type { RedisRateLimiterOptions } from './redis-rate-limiter.js';
+import { debtOf, DEFAULT_PREFIX, RedisStore } from './redis-store.js';
+
+/*
+ * Compatibility: the keys of a limiter without a `name`, which is deprecated.
+ *
+ * With default options, version 0.1 counts under a short key, `quorate:limit:ann`, and version 0.2 under a long one that
+ * has the rule. To share counts with both, a limiter counts under the long key, and keeps a copy under the short one. If
+ * a limiter without copies wrote the short key last, its debt is the least that the long key has.
+ *
+ * Limiters of different rules meet at a short key, and must stay apart. So its value ends with a mark: `.00`, the role,
+ * and a checksum of the rule. Earlier versions read that as a fraction of a microsecond, and write no mark.
+ */
+
+/** The roles of a key: a count that needs no mark, a count under a short key, and a copy. */
+const UNMARKED = '0';
+const COUNT = '1';
+const COPY = '2';
+
+/**
+ * Where a count is kept: under the limiter's own prefix, under the short key, or both. A limiter with default options
+ * takes the first layout that its Redis user may write.
+ */
+const LAYOUTS = ['both', 'own', 'short'] as const;
+type Layout = (typeof LAYOUTS)[number];
+
+/** A caller's key whose short key would be a long key of another limiter. */
+const LIKE_LONG_KEY = /^[\w./-]{1,64}:[\d.]+\/[\d.]+\/[\d.]+:/;
+
+/**
+ * {@link LimitStore.charge}. Value and expiry of a key are always set together. The arguments are the capacity, the
+ * checksum of the rule and the least debt of the first key, then cost, times and role of each key. A copy comes right
+ * before its count. If it comes alone, the answer is the least debt of that count.
+ */
+const SCRIPT = `local time = redis.call('TIME')
+local now = time[1] * 1000000 + time[2]
+local capacity, rule, least, debts = tonumber(ARGV[1]), ARGV[2], tonumber(ARGV[3]), {}
+local function read(key)
+  local text = key and redis.call('GET', key) or ''
+  return math.max(0, (tonumber(text) or 0) - now), string.match(text, '%.00(%d)(%d+)$')
+end
+for i, key in ipairs(KEYS) do
+  local cost, times, role = tonumber(ARGV[3 * i + 1]), tonumber(ARGV[3 * i + 2]), ARGV[3 * i + 3]
+  local stored, storedRole, storedRule = read(key)
+  local hasOtherRule = storedRule and storedRule ~= rule
+  local function charge(atLeast)
+    local debt = math.min(math.max(stored, atLeast), math.floor(capacity))
+    if cost > 0 then times = math.min(times, math.floor((capacity - debt) / cost)) end
+    local after = math.max(0, math.floor(debt + cost * times))
+    local value = string.format('%.0f', now + after) .. (role == '${UNMARKED}' and '' or '.00' .. role .. rule)
+    if after ~= stored then redis.call('SET', key, value, 'PX', math.floor(after / 1000) + 1) end
+    return debt
+  end
+  if role ~= '${COPY}' then
+    if hasOtherRule and storedRole == '${COPY}' then stored = 0 end
+    debts[#debts + 1] = charge(least)
+    least = 0
+  elseif not hasOtherRule and stored <= capacity then
+    charge(read(KEYS[i + 1]))
+    if storedRole ~= '${COPY}' then least = stored end
+  end
+end
+return #debts > 0 and debts or least`;
+
+/** A charge of one key in Redis. */
+interface KeyCharge extends Charge {
+  readonly role: typeof UNMARKED | typeof COUNT | typeof COPY;
+}
+
+/** The counts of a `RedisRateLimiter` without a `name`. */
+export class UnnamedRedisStore extends RedisStore {
+  readonly #checksum: number;
+  /** Whether keys are stored as they come, as servers of all releases do under a `keyPrefix`. */
+  readonly #isVerbatim: boolean;
+  #layout: Layout;
+  /** Whether the Redis user is known to have access to both a copy and its count. */
+  #mayWriteBoth = false;
+
+  constructor(options: RedisRateLimiterOptions, rule: RateRule) {
+    const isVerbatim = options.keyPrefix !== undefined;
+    // No batches by default: a program of version 0.1 may be behind a proxy that shards, which cannot be detected.
+    super(options, isVerbatim ? '' : prefixOf(rule), 1);
+    this.#checksum = crc32(encoder.encode(prefixOf(rule)));
+    this.#isVerbatim = isVerbatim;
+    this.#layout = isVerbatim ? 'own' : 'both';
+  }
+
+  override async charge(charges: readonly Charge[], capacity: number): Promise<readonly number[]> {
+    const layouts = this.#layout === 'both' ? LAYOUTS : [this.#layout];
+    let refusal: unknown;
+    for (const layout of layouts) {
+      const groups = charges.map((charge) => this.#keysOf(charge, layout));
+      try {
+        const debts = await this.#runAll(groups, capacity);
+        this.#layout = layout;
+        return debts;
+      } catch (error) {
+        if (!isKeyForbidden(error)) throw error;
+        refusal ??= error;
+      }
+    }
+    throw refusal;
+  }
+
+  #keysOf({ key, cost, times }: Charge, layout: Layout): readonly KeyCharge[] {
+    const role = this.prefix === DEFAULT_PREFIX ? COUNT : UNMARKED;
+    const count: KeyCharge = { key: this.prefix + (this.#isVerbatim ? key : escaped(key)), cost, times, role };
+    if (layout === 'own' || LIKE_LONG_KEY.test(key)) return [count];
+    const short = { key: DEFAULT_PREFIX + key, cost, times };
+    return layout === 'short' ? [{ ...short, role: COUNT }] : [{ ...short, role: COPY }, count];
+  }
+
+  async #runAll(groups: readonly (readonly KeyCharge[])[], capacity: number): Promise<readonly number[]> {
+    const answers = await this.unlessSplit(() => this.#run(groups.flat(), capacity, 0));
+    if (answers !== undefined) return groups.map((_, at) => debtOf(answers[at]));
+    if (!this.#mayWriteBoth && groups.some((keys) => keys.length > 1)) await this.#checkRights(groups.flat(), capacity);
+    return Promise.all(groups.map((keys) => this.#runInTurn(keys, capacity)));
+  }
+
+  /** Tries keys without a charge. If one were refused after another was charged, the next layout would charge again. */
+  async #checkRights(keys: readonly KeyCharge[], capacity: number): Promise<void> {
+    await Promise.all(keys.map((key) => this.#run([{ ...key, times: 0 }], capacity, 0)));
+    this.#mayWriteBoth = true;
+  }
+
+  async #runInTurn(keys: readonly KeyCharge[], capacity: number): Promise<number> {
+    let debt = 0;
+    for (const key of keys) debt = debtOf((await this.#run([key], capacity, debt))[0]);
+    return debt;
+  }
+
+  #run(charges: readonly KeyCharge[], capacity: number, leastDebt: number): Promise<readonly unknown[]> {
+    const keys = charges.map(({ key }) => key);
+    const values = charges.flatMap(({ cost, times, role }) => [cost, times, role]);
+    return this.eval(SCRIPT, keys, [capacity, this.#checksum, leastDebt, ...values]);
+  }
+}
+
+/** An invalid name only gets a warning, since version 0.1 ignored the option. */
+export function nameIn(options: RedisRateLimiterOptions): string | undefined {
+  const { name } = options;
+  if (name === undefined || isValidName(name)) return name;
+  const problem = `name is ${describeValue(name)}; it must be ${VALID_NAME}`;
+  warn(options, 'invalid-option', `${problem}. It is ignored, so this limiter shares its counts with unnamed ones`);
+  return undefined;
+}
+
+function isKeyForbidden(error: unknown): boolean {
+  return /NOPERM.*\bkeys?\b/.test(reasonOf(error));
+}
