@@ -11,7 +11,7 @@ import { FAILS, isErrorResponse } from './response.js';
 export function checkResponse(
   name: string,
   answer: unknown,
-  part: keyof typeof FAILS,
+  part: keyof typeof FAILS = 'repair',
   warnOnce = warnProcessOnce,
 ): void {
   const warnOfSuccess = (fact: string, remedy: string): void =>

@@ -92,7 +92,7 @@ export class Hints<Value> {
       let delivered = 0;
       for (; values.length > 0; delivered++) {
         checkSignal(signal);
-        checkResponse('deliver', await deliver(values.first, signal), 'repair');
+        checkResponse('deliver', await deliver(values.first, signal));
         values.removeFirst();
         this.#count--;
       }

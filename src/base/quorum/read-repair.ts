@@ -67,7 +67,7 @@ export async function readRepair<Answer>(options: ReadRepairOptions<Answer>): Pr
   if (isQuorum(systems.write, holders)) return { value, repaired: [] };
 
   const store = async (member: NodeId, signal: AbortSignal): Promise<void> => {
-    if (!holders.includes(member)) checkResponse('write', await write(member, value, signal), 'repair');
+    if (!holders.includes(member)) checkResponse('write', await write(member, value, signal));
   };
   const written = await gather(store, systems.write, {
     ...shared,

@@ -1,6 +1,6 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { toLog } from '../../../src/base/core/log.js';
-import { forgetWarnings, reporter, warn } from '../../../src/base/core/report.js';
+import { forgetWarnings, reporter, warn, warner, warningTo, warnOnce } from '../../../src/base/core/report.js';
 import { TimeoutError } from '../../../src/entries/core.js';
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
 import { catchWarnings } from '../../warnings.js';
@@ -100,6 +100,23 @@ it('warn tells a log each time, and the process once', () => {
   const [warnings, log] = [catchWarnings(), vi.fn()];
   for (const options of [{ log }, { log }, {}, {}]) warn(options, 'odd', 'this is odd');
   expect([log.mock.calls.length, warnings]).toEqual([2, [{ message: 'this is odd', code: 'odd' }]]);
+});
+
+it('each owner hears each kind of warning once', () => {
+  const log = vi.fn();
+  for (const own of [warner({ log }), warner({ log })]) for (const kind of 'aba') own(kind, 'odd', () => kind);
+  expect(log.mock.calls.map(([, message]) => String(message)).join('')).toBe('abab');
+});
+
+it('an owner gets the warnings of a primitive only during its call, even if that throws', () => {
+  const [warnings, owner] = [catchWarnings(), vi.fn()];
+  const call = () => {
+    warnOnce('inside', 'odd', () => 'inside');
+    throw error;
+  };
+  expect(() => warningTo(owner, call)).toThrow(error);
+  warnOnce('outside', 'odd', () => 'outside');
+  expect([owner.mock.calls.length, warnings]).toEqual([1, [{ message: 'outside', code: 'odd' }]]);
 });
 
 describe('the option log', () => {

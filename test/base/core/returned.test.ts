@@ -1,19 +1,15 @@
-import { beforeEach, expect, it, vi } from 'vitest';
-import { forgetWarnings } from '../../../src/base/core/report.js';
-import { checkSync, isPromise, numberSource, readFlag, warnIfAsync } from '../../../src/base/core/returned.js';
+import { expect, it, vi } from 'vitest';
+import { checkSync, ignoreRejection, isPromise, numberSource, readFlag } from '../../../src/base/core/returned.js';
 import { catchWarnings } from '../../warnings.js';
-
-beforeEach(forgetWarnings);
 
 it('a promise is an object with a method then', () => {
   expect([{ then() {} }, { then: 'later' }, null].map(isPromise)).toEqual([true, false, false]);
 });
 
-it('a promise that is refused or warned of cannot become an unhandled rejection', () => {
-  catchWarnings();
+it('a promise that is refused or ignored cannot become an unhandled rejection', () => {
   const then = vi.fn();
   expect(() => checkSync('key', { then })).toThrow('must not be async');
-  warnIfAsync('applies', { then });
+  ignoreRejection({ then });
   expect(then.mock.calls).toEqual([
     [null, expect.any(Function)],
     [null, expect.any(Function)],
@@ -21,15 +17,13 @@ it('a promise that is refused or warned of cannot become an unhandled rejection'
 });
 
 it.each([
-  [true, true, 0],
-  ['no', true, 1],
-  ['false', false, 0],
-  ['0', false, 0],
-  [null, false, 0],
-])('the flag %j is %s, with %i warnings', (given, flag, count) => {
-  const warnings = catchWarnings();
-  expect(readFlag('all', given)).toBe(flag);
-  expect(warnings).toHaveLength(count);
+  [true, true],
+  ['no', true],
+  ['false', false],
+  ['0', false],
+  [null, false],
+])('the flag %j is %s', (given, flag) => {
+  expect(readFlag(given)).toBe(flag);
 });
 
 it.each([

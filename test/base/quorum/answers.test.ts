@@ -12,7 +12,7 @@ it.each([new Response(), { ok: false, status: 500 }, null])(
   'a good response or plain data passes silently (%#)',
   (answer) => {
     const warnings = catchWarnings();
-    expect(checkResponse('write', answer)).toBe(answer);
+    checkResponse('write', answer);
     expect(warnings).toEqual([]);
   },
 );

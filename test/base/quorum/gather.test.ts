@@ -135,11 +135,22 @@ describe('gather', () => {
     expect([...watched.value!.yes.keys()]).toEqual(['a', 'b']);
   });
 
-  it('rejects at once where everything is a quorum', async () => {
-    const { error, at, members } = await run('', and());
-    expect(error).toMatchObject({ code: 'quorum-not-reached', outcome: 'failed' });
-    expect([at, members.asked.length]).toEqual([0, 0]);
-  });
+  it.each([and(), and(and(), and()), or(majority([]), and())])(
+    'succeeds at once for all of no members (%#)',
+    async (system) => {
+      const { value, at } = await run('', system);
+      expect([value?.yes.size, at]).toEqual([0, 0]);
+    },
+  );
+
+  it.each([majority([]), and(majority([]), and())])(
+    'rejects at once for a majority of no members (%#)',
+    async (system) => {
+      const { error, at, members } = await run('', system);
+      expect(error).toMatchObject({ code: 'quorum-not-reached', outcome: 'failed' });
+      expect([at, members.asked.length]).toEqual([0, 0]);
+    },
+  );
 });
 
 describe('the time limit of gather', () => {

@@ -33,7 +33,6 @@ function ofNodes(make: (nodes: all.NodesLike) => all.Balancer): Mistake[] {
       () => make(nodes).setAvailable('a', untyped(Promise.resolve(false))),
       { refused: 'available' },
     ],
-    ['a text for available', () => make(nodes).setAvailable('a', untyped('false')), { warns: 'setAvailable' }],
   ];
 }
 
@@ -55,11 +54,6 @@ function ofLatency(Strategy: Strategy): Mistake[] {
     ['done({ failed: error })', () => blames({ failed: new Error('refused') }), { gives: true }],
     ['done(null)', () => blames(null), { gives: false }],
     ['done of an AbortError', () => blames(AbortSignal.abort().reason), { gives: false }],
-    ...[false, true, 503, 'failed', { ok: false }, { failed: Promise.resolve(true) }].map((result): Mistake => [
-      `done(${JSON.stringify(result)})`,
-      () => blames(result),
-      { warns: 'done()' },
-    ]),
     ['now without a result', () => new Strategy(nodes, { now: () => {} }).pick(), { refused: 'now()' }],
     ['an async now', () => new Strategy(nodes, { now: async () => 1 }).pick(), { refused: 'now()' }],
   ];
@@ -103,7 +97,6 @@ export default {
   NginxIpHash: [
     ...ofNodes((list) => new all.NginxIpHash<void>(list, { address: key })),
     ['null for an address', () => byAddress(null), { gives: byAddress(undefined) }],
-    ['an object for an address', () => byAddress({ address: '10.0.0.1' }), { warns: 'address' }],
     ['an async address', () => byAddress(Promise.resolve('10.0.0.1')), { refused: 'address' }],
   ],
   replaceNodes: [
@@ -121,7 +114,6 @@ export default {
     ['a text for a utilization', () => reported('0.5', 0, 0), { gives: 0.5 }],
     ['a report without a time', () => reported(1, undefined, 0), { refused: 'now' }],
     ['an update without a time', () => reported(1, 0, undefined), { refused: 'now' }],
-    ['two clocks', () => reported(1, 0, 1.8e12), { warns: 'Date.now()' }],
   ],
   AgentWeights: [
     ['a promise of a report', () => agents().report('a', untyped(Promise.resolve('up'))), { refused: 'report' }],

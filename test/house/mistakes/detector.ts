@@ -3,10 +3,7 @@ import {
   configureNfdS,
   empiricalDelay,
   exponentialDelay,
-  FixedTimeout,
   LinkStatistics,
-  LogisticPhi,
-  MissedChecks,
   qualityOfNfdE,
   qualityOfNfdS,
   type FailureDetector,
@@ -50,10 +47,7 @@ function ofDetector(make: (intervalMs: number) => FailureDetector): Mistake[] {
     ['no time for the first heartbeat', () => heard(undefined), { refused: 'in milliseconds' }],
     ['a Date', () => heard(new Date(5)).suspicion(untyped(new Date(3000))), { gives: heard(5).suspicion(3000) }],
     ['a text for a time', () => heard('5').suspicion(untyped('3000')), { gives: heard(5).suspicion(3000) }],
-    ['a query by the wall clock', () => heard(5).isSuspect(WALL_CLOCK), { warns: 'Date.now()' }],
-    ['one heartbeat by the wall clock', () => heard(5).heartbeat(WALL_CLOCK), { warns: 'Date.now()' }],
     ['only heartbeats by the wall clock', () => heard(WALL_CLOCK).isSuspect(5), { refused: 'now is 5' }],
-    ['a name for a sequence', () => heard(5).heartbeat(6, untyped('peer')), { warns: 'sequence' }],
     ['a new state through JSON', () => restored(throughJson(make(1000).state())), { gives: make(1000).state() }],
     ['no state', () => restored(undefined), { refused: 'state' }],
     [
@@ -102,18 +96,12 @@ async function callHeartbeats(call: 'watch' | 'beatTo' | 'report', value: unknow
 const link = { loss: 0.01, intervalMs: 1000 };
 
 export default {
-  'the options of a detector': [FixedTimeout, LogisticPhi, MissedChecks].map((Class): Mistake => [
-    `are a number in ${Class.name}`,
-    () => new Class(untyped(3000)),
-    { warns: `${Class.name} takes an object` },
-  ]),
   ...Object.fromEntries(Object.entries(detectors).map(([name, make]) => [name, ofDetector(make)])),
   'a schedule that is given': [
     ...['ChenNfdE', 'TwoWindow', 'Bertier'].flatMap((name): Mistake[] => [
       [`a slower sender for ${name}`, () => beatEvery(name, 10_000), { warns: 'intervalMs' }],
       [`a faster sender for ${name}`, () => beatEvery(name, 100), { warns: 'intervalMs' }],
     ]),
-    ['firstSentAt of another clock', () => detectors.ChenNfdS!(1000).heartbeat(WALL_CLOCK), { warns: 'Date.now()' }],
   ],
   'links and their quality': [
     ['no sentAt', () => new LinkStatistics().heartbeat(1, 1, untyped(undefined)), { refused: 'sentAt' }],

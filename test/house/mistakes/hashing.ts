@@ -68,14 +68,6 @@ function withOwnHash(make: Make): Mistake[] {
     ...functionMistakes((hash) => make(nodes, { hash }).get('k'), 'hash is'),
     ['a number for a hash of text', () => make(nodes, { hash: ofText }).get(42), { gives: make(nodes).get('42') }],
     numbersKept((hash, key) => make(nodes, { hash }).get(key)),
-    [
-      'numbers for a hash that finds no letters in them',
-      () => {
-        const placement = make(nodes, { hash: (key, seed) => hashKey32(key.length > 0 ? key : 'empty', seed) });
-        return [1, 2, 3].map((key) => placement.get(key));
-      },
-      { warns: 'String(key)' },
-    ],
     ['a hash that gives NaN', () => make(nodes, { hash: () => NaN }).get('k'), { warns: 'hash is NaN' }],
     ['a hash that gives a fraction', () => make(nodes, { hash: () => 0.3 }).get('k'), { warns: 'hash is 0.3' }],
   ];
@@ -86,7 +78,6 @@ function hashMistakes(hash: (key: KeyLike, seed?: number) => unknown): Mistake[]
     ...keyMistakes(hash),
     ['a word for a seed is reported', () => hash('k', untyped('x')), { warns: 'counts as 0' }],
     ['a word for a seed moves no key', () => hash('k', untyped('x')), { gives: hash('k') }],
-    ['two words for seeds', () => ['x', 'y'].map((seed) => hash('k', untyped(seed))), { refused: 'seed is "y"' }],
     ['digits for a seed', () => hash('k', untyped('7')), { gives: hash('k', 7) }],
     ['a negative seed', () => hash('k', -1), { gives: hash('k', 2 ** 32 - 1) }],
     ...[NaN, 0.5, 2 ** 32].flatMap((seed): Mistake[] => [

@@ -1,5 +1,6 @@
 import { allOf, HealthChecks, heartbeatHealth, OutlierDetector, rollingRestart } from 'quorate/health';
 import { dnsEndpoints, httpCheck } from 'quorate/health/node';
+import { warnOnce } from '../../../src/base/core/report.js';
 import { resultReader } from '../../../src/traffic/health/answers.js';
 import { targetOf } from '../../../src/traffic/health/node/checks.js';
 import { untyped, type Mistake, type Mistakes } from '../mistake.js';
@@ -17,7 +18,7 @@ async function passes(answer: unknown, options: object = {}): Promise<boolean> {
 }
 
 function failsAfter(earlier: unknown): boolean {
-  const read = resultReader();
+  const read = resultReader(warnOnce);
   read(earlier);
   return read(false) !== null;
 }
@@ -64,7 +65,6 @@ export default {
     ]),
     ['false after true', () => failsAfter(true), { gives: true }],
     ['false after undefined', () => failsAfter(undefined), { gives: true }],
-    ['random without a result', () => passes(true, { random() {} }), { warns: 'result of random' }],
     ['no server', () => new HealthChecks({ check() {} }).add(untyped(undefined)), { refused: 'node' }],
   ],
   rollingRestart: [

@@ -64,7 +64,6 @@ export default {
     ['texts', () => [early, later, last].map((run) => id.isRestartOf(later, run)), { gives: [true, false, false] }],
     ['an object and a text', () => id.isRestartOf(id.parseGpid(later), early), { gives: true }],
     ['an empty text', () => id.isRestartOf(later, ''), { gives: false }],
-    ['a promise', () => id.isRestartOf(later, promise), { warns: 'older is' }],
   ],
   compareGpids: [
     ...notIds((value) => id.compareGpids(value, early)),

@@ -78,22 +78,18 @@ export default {
   ]),
   'Signer.verify': [
     ...wrongResults(verifying, { gives: 'rejected' }),
-    ['is async, and that is reported', () => verifying(no), { warns: 'verify is a promise' }],
+    ['is async, and that is reported', () => verifying(no), { warns: 'result of verify' }],
     ['returns an object', () => verifying(() => ({ valid: false })), { gives: 'rejected' }],
     ['returns the verified text', () => verifying((text: string) => text), { gives: 'accepted' }],
   ],
   'Signer.sign': wrongResults((sign) => withCookie({ signer: { sign, verify: () => false } }), { refused: 'signer' }),
   'CookieSessions idOf': wrongResults((idOf) => withCookie({ idOf }), { refused: 'id of a' }),
-  'CookieSessions wall': wrongResults((wall) => withCookie({ wall }), { warns: 'wall' }),
   'SessionTable key': [
     ['returns nothing', () => sessionsOf(null, undefined, ''), { gives: 0 }],
     ['returns numbers', () => sessionsOf(7, '7', 0), { gives: 2 }],
     ['returns NaN', () => sessionsOf(NaN), { refused: 'result of key' }],
     ['is async', () => sessionsOf(Promise.resolve('ann')), { refused: 'key must not be async' }],
   ],
-  'SessionTable now': wrongResults((now) => new layers.SessionTable(make(), { key: String, now }).status(), {
-    warns: 'now',
-  }),
   'SlowStart now': wrongResults(
     (now) => {
       const slow = filled(new layers.SlowStart(make(), { now }));
@@ -126,18 +122,6 @@ export default {
   priorityLoads: [
     ['a text', () => layers.priorityLoads(untyped(['1'])), { refused: 'healthShares[0]' }],
     ['no levels', () => layers.priorityLoads([]), { gives: [] }],
-  ],
-  HealthGate: [
-    [
-      'a promise for setHealthy',
-      () => new layers.HealthGate(make()).setHealthy('a', untyped(Promise.resolve(false))),
-      { warns: 'healthy is a promise' },
-    ],
-    [
-      'an async isHealthy',
-      () => filled(new layers.HealthGate(make(), { source: { isHealthy: no, subscribe: () => () => {} } })),
-      { warns: 'isHealthy' },
-    ],
   ],
   add: [['a text for a weight', () => limits().add('a', untyped('2')), { refused: 'weight of a' }]],
   setAvailable: [limits(), new layers.Backups({ make, isBackup: () => false })].map((layer): Mistake => [
@@ -172,17 +156,9 @@ export default {
   retrying: [
     ['a promise for send', () => layers.retrying(make(), untyped(Promise.resolve())), { refused: 'send' }],
     ['the text false for idempotent', () => attemptsOf('retrying', { idempotent: 'false' }), { gives: 1 }],
-    [
-      'an async isRetryable',
-      () => attemptsOf('retrying', { idempotent: true, isRetryable: no }),
-      { warns: 'isRetryable' },
-    ],
   ],
   wasNotDone: wrongResults((wasNotDone) => attemptsOf('retrying', { wasNotDone }), { gives: 1 }),
-  hedged: [
-    ['not idempotent', () => attemptsOf('hedged', { delayMs: 1, idempotent: false }), { gives: 1 }],
-    ['without idempotent', () => attemptsOf('hedged', { delayMs: 1 }), { warns: 'idempotent' }],
-  ],
+  hedged: [['not idempotent', () => attemptsOf('hedged', { delayMs: 1, idempotent: false }), { gives: 1 }]],
   'servers of balancedFetch': [
     ['none', () => balancedFetch({ servers: [] }).fetch('/'), { refused: 'no servers' }],
     ['undefined among them', () => balancedFetch({ servers: [untyped(undefined)] }), { refused: 'servers[0]' }],

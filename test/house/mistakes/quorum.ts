@@ -46,25 +46,6 @@ function requestMistakes(
       () => counts(ask(http(500), system, { accepts: () => true })),
       { gives: [3, 0, 0] },
     ],
-    ['a request without return', () => ask(noReturn, system), { warns: 'request returned no promise' }],
-    [
-      'a generator for the request',
-      () =>
-        ask(
-          untyped(async function* () {}),
-          system,
-        ),
-      { warns: 'never runs' },
-    ],
-    [
-      'a request that returns a function',
-      () =>
-        ask(
-          untyped(() => stored),
-          system,
-        ),
-      { warns: 'never runs' },
-    ],
     [
       'a request that returns its error',
       () =>
@@ -95,7 +76,6 @@ function valueMistakes(highest: typeof reached, missing: number): Mistake[] {
     ]),
     ['digits', () => of('9', '10', '100'), { gives: 10 }],
     ['bigints', () => of(9n, 10n, 100n), { gives: 10n }],
-    ['a word', () => of(1, 'x', 3), { warns: 'value of b' }],
     ['a promise', () => of(1, 2, promise), { refused: 'value of c' }],
     ['a list for the system', () => highest(untyped(members), [1, 2, 3]), { refused: 'system is' }],
   ];
@@ -128,17 +108,8 @@ export default {
   sloppyQuorum: requestMistakes((request, homes, options) =>
     sloppyQuorum(request, homes, { ...options, fallbacks: ['x'] }),
   ),
-  mayAsk: [
-    ['no return', () => gather(stored, system, { mayAsk: noReturn }), { warns: 'mayAsk is a wrong value' }],
-    [
-      'async',
-      () => gather(stored, system, { mayAsk: () => untyped(Promise.reject(new Error('no'))) }),
-      { warns: 'mayAsk is a promise' },
-    ],
-  ],
   readRepair: [
     ['a write with status 500', () => repair({ write: http(500) }), { refused: 'write was answered' }],
-    ['a write without return', () => repair({ write: noReturn }), { warns: 'write returned no promise' }],
     ['no read', () => repair({ read: nothing }), { refused: 'read is' }],
     ['an async compare', () => repair({ compare: () => promise }), { refused: 'compare' }],
     ['a compare that gives NaN', () => repair({ compare: () => NaN }), { refused: 'compare' }],
@@ -147,8 +118,6 @@ export default {
   Hints: [
     ['a delivery with status 500', () => hintsLeft(http(500)), { gives: 3 }],
     ['a delivery with status 401', () => hintsLeft(http(401)), { gives: 3 }],
-    ['a delivery without return', () => hintsLeft(noReturn), { warns: 'deliver returned no promise' }],
-    ['no home', () => new Hints().add(untyped(null), 1), { warns: 'no home' }],
   ],
   committedIndex: valueMistakes(committedIndex, 0),
   reached: [

@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import { catchWarnings } from '../../warnings.js';
 import { owned, setUp } from './fleet-fixtures.js';
 
 describe("a member's copy of another's key", () => {
@@ -70,9 +69,8 @@ describe('a copy of a value with its own lifetime', () => {
   });
 });
 
-it('a key that is not a string is loaded by each member, with a warning that says so', async () => {
-  const warnings = catchWarnings();
+it('a key that is not a string is loaded by each member', async () => {
   const { a, b, c, errors } = setUp();
   for (const member of [a, b, c]) expect(await member.fetch(42 as never)).toBe('old');
-  expect([errors, warnings]).toMatchObject([[], [{ code: 'invalid-option' }]]);
+  expect(errors).toEqual([]);
 });

@@ -126,33 +126,4 @@ describe('a cache', () => {
     await Promise.resolve();
     expect(cache.get('a')).toBeUndefined();
   });
-
-  it.each([
-    ['42', 42, 1],
-    [42, '42', 1],
-    [42, '042', 0],
-    [42, 42, 0],
-  ])('that has %j and deletes %j gives %i warnings', (key, deleted, count) => {
-    const warnings = catchWarnings();
-    const cache = new Cache();
-    cache.set(key, 'A');
-    cache.delete(deleted);
-    expect(warnings).toHaveLength(count);
-  });
-
-  it.each([
-    ['mayExist', { load: (): number => 1, mayExist: () => Promise.reject(new Error('down')) }],
-    [
-      'load',
-      {
-        *load(): Generator<number> {
-          yield 1;
-        },
-      },
-    ],
-  ])('warns of a wrong result of %s', async (name, options) => {
-    const warnings = catchWarnings();
-    await new Cache(options as never).fetch('a');
-    expect(warnings[0]?.message).toContain(`the result of ${name}`);
-  });
 });

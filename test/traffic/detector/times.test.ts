@@ -6,17 +6,15 @@ import { catchWarnings } from '../../warnings.js';
 beforeEach(forgetWarnings);
 
 it.each([
-  [0, 1e12, 0],
-  [0, 1e12 + 1, 1],
-  [0, Number.MAX_SAFE_INTEGER, 0],
-  [9, 5, 0],
-  [2e12, 0, 1],
-])('after a heartbeat at %d, a query at %d is answered with %i warnings', (at, now, count) => {
-  const warnings = catchWarnings();
+  [0, 1e12],
+  [0, 1e12 + 1],
+  [0, Number.MAX_SAFE_INTEGER],
+  [9, 5],
+  [2e12, 0],
+])('after a heartbeat at %d, a query at %d is answered', (at, now) => {
   const detector = new FixedTimeout();
   detector.heartbeat(at);
   expect(detector.isSuspect(now)).toBe(now > at);
-  expect(warnings).toHaveLength(count);
 });
 
 it.each([

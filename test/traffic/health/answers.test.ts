@@ -1,10 +1,11 @@
 import { expect, it } from 'vitest';
+import { warnOnce } from '../../../src/base/core/report.js';
 import { checkRandom, failureIn, resultReader } from '../../../src/traffic/health/answers.js';
 import { catchWarnings } from '../../warnings.js';
 
 it('false fails from the first pass on, and a failure is no pass', () => {
   catchWarnings();
-  const read = resultReader();
+  const read = resultReader(warnOnce);
   const answers = [new Error('down'), false, false, true, false, false];
   expect(answers.map((answer) => read(answer) !== null)).toEqual([true, false, false, false, true, true]);
 });
@@ -16,7 +17,7 @@ it.each([
   [200, 0],
 ])('%j passes with %i warnings', (answer, count) => {
   const warnings = catchWarnings();
-  expect(failureIn(JSON.stringify(answer), answer)).toBeNull();
+  expect(failureIn(JSON.stringify(answer), answer, warnOnce)).toBeNull();
   expect(warnings).toHaveLength(count);
 });
 

@@ -2,6 +2,9 @@ import { expect, it, vi } from 'vitest';
 import { RoundRobin } from 'quorate/balancer';
 import { retrying } from 'quorate/balancer/layers';
 import { balancedFetch } from 'quorate/http';
+import { wasNotSent, wasNotSentTo } from '../../../src/base/core/error-meaning.js';
+import { forgetWarnings } from '../../../src/base/core/report.js';
+import { catchWarnings } from '../../warnings.js';
 
 const failure = (fields: object): Error =>
   new TypeError('fetch failed', { cause: Object.assign(new Error('no'), fields) });
@@ -10,35 +13,36 @@ const UNKNOWN = { code: 'ENOTFOUND', syscall: 'getaddrinfo', hostname: 'a.test' 
 const TIMEOUT = { code: 'UND_ERR_CONNECT_TIMEOUT', message: '(attempted address: a.test:81, timeout: 10ms)' };
 
 it.each([
-  [3, '127.0.0.1:81', REFUSED],
-  [3, 'http://localhost:81/orders', REFUSED],
-  [3, '[::1]:81', { ...REFUSED, address: '::1' }],
-  [3, 'a.test:81', UNKNOWN],
-  [3, 'a.test:81', TIMEOUT],
-  [1, '127.0.0.1:82', REFUSED],
-  [1, '127.0.0.2:81', REFUSED],
-  [1, 'a.test:81', REFUSED],
-  [1, 'the first', REFUSED],
-  [1, 'b.test:81', UNKNOWN],
-  [1, 'b.test:81', TIMEOUT],
-  [1, 'https://a.test', { code: 'CERT_HAS_EXPIRED' }],
-])('retrying makes %d attempts on %s after %j', async (attempts, node, fields) => {
-  const send = vi.fn(() => Promise.reject(failure(fields)));
-  await expect(retrying(new RoundRobin([node]), send)).rejects.toThrow('fetch failed');
-  expect(send).toHaveBeenCalledTimes(attempts);
+  [true, '127.0.0.1:81', REFUSED],
+  [true, 'http://localhost:81/orders', REFUSED],
+  [true, '[::1]:81', { ...REFUSED, address: '::1' }],
+  [true, 'a.test:81', UNKNOWN],
+  [true, 'a.test:81', TIMEOUT],
+  [false, '127.0.0.1:82', REFUSED],
+  [false, '127.0.0.2:81', REFUSED],
+  [false, 'a.test:81', REFUSED],
+  [false, 'the first', REFUSED],
+  [false, 'b.test:81', UNKNOWN],
+  [false, 'b.test:81', TIMEOUT],
+  [false, 'https://a.test', { code: 'CERT_HAS_EXPIRED' }],
+])('it is %s that %s got no request after %j', (expected, node, fields) => {
+  expect(wasNotSentTo(failure(fields), node)).toBe(expected);
 });
 
-it('retrying does not repeat a send with idempotent: false, whose first request may have had an effect', async () => {
-  const send = vi.fn(() => Promise.reject(failure(REFUSED)));
-  await expect(retrying(new RoundRobin(['127.0.0.1:81']), send, { idempotent: false })).rejects.toThrow();
-  expect(send).toHaveBeenCalledOnce();
-});
-
-it('wasNotDone replaces the rule of retrying about connections', async () => {
-  const send = vi.fn(() => Promise.reject(failure(REFUSED)));
-  await expect(retrying(new RoundRobin(['127.0.0.1:81']), send, { wasNotDone: () => false })).rejects.toThrow();
-  expect(send).toHaveBeenCalledOnce();
-});
+it.each([
+  [{}, 1, 1],
+  [{ idempotent: false }, 1, 0],
+  [{ wasNotDone: wasNotSent }, 3, 0],
+])(
+  'after a refused connection, retrying with %o makes %d attempts and warns %d times',
+  async (options, attempts, count) => {
+    forgetWarnings();
+    const warnings = catchWarnings();
+    const send = vi.fn(() => Promise.reject(failure(REFUSED)));
+    await expect(retrying(new RoundRobin(['127.0.0.1:81']), send, options)).rejects.toThrow('fetch failed');
+    expect([send.mock.calls.length, warnings.length]).toEqual([attempts, count]);
+  },
+);
 
 it.each([
   [3, 'its server refuses', REFUSED, false],

@@ -9,7 +9,13 @@ function setUp(timeoutMs = 70) {
   const caller = new AbortController();
   const signals = new OpenCalls<ServedCall>(clock);
   const arrived = { from: 'ann', metadata: 'a:1:2\n', timeoutMs, caller };
-  const call = new ServedCall({ service: 's', method: 'm', stream: 'none' }, arrived, signals, () => {});
+  const call = new ServedCall(
+    { service: 's', method: 'm', stream: 'none' },
+    arrived,
+    signals,
+    () => {},
+    () => {},
+  );
   return { clock, caller, signals, call };
 }
 

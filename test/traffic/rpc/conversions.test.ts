@@ -46,7 +46,6 @@ describe('Protobuf', () => {
     ['int64', { low: -2, high: -1 }, -2n],
     ['double', '19.99', 19.99],
     ['double', { toString: () => '0.5' }, 0.5],
-    ['float', 2 ** 24 + 1, 2 ** 24],
     ['string', null, ''],
     ['string', 7n, '7'],
     ['string', new URL('a:b'), 'a:b'],

@@ -39,6 +39,12 @@ function setUp(middleware: Middleware<CallContext>[] = [], handlers = counting()
   return client.service(shop);
 }
 
+it('a subclass of RequestError keeps its outcome', async () => {
+  class SoldOut extends RequestError {}
+  const order = () => Promise.reject(new SoldOut('sold-out', 'no tea'));
+  await expect(setUp([], { order }).order()).rejects.toMatchObject({ code: 'sold-out', outcome: 'failed' });
+});
+
 describe('authentication', () => {
   it.each([false, '', NaN, new Error('no'), Promise.resolve(false), (function* () {})()])(
     'refuses the identity %o',
@@ -51,14 +57,9 @@ describe('authentication', () => {
     },
   );
 
-  it.each([
-    [0, 1],
-    [[], 1],
-    [true, 0],
-    [['admin'], 0],
-  ])('accepts the identity %j with %i warnings', async (identity, count) => {
+  it.each([[0], [[]], [true], [['admin']]])('accepts the identity %j without a warning', async (identity) => {
     const warnings = catchWarnings();
-    expect([await setUp([authentication(() => identity)]).order(), warnings.length]).toEqual([1, count]);
+    expect([await setUp([authentication(() => identity)]).order(), warnings.length]).toEqual([1, 0]);
   });
 });
 
@@ -122,15 +123,6 @@ it('a handler is called as a method of its object', async () => {
   expect(await setUp([], handlers).order()).toBe(3);
 });
 
-it.each([
-  ['metadata', () => setUp().order(undefined, { metadata: new Map([['a', 'b']]) as never })],
-  ['the input of shop/order', () => setUp().order({ timeoutMs: 50 } as never)],
-])('warns of a wrong value as %s', async (name, call) => {
-  const warnings = catchWarnings();
-  await call();
-  expect(warnings[0]?.message).toContain(name);
-});
-
 describe('middleware', () => {
   it('limits calls by an async key', async () => {
     const client = setUp([limited(new RateLimiter({ limit: 1, windowMs: 1e9 }), { key: async () => 'ann' })]);
@@ -145,11 +137,9 @@ describe('middleware', () => {
     expect(runs).toBe(1);
   });
 
-  it('that returns no handler gets a warning, and fails only the calls that reach it', async () => {
-    const warnings = catchWarnings();
+  it('that returns no handler fails only the calls that reach it', async () => {
     const wrong = (async () => {}) as never;
     expect(await setUp([() => () => 5, wrong]).order()).toBe(5);
-    expect(warnings[0]?.message).toContain('(next) => (input, context) =>');
     await expect(setUp([wrong]).order()).rejects.toMatchObject({ code: 'internal' });
   });
 

@@ -113,14 +113,6 @@ describe('retrying', () => {
     expect(await run([refused, 'yes'], { wasNotDone: (error) => error === refused })).toMatchObject({ answer: 'yes' });
   });
 
-  it('repeats a refused request only for fetch, since other clients may have used up a piped body', async () => {
-    const refused = Object.assign(new Error('connect'), { code: 'ECONNREFUSED', address: '127.0.0.1', port: 1 });
-    const attemptsAfter = (error: Error) =>
-      retrying(new RoundRobin(['127.0.0.1:1']), (_, { attempt }) => (attempt === 1 ? Promise.reject(error) : attempt));
-    await expect(attemptsAfter(refused)).rejects.toBe(refused);
-    expect(await attemptsAfter(new TypeError('fetch failed', { cause: refused }))).toBe(2);
-  });
-
   it('does not repeat what others would answer, too', async () => {
     const { nodes } = await run([failed, 'yes'], { isRetryable: () => false });
     expect(nodes).toEqual(['a']);

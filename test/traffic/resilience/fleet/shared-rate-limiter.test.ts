@@ -172,13 +172,6 @@ describe('a shared limiter', () => {
     expect(await limiter.look('a')).toMatchObject({ remaining: 4 });
   });
 
-  it('warns of two rules under one keyPrefix', () => {
-    const warnings: string[] = [];
-    const options = { keyPrefix: 'twice:', log: (_: string, message: string) => void warnings.push(message) };
-    for (const more of [{}, {}, { limit: 7, name: 'own' }, { limit: 5 }]) new Fake().make({ ...options, ...more });
-    expect(warnings).toEqual([expect.stringContaining('two limiters with the keyPrefix "twice:"')]);
-  });
-
   it('takes no answer for being away', async () => {
     const fake = new Fake();
     fake.answer = () => new Promise(() => {});

@@ -1,8 +1,8 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { VirtualClock } from 'quorate/testing';
+import { unlessThrown } from '../../../../src/base/core/returned.js';
 import { checkGrpcOptions } from '../../../../src/traffic/rpc/grpc/client-options.js';
 import { Connections } from '../../../../src/traffic/rpc/grpc/connections.js';
-import { unlessThrown } from '../../../../src/traffic/rpc/status.js';
 import { bare, bareTcp } from './client-scene.js';
 
 function setUp() {

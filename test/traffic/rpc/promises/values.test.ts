@@ -57,7 +57,13 @@ describe('a value arrives as it is, is warned of, or is refused with its path', 
   });
 
   it.each(TYPES)('in the type %s of Protobuf', (name) => {
-    const converted = name.endsWith('64') ? ['1', 1n] : { float: [19.99], Role: [0, 1], bytes: ['', []] }[name];
+    const converted = name.endsWith('64')
+      ? ['1', 1n]
+      : {
+          float: VALUES.filter((value) => typeof value === 'number' && Math.fround(value) !== value),
+          Role: [0, 1],
+          bytes: ['', []],
+        }[name];
     const values = VALUES.filter((value) => !converted?.some((other) => isDeepStrictEqual(other, value)));
     const all = [...values, null];
     const single = taken(codecOf(`${name} field = 1;`), name === 'Inner' ? values : all, (field) => ({ field }));
@@ -116,7 +122,7 @@ describe('Protobuf', () => {
     expect(() => codecOf(`${name} field = 1;`).decode(bytes)).toThrow('beyond the safe range');
   });
 
-  it.each([19.99, 1 / 3, 1e30, 1e-42, 1e-50])('rounds %d to the nearest float', (value) => {
+  it.each([19.99, 2 ** 24 + 1, 1 / 3, 1e30, 1e-42, 1e-50])('rounds %d to the nearest float', (value) => {
     const codec = codecOf('float field = 1;');
     expect(codec.decode(codec.encode(field(value)))).toEqual(field(Math.fround(value)));
   });

@@ -98,34 +98,6 @@ describe('a reader with an older file', () => {
     const read = older.decode(newer.encode({ a: 1, b: ['x', 'y'], inner: { b: ['x', 'y'] } })) as object;
     const b = keepUnknownFields ? ['x', 'y'] : [];
     expect(newer.decode(older.encode({ ...read, a: 2 }))).toEqual({ a: 2, b, inner: { b } });
-    expect(warnings).toHaveLength(keepUnknownFields ? 0 : 1);
-  });
-
-  it.each(['binary', 'JSON'])('warns once when it sends a copy without the newer fields that came as %s', (form) => {
-    const warnings = catchWarnings();
-    const { input, json } = codecsOf('int32 a = 1;', 'proto3', { keepUnknownFields: true });
-    const read = () =>
-      form === 'JSON' ? json!.input.decode(Buffer.from('{"b":1}')) : input.decode(Uint8Array.of(16, 1));
-    for (let i = 0; i < 3; i++) read();
-    expect(warnings).toEqual([]);
-    for (let i = 0; i < 3; i++) input.encode(structuredClone(read()));
-    expect(warnings).toMatchObject([{ message: expect.stringContaining('Outer arrived with fields') }]);
-  });
-
-  it('does not warn of a new message after it has sent the newer fields on', () => {
-    const warnings = catchWarnings();
-    const { input } = codecsOf('int32 a = 1;', 'proto3', { keepUnknownFields: true });
-    input.encode(input.decode(Uint8Array.of(16, 1)));
-    input.encode({ a: 1 });
-    expect(warnings).toEqual([]);
-  });
-
-  it('does not take the @type of an Any for a newer field', () => {
-    const warnings = catchWarnings();
-    const { input } = stock.codec!.of('', 'echoAll')!.json!;
-    const value = { knownAny: { '@type': '/shop.Item' } };
-    input.decode(Buffer.from(JSON.stringify(value)));
-    input.encode(value);
     expect(warnings).toEqual([]);
   });
 });

@@ -21,7 +21,6 @@ export function fieldsFromJson(layout: Layout, json: unknown): Values {
   const values = Object.create(null) as Values;
   for (const key of Object.keys(objectOf(json))) {
     const field = byJsonKey.get(key)?.field;
-    layout.sawUnknown ||= field === undefined && key !== '@type';
     if (field === undefined) continue;
     if (field.name in values) refuse(`has ${key} twice, under its JSON name and its .proto name`);
     values[field.name] = (json as Values)[key] ?? (holdsNull(field) ? null : undefined);
