@@ -1,0 +1,51 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import ts from 'typescript';
+import { expect, it, onTestFinished } from 'vitest';
+import { Comparison } from './lib/compare.mjs';
+
+/** Compares two versions of the declaration of a type `T`, which an exported function returns. */
+function breaksBetween(...versions: [before: string, now: string]): string[] {
+  const folder = mkdtempSync(join(tmpdir(), 'quorate-compare-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const files = versions.map((_, at) => join(folder, `${at}.d.ts`));
+  files.forEach((file, at) => writeFileSync(file, `export ${versions[at]}; export function open(): T;`));
+  const program = ts.createProgram(files, { strict: true, types: [], lib: ['lib.es5.d.ts'] });
+  const checker = program.getTypeChecker();
+  const [before, now] = files.map((file) => {
+    const symbols = checker.getExportsOfModule(checker.getSymbolAtLocation(program.getSourceFile(file)!)!);
+    return new Map(symbols.map((symbol) => [symbol.name, symbol]));
+  });
+  const comparison = new Comparison(ts, program, [folder], true);
+  comparison.compareEntry('entry', before!, now!);
+  return [...comparison.found.keys()];
+}
+
+it.each([
+  ['a: X', 'string', 'T.a'],
+  ['a?: X', 'string | number', 'T.a'],
+  ['a(): Promise<X>', 'string', 'T.a()'],
+  ['a(): Record<string, X>', 'string', 'T.a()[]'],
+  ['a(b: (c: X[]) => void): void', 'string', 'T.a(b)(c)'],
+  ['a(b?: X): void', 'string | number', 'T.a(b)'],
+])('reports that X becomes any in %s', (member, type, where) => {
+  const withType = (text: string) => `interface T { ${member.replace('X', text)} }`;
+  expect(breaksBetween(withType(type), withType('any'))).toEqual([`${where} was ${type}, is any now`]);
+  expect(breaksBetween(withType('any'), withType('any'))).toEqual([]);
+});
+
+it.each([
+  ['interface T { a: 1 }', 'interface T { a: 1; b(): void }', 'T.b'],
+  ['type T = { a: { b: 1 } }', 'type T = { a: { b: 1; c: 1 } }', 'T.a.c'],
+  ['interface T { a: 1 }', 'interface T extends PromiseLike<1> { a: 1 }', 'T.then'],
+])('reports a new required member of %s in %s', (before, now, where) => {
+  expect(breaksBetween(before, now)).toEqual([`${where} is new and required`]);
+});
+
+it.each([
+  ['an optional member', 'interface T { a: 1 }', 'interface T { a: 1; b?: 1 }'],
+  ['members of a class', 'class T { #private }', 'class T { #private; b(): void; static c: 1 }'],
+])('accepts the addition of %s', (_, before, now) => {
+  expect(breaksBetween(before, now)).toEqual([]);
+});
