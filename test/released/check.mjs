@@ -35,9 +35,10 @@ function* checksWith(files, release) {
   const old = join(installed, release);
   if (files.hasExamples)
     yield ['examples', (node) => node('--import', 'tsx', here('run-examples.ts'), release, old, next)];
-  if (release !== LATEST && !IS_THOROUGH) return;
-  for (const kind of files.mixed) yield [`mixed/${kind}`, (node) => node(here(`mixed-${kind}.mjs`), old, next)];
-  if (release !== LATEST || !IS_THOROUGH) return;
+  const { mixed = [], mixedIfThorough = [] } = files;
+  for (const kind of IS_THOROUGH ? [...mixed, ...mixedIfThorough] : mixed)
+    yield [`mixed/${kind}`, (node) => node(here(`mixed-${kind}.mjs`), old, next)];
+  if (release !== LATEST) return;
   for (const part of partsOf(files))
     yield [`back/${part}`, async (node) => openPart(node, old, part, await writePart(node, next, part))];
 }
@@ -57,8 +58,8 @@ function* checksOf(files) {
 
 const isWanted = ({ name }) => positionals.length === 0 || positionals.some((text) => name.includes(text));
 
-function wanted(list, releases = RELEASES) {
-  return Object.entries(releases)
+function wanted(list) {
+  return Object.entries(RELEASES)
     .reverse()
     .flatMap(([release, files]) =>
       Array.from(list(files, release), ([name, run]) => ({ name: `${release}/${name}`, release, run })),
@@ -68,11 +69,7 @@ function wanted(list, releases = RELEASES) {
 
 const withReleases = wanted(checksWith);
 const api = { name: 'api', run: (node) => node(here('compare-api.mjs'), next, CHECKOUT) };
-const checks = [
-  ...[api].filter(isWanted),
-  ...withReleases,
-  ...wanted(checksOf, { ...RELEASES, next: { parts: 'data-next' } }),
-];
+const checks = [...[api].filter(isWanted), ...withReleases, ...wanted(checksOf)];
 if (checks.length === 0) wrong(`no check has such a name; some need TEST_BUDGET=thorough\n${USAGE}`);
 try {
   installNext(next, tarball);

@@ -2,11 +2,13 @@
 import assert from 'node:assert/strict';
 import { FinalError } from 'quorate/jobs';
 import { connectJobs } from 'quorate/jobs/node';
-import { settings, timeoutMs, workInRounds } from './questions.js';
+import { until } from '../lib/processes.mjs';
+import { app } from './app.js';
+import { settings, timeoutMs } from './questions.js';
 
 const { id, members, secret } = settings;
 const other = id === 'old' ? 'new' : 'old';
-const jobs = await connectJobs({ members, secret, timeoutMs });
+const jobs = app?.jobs ?? (await connectJobs({ members, secret, timeoutMs }));
 const own = jobs.queue(`for-${id}`, { backoffMs: 1 });
 const theirs = jobs.queue(`for-${other}`);
 const ticks = jobs.queue('ticks');
@@ -24,7 +26,7 @@ const HANDLERS = {
 };
 const KINDS = Object.keys(HANDLERS);
 
-async function round(number) {
+export async function round(number) {
   const kind = KINDS[number % KINDS.length];
   const options = kind === 'parent' ? { children: [own.child({ kind: 'square', number })] } : {};
   const [added] = await Promise.all([
@@ -47,8 +49,8 @@ async function verify(rounds) {
   assert.deepEqual(byKey([...begun]), byKey(numbers), 'the jobs of a key begin in order');
   const dead = numbers.filter((number) => KINDS[number % KINDS.length] === 'dead');
   assert.equal((await own.counts()).dead, dead.length, 'each dead job is kept');
+  await until('the schedule has run', async () => (await ticks.counts()).waiting >= 3);
   const slots = (await ticks.list('waiting')).jobs.map((job) => Date.parse(job.id.split('@')[1])).sort();
-  assert.ok(slots.length >= 3, 'the schedule has run');
   assert.deepEqual(
     slots,
     slots.map((_, at) => slots[0] + 2000 * at),
@@ -58,4 +60,4 @@ async function verify(rounds) {
 
 own.work((job) => HANDLERS[job.input.kind](job), { onError: () => {} });
 await ticks.schedule('tick', { everyMs: 2000, missed: 'all', overlap: 'allow' });
-workInRounds(round, { verify });
+export const questions = { verify };

@@ -4,7 +4,7 @@ import { isQuorateError, systemClock as clock } from 'quorate/core';
 import { openRequests, RequestError } from 'quorate/host';
 import { openSession } from 'quorate/host/sessions';
 import { openTcpTransport } from 'quorate/transport/tcp';
-import { settings, timeoutMs, workInRounds } from './questions.js';
+import { settings, timeoutMs } from './questions.js';
 
 const { id, members, secret, logs } = settings;
 const transport = await openTcpTransport({ id, cluster: 'mixed', listen: null, addresses: members, secret });
@@ -48,5 +48,5 @@ async function write(log, session, round) {
 }
 
 const sessions = await Promise.all(logs.map((log) => openSession(toLeader(log), { id, callTimeoutMs: timeoutMs })));
-const round = (number) => Promise.all(logs.map((log, at) => write(log, sessions[at], number)));
-workInRounds(round, { written: (log) => written[log] });
+export const round = (number) => Promise.all(logs.map((log, at) => write(log, sessions[at], number)));
+export const questions = { written: (log) => written[log] };

@@ -1,5 +1,4 @@
 // How a program of this folder talks with the check that started it. An error that nothing catches ends it, and fails the check.
-import { setTimeout as pause } from 'node:timers/promises';
 
 export const settings = JSON.parse(process.argv[2]);
 /** For each call of a client: only a failure takes this long. */
@@ -17,27 +16,4 @@ export function answer(questions) {
     }
   });
   process.send({ number: 0 });
-}
-
-/**
- * Runs a client: one round after another, until the check says `stop`. The answer to that is the number of rounds.
- * To save processor time, it is quick only in the rounds that the check waits for.
- */
-export function workInRounds(round, questions) {
-  let rounds = 0;
-  let isStopped = false;
-  let hurryUntil = 0;
-  const working = (async () => {
-    for (; !isStopped; rounds++) await round(rounds).then(() => pause(rounds < hurryUntil ? 20 : 500));
-  })();
-  answer({
-    ...questions,
-    rounds: () => rounds,
-    hurry: (count) => (hurryUntil = rounds + count),
-    async stop() {
-      isStopped = true;
-      await working;
-      return rounds;
-    },
-  });
 }

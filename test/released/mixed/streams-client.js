@@ -2,10 +2,11 @@
 import assert from 'node:assert/strict';
 import { Aggregate } from 'quorate/stream';
 import { connectStreams } from 'quorate/stream/node';
-import { settings, timeoutMs, workInRounds } from './questions.js';
+import { app } from './app.js';
+import { settings, timeoutMs } from './questions.js';
 
 const { id, members, secret } = settings;
-const streams = await connectStreams({ members, secret, timeoutMs });
+const streams = app?.streams ?? (await connectStreams({ members, secret, timeoutMs }));
 const feed = streams.stream('feed', { partitions: 3 });
 /** Each partition gets at least one. */
 const KEYS = ['k0', 'k1', 'k2', 'k3', 'k4', 'k5', 'Kovač 😀'];
@@ -20,7 +21,7 @@ const handled = new Set();
 const consumer = feed.consume('both', (record) => void handled.add(record.id));
 const upTo = (length) => Array.from({ length }, (_, number) => number);
 
-async function round(number) {
+export async function round(number) {
   await feed.append(KEYS.map((key) => ({ id: `${id}-${key}-${number}`, key, data: number, headers: { by: id } })));
   await shared.execute('count', null, { id: `${id}-${number}` });
 }
@@ -45,4 +46,7 @@ async function verify(rounds) {
   return records.length;
 }
 
-workInRounds(round, { verify, handled: () => consumer.group.untilCaughtUp({ timeoutMs }).then(() => [...handled]) });
+export const questions = {
+  verify,
+  handled: () => consumer.group.untilCaughtUp({ timeoutMs }).then(() => [...handled]),
+};

@@ -20,10 +20,11 @@ async function statementsOf(connection) {
   return `${statements.join(';\n')};\n`;
 }
 
-async function startMariadb() {
+export async function startMariadb() {
   const { url } = await startServer('mariadb');
   const own = await mysql.createConnection({ uri: url, multipleStatements: true, supportBigNumbers: true });
   return {
+    url,
     database: mysqlDatabase(mysql.createPool(url)),
     dump: async (folder) => writeFileSync(join(folder, 'dump.sql'), await statementsOf(own)),
     load: (folder) => own.query(readFileSync(join(folder, 'dump.sql'), 'utf8')),

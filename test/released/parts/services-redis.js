@@ -11,7 +11,7 @@ import { checkJobs, makeJobs } from './support/jobs.js';
 import { checkLimits, makeLimits } from './support/limits.js';
 import { checkStreams, makeStreams } from './support/streams.js';
 
-async function startRedis() {
+export async function startRedis() {
   const { url, folder: files, restart } = await startServer('redis');
   const redis = new Redis(url, { lazyConnect: true });
   return {

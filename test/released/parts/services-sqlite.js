@@ -8,10 +8,11 @@ import { storedIn } from './support/engine.js';
 import { SQL_SUBJECTS } from './support/sql.js';
 import { temporary } from './support/tools.js';
 
-function startSqlite() {
+export function startSqlite() {
   const live = temporary();
   const copy = join(live, 'copy.db');
   return {
+    url: `sqlite:${join(live, 'empty.db')}`,
     database: sqliteDatabase(new Sqlite(join(live, 'empty.db'))),
     async dump(folder) {
       await this.database.connection((query) => query('VACUUM INTO ?', [copy]));
@@ -19,6 +20,7 @@ function startSqlite() {
     },
     load(folder) {
       writeFileSync(copy, gunzipSync(readFileSync(join(folder, 'services.sqlite.gz'))));
+      this.url = `sqlite:${copy}`;
       this.database = sqliteDatabase(new Sqlite(copy));
     },
   };

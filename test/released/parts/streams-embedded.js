@@ -4,15 +4,22 @@ import { openStreams } from 'quorate/stream/node';
 import { checkStreams, makeStreams } from './support/streams.js';
 import { keep, temporary } from './support/tools.js';
 
-const open = (directory) =>
-  openStreams({ id: 'a', members: { a: '127.0.0.1:4121' }, listen: { host: '127.0.0.1', port: 0 }, directory });
+export const open = (directory, options) =>
+  openStreams({
+    id: 'a',
+    members: { a: '127.0.0.1:4121' },
+    listen: { host: '127.0.0.1', port: 0 },
+    directory,
+    ...options,
+  });
 
-export async function make(folder) {
+export async function make(folder, options) {
   const live = temporary();
-  const streams = await open(live);
+  const streams = await open(live, options);
   const expected = await makeStreams(streams, () => streams.member.node.snapshot());
   keep(live, join(folder, 'a'));
   return expected;
 }
 
-export const check = async (folder, expected) => checkStreams(await open(join(folder, 'a')), expected);
+export const check = async (folder, expected, options) =>
+  checkStreams(await open(join(folder, 'a'), options), expected);

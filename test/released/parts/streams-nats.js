@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { connectNatsStreams } from 'quorate/stream/nats';
 import { startServer } from '../lib/servers.mjs';
 import { storedIn } from './support/engine.js';
-import { checkStreams, makeStreams } from './support/streams.js';
+import { checkBytes, checkStreams, makeBytes, makeStreams } from './support/streams.js';
 
 async function startNats() {
   const { url, folder: files, restart, halt } = await startServer('nats');
@@ -23,6 +23,9 @@ async function startNats() {
   };
 }
 
+const open = ({ url }) => connectNatsStreams({ servers: url });
+
 export const { make, check } = storedIn(startNats, {
-  streams: [({ url }) => connectNatsStreams({ servers: url }), makeStreams, checkStreams],
+  streams: [open, makeStreams, checkStreams],
+  bytes: [open, makeBytes, checkBytes],
 });

@@ -5,6 +5,7 @@ import { holds, KEEP_MS, never, plain, same, until } from './tools.js';
 const keep = { done: { maxAgeMs: KEEP_MS }, dead: { maxAgeMs: KEEP_MS } };
 const IDS = ['done', 'dead', 'running', 'second', 'third', 'later', 'parent'];
 const NIGHTLY = { cron: '0 3 * * *', zone: 'Europe/Berlin' };
+const DEBOUNCED = { key: 'bob', delayMs: KEEP_MS, ifWaiting: 'replace' };
 
 /** Leaves a handler running, as a process that is killed does. */
 export async function makeJobs(jobs, halfWay = () => {}) {
@@ -48,4 +49,33 @@ export async function checkJobs(jobs, expected) {
   parts.work(({ input }) => input ** 2);
   await parts.resume();
   holds(await mails.result('parent'), [{ value: 4 }, { value: 9 }], 'the results of the children');
+}
+
+/** Since 0.3.0: jobs cancelled while waiting and while running, a debounced job, and a schedule that any worker runs. */
+export async function makeJobControls(jobs, name) {
+  const queue = jobs.queue(name, { keep });
+  await queue.add('running', { id: 'running', key: 'ann' });
+  let token;
+  queue.work((job) => ((token = String(job.token)), never()), { ttlMs: 5000, onError: () => {} });
+  await until('a job runs', () => token);
+  for (const id of ['waiting', 'next']) await queue.add(id, { id, key: 'ann' });
+  await queue.cancel(['running', 'waiting']);
+  await queue.add('first', DEBOUNCED);
+  const { id } = await queue.add('second', DEBOUNCED);
+  await jobs.queue(`${name}-ticks`).schedule('tick', { everyMs: 1000, input: 'tick', runBy: 'workers' });
+  return plain({ name, token, jobs: await Promise.all([id, 'waiting'].map((one) => queue.get(one))) });
+}
+
+export async function checkJobControls(jobs, { name, token, jobs: [debounced, cancelled] }) {
+  const queue = jobs.queue(name, { keep });
+  holds(await queue.get('waiting'), cancelled, 'the cancelled job');
+  holds(await queue.get(debounced.id), debounced, 'the debounced job');
+  const { id } = await queue.add('third', { ...DEBOUNCED, delayMs: 0 });
+  const ran = [];
+  queue.work((job) => (ran.push(job.input), job.token > BigInt(token)), { onError: () => {} });
+  await queue.result(id);
+  same(await queue.result('next'), true, 'whether the tokens of a key keep rising');
+  same(ran.sort(), ['next', 'third'], 'the jobs that were neither cancelled nor replaced');
+  jobs.queue(`${name}-ticks`).work(({ input }) => void ran.push(input));
+  await until('a worker runs the stored schedule', () => ran.includes('tick'));
 }

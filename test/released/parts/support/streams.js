@@ -67,3 +67,17 @@ export async function checkStreams(streams, expected) {
     'the partition of a key',
   );
 }
+
+const bytesOf = (streams, name) => streams.stream(name, { format: 'bytes', partitions: 1, maxBytes: 1e9 });
+
+/** Since 0.3.0: records that are not UTF-8, that look like JSON, that are empty, and a tombstone. */
+export async function makeBytes(streams, name = 'bytes') {
+  const values = [Uint8Array.of(0, 255, 7), new TextEncoder().encode('{ "a": 1 }'), new Uint8Array(), null];
+  await bytesOf(streams, name).append(values.map((data) => ({ key: 'ann', data })));
+  return plain({ name, values });
+}
+
+export async function checkBytes(streams, { name, values }) {
+  const found = (await all(bytesOf(streams, name).read())).map(({ data }) => data && Uint8Array.from(data));
+  same(found, values, 'the binary records');
+}

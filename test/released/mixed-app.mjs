@@ -1,0 +1,13 @@
+#!/usr/bin/env node
+// Upgrades the three members of an embedded app, while a client of each version uses all its parts.
+//   node mixed-app.mjs OLD NEW
+import { freeAddresses } from './lib/ports.mjs';
+import { IDS, runUpgrade } from './lib/upgrade.mjs';
+
+await runUpgrade('app', async (cluster) => {
+  const members = await freeAddresses(...IDS);
+  await cluster.start({ members, url: `quorate://${IDS.map((id) => `${id}=${members[id]}`).join(',')}` });
+  await cluster.upgradeAll();
+  await cluster.waitAndTakeOneBack();
+  return `${await cluster.verifyApp()} rounds on all parts`;
+});
