@@ -14,7 +14,11 @@ const lateOptimizing = process.version.startsWith('v20.') ? ['--interrupt-budget
 // Node.js reads these certificates at each start. Tests start many processes, and bring their own certificates.
 if (!suites.includes('long')) delete process.env['NODE_EXTRA_CA_CERTS'];
 
-const projectOf = (suite: Suite): UserWorkspaceConfig => ({
+// `openTestApp` replaces the global timers, so it takes over any periodic timer that an earlier file has left running. That keeps
+// it from skipping idle time, and a test of a second takes a minute. So these files get worker processes of their own.
+const replacesTimers = (file: string): boolean => file.startsWith('test/tools/testing/app/');
+
+const projectOf = (suite: Suite, ofTestApps: boolean): UserWorkspaceConfig => ({
   resolve: {
     // Tests and examples import the package by its public names; in tests these are the sources.
     alias: entries.map(({ name, source }) => ({
@@ -23,8 +27,8 @@ const projectOf = (suite: Suite): UserWorkspaceConfig => ({
     })),
   },
   test: {
-    name: suite,
-    include: testFiles().filter((file) => suiteOfFile(file) === suite),
+    name: ofTestApps ? `${suite}, test apps` : suite,
+    include: testFiles().filter((file) => suiteOfFile(file) === suite && replacesTimers(file) === ofTestApps),
     env: { TEST_SERVERS: suite === 'quick' ? 'hidden' : (process.env['TEST_SERVERS'] ?? 'required') },
     experimental: { viteModuleRunner: needsVite, nodeLoader: false },
     setupFiles: [...(needsVite ? [] : ['test/loader/setup.js']), 'test/setup.ts'],
@@ -46,7 +50,7 @@ const projectOf = (suite: Suite): UserWorkspaceConfig => ({
 
 export default defineConfig({
   test: {
-    projects: suites.map(projectOf),
+    projects: suites.flatMap((suite) => [projectOf(suite, false), projectOf(suite, true)]),
     // More than cores: some files wait for sockets, and system files for servers too.
     maxWorkers: availableParallelism() + (suites.includes('system') ? 2 : 1),
   },
