@@ -16,11 +16,19 @@ function casesOf(flaw: Flaw = () => ({})) {
   };
   return jobEngineCases({ place, clock }).map(({ name, run }) => ({
     name,
-    run: () => drive(clock, run(), name.includes('wakes') ? 500 : 10),
+    run: (context?: unknown) => drive(clock, run(context), name.includes('wakes') ? 500 : 10),
   }));
 }
 
 describe('the model', () => runCases(casesOf()));
+
+it('reports a case as skipped if the engine lacks its optional method', async () => {
+  const { run } = casesOf().find(({ name }) => name.endsWith('if it has upsert'))!;
+  const reasons: string[] = [];
+  await run({ skip: (reason: string) => reasons.push(reason) });
+  expect(reasons).toEqual(['the engine lacks upsert']);
+  await expect(run(), 'in a runner that cannot skip').resolves.toBeUndefined();
+});
 
 const FLAWS: readonly (readonly [string, RegExp, Flaw])[] = [
   [

@@ -11,8 +11,13 @@ import { findDifference, show } from '../compare.js';
 export interface ConformanceCase {
   /** What is expected, as a sentence about the implementation. Unique within a kit, and stable. */
   readonly name: string;
-  /** Runs the case on a new instance, and cleans up. */
-  run(): Promise<void>;
+  /**
+   * Runs the case on a new instance, and cleans up.
+   *
+   * @param context - the test runner's context. If the engine lacks an optional feature that the case needs, the case
+   *   calls `context.skip(reason)`, which Vitest and `node:test` provide. Without that method it just resolves.
+   */
+  run(context?: unknown): Promise<void>;
 }
 
 /** An implementation does not do what a {@link ConformanceCase} expects. Code `not-conformant`. */
@@ -34,6 +39,28 @@ export async function bounded(timeoutMs: number, run: () => Promise<void>): Prom
   const ended = run().then(() => true);
   if (await waitAtMost({ clock: systemClock, timeoutMs }, ended)) return;
   throw new ConformanceError(`expected the case to end within ${timeoutMs} ms; a call never settled`);
+}
+
+class Skipped extends Error {}
+
+/** Ends a {@link skippableCase} as skipped unless the engine has a feature. */
+export function skipUnless(hasFeature: boolean, feature: string): asserts hasFeature {
+  if (!hasFeature) throw new Skipped(`the engine lacks ${feature}`);
+}
+
+/** Creates a {@link bounded} case whose body may call {@link skipUnless}. */
+export function skippableCase(name: string, timeoutMs: number, body: () => Promise<void>): ConformanceCase {
+  async function run(): Promise<void> {
+    // eslint-disable-next-line prefer-rest-params -- Jest takes a declared parameter for `done`, and Vitest for fixtures
+    const context = arguments[0] as { skip?(reason: string): void } | undefined;
+    try {
+      await bounded(timeoutMs, body);
+    } catch (error) {
+      if (!(error instanceof Skipped)) throw error;
+      context?.skip?.(error.message);
+    }
+  }
+  return { name, run };
 }
 
 /** Refuses unless the condition holds. @param expected - what should be, as a sentence */

@@ -2,7 +2,7 @@ import type { Clock } from '../../../base/core/clock.js';
 import { checkNumber } from '../../../base/core/options.js';
 import { checkClock, systemLabel } from '../../../base/core/system.js';
 import type { JobEngine } from '../../../services/jobs/engine.js';
-import { bounded, type ConformanceCase } from './case.js';
+import { skippableCase, type ConformanceCase } from './case.js';
 import { JobBench, type JobEnginePlace, type JobTest } from './job-bench.js';
 import { claimCases } from './job-claims.js';
 import { dataCases } from './job-data.js';
@@ -28,29 +28,26 @@ export interface JobEngineSetup {
 
 /**
  * Returns the conformance cases that every `JobEngine` must pass, for any test runner. They need a healthy server, and
- * do not delete their queues. The cases of an optional method pass if the engine lacks that method.
+ * do not delete their queues. The cases of an optional method are skipped if the engine lacks that method.
  *
  * @throws InvalidOptionError
  */
 export function jobEngineCases(setup: JobEngineSetup): readonly ConformanceCase[] {
   const timeoutMs = checkNumber('timeoutMs', setup.timeoutMs ?? 60_000, { min: 1, integer: false });
   const waiting = { clock: checkClock(setup.clock), patienceMs: timeoutMs / 2 };
-  const test: JobTest = (name, run) => ({
-    name,
-    run: () =>
-      bounded(timeoutMs, async () => {
-        const place = await setup.place();
-        const engines: JobEngine[] = [];
-        try {
-          while (engines.length < 2) engines.push(await place.open());
-          const queue = `kit${systemLabel().slice(0, 16)}`;
-          await run(new JobBench(engines[0]!, engines[1]!, queue, waiting));
-        } finally {
-          await Promise.allSettled(engines.map((engine) => engine.close()));
-          await place.remove?.();
-        }
-      }),
-  });
+  const test: JobTest = (name, run) =>
+    skippableCase(name, timeoutMs, async () => {
+      const place = await setup.place();
+      const engines: JobEngine[] = [];
+      try {
+        while (engines.length < 2) engines.push(await place.open());
+        const queue = `kit${systemLabel().slice(0, 16)}`;
+        await run(new JobBench(engines[0]!, engines[1]!, queue, waiting));
+      } finally {
+        await Promise.allSettled(engines.map((engine) => engine.close()));
+        await place.remove?.();
+      }
+    });
   return [
     dataCases,
     claimCases,

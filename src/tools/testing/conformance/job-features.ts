@@ -1,6 +1,6 @@
-/** Cases for the optional methods of an engine. An engine passes those whose method it lacks. */
+/** Cases for the optional methods of an engine. Those whose method it lacks are skipped. */
 import { CANCELLED_OUTCOME, type JobEngine, type UpsertedJob } from '../../../services/jobs/engine.js';
-import { holds, rejects, same, type ConformanceCase } from './case.js';
+import { holds, rejects, same, skipUnless, type ConformanceCase } from './case.js';
 import { fits, HOUR, idsOf, numbers, type Drafts, type Held, type JobBench, type JobTest } from './job-bench.js';
 
 type FeatureTest = (
@@ -12,7 +12,8 @@ type FeatureTest = (
 export function featureCases(test: JobTest): ConformanceCase[] {
   const ifItHas: FeatureTest = (method, name, run) =>
     test(`${name}, if it has ${method}`, async (b) => {
-      if (b.engine[method] !== undefined) await run(b, b.engine as Required<JobEngine>);
+      skipUnless(b.engine[method] !== undefined, method);
+      await run(b, b.engine as Required<JobEngine>);
     });
   return [upserting, cancelling, advancing, explaining, scheduling].flatMap((cases) => cases(ifItHas));
 }
@@ -96,7 +97,7 @@ function cancelling(test: FeatureTest): ConformanceCase[] {
       await b.only(['parent']);
     }),
     test('watchControl', 'wakes the worker of a cancelled job', async (b, engine) => {
-      if (b.engine.cancel === undefined) return;
+      skipUnless(b.engine.cancel !== undefined, 'cancel');
       await b.add('dead', 'removed');
       await b.take(2);
       let calls = 0;

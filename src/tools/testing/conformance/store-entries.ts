@@ -1,6 +1,6 @@
 import { isQuorateError } from '../../../base/core/errors.js';
 import type { CoordinationStore } from '../../../services/coordination/store.js';
-import { holds, rejects, same, type ConformanceCase } from './case.js';
+import { holds, rejects, same, skipUnless, type ConformanceCase } from './case.js';
 import { texts, type StoreTest } from './store-bench.js';
 
 /** Keys that engines may take for paths, patterns or escapes, in their order. */
@@ -43,7 +43,7 @@ function values(test: StoreTest): ConformanceCase[] {
       same('what is left', await store.get('a'), null);
     }),
     test('shows a client what another one has written', async (store, bench) => {
-      if (!store.caps.linearizable) return;
+      skipUnless(store.caps.linearizable, 'caps.linearizable');
       const other = await bench.open();
       for (let round = 0; round < 10; round++) {
         await store.put('a', `${round}`);
@@ -84,7 +84,7 @@ function conditions(test: StoreTest): ConformanceCase[] {
       same('the sum', (await store.get('sum'))?.text, '30');
     }),
     test('makes a write depend on a lock', async (store) => {
-      if (!store.caps.guards) return;
+      skipUnless(store.caps.guards, 'caps.guards');
       const guard = { key: 'lock', token: await store.put('lock', 'me') };
       const revision = await store.put('a', '1', { guard, ifRevision: 0n });
       await rejects('another revision', 'conflict', () => store.put('a', '2', { guard, ifRevision: 0n }));

@@ -1,5 +1,5 @@
 import { checkNumber } from '../../../base/core/options.js';
-import { bounded, type ConformanceCase } from './case.js';
+import { skippableCase, type ConformanceCase } from './case.js';
 import { StoreBench, type StoreSetup, type StoreTest } from './store-bench.js';
 import { entryCases } from './store-entries.js';
 import { sessionCases } from './store-sessions.js';
@@ -13,17 +13,14 @@ import { watchCases } from './store-watches.js';
  */
 export function storeCases(setup: StoreSetup): readonly ConformanceCase[] {
   const timeoutMs = checkNumber('timeoutMs', setup.timeoutMs ?? 30_000, { min: 1, integer: false });
-  const test: StoreTest = (name, run) => ({
-    name,
-    run: () =>
-      bounded(timeoutMs, async () => {
-        const bench = new StoreBench(await setup.place(), setup);
-        try {
-          await run(await bench.open(), bench);
-        } finally {
-          await bench.end();
-        }
-      }),
-  });
+  const test: StoreTest = (name, run) =>
+    skippableCase(name, timeoutMs, async () => {
+      const bench = new StoreBench(await setup.place(), setup);
+      try {
+        await run(await bench.open(), bench);
+      } finally {
+        await bench.end();
+      }
+    });
   return [...entryCases(test), ...sessionCases(test), ...watchCases(test)];
 }

@@ -2,7 +2,7 @@ import type { Clock } from '../../../../base/core/clock.js';
 import { checkNumber } from '../../../../base/core/options.js';
 import { checkClock, systemLabel } from '../../../../base/core/system.js';
 import type { StreamEngine } from '../../../../services/stream/engine.js';
-import { bounded, type ConformanceCase } from '../case.js';
+import { skippableCase, skipUnless, type ConformanceCase } from '../case.js';
 import { StreamBench, type StreamTest } from './bench.js';
 import { groupCases } from './groups.js';
 import { byteCases, optionalCases, raceCases, recordCases, retentionCases, sizeCases, streamCases } from './log.js';
@@ -33,7 +33,7 @@ export interface StreamEngineSetup {
 }
 
 /**
- * Returns the conformance cases that every `StreamEngine` must pass, for any test runner. A case passes at once if
+ * Returns the conformance cases that every `StreamEngine` must pass, for any test runner. A case is skipped if
  * `caps` says that the engine lacks the feature under test. The cases need a healthy server, and do not delete their
  * streams.
  *
@@ -43,22 +43,19 @@ export function streamEngineCases(setup: StreamEngineSetup): readonly Conformanc
   const timeoutMs = checkNumber('timeoutMs', setup.timeoutMs ?? 60_000, { min: 1, integer: false });
   const partitions = checkNumber('partitions', setup.partitions ?? 2, { min: 2 });
   const waiting = { clock: checkClock(setup.clock), patienceMs: timeoutMs / 2, partitions };
-  const test: StreamTest = (name, run, needs) => ({
-    name,
-    run: () =>
-      bounded(timeoutMs, async () => {
-        const place = await setup.place();
-        const engines: StreamEngine[] = [];
-        try {
-          while (engines.length < 2) engines.push(await place.open());
-          if (needs !== undefined && !engines[0]!.caps[needs]) return;
-          await run(new StreamBench(engines[0]!, engines[1]!, `kit${systemLabel().slice(0, 16)}`, waiting));
-        } finally {
-          await Promise.allSettled(engines.map((engine) => engine.close()));
-          await place.remove?.();
-        }
-      }),
-  });
+  const test: StreamTest = (name, run, needs) =>
+    skippableCase(name, timeoutMs, async () => {
+      const place = await setup.place();
+      const engines: StreamEngine[] = [];
+      try {
+        while (engines.length < 2) engines.push(await place.open());
+        if (needs !== undefined) skipUnless(Boolean(engines[0]!.caps[needs]), `caps.${needs}`);
+        await run(new StreamBench(engines[0]!, engines[1]!, `kit${systemLabel().slice(0, 16)}`, waiting));
+      } finally {
+        await Promise.allSettled(engines.map((engine) => engine.close()));
+        await place.remove?.();
+      }
+    });
   const all = [
     recordCases,
     byteCases,

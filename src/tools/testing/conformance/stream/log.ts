@@ -1,5 +1,5 @@
 import { MAX_PAGE_BYTES, recordBytes, type StreamInfo } from '../../../../services/stream/engine.js';
-import { holds, rejects, same, type ConformanceCase } from '../case.js';
+import { holds, rejects, same, skipUnless, type ConformanceCase } from '../case.js';
 import { dataOf, idsOf, numbered, recordsOf, type StreamBench, type StreamTest } from './bench.js';
 
 const ODD = [
@@ -166,13 +166,13 @@ export function sizeCases(test: StreamTest): ConformanceCase[] {
 export function optionalCases(test: StreamTest): ConformanceCase[] {
   return [
     test('find, if the engine has it, returns a stream and creates none', async (bench) => {
-      if (bench.other.find === undefined) return;
+      skipUnless(bench.other.find !== undefined, 'find');
       const { name, id } = await bench.open();
       same('the id', (await bench.other.find(name))?.id, id);
       holds((await bench.other.find(`${name}-none`)) === undefined, 'no stream with another name');
     }),
     test('trimmedTime, if the engine has it, is the time of the last trimmed record', async (bench) => {
-      if (bench.other.trimmedTime === undefined) return;
+      skipUnless(bench.other.trimmedTime !== undefined, 'trimmedTime');
       const stream = await bench.open();
       for (const id of ['a', 'b', 'c']) await bench.pause(15).then(() => bench.append(stream, [id]));
       for (const { offset, time } of (await bench.all(stream)).slice(1)) {
