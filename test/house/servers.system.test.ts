@@ -99,13 +99,28 @@ onEachServer('talking to a server', (here) => {
     },
   );
 
-  describe.each(PARTS)('%s', (_, __, open) => {
+  describe.each(PARTS)('%s', (_, table, open) => {
     it('renews while the application holds the whole pool', async () => {
       const database = poolOfOne();
       const call = await open({ database, prefix: `p${prefixes++}` });
       await call();
       const renewal = database.connection(() => call(asUpkeep(new AbortController().signal)));
       await expect(renewal.then(() => 'answered')).resolves.toBe('answered');
+    });
+
+    it('uses the tables of each tenant that the connection is switched to', async () => {
+      catchWarnings();
+      const options = { database: poolOfOne(), prefix: `p${prefixes++}` };
+      const { database, prefix } = options;
+      const call = await open(options);
+      for (const tenant of ['a', 'b', 'c'].map((name) => prefix + name)) {
+        await run(`CREATE SCHEMA ${tenant}`);
+        const migrate = await open({ database, prefix: `${tenant}.${prefix}` });
+        await migrate();
+        await database.connection((query) => query(isPostgres ? `SET search_path = ${tenant}` : `USE ${tenant}`));
+        await expect(call().then(() => 'answered')).resolves.toBe('answered');
+        await run(`DROP TABLE ${tenant}.${prefix}${table}`); // so the next call fails if it stays with this tenant
+      }
     });
 
     it('creates no tables in the schema of a tenant', async () => {
@@ -123,6 +138,20 @@ onEachServer('talking to a server', (here) => {
       }
       expect(await run(`SELECT 1 FROM information_schema.tables WHERE table_schema = '${prefix}'`)).toEqual([]);
     });
+  });
+
+  it("sqlStore does not take another tenant's lower revision for lost data", async () => {
+    const [database, errors] = [poolOfOne(), [] as unknown[]];
+    for (const tenant of ['older', 'newer']) {
+      await run(`CREATE SCHEMA ${tenant}`);
+      await ofStore(sqlStore({ database, prefix: `${tenant}.own`, log() {} }))();
+    }
+    await using store = sqlStore({ database, prefix: 'own', log() {}, onError: (error) => errors.push(error) });
+    for (const tenant of ['newer', 'older']) {
+      await database.connection((query) => query(isPostgres ? `SET search_path = ${tenant}` : `USE ${tenant}`));
+      await store.get('key');
+    }
+    expect(errors).toEqual([]);
   });
 
   it.runIf(isPostgres)('keeps the tables in the schema of the url', async () => {

@@ -13,10 +13,16 @@ const NOT_FOUND = /MODULE_NOT_FOUND|cannot find (module|package)|could not (reso
  * @param user - what needs it, such as `a file in YAML`
  */
 export function notLoaded(name: string, user: string, cause: unknown): QuorateError {
-  const reason = reasonOf(cause);
-  const isMissing = NOT_FOUND.test(reason) && new RegExp(`['"]${name}['"/]`).test(reason);
-  const remedy = isMissing ? `install it beside quorate: npm install ${name}` : `loading it failed: ${reason}`;
+  const remedy = isNotInstalled(name, cause)
+    ? `install it beside quorate: npm install ${name}`
+    : `loading it failed: ${reasonOf(cause)}`;
   return new QuorateError('missing-package', `${user} needs the package ${name}; ${remedy}`, { cause });
+}
+
+/** Whether the error of an `import()` says that the package itself is missing. */
+export function isNotInstalled(name: string, error: unknown): boolean {
+  const reason = reasonOf(error);
+  return NOT_FOUND.test(reason) && new RegExp(`['"]${name}['"/]`).test(reason);
 }
 
 /** The cause for {@link notLoaded} when the version is too old. Peer ranges would block projects that do not use the part. */

@@ -1,12 +1,13 @@
 import { isTemporary } from '../../base/core/error-meaning.js';
 import { ClosedError, isQuorateError, QuorateError, type Outcome } from '../../base/core/errors.js';
+import type { LogOptions } from '../../base/core/report.js';
 import { unlessAborted, waitAtMost } from '../../base/waiting/index.js';
 import { hasTable } from './create.js';
 import type { Database, SqlDialect, TransactionBounds } from './database.js';
 import { faultOf, fullReasonOf, isForbidden, isPermanent, isRefusedLogin } from './errors.js';
 import { checkFormatIn, prepareTables } from './format.js';
 import { listenerOf, type Listen } from './listen.js';
-import { AS_NAMED, locate, qualified, qualifierOf, type Location } from './locate.js';
+import { AS_NAMED, currentQualifier, locate, qualified, qualifierOf, type Location } from './locate.js';
 import { poolOf, setsUpConnections } from './pools.js';
 import { postgresError } from './postgres-errors.js';
 import { rowsOf, type DriverQuery, type Query } from './query.js';
@@ -63,7 +64,7 @@ const BOUNDS: Readonly<Record<'mysql' | 'sqlite', TransactionBounds | undefined>
 type Work<Session, Result> = (session: Session) => Promise<Result>;
 
 /** What an engine works on. */
-export interface Connections {
+export interface Connections extends LogOptions {
   readonly database: Database;
   readonly listen: Listen | undefined;
   /** The schema of the tables, if their prefix has none. @defaultValue what `locate` finds */
@@ -74,8 +75,8 @@ export interface Connections {
 }
 
 /** The connections of a pool of the user's, which stays open. */
-export function borrowed(database: Database): Connections {
-  return { database, listen: database.dialect === 'postgres' ? listenerOf(poolOf(database)) : undefined };
+export function borrowed(database: Database, { log }: LogOptions = {}): Connections {
+  return { database, log, listen: database.dialect === 'postgres' ? listenerOf(poolOf(database)) : undefined };
 }
 
 /** The tables of an engine. */
@@ -205,10 +206,12 @@ export class Access<Session> {
     if (this.#isClosed) throw new ClosedError(`the engine of the ${this.#tables.what}`);
   }
 
-  #on<Result>(signal: AbortSignal | undefined, work: Work<Session, Result>): (query: DriverQuery) => Promise<Result> {
-    return (query) => {
+  #on<Result>(signal: AbortSignal | undefined, work: Work<Session, Result>): (query: Query) => Promise<Result> {
+    return async (query) => {
+      const { qualifier, followsSession } = this.#location;
+      const current = followsSession && (await currentQualifier(this.database.dialect, query, this.#tables.lastTable));
       signal?.throwIfAborted(); // it may have waited for its connection
-      return work(this.#tables.sessionOf(query, this.#location.qualifier));
+      return work(this.#tables.sessionOf(query, current ?? qualifier));
     };
   }
 
@@ -219,10 +222,11 @@ export class Access<Session> {
       return { qualifier: qualifierOf(schema, '"'), mayVary: false };
     const { database } = this;
     const known = locations.get(this.#connections);
-    if (!isExplicit) return known ?? locate(database, query, lastTable, setsUpConnections(database));
-    const found = await locate(database, query, lastTable, true);
+    if (!isExplicit) return known ?? locate(database, query, lastTable, setsUpConnections(database), this.#connections);
+    // `createTables` ties the engine to the current schema, so that each tenant can have an engine on one pool.
+    const { qualifier, mayVary } = await locate(database, query, lastTable, true, this.#connections);
     // An application that creates the tables in several schemas chooses among them by the path of its connections.
-    return known === undefined || known.qualifier === found.qualifier ? found : AS_NAMED;
+    return known === undefined || known.qualifier === qualifier ? { ...known, qualifier, mayVary } : AS_NAMED;
   }
 
   /** Looks for the tables in a transaction of the user. */
@@ -243,19 +247,19 @@ export class Access<Session> {
       this.#location = isExplicit ? found : (locations.get(this.#connections) ?? found);
       locations.set(this.#connections, this.#location);
     });
-    await aroundCreation(() => prepareTables(database, qualified(this.schema, this.#location))).catch(
-      (cause: unknown) => {
-        if (!isForbidden(cause)) throw cause;
-        const message = `the tables of the ${what} cannot be created: ${fullReasonOf(cause)}`;
-        throw new QuorateError(
-          'no-permission',
-          `${message}; as a user who may create tables, run the statements in ${what}.schema`,
-          {
-            cause,
-          },
-        );
-      },
-    );
+    await aroundCreation(() =>
+      prepareTables(database, qualified(this.schema, this.#location), this.#connections),
+    ).catch((cause: unknown) => {
+      if (!isForbidden(cause)) throw cause;
+      const message = `the tables of the ${what} cannot be created: ${fullReasonOf(cause)}`;
+      throw new QuorateError(
+        'no-permission',
+        `${message}; as a user who may create tables, run the statements in ${what}.schema`,
+        {
+          cause,
+        },
+      );
+    });
     this.#found = this.#location;
     if (database.dialect !== 'postgres') return;
     const fits = `current_setting('transaction_isolation') = 'read committed' AND NOT (${isDurable} AND ${IS_HASTY})`;

@@ -71,7 +71,11 @@ const MAX_RETRIES = 10;
  *   `ALTER TABLE t ADD COLUMN`; the last kind is left out for a table that this call creates
  * @returns the tables that it created
  */
-export async function createMissing(database: Database, schema: readonly string[]): Promise<readonly string[]> {
+export async function createMissing(
+  database: Database,
+  schema: readonly string[],
+  owner = database.ownerLogging,
+): Promise<readonly string[]> {
   const { dialect, clock } = database;
   const parts = schema.map(partOf);
   const attempt = async (query: Query): Promise<readonly string[]> => {
@@ -86,7 +90,10 @@ export async function createMissing(database: Database, schema: readonly string[
     for (const part of optional) {
       await change(dialect, query, [part]).catch((error: unknown) => {
         if (faultOf(error) === 'duplicate') return;
-        reporter({ clock }, `an index is missing, so queries are slow until you run "${part.text}"`)(error);
+        reporter(
+          { clock, log: owner.log },
+          `an index is missing, so queries are slow until you run "${part.text}"`,
+        )(error);
       });
     }
     return tablesOf(schema).filter(isNew);

@@ -1,7 +1,7 @@
 import type { Clock } from '../../base/core/clock.js';
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/core/errors.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import { warn } from '../../base/core/report.js';
+import { warner, type LogOptions, type WarnOnce } from '../../base/core/report.js';
 import { checkClock, systemRandom } from '../../base/core/system.js';
 import { retryTemporary } from '../../base/waiting/index.js';
 import { faultOf, preparedFaultOf } from './errors.js';
@@ -98,10 +98,15 @@ const LOCAL: Readonly<Record<SqlDialect, TransactionBounds>> = {
 export class Database {
   readonly dialect: SqlDialect;
   readonly clock: Clock;
+  /** Has the `log` of the app that opened this database, if any. @internal */
+  ownerLogging: LogOptions = {};
+  /** Set by `ofPool`. @internal */
+  declare readonly poolOrigin?: { readonly pool: object; readonly database: Database };
   readonly #connect: DatabaseOptions['connect'];
   readonly #maxRetries: number;
   readonly #random: () => number;
   #openTransaction: Query | undefined;
+  #warnOnce: WarnOnce | undefined;
 
   /** @throws InvalidOptionError */
   constructor(options: DatabaseOptions) {
@@ -114,6 +119,9 @@ export class Database {
     this.clock = checkClock(clock);
     this.#random = checkFunction('random', random);
   }
+
+  /** @internal */
+  readonly warnOnce: WarnOnce = (...warning) => (this.#warnOnce ??= warner(this.ownerLogging))(...warning);
 
   /** The transaction that is open on SQLite, which has one at a time. @internal */
   get openTransaction(): Query | undefined {
@@ -145,7 +153,7 @@ export class Database {
       this.#lend(async (connection) => {
         try {
           await bounds.begin(connection.query);
-          statements = new Statements(connection, this.dialect, bounds);
+          statements = new Statements(connection, this.dialect, bounds, this.warnOnce);
           if (this.dialect === 'sqlite') this.#openTransaction = statements.run;
           return await runToEnd(statements, connection.query, work, bounds);
         } finally {
@@ -195,13 +203,15 @@ export class Database {
   /** The same database and settings, with another source of connections. @internal */
   through(connect: DatabaseOptions['connect']): Database {
     const { dialect, clock } = this;
-    return new Database({ dialect, connect, clock, maxRetries: this.#maxRetries, random: this.#random });
+    const copy = new Database({ dialect, connect, clock, maxRetries: this.#maxRetries, random: this.#random });
+    copy.ownerLogging = this.ownerLogging;
+    return copy;
   }
 
   /** Its own connection may be in a transaction of others by now. */
   #runLate(...statement: Parameters<Query>): ReturnType<Query> {
     const message = 'a query was made after its connection was released, so it runs on another connection';
-    warn({}, 'late-query', `${message}; await each query inside the function that got it`);
+    this.warnOnce(message, 'late-query', () => `${message}; await each query inside the function that got it`);
     return this.connection((query) => query(...statement));
   }
 

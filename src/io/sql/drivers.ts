@@ -1,13 +1,13 @@
 import { InvalidOptionError } from '../../base/core/errors.js';
 import { checkOptionKeys, pickOptions } from '../../base/core/options.js';
-import { warn } from '../../base/core/report.js';
+import type { WarnOnce } from '../../base/core/report.js';
 import { after, deferred } from '../../base/waiting/index.js';
 import { Database, SETTINGS, type DatabaseOptions, type SqlConnection, type SqlDialect } from './database.js';
 import { escaperOf, warnOfOldPostgres } from './old-drivers.js';
 import { closeConnectionOf, connectOnce, copyMysqlPool, copyPgPool, ofPool, sharedPool } from './pools.js';
 import type { Connect, DriverPool } from './pools.js';
 import { queryPg } from './prepared.js';
-import type { DriverQuery } from './query.js';
+import { sqliteQuery, type SqliteHandle } from './sqlite-query.js';
 
 const BLOCKED_MS = 3000;
 const BLOCKED =
@@ -127,17 +127,19 @@ const withPlainEnd = (text: string): string =>
  */
 export function mysqlDatabase(pool: MysqlPool, settings: DatabaseSettings = {}): Database {
   checkMethod(pool, 'getConnection', 'a pool of mysql2/promise or mariadb');
-  const connect = mysqlConnector(pool);
+  const connectorOf = (one: MysqlPool): Connect => mysqlConnector(one, (...warning) => database.warnOnce(...warning));
+  const connect = connectorOf(pool);
+  const database = databaseOf('mysql', connect, settings);
   const inner = (pool as { readonly pool?: Partial<DriverPool> }).pool;
-  const connectExtra: Connect = async () => connectOnce(copyMysqlPool(inner as DriverPool), mysqlConnector);
+  const connectExtra: Connect = async () => connectOnce(copyMysqlPool(inner as DriverPool), connectorOf);
   const known = sharedPool(inner?.config?.connectionLimit, connect, connectExtra);
-  return ofPool(pool, databaseOf('mysql', connect, settings), known);
+  return ofPool(pool, database, known);
 }
 
-function mysqlConnector(pool: MysqlPool): Connect {
+function mysqlConnector(pool: MysqlPool, warnOnce: WarnOnce): Connect {
   return async () => {
     const connection = await pool.getConnection();
-    const escape = await escaperOf(connection).catch((error: unknown) => {
+    const escape = await escaperOf(connection, warnOnce).catch((error: unknown) => {
       connection.destroy();
       throw error;
     });
@@ -149,21 +151,7 @@ function mysqlConnector(pool: MysqlPool): Connect {
   };
 }
 
-/** How many statements without rows SQLite keeps prepared: to prepare one takes longer than to run it. */
-const MAX_PREPARED = 100;
-
-/** A database of `better-sqlite3`, `libsql` or `node:sqlite`. */
-export interface SqliteHandle {
-  /** Prepares a statement. */
-  prepare(text: string): {
-    /** Whether the statement returns rows. `node:sqlite` lacks this field; its `all` runs any statement. */
-    readonly reader?: boolean;
-    /** Runs it, and returns its rows. */
-    all(...values: never[]): unknown;
-    /** Runs it without rows. */
-    run(...values: never[]): unknown;
-  };
-}
+export type { SqliteHandle };
 
 /**
  * Creates a `Database` for SQLite from a handle of `better-sqlite3`, `libsql` or `node:sqlite`. Transactions run one at
@@ -176,26 +164,14 @@ export interface SqliteHandle {
  */
 export function sqliteDatabase(handle: SqliteHandle, settings: DatabaseSettings = {}): Database {
   checkMethod(handle, 'prepare', 'a database of better-sqlite3, libsql or node:sqlite');
-  // Kept, since libsql ends one that found the database busy only when it runs again, and no COMMIT works until then.
-  const begin = handle.prepare('BEGIN IMMEDIATE');
-  const prepared = new Map<string, ReturnType<SqliteHandle['prepare']>>();
-  const query: DriverQuery = (text, values) => {
-    const statement = text === 'BEGIN IMMEDIATE' ? begin : (prepared.get(text) ?? handle.prepare(text));
-    const given = values.map((value) => (typeof value === 'boolean' ? Number(value) : value)) as never[];
-    if (statement.reader !== false) return statement.all(...given); // its columns may change with its tables
-    prepared.delete(text); // it is kept at the end of the list, and only if it succeeds
-    const summary = statement.run(...given);
-    prepared.set(text, statement);
-    if (prepared.size > MAX_PREPARED) prepared.delete(prepared.keys().next().value!);
-    return summary;
-  };
+  const query = sqliteQuery(handle);
   let last = Promise.resolve();
   const connect = async (): Promise<SqlConnection> => {
     const [before, released] = [last, deferred()];
     last = released.promise;
     await before;
     const cancel = after(database.clock, BLOCKED_MS, () => {
-      if (last !== released.promise) warn({}, 'sqlite-blocked', BLOCKED);
+      if (last !== released.promise) database.warnOnce(BLOCKED, 'sqlite-blocked', () => BLOCKED);
     });
     const release = (): void => {
       cancel();

@@ -1,4 +1,5 @@
 import { isQuorateError, QuorateError } from '../../base/core/errors.js';
+import type { LogOptions } from '../../base/core/report.js';
 import { writeAlone } from './autocommit.js';
 import { createMissing, hasTable, tablesOf } from './create.js';
 import type { Database, SqlDialect } from './database.js';
@@ -24,9 +25,9 @@ const keyOf = (table: string): string => `'${table.slice(table.indexOf('.') + 1)
  * @param schema - as for {@link createMissing}; all its tables are in one database schema
  * @throws QuorateError with code `unknown-format`, before anything is changed
  */
-export async function prepareTables(database: Database, schema: readonly string[]): Promise<void> {
+export async function prepareTables(database: Database, schema: readonly string[], owner?: LogOptions): Promise<void> {
   await checkFormat(database, schema);
-  const created = await createMissing(database, schema);
+  const created = await createMissing(database, schema, owner);
   // A user who may create tables may lack the right to insert. No row means the same format.
   if (created.length > 0) await recordFormat(database, created).catch(() => {});
 }
@@ -36,9 +37,10 @@ export async function prepareLocated(
   database: Database,
   schema: readonly string[],
   isChosen = setsUpConnections(database),
+  owner?: LogOptions,
 ): Promise<Location> {
-  const location = await database.connection((query) => locate(database, query, tablesOf(schema)[0]!, isChosen));
-  await prepareTables(database, qualified(schema, location));
+  const location = await database.connection((query) => locate(database, query, tablesOf(schema)[0]!, isChosen, owner));
+  await prepareTables(database, qualified(schema, location), owner);
   return location;
 }
 

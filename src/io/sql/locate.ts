@@ -1,8 +1,9 @@
-import { warn } from '../../base/core/report.js';
-import type { Database } from './database.js';
+import { warn, type LogOptions } from '../../base/core/report.js';
+import type { Database, SqlDialect } from './database.js';
 import { isForbidden } from './errors.js';
 import { configuredNameOf } from './pools.js';
 import type { Query, Row } from './query.js';
+import { textOf } from './template.js';
 
 /** Where tables are, or will be created. */
 export interface Location {
@@ -10,7 +11,11 @@ export interface Location {
   readonly qualifier: string;
   /** Whether each tenant may have its own tables, so that a transaction of the user must find them by itself. */
   readonly mayVary: boolean;
+  /** Set if the application picks a tenant by switching its connection: see {@link currentQualifier}. */
+  readonly followsSession?: true;
 }
+
+const FOLLOWING = { followsSession: true } as const;
 
 export const AS_NAMED: Location = { qualifier: '', mayVary: false };
 
@@ -20,23 +25,34 @@ const IN_POSTGRES = `SELECT current_schema()::text AS first, has_schema_privileg
     min(nspname::text) FILTER (WHERE nspname <> current_schema()) AS other
   FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE relname = lower($1)::name`;
 
+const IN_MYSQL = 'SELECT table_schema AS name FROM information_schema.tables WHERE table_name = ?';
+
 /**
  * Finds the schema of a table whose name has none. An application may switch a connection to a tenant with
  * `SET search_path`: a table that is visible then is used, and no second one is created in front of it. A path in the
  * settings of the pool or the role is the user's choice of where tables belong.
  *
+ * Compatibility: released programs find their data by these rules. Add no case; new programs name the schema.
+ *
  * @param isChosen - whether a path from `SET` is such a choice too
  */
-export async function locate(database: Database, query: Query, table: string, isChosen = false): Promise<Location> {
+export async function locate(
+  database: Database,
+  query: Query,
+  table: string,
+  isChosen = false,
+  owner: LogOptions = database.ownerLogging,
+): Promise<Location> {
   const { dialect } = database;
   if (dialect === 'sqlite' || table.includes('.')) return AS_NAMED;
   if (dialect === 'mysql') {
     const [row] = await query('SELECT DATABASE() AS name');
     const name = row?.['name'];
     const configured = configuredNameOf(database);
-    if (configured && String(name).toLowerCase() !== configured.toLowerCase())
-      warnOfChoice(table, name, ` instead of ${configured}, because of USE`);
-    return { qualifier: qualifierOf(name, '`'), mayVary: true };
+    const differs = String(name).toLowerCase() !== configured?.toLowerCase();
+    if (configured && differs) warnOfChoice(owner, table, name, ` instead of ${configured}, because of USE`);
+    const follows = configured === undefined ? (await query(IN_MYSQL, [table])).length > 1 : differs;
+    return { qualifier: qualifierOf(name, '`'), mayVary: true, ...(follows && FOLLOWING) };
   }
   const [row = {}] = await query(IN_POSTGRES, [table]).catch((error: unknown): Row[] => {
     if (isForbidden(error)) return [];
@@ -49,14 +65,26 @@ export async function locate(database: Database, query: Query, table: string, is
   const isInDoubt = switched === true ? isNew || hasTwin || schema !== first : isNew && hasTwin;
   if (isInDoubt) {
     const twin = hasTwin ? `, and the schema ${other} has a separate one` : ', because of SET search_path';
-    warnOfChoice(table, schema, twin);
+    warnOfChoice(owner, table, schema, twin);
   }
-  return { qualifier: qualifierOf(schema, '"'), mayVary: hasTwin || (switched === true && schema === first) };
+  const isOfSession = switched === true && schema === first;
+  const follows = isOfSession && (hasTwin || !isChosen);
+  return { qualifier: qualifierOf(schema, '"'), mayVary: hasTwin || isOfSession, ...(follows && FOLLOWING) };
 }
 
-function warnOfChoice(table: string, schema: unknown, detail: string): void {
+/** The qualifier of the schema that a connection is switched to now, or `undefined` if that schema lacks the table. */
+export async function currentQualifier(dialect: SqlDialect, query: Query, table: string): Promise<string | undefined> {
+  const text =
+    dialect === 'mysql'
+      ? `${IN_MYSQL} AND table_schema = DATABASE()`
+      : 'SELECT schemaname::text AS name FROM pg_tables WHERE tablename = lower($1)::name AND schemaname = current_schema()';
+  const [row] = await query(text, [table]);
+  return row && qualifierOf(textOf(row['name']), dialect === 'mysql' ? '`' : '"');
+}
+
+function warnOfChoice(owner: LogOptions, table: string, schema: unknown, detail: string): void {
   const remedy = 'so that all processes use the same table, name the schema in the option prefix or table';
-  warn({}, 'unsafe-setting', `the table ${table} in the schema ${String(schema)} is used${detail}; ${remedy}`);
+  warn(owner, 'unsafe-setting', `the table ${table} in the schema ${String(schema)} is used${detail}; ${remedy}`);
 }
 
 /** A name that would need escaping is left to the connection. */

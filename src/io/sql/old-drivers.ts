@@ -1,11 +1,11 @@
-import { warn } from '../../base/core/report.js';
+import { warnOnce as warnProcessOnce } from '../../base/core/report.js';
 import { rowsOf, type DriverQuery } from './query.js';
 
 /** Warns of version 3 of the package `postgres`, which throws where nobody can catch it. Returns whether it is that version. */
 export function warnOfOldPostgres(sql: object): boolean {
   if (!('file' in sql) || 'identifier' in sql) return false;
   const message = 'this version of the package postgres can end the process when the server closes a connection';
-  warn({}, 'old-driver', `${message}; use postgres 4.3 or later, or pg`);
+  warnProcessOnce(message, 'old-driver', () => `${message}; use postgres 4.3 or later, or pg`);
   return true;
 }
 
@@ -30,7 +30,10 @@ const misread = new WeakMap<object, boolean>();
  * How values must be given to a connection of MariaDB or MySQL. Older versions of `mysql2` escape with backslashes even
  * under `NO_BACKSLASH_ESCAPES`, where a quote in a value would then be read as SQL. One statement for each new connection tells.
  */
-export async function escaperOf(connection: { query: DriverQuery; connection?: object }): Promise<Escaper> {
+export async function escaperOf(
+  connection: { query: DriverQuery; connection?: object },
+  warnOnce = warnProcessOnce,
+): Promise<Escaper> {
   const inner = connection.connection;
   if (inner === undefined) return asTheyAre;
   if (!misread.has(inner)) {
@@ -39,12 +42,12 @@ export async function escaperOf(connection: { query: DriverQuery; connection?: o
     misread.set(inner, Number(length) === 2);
     if (Array.isArray(row) || typeof length === 'object') {
       const message = 'quorate misreads its own tables through a pool with rowsAsArray, nestTables or typeCast: false';
-      warn({}, 'unreadable-rows', `${message}; give it a pool without these options`);
+      warnOnce(message, 'unreadable-rows', () => `${message}; give it a pool without these options`);
     }
   }
   if (misread.get(inner) !== true) return asTheyAre;
   const message =
     'this version of mysql2 ignores NO_BACKSLASH_ESCAPES, so only texts given to query() are escaped safely';
-  warn({}, 'old-driver', `${message}, not objects or the values of an ORM; use mysql2 3.27 or later`);
+  warnOnce(message, 'old-driver', () => `${message}, not objects or the values of an ORM; use mysql2 3.27 or later`);
   return withoutBackslashes;
 }

@@ -5,6 +5,8 @@ export type Connect = () => Promise<SqlConnection>;
 
 /** A pool whose driver is known to close a broken connection at once, even during a statement. */
 export interface KnownPool {
+  /** The most connections that it opens, if it has a limit. */
+  readonly size?: number | undefined;
   /** How many of its connections the engines may hold together. */
   readonly share: number;
   readonly connect: Connect;
@@ -12,22 +14,26 @@ export interface KnownPool {
   readonly connectExtra?: Connect | undefined;
 }
 
-const pools = new WeakMap<Database, object>();
+/** By the driver's pool, which several databases may share. */
 const known = new WeakMap<object, KnownPool>();
 
 /** Records which pool a database was made of. */
 export function ofPool(pool: object, database: Database, facts: KnownPool | undefined): Database {
-  pools.set(database, pool);
+  // Not enumerable, so that logging a database does not print the pool's password.
+  Object.defineProperty(database, 'poolOrigin', { value: { pool, database } });
   if (facts !== undefined && !known.has(pool)) known.set(pool, facts);
   return database;
 }
 
 /** The same object for all databases that were made of one pool. */
 export function poolOf(database: Database): object {
-  return pools.get(database) ?? database;
+  return database.poolOrigin?.pool ?? database;
 }
 
-export const knownPoolOf = (database: Database): KnownPool | undefined => known.get(poolOf(database));
+/** `undefined` for a user's wrapper of a database, since connecting through the pool would bypass its methods. */
+export function knownPoolOf(database: Database): KnownPool | undefined {
+  return database.poolOrigin?.database === database ? known.get(poolOf(database)) : undefined;
+}
 
 /** How many connections of a pool the engines may hold. */
 export const shareOf = (size: number): number => Math.max(1, Math.floor(size * 0.8));
@@ -36,7 +42,7 @@ export const shareOf = (size: number): number => Math.max(1, Math.floor(size * 0
 export function sharedPool(size: unknown, connect: Connect, connectExtra?: Connect): KnownPool | undefined {
   if (size === undefined) return undefined;
   const share = Number(size) > 0 ? shareOf(Number(size)) : Infinity; // 0 is no limit in mysql2
-  return { share, connect, connectExtra };
+  return { size: Number(size) || undefined, share, connect, connectExtra };
 }
 
 /** What the pools of `pg` and `mysql2` have beyond the methods that users' own pools must have. */
@@ -56,10 +62,11 @@ export function setsUpConnections(database: Database): boolean {
   return pool.options?.onConnect !== undefined || (pool.listeners?.('connect').length ?? 0) > 0;
 }
 
-/** The database that the settings of a pool of `mysql2/promise` name. */
+/** The database that the settings of a pool of `mysql2/promise` name: `''` for none, `undefined` for other drivers. */
 export function configuredNameOf(database: Database): string | undefined {
   const { pool } = poolOf(database) as { readonly pool?: { readonly config?: Partial<DriverPool['config']> } };
-  return pool?.config?.connectionConfig?.database;
+  const settings = pool?.config?.connectionConfig;
+  return settings && (settings.database ?? '');
 }
 
 /** An empty pool of `pg` with the same settings. */

@@ -10,14 +10,24 @@ export type Query = (text: string, values?: readonly unknown[]) => Promise<reado
  */
 export type DriverQuery = (text: string, values: unknown[]) => unknown;
 
-/** How many rows a statement changed, by the list of its rows, where the driver says so. */
-const changes = new WeakMap<readonly Row[], number>();
+/** What a driver has reported about a statement, beside its rows. */
+interface Summary {
+  readonly changed?: number | undefined;
+  /** What PostgreSQL says that it did. */
+  readonly command?: unknown;
+  /** Whether MariaDB or MySQL had no transaction open afterwards. */
+  readonly hasCommitted?: boolean;
+}
 
-/** What PostgreSQL says that it did, by the empty list of rows that `pg` gives. */
-const commands = new WeakMap<readonly Row[], unknown>();
+const SUMMARY = /* @__PURE__ */ Symbol.for('quorate.sql.summary');
 
-/** The empty lists of rows of statements after which MariaDB or MySQL had no transaction open, where the driver says so. */
-const committed = new WeakSet<readonly Row[]>();
+/** The field is not enumerable, so that the rows still equal a plain array. */
+function withSummary(rows: readonly Row[], value: Summary): readonly Row[] {
+  Reflect.defineProperty(rows, SUMMARY, { value, configurable: true });
+  return rows;
+}
+
+const summaryOf = (rows: readonly Row[]): Summary => (rows as { readonly [SUMMARY]?: Summary })[SUMMARY] ?? {};
 
 /** Bits in the status of a connection of MariaDB or MySQL. */
 const [IN_TRANSACTION, AUTOCOMMIT] = [1, 2];
@@ -27,9 +37,8 @@ export function rowsOf(result: unknown): readonly Row[] {
   if (!Array.isArray(result)) {
     const { rows, command, rowCount } = Object(result) as Row;
     if (!Array.isArray(rows)) return noRows(result);
-    if (typeof rowCount === 'number' && command !== 'SELECT') changes.set(rows as Row[], rowCount);
-    if (rows.length === 0) commands.set(rows as Row[], command);
-    return rows as Row[];
+    const changed = typeof rowCount === 'number' && command !== 'SELECT' ? rowCount : undefined;
+    return withSummary(rows as Row[], { changed, command });
   }
   const [first] = result as readonly unknown[];
   if (Array.isArray(first)) return first as Row[];
@@ -38,11 +47,11 @@ export function rowsOf(result: unknown): readonly Row[] {
 }
 
 function noRows(summary: unknown): readonly Row[] {
-  const rows: readonly Row[] = [];
   const { affectedRows: affected, changes: changed = affected, serverStatus } = Object(summary) as Row;
-  if (typeof changed === 'number') changes.set(rows, changed);
-  if ((Number(serverStatus) & (IN_TRANSACTION | AUTOCOMMIT)) === AUTOCOMMIT) committed.add(rows);
-  return rows;
+  return withSummary([], {
+    changed: typeof changed === 'number' ? changed : undefined,
+    hasCommitted: (Number(serverStatus) & (IN_TRANSACTION | AUTOCOMMIT)) === AUTOCOMMIT,
+  });
 }
 
 /**
@@ -51,7 +60,7 @@ function noRows(summary: unknown): readonly Row[] {
  * @param rows - what the statement resolved with
  */
 export function hasCommitted(rows: readonly Row[]): boolean {
-  return committed.has(rows);
+  return summaryOf(rows).hasCommitted === true;
 }
 
 /**
@@ -60,7 +69,7 @@ export function hasCommitted(rows: readonly Row[]): boolean {
  * @param rows - what the statement resolved with
  */
 export function commandOf(rows: readonly Row[]): string {
-  const command = commands.get(rows) ?? (rows as { readonly command?: unknown }).command; // the package postgres has it on the list
+  const command = summaryOf(rows).command ?? (rows as { readonly command?: unknown }).command; // the package postgres has it on the list
   return typeof command === 'string' ? command : '';
 }
 
@@ -72,7 +81,7 @@ export function commandOf(rows: readonly Row[]): string {
  */
 export function affectedRows(rows: readonly Row[]): number | undefined {
   const { count, command } = rows as unknown as Row; // the package postgres has them on the list
-  return changes.get(rows) ?? (typeof count === 'number' && command !== 'SELECT' ? count : undefined);
+  return summaryOf(rows).changed ?? (typeof count === 'number' && command !== 'SELECT' ? count : undefined);
 }
 
 /**
@@ -85,7 +94,7 @@ export async function changedRows(
   query: DriverQuery,
   rows: readonly Row[],
 ): Promise<number> {
-  const known = changes.get(rows);
+  const known = summaryOf(rows).changed;
   if (known !== undefined) return known;
   const [row] = rowsOf(await query(`SELECT ${dialect === 'sqlite' ? 'changes()' : 'ROW_COUNT()'} AS changed`, []));
   return Number(row!['changed']);

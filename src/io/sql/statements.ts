@@ -1,6 +1,6 @@
 import { isQuorateError, QuorateError } from '../../base/core/errors.js';
 import { causesOf } from '../../base/core/reason.js';
-import { warn } from '../../base/core/report.js';
+import type { WarnOnce } from '../../base/core/report.js';
 import type { SqlDialect, TransactionBounds } from './database.js';
 import { commitsFirst, controlOf, endsTransaction, isAboutRows, isOpen, locksTables, mayEnd } from './ending.js';
 import { fullReasonOf, hasCode } from './errors.js';
@@ -37,6 +37,7 @@ export class Statements {
   readonly dialect: SqlDialect;
   readonly #connection: LentConnection;
   readonly #bounds: TransactionBounds;
+  readonly #warnOnce: WarnOnce;
   /** In the order in which they run. */
   readonly #running = new Set<Promise<unknown>>();
   #last: Promise<unknown> = Promise.resolve();
@@ -48,10 +49,11 @@ export class Statements {
   /** Whether others have the connection, so that a statement may have failed unseen. */
   #isLent = false;
 
-  constructor(connection: LentConnection, dialect: SqlDialect, bounds: TransactionBounds) {
+  constructor(connection: LentConnection, dialect: SqlDialect, bounds: TransactionBounds, warnOnce: WarnOnce) {
     this.#connection = connection;
     this.dialect = dialect;
     this.#bounds = bounds;
+    this.#warnOnce = warnOnce;
     transactions.set(this.run, this);
   }
 
@@ -154,7 +156,7 @@ export class Statements {
   #divide(text: string): void {
     this.isDivided = true;
     if (this.#bounds.indivisible === true) throw new QuorateError('transaction-over', DIVIDED);
-    warn({}, 'transaction-divided', `a transaction is no longer atomic: ${DIVIDED}`);
+    this.#warnOnce(DIVIDED, 'transaction-divided', () => `a transaction is no longer atomic: ${DIVIDED}`);
     if (this.dialect === 'mysql' && locksTables(text)) this.#state = 'locked';
     else if (this.#state === 'open') this.#state = 'closed';
   }

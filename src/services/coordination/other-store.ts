@@ -1,4 +1,3 @@
-import { QuorateError } from '../../base/core/errors.js';
 import { isForbidden } from '../../io/sql/errors.js';
 import type { Row } from '../../io/sql/query.js';
 
@@ -38,11 +37,10 @@ const KINDS = {
 } as const;
 
 /**
- * Runs `create`, and looks for a store of the other kind in the database: `connectPostgres` and `sqlStore` share no data.
- * A new store is refused if both have their default names. With other names two stores may be intended, so it warns.
+ * Runs `create`, and warns of a store of the other kind in the database: `connectPostgres` and `sqlStore` share no data.
+ * Compatibility: it recognises a store by its tables. Add no further kind.
  *
  * @param create - creates the tables that are missing
- * @throws QuorateError with code `wrong-server`
  */
 export async function createUnlessOtherStore(opening: Opening, create: () => Promise<void>): Promise<void> {
   const { opener, isNamed, warn } = opening;
@@ -51,8 +49,6 @@ export async function createUnlessOtherStore(opening: Opening, create: () => Pro
     `the database has a store of ${other} in ${place}, and ${opener} shares no data with it, so a lock can have two owners and ids can repeat; ` +
     `use ${other} in all processes, or drop its tables once none uses it, or pass the option ${option} if you want two stores`;
   const before = await findOther(opening);
-  if (before?.isOwnMissing && before.isUsual && !isNamed)
-    throw new QuorateError('wrong-server', describe(before.place));
   await create();
   // Another process may have created the other store meanwhile.
   const found = before ?? (await findOther(opening));
@@ -61,7 +57,6 @@ export async function createUnlessOtherStore(opening: Opening, create: () => Pro
 
 interface OtherStore {
   readonly place: string;
-  readonly isUsual: boolean;
   /** Whether the store that is being opened does not exist yet. */
   readonly isOwnMissing: boolean;
 }
@@ -76,5 +71,5 @@ async function findOther({ opener, table, query }: Opening): Promise<OtherStore 
     throw error;
   });
   if (typeof row?.['place'] !== 'string') return undefined;
-  return { place: row['place'], isUsual: row['usual'] === true, isOwnMissing: row['missing'] === true };
+  return { place: row['place'], isOwnMissing: row['missing'] === true };
 }

@@ -36,7 +36,7 @@ export async function onOwnPool<Made extends { createTables(): Promise<void> }>(
   const settings = checkServerOptions(pickOptions(options, 'clock tls onError log random'));
   const driver = await loadPostgres(call);
   const open = (size: number): PostgresClient => new PostgresClient(driver, { ...settings, url }, size);
-  const connections = { ...ownConnections(open, max, settings.clock), schema };
+  const connections = { ...ownConnections(open, max, settings.clock), schema, log: options.log };
   try {
     const made = make(connections);
     await withLimit({ clock: settings.clock, timeoutMs: options.timeoutMs ?? 30_000, what: 'postgres' }, () =>

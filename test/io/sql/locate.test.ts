@@ -27,7 +27,7 @@ it.each([
     async () => [{ first: 'own', writable: true, ...row }],
     'jobs',
   );
-  expect([location, warnings.length]).toEqual([{ qualifier: `"${schema}".`, mayVary }, warned]);
+  expect([location, warnings.length]).toMatchObject([{ qualifier: `"${schema}".`, mayVary }, warned]);
 });
 
 it.each([

@@ -18,25 +18,21 @@ describe.runIf(isInstalled('postgres'))('two kinds of store in one database', ()
     await pool.query('DROP SCHEMA IF EXISTS quorate, public CASCADE; CREATE SCHEMA public');
     const log = vi.fn();
     const warnings = () => log.mock.calls.flatMap(([, text]) => /a store of (.*?),/.exec(text as string)?.[1] ?? []);
-    return { pool, warnings, options: { database: postgresDatabase(pool), log, callTimeoutMs: 60_000 } };
+    return { warnings, options: { database: postgresDatabase(pool), log, callTimeoutMs: 60_000 } };
   }
 
-  it('connectPostgres is refused until the tables of sqlStore are dropped, and then gives higher tokens', async () => {
-    const { pool, options } = await emptyDatabase();
+  it('connectPostgres opens beside sqlStore, and gives higher tokens', async () => {
+    const { options } = await emptyDatabase();
     await using old = sqlStore(options);
     const last = await old.put('a', '');
-    await expect(connectPostgres(options)).rejects.toThrow('sqlStore in the tables public.quorate_store_*');
-    await pool.query('DROP TABLE quorate_store_head, quorate_store_sessions, quorate_store_entries');
     await using store = await connectPostgres(options);
     expect(await store.put('a', '')).toBeGreaterThan(last);
   });
 
-  it('sqlStore is refused, and both warn once a migration has created its tables', async () => {
-    const { pool, options, warnings } = await emptyDatabase();
+  it('sqlStore opens beside connectPostgres, and both warn', async () => {
+    const { options, warnings } = await emptyDatabase();
     await (await connectPostgres(options)).close();
     await using store = sqlStore(options);
-    await expect(store.put('a', '')).rejects.toMatchObject({ code: 'wrong-server', outcome: 'failed' });
-    await pool.query(store.schema.join(';'));
     await store.put('a', '');
     await (await connectPostgres(options)).close();
     expect(warnings()).toEqual([

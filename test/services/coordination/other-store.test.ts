@@ -9,22 +9,17 @@ const ROW = { encoding: 'UTF8', format: 1, incarnation: '1', revision: '5' };
 describe.each(['connectPostgres', 'sqlStore'])('%s beside a store of the other kind', (opener) => {
   /** @param found - what the catalog shows at each look */
   async function outcomeOf(isNamed: boolean, ...found: object[][]): Promise<string> {
-    const { database, sent } = mockDatabase('postgres', (text) =>
+    const { database } = mockDatabase('postgres', (text) =>
       text.includes('AS place') ? found.shift() : text.includes('quorate_formats') ? [] : [ROW],
     );
     const log = vi.fn();
-    try {
-      if (opener === 'sqlStore') await sqlStore({ database, log, ...(isNamed && { prefix: 'own' }) }).createTables();
-      else await (await connectPostgres({ database, log, ...(isNamed && { schema: 'own' }) })).close();
-    } catch (error) {
-      expect(sent(/CREATE TABLE/)).toEqual([]);
-      return (error as { code: string }).code;
-    }
+    if (opener === 'sqlStore') await sqlStore({ database, log, ...(isNamed && { prefix: 'own' }) }).createTables();
+    else await (await connectPostgres({ database, log, ...(isNamed && { schema: 'own' }) })).close();
     return log.mock.calls.map(([level]) => level as string).join();
   }
 
   it.each([
-    [{ isNamed: false, missing: true, usual: true }, 'wrong-server'],
+    [{ isNamed: false, missing: true, usual: true }, 'warn'],
     [{ isNamed: false, missing: true, usual: false }, 'warn'],
     [{ isNamed: false, missing: false, usual: true }, 'warn'],
     [{ isNamed: true, missing: true, usual: true }, 'warn'],

@@ -1,5 +1,8 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import Sqlite from 'libsql';
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import { processHolds } from '../../../src/base/waiting/process-hold.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import {
@@ -30,6 +33,27 @@ it('commits on a connection that had found the database busy', async () => {
   await waiting;
   expect(await first.connection((query) => query('SELECT note FROM notes'))).toHaveLength(2);
   await host.stop();
+});
+
+it.each([
+  ['SELECT * FROM notes', 'BEGIN EXCLUSIVE', 'connection'],
+  ['INSERT INTO notes VALUES (1)', 'BEGIN IMMEDIATE', 'connection'],
+  ['INSERT INTO notes VALUES (1) RETURNING id', 'BEGIN IMMEDIATE', 'connection'],
+  ['INSERT INTO notes VALUES (1)', 'BEGIN IMMEDIATE', 'transaction'],
+  ['INSERT INTO notes VALUES (1)', 'BEGIN; SELECT * FROM notes', 'transaction'],
+] as const)('"%s", blocked by "%s" in a %s, leaves no lock and no row', async (text, lock, method) => {
+  const folder = mkdtempSync(join(tmpdir(), 'busy-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const other = new Sqlite(join(folder, 'db'));
+  const database = sqliteDatabase(new Sqlite(join(folder, 'db')), { maxRetries: 1 });
+  const run = (sql: string) => database.connection((query) => query(sql));
+  await run('CREATE TABLE notes (id integer)');
+  other.exec(lock);
+  await expect(database[method]((query) => query(text))).rejects.toThrow('locked');
+  other.exec('ROLLBACK');
+  await run('INSERT INTO notes VALUES (2)');
+  other.exec('INSERT INTO notes VALUES (3)');
+  expect(await run('SELECT id FROM notes')).toEqual([{ id: 2 }, { id: 3 }]);
 });
 
 it('transactions on one handle do not mix when they wait in the middle', async () => {

@@ -4,7 +4,7 @@ import { dirname, sep } from 'node:path';
 import type * as Mysql from 'mysql2/promise';
 import type Pg from 'pg';
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
-import { notLoaded } from '../../../base/core/optional-package.js';
+import { isNotInstalled, notLoaded } from '../../../base/core/optional-package.js';
 import { pickOptions } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { checkServerOptions, type ServerOptions } from '../../../io/client/settings.js';
@@ -123,7 +123,7 @@ const sqliteDrivers: Drivers = {
 };
 
 /**
- * Puts first the drivers that the program has loaded. Each brings its own copy of SQLite, and two copies in one process
+ * Compatibility: prefers the drivers that the program has loaded. Each brings its own copy of SQLite, and two copies in one process
  * do not see each other's locks: on one file, they lose writes.
  */
 function loadedFirst(candidates: Drivers): Drivers {
@@ -172,7 +172,7 @@ export async function openByFirst(
         throw source.error(`${source.name} is not a valid address`);
       if (!isQuorateError(error, 'missing-package')) throw error;
       // One that is installed and does not load needs another remedy.
-      if (!name.startsWith('node:') && !error.message.endsWith(`npm install ${name}`)) throw error;
+      if (!name.startsWith('node:') && !isNotInstalled(name, error.cause)) throw error;
     }
   }
   const packages = Object.keys(candidates).filter((name) => !name.startsWith('node:'));

@@ -31,11 +31,12 @@ export async function openSql(place: ServerPlace, options: AppOptions): Promise<
   const { close, ...pool } = await openPool(place.url, { ...settings, source: ARGUMENT, creates: true });
   try {
     const { database } = pool;
+    database.ownerLogging = { log: options.log };
     const schema = database.dialect === 'postgres' ? readPostgresUrl(place.url).schema : undefined;
     const tables = tablesOf(place.prefix);
     const link = pickOptions(options, LINK_KEYS);
-    const jobs = new SqlJobs({ ...pool, schema }, { ...link, prefix: tables.jobs });
-    const streams = new SqlStreams({ ...pool, schema }, { ...link, prefix: tables.streams });
+    const jobs = new SqlJobs({ ...pool, schema, log: options.log }, { ...link, prefix: tables.jobs });
+    const streams = new SqlStreams({ ...pool, schema, log: options.log }, { ...link, prefix: tables.streams });
     const ofSagas = besideEngines(database, maxConnections - shareOf(maxConnections));
     const transactions = new TransactionTable(ofSagas, { table: tables.transactions });
     const limit = { clock: database.clock, timeoutMs: options.timeoutMs ?? 30_000, what: 'the database' };
@@ -52,7 +53,7 @@ export async function openSql(place: ServerPlace, options: AppOptions): Promise<
   }
 }
 
-/** PostgreSQL has two kinds of store. An app takes that of `sqlStore` if it exists, or a lock could have two owners. */
+/** Compatibility: on PostgreSQL an app uses the tables of `sqlStore` if they exist, or a lock could have two owners. */
 async function openStore(
   pool: Connections,
   prefix: string | undefined,

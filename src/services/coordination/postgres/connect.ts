@@ -27,8 +27,7 @@ export interface PostgresOptions extends ServerStoreOptions {
   readonly query?: PostgresQuery;
   /**
    * The name of the schema for the store's tables: letters, digits and `_`. Missing tables are created. Stores in
-   * different schemas share no data. Without this option, a new store beside that of `sqlStore` is refused with
-   * `wrong-server`.
+   * different schemas share no data.
    *
    * @defaultValue `'quorate'`
    */

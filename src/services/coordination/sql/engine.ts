@@ -56,7 +56,9 @@ export class SqlStoreEngine implements StoreEngine {
   readonly access: Access<StoreTables>;
   readonly #calls: EngineCalls;
   readonly #lookout: Lookout;
-  readonly #revisions: Revisions;
+  /** By schema, since each tenant's tables count by themselves. */
+  readonly #revisions = new Map<string, Revisions>();
+  readonly #report: Report;
   readonly #reads: Batch<Search & Call<Listing>>;
   readonly #writes: Batch<Write & Call<Written>>;
   readonly #sessionChanges: Batch<SessionChange & Call<string>>;
@@ -77,7 +79,7 @@ export class SqlStoreEngine implements StoreEngine {
       sessionOf: (query, qualifier) => new StoreTables(dialect, prefix, query, qualifier),
     });
     this.#calls = new EngineCalls({ engine: dialect, clock, timeoutMs: callTimeoutMs });
-    this.#revisions = new Revisions('the database', report, WRITES_LOST);
+    this.#report = report;
     this.#lookout = new Lookout({ clock, pollMs, look: async () => (await this.#list(['', ''], 0)).revision });
     // Reads do not wait for earlier ones.
     this.#reads = new Batch(MAX_READS, async (calls) => void sendTogether(calls, this.#listAll.bind(this)), { clock });
@@ -131,14 +133,20 @@ export class SqlStoreEngine implements StoreEngine {
     signal: AbortSignal,
     work: (tables: StoreTables, first: bigint) => Promise<Result>,
   ): Promise<Result> {
-    const note = this.#revisions.expect();
-    const { last, result } = await this.access.transaction(signal, async (tables) => {
+    const { note, last, result } = await this.access.transaction(signal, async (tables) => {
+      const note = this.#expectRevision(tables);
       note(await tables.revision());
       const first = await tables.begin(count);
-      return { last: first + BigInt(count - 1), result: await work(tables, first) };
+      return { note, last: first + BigInt(count - 1), result: await work(tables, first) };
     });
     note(last);
     return result;
+  }
+
+  #expectRevision({ qualifier }: StoreTables): (revision: bigint) => bigint {
+    const revisions = this.#revisions.get(qualifier) ?? new Revisions('the database', this.#report, WRITES_LOST);
+    this.#revisions.set(qualifier, revisions);
+    return revisions.expect();
   }
 
   async get(key: string, signal?: AbortSignal): Promise<Entry | null> {
@@ -162,10 +170,14 @@ export class SqlStoreEngine implements StoreEngine {
   }
 
   async #listAll(searches: readonly Search[], signal: AbortSignal): Promise<readonly Listing[]> {
-    const list = (): ReturnType<StoreTables['list']> => this.access.read(signal, (tables) => tables.list(searches));
-    const note = this.#revisions.expect();
+    const list = (): ReturnType<StoreTables['list']> =>
+      this.access.read(signal, async (tables) => {
+        const note = this.#expectRevision(tables);
+        const found = await tables.list(searches);
+        for (const { revision } of found.listings) note(revision);
+        return found;
+      });
     const { listings, isStale } = await list();
-    for (const { revision } of listings) note(revision);
     if (!isStale) return listings;
     await this.access.transaction(signal, (tables) => tables.begin());
     return (await list()).listings;

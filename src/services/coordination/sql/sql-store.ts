@@ -19,7 +19,6 @@ export interface SqlStoreOptions extends StoreOptions {
   readonly database: Database;
   /**
    * The prefix of the table names: up to 47 letters, digits and `_`, optionally preceded by a schema and a dot.
-   * Without this option, calls reject with `wrong-server` rather than create a store beside that of `connectPostgres`.
    *
    * @defaultValue `'quorate_store'`
    */
@@ -58,7 +57,7 @@ export function sqlStore(options: SqlStoreOptions): SqlStore {
     warn: (message) => warn(options, 'unsafe-setting', message),
   };
   const engine = new SqlStoreEngine(
-    { database: checkDatabase(database), listen: undefined },
+    { database: checkDatabase(database), listen: undefined, log: options.log },
     {
       prefix,
       clock: checkClock(options.clock),

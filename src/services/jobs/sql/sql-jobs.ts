@@ -55,5 +55,5 @@ export function sqlJobs(options: SqlJobsOptions): SqlJobs {
     checkOptions('options', options, 'an object with database'),
     `database prefix ${LINK_KEYS}`,
   );
-  return new SqlJobs(borrowed(checkDatabase(options.database)), options);
+  return new SqlJobs(borrowed(checkDatabase(options.database), options), options);
 }

@@ -1,4 +1,5 @@
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
+import type { LogOptions } from '../../../base/core/report.js';
 import { END_IF_SILENT } from '../../../io/sql/access.js';
 import { writeAlone } from '../../../io/sql/autocommit.js';
 import { prepareLocated } from '../../../io/sql/format.js';
@@ -56,9 +57,11 @@ export class PositionTable {
   /** With its schema, once that is found. */
   #table: string;
   #isThere = false;
+  readonly #logging: LogOptions;
 
   /** @throws InvalidOptionError */
-  constructor(database: Database, name: string) {
+  constructor(database: Database, name: string, { log }: LogOptions = {}) {
+    this.#logging = { log };
     this.database = checkDatabase(database);
     this.#table = checkTable('table', name);
   }
@@ -182,7 +185,8 @@ export class PositionTable {
   /** Creates the table if it is missing, and finds its schema. */
   async prepare(): Promise<void> {
     const name = this.#table;
-    const { qualifier } = await prepareLocated(this.database, positionSchemaOf(this.database.dialect, name));
+    const schema = positionSchemaOf(this.database.dialect, name);
+    const { qualifier } = await prepareLocated(this.database, schema, undefined, this.#logging);
     if (this.#table === name) this.#table = qualifier + name;
   }
 

@@ -132,10 +132,10 @@ export interface GroupOptions {
 }
 
 /** @throws InvalidOptionError */
-export function tableOf(options: GroupOptions): PositionTable | undefined {
+export function tableOf(options: GroupOptions & LogOptions): PositionTable | undefined {
   const { table = 'quorate_stream_positions' } = options;
   const hasDatabase = 'database' in options || 'table' in options; // an undefined one must not lose exactly once
-  return hasDatabase ? new PositionTable(options.database!, table) : undefined;
+  return hasDatabase ? new PositionTable(options.database!, table, options) : undefined;
 }
 
 /** The options of a consumer, checked. */

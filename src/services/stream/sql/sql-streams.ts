@@ -75,5 +75,5 @@ export function sqlStreams(options: SqlStreamsOptions): SqlStreams {
     checkOptions('options', options, 'an object with database'),
     `database prefix store ${LINK_KEYS}`,
   );
-  return new SqlStreams(borrowed(checkDatabase(options.database)), options);
+  return new SqlStreams(borrowed(checkDatabase(options.database), options), options);
 }

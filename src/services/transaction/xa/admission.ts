@@ -8,7 +8,7 @@ import {
   type Deferred,
 } from '../../../base/waiting/index.js';
 import type { Database } from '../../../io/sql/database.js';
-import { poolOf } from '../../../io/sql/pools.js';
+import { knownPoolOf, poolOf } from '../../../io/sql/pools.js';
 import type { BranchContext } from '../branch.js';
 import type { BranchBounds } from './kept-connections.js';
 
@@ -39,7 +39,8 @@ const ofPools = new WeakMap<object, Admission>();
 
 /**
  * Keeps branches that wait for rows from taking all connections of a pool. The transaction that has the rows needs one: for its next
- * branch, for its decision, and to end. Pools do not say how large they are, so this finds out by asking for connections.
+ * branch, for its decision, and to end. The application may hold a part of the pool permanently, so this probes how many connections are
+ * available, until it has seen the pool's full size.
  */
 export class Admission {
   readonly #database: Database;
@@ -126,7 +127,8 @@ export class Admission {
     for (let [first] = this.#line; first !== undefined; [first] = this.#line) {
       const { rank, turn } = first;
       const leavesOne = this.#atWork.size + 2 <= this.#size;
-      if (!leavesOne && this.#probe === 'due') void this.#probeAndRest();
+      const mayGrow = this.#size < (knownPoolOf(this.#database)?.size ?? Infinity);
+      if (!leavesOne && mayGrow && this.#probe === 'due') void this.#probeAndRest();
       if (!leavesOne && (this.#probe === 'running' || [...this.#atWork].some((other) => other.rank >= rank))) return;
       this.#atWork.add(this.#line.shift()!);
       turn.resolve(leavesOne);

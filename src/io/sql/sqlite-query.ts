@@ -1,0 +1,70 @@
+import { controlOf } from './ending.js';
+import { faultOf } from './errors.js';
+import type { DriverQuery, Row } from './query.js';
+
+/*
+ * libsql does not reset a prepared statement that found the database busy, and has no method for that. While it stays
+ * active, its connection cannot commit, and never releases its next read lock, which blocks all other processes. So
+ * transactions begin and commit through `exec`, and any other busy statement is finished before the next one runs.
+ */
+
+/** A database of `better-sqlite3`, `libsql` or `node:sqlite`. */
+export interface SqliteHandle {
+  /** Prepares a statement. */
+  prepare(text: string): {
+    /** Whether the statement returns rows. `node:sqlite` lacks this field; its `all` runs any statement. */
+    readonly reader?: boolean;
+    /** Runs it, and returns its rows. */
+    all(...values: never[]): unknown;
+    /** Runs it without rows. */
+    run(...values: never[]): unknown;
+  };
+}
+
+/** How many statements without rows stay prepared: preparing one takes longer than running it. */
+const MAX_PREPARED = 100;
+
+/** Only the errors of libsql have `rawCode`. */
+const staysActive = (error: unknown): boolean => faultOf(error) === 'conflict' && 'rawCode' in Object(error);
+
+/** Creates the function that runs statements on a handle. */
+export function sqliteQuery(handle: SqliteHandle & { exec?(text: string): unknown }): DriverQuery {
+  const prepared = new Map<string, ReturnType<SqliteHandle['prepare']>>();
+  let unfinished: (() => unknown) | undefined;
+  return (text, values) => {
+    const control = /^\s*RELEASE\b/i.test(text) ? 'commit' : controlOf(text);
+    try {
+      if (unfinished) withoutWrites(handle, unfinished);
+      unfinished = undefined;
+    } catch (error) {
+      if (!staysActive(error)) unfinished = undefined;
+      else if (control !== 'rollback') throw error;
+    }
+    if (control !== undefined && handle.exec) return void handle.exec(text);
+    const statement = prepared.get(text) ?? handle.prepare(text);
+    const given = values.map((value) => (typeof value === 'boolean' ? Number(value) : value)) as never[];
+    const hasRows = statement.reader !== false;
+    const run = (): unknown => (hasRows ? statement.all(...given) : statement.run(...given));
+    prepared.delete(text); // it is kept at the end of the list, and only if it succeeds
+    try {
+      const result = run();
+      if (!hasRows) prepared.set(text, statement); // the columns of a query may change with its tables
+      if (prepared.size > MAX_PREPARED) prepared.delete(prepared.keys().next().value!);
+      return result;
+    } catch (error) {
+      if (staysActive(error) && control !== 'commit') unfinished = run;
+      throw error;
+    }
+  };
+}
+
+/** Runs a statement so that it has no effect: a read reaches its end, and a write fails at once. */
+function withoutWrites(handle: SqliteHandle, run: () => unknown): void {
+  const [before] = handle.prepare('PRAGMA query_only').all() as Row[];
+  handle.prepare('PRAGMA query_only = 1').run();
+  try {
+    run();
+  } finally {
+    handle.prepare(`PRAGMA query_only = ${Number(before!['query_only'])}`).run();
+  }
+}
