@@ -4,23 +4,19 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { describe, expect, it, vi } from 'vitest';
 import { memoryStore } from '../../src/entries/coordination.js';
-import { openStoreReplica } from '../../src/entries/coordination/embedded.js';
 import { openStore } from '../../src/entries/coordination/node.js';
 import type { Journal } from '../../src/entries/core.js';
-import { openJobsReplica } from '../../src/entries/jobs/embedded.js';
 import { openJobs } from '../../src/entries/jobs/node.js';
-import { MultiPaxosNode, PaxosNode, RegisterNode } from '../../src/entries/paxos.js';
+import { MultiPaxosNode } from '../../src/entries/paxos.js';
 import { PrimaryBackupNode } from '../../src/entries/primary-backup.js';
 import { RaftNode } from '../../src/entries/raft.js';
-import { defineState, openReplica } from '../../src/entries/state.js';
+import { defineState } from '../../src/entries/state.js';
 import { openMember } from '../../src/entries/state/node.js';
 import { openFileJournal } from '../../src/entries/storage/file.js';
 import { MemoryJournal } from '../../src/entries/storage/memory.js';
-import { memorySegmentFiles, openStreamsReplica } from '../../src/entries/stream/embedded.js';
 import { openStreams } from '../../src/entries/stream/node.js';
 import { MemoryNetwork } from '../../src/entries/transport/memory.js';
 import { ZabNode } from '../../src/entries/zab.js';
-import { openMergeReplica } from '../../src/entries/merge/replica.js';
 import { temporaryDirectory } from '../io/storage/temporary-place.js';
 import { Notebook } from '../replication/log/log-cluster.js';
 
@@ -63,11 +59,10 @@ it.each(parts)('a new group of %s is named on a used directory', async (part, op
   await ('member' in first ? first.member : first).ready();
   await first.close();
   for (const group of ['labelled', 'unlabelled']) {
-    const place = { ...placeIn(directory, group), log: vi.fn() };
+    const place = placeIn(directory, group);
     for (const [, openOther] of parts.filter(([name]) => name !== part || name === 'streams'))
       await expect(openOther(place)).rejects.toMatchObject(refusal(group));
     if (part !== 'streams') await (await open(place)).close();
-    expect(place.log.mock.calls.some(([, text]) => /begins empty/.test(text as string))).toBe(part !== 'streams');
     await rm(join(directory, 'part.json'), { force: true });
   }
 });
@@ -104,32 +99,10 @@ const logs: Openers = {
     PrimaryBackupNode.open({ ...given, stateMachine: new Notebook(), store: memoryStore(), key: 'primary' }),
 };
 
-const nodes: Openers = {
-  ...logs,
-  Paxos: (given) => PaxosNode.open(given),
-  registers: (given) => RegisterNode.open({ ...given, changes: {} }),
-  merge: (given) => openMergeReplica({ ...given, shape: {} }),
-  state: (given) => openReplica({ ...given, state }),
-  store: (given) => openStoreReplica(given),
-  jobs: (given) => openJobsReplica(given),
-  streams: (given) => openStreamsReplica({ ...given, files: memorySegmentFiles() }),
-};
-
 async function warningsOf(open: Openers[string], given: Given): Promise<unknown[]> {
   await (await open(given)).close();
   return given.log.mock.calls.filter(([level]) => level === 'warn').map(([, message]) => message);
 }
-
-it.each(Object.entries(nodes))(
-  '%s warns if it is the first on a journal that has only other groups',
-  async (_, open) => {
-    const holding = (...groups: string[]) => Object.assign(new MemoryJournal(), { groupsWithData: () => groups });
-    expect(await warningsOf(open, nodeOn(holding('mail')))).toEqual([expect.stringMatching(/shop begins empty.*mail/)]);
-    const shared = holding('mail', 'shop');
-    expect(await warningsOf(open, nodeOn(shared))).toEqual([]);
-    expect(await warningsOf(open, nodeOn(shared, 'added'))).toEqual([]);
-  },
-);
 
 describe.each(Object.entries(logs))('%s with a longer list of members than at its founding', (_, open) => {
   it('warns at once if it has the only copy', async () => {

@@ -2,13 +2,12 @@ import type { Clock } from '../../base/core/clock.js';
 import type { Journal } from '../../base/core/journal.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import { checkOptions } from '../../base/core/options.js';
-import { logIn, onErrorIn, type LogOptions, type ReportOptions } from '../../base/core/report.js';
+import { logIn, onErrorIn, type ReportOptions } from '../../base/core/report.js';
 import { checkClock } from '../../base/core/system.js';
 import type { Transport } from '../../base/core/transport.js';
 import { checkMethods } from './check-methods.js';
 import { checkGroup } from './group.js';
 import { checkMembers, type Member } from './members.js';
-import { warnOfOtherGroups } from './other-groups.js';
 
 /** The options that the nodes of all protocols share. */
 export interface NodeOptions {
@@ -33,14 +32,14 @@ export interface NodeOptions {
  * @throws InvalidOptionError naming the option, the value and what is allowed
  */
 export function resolveNodeOptions(
-  options: NodeOptions & LogOptions & { readonly members?: Readonly<Record<NodeId, string | null>> },
+  options: NodeOptions & { readonly members?: Readonly<Record<NodeId, string | null>> },
   protocol: string,
 ): Required<NodeOptions> & { readonly members: readonly Member[] } {
   checkOptions('options', options, 'an object with a transport and a journal');
   const { transport, journal, group = protocol, members = {} } = options;
   checkMethods('transport', transport, ['channel'], 'a Transport: see openTcpTransport');
   checkMethods('journal', journal, ['append'], 'a Journal: see openFileJournal');
-  warnOfOtherGroups(journal, checkGroup(group), options);
+  checkGroup(group);
   return {
     transport,
     journal,

@@ -40,10 +40,7 @@ export interface Identities {
    * by a different journal.
    */
   introductions: Record<NodeId, boolean>;
-  /**
-   * The journal identities of the other members, by id. The entry with this member's own id records where this member
-   * joined. Persistent.
-   */
+  /** The journal identities of the other members by id, and this member's notes, such as where it joined. Persistent. */
   acquaintances: Record<NodeId, string>;
 }
 

@@ -1,5 +1,5 @@
 import type { NodeId } from '../../base/core/node-id.js';
-import type { Identities } from './admission.js';
+import { joiningNote, type Notes } from '../log/notes.js';
 
 /*
  * A new member may join under the id of a removed member. While the new member catches up, its log lists that id as a
@@ -7,9 +7,6 @@ import type { Identities } from './admission.js';
  * configuration, without the entries that the removed member had acknowledged. So a member with an empty log records
  * the cluster's log position when it joins, and supports no candidate whose log ends before that position. This blocks
  * no election, because the entry that makes the new member a voter comes later in the log.
- *
- * The position is stored as a note among the journal identities, under the member's own id. Every version stores these
- * identities and carries them through checkpoints, and no version reads that note as an identity.
  */
 
 /** A position in a log. Multi-Paxos compares only chosen entries, and sets `term` to 0. */
@@ -18,24 +15,9 @@ export interface Position {
   readonly index: number;
 }
 
-type Notes = Pick<Identities, 'acquaintances'>;
-
-const NOTE = /^joined (\d+) (\d+)$/;
-
 /** The leader's term and commit index at the time when the leader began to fill this member's journal. */
-function joinedAt({ acquaintances }: Notes, id: NodeId): Position {
-  return positionIn(acquaintances[id] ?? '') ?? { term: 0, index: 0 };
-}
-
-/** Encodes the position at which a member joins as a note. */
-export function joiningNote({ term, index }: Position): string {
-  return `joined ${term} ${index}`;
-}
-
-/** Decodes the position in a note. Returns `null` if the text is a journal identity instead. */
-export function positionIn(note: string): Position | null {
-  const [, term = NaN, index = NaN] = NOTE.exec(note)?.map(Number) ?? [];
-  return Number.isSafeInteger(term) && Number.isSafeInteger(index) ? { term, index } : null;
+function joinedAt(state: Notes, id: NodeId): Position {
+  return joiningNote(id).read(state) ?? { term: 0, index: 0 };
 }
 
 /** Whether a log that ends at `one` is less recent than a log that ends at `other`. */
@@ -62,5 +44,5 @@ export function precedesJoining(state: Notes, id: NodeId, entry: Position): bool
  */
 export function noteJoining(state: Notes, id: NodeId, leader: Position, save: (note: string) => void): void {
   if (precedesJoining(state, id, leader)) return;
-  save((state.acquaintances[id] = joiningNote(leader)));
+  save(joiningNote(id).set(state, leader).identity);
 }

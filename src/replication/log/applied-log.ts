@@ -1,6 +1,7 @@
 import { checkBytes, compactBytes } from '../../base/core/bytes.js';
 import type { Clock } from '../../base/core/clock.js';
 import type { QuorateError } from '../../base/core/errors.js';
+import { warner, type LogOptions, type WarnOnce } from '../../base/core/report.js';
 import { soon } from '../../base/waiting/index.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
 import { trace, traced } from '../../io/requests/traced.js';
@@ -35,7 +36,7 @@ export interface AnyEntry {
 }
 
 /** Options of an {@link AppliedLog}. @group Inner */
-export interface AppliedLogOptions<Command, Entry, Result> {
+export interface AppliedLogOptions<Command, Entry, Result> extends LogOptions {
   readonly stateMachine: StateMachine<Result>;
   readonly clock: Clock;
   readonly callTimeoutMs: number;
@@ -85,6 +86,7 @@ export class AppliedLog<Command, Entry extends AnyEntry, Result> {
   readonly #options: AppliedLogOptions<Command, Entry, Result>;
   readonly #stateMachine: Serial;
   readonly #maxCommandBytes: number;
+  readonly #warnOnce: WarnOnce;
   #index: number;
   #hasCommands: boolean;
   #lastRequest = 0;
@@ -93,6 +95,7 @@ export class AppliedLog<Command, Entry extends AnyEntry, Result> {
 
   constructor(options: AppliedLogOptions<Command, Entry, Result>) {
     this.#options = options;
+    this.#warnOnce = warner(options);
     this.#index = options.appliedIndex;
     this.#hasCommands = options.appliedIndex > 0; // in a snapshot
     const { maxProposedBytes, submit, callTimeoutMs: timeoutMs } = options;
@@ -129,7 +132,7 @@ export class AppliedLog<Command, Entry extends AnyEntry, Result> {
     let most = this.#maxCommandBytes;
     if (command.length > SMALL_BYTES) most = Math.min(most, this.#options.takenByAll?.() ?? most);
     if (command.length > most) throw tooLargeError(command.length, most, this.#placeOf(most));
-    checkBy(this.#options.stateMachine, command);
+    checkBy(this.#options.stateMachine, command, this.#warnOnce);
   }
 
   /** Names the limit that has this size, for an error message. */

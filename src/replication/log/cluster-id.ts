@@ -1,4 +1,5 @@
 import type { NodeId } from '../../base/core/node-id.js';
+import { clusterNote, type Notes } from './notes.js';
 
 /*
  * A cluster has a random id, because two clusters can have the same name and the same members. A leader proposes the id
@@ -9,12 +10,12 @@ import type { NodeId } from '../../base/core/node-id.js';
 /** What a member knows of its cluster's id: the id once it is final, minus the id while it is proposed, or 0. */
 export type Stamp = number;
 
-/** The key of the stamp among the journal identities, which every version stores and carries through checkpoints. */
-export const CLUSTER_NOTE = '$cluster-id';
+/** The key under which a machine stores the encoded stamp. */
+export const CLUSTER_NOTE = clusterNote.key;
 
 /** The stamp in a machine's state. Its write may be pending. */
-export function stampOf({ acquaintances }: ClusterIdOptions['state']): Stamp {
-  return Number(acquaintances[CLUSTER_NOTE] ?? 0);
+export function stampOf(state: Notes): Stamp {
+  return clusterNote.read(state)?.stamp ?? 0;
 }
 
 const HEX_DIGITS = 12;
@@ -77,7 +78,7 @@ export class ClusterId {
   adopt(stamp: Stamp): void {
     if (this.#latest > 0 || stamp === this.#latest) return;
     this.#latest = stamp;
-    this.#options.save(String(stamp));
+    this.#options.save(clusterNote.encode({ stamp }));
   }
 
   /** Leaders: records the stamp on a follower's answer. */

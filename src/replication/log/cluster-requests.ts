@@ -4,15 +4,13 @@ import type { NodeId } from '../../base/core/node-id.js';
 import type { Report } from '../../base/core/report.js';
 import type { CalledCluster } from '../../io/requests/request-envelope.js';
 import { ChannelRequests, type Requests } from '../../io/requests/request.js';
-import { showClusterId, type ClusterId } from './cluster-id.js';
+import { showClusterId } from './cluster-id.js';
 import { seePage } from './log-errors.js';
-
-/** The cluster id of each node of this library. A user's own log has none. */
-export const clusterIds: WeakMap<object, ClusterId> = /* @__PURE__ */ new WeakMap();
+import { internalsOf } from './node-internals.js';
 
 /** Makes a member tell its cluster's id in answers, and refuse requests that are meant for another cluster. */
 export function serveOwnCluster(requests: Requests, node: object): void {
-  const id = clusterIds.get(node);
+  const id = internalsOf(node).clusterId;
   if (id === undefined || !(requests instanceof ChannelRequests)) return;
   requests.servedCluster = {
     told: () => id.told,
@@ -22,7 +20,7 @@ export function serveOwnCluster(requests: Requests, node: object): void {
 
 /** As {@link serveOwnCluster}, for a channel on which the member also calls the other members. */
 export function keepInCluster(requests: Requests, node: object): void {
-  const id = clusterIds.get(node);
+  const id = internalsOf(node).clusterId;
   if (id === undefined || !(requests instanceof ChannelRequests)) return;
   serveOwnCluster(requests, node);
   requests.calledCluster = { expected: () => id.final };

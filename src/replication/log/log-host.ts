@@ -12,10 +12,8 @@ import { MemberAddresses } from '../../io/driver/member-addresses.js';
 import { idsOf, type Member } from '../../io/driver/members.js';
 import { isRoutine, tell } from '../../io/driver/node-events.js';
 import { checkCallOptions } from '../../io/requests/call-options.js';
-import { addedProblems } from './added-problems.js';
 import { AppliedLog, type AnyEntry, type AppliedLogOptions } from './applied-log.js';
 import { ClusterGate, type Senders } from './cluster-gate.js';
-import { clusterIds } from './cluster-requests.js';
 import { CommitNotices, type CommitRole } from './commit-notices.js';
 import { watchIgnoredMembers } from './ignored-members.js';
 import { divergedError, journalLostError, lostChangeError, refusedError, tooLargeEntryError } from './log-errors.js';
@@ -25,6 +23,7 @@ import { storeLastCommit, storeWrites, type LogWrites } from './log-writes.js';
 import { MemberChanges, type ProtocolMembers } from './member-changes.js';
 import { MessageLimits } from './message-limits.js';
 import { tellNodeFailure } from './node-failure.js';
+import { internalsOf } from './node-internals.js';
 import { isOnlyVoter, openReturned } from './only-voter.js';
 import { ProblemWatch } from './problem-watch.js';
 import { failureProblem, type Acquaintance, type MemberProblem } from './problems.js';
@@ -38,7 +37,6 @@ import type {
 } from './replicated-log.js';
 import { RollCalls } from './roll-call.js';
 import { RoundTrips, type RoundsOf } from './round-trips.js';
-import { warnIfShared } from './shared-machine.js';
 import { SnapshotTaking, type SnapshotTakingOptions, type StoredSnapshot } from './snapshot-taking.js';
 import type { Steward } from './steward.js';
 import { Witness, type Evidence } from './witness.js';
@@ -154,7 +152,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     this.#watch = new ProblemWatch(options, this.#report);
     this.#checkMemberList = watchIgnoredMembers(options);
     this.#gate = new ClusterGate(options, this.#report, (note) => this.driver.command({ type: 'noteCluster', note }));
-    clusterIds.set(events, this.#gate.id);
+    internalsOf(events).clusterId = this.#gate.id;
     this.#limits = { reads: options.maxPendingReads, proposedBytes: options.maxProposedBytes };
     this.messageLimits = new MessageLimits(options, (limit) => this.driver.command(limit));
     this.log = new AppliedLog<Command, Entry, Result>({
@@ -198,7 +196,6 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     });
     this.addresses = new MemberAddresses(transport);
     try {
-      warnIfShared(options, this.#over.signal);
       this.addresses.add(options.currentMembers());
       this.#offerFirstCommand();
       this.driver.command({ type: 'leadIfAlone' }); // before any call, so that none is refused
@@ -448,7 +445,8 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     if (this.driver.over !== null) return [];
     const found = this.#watch.find(this.driver.diskSilentMs);
     const explained = this.steward?.explain(found) ?? found;
-    return [...this.#gate.problems, ...explained, ...this.witness.problems, ...addedProblems(this.#options.events)];
+    const added = internalsOf(this.#options.events).findProblems?.() ?? [];
+    return [...this.#gate.problems, ...explained, ...this.witness.problems, ...added];
   }
 
   /** Combines the status of machine, queues and host. A node that has stopped shows as a follower. */

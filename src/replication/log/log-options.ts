@@ -5,6 +5,7 @@ import { checkStateMachine } from '../../io/driver/check-methods.js';
 import { newIdentity } from '../../io/driver/group.js';
 import type { Member } from '../../io/driver/members.js';
 import { checkReporting, resolveNodeOptions, type NodeOptions } from '../../io/driver/node-options.js';
+import { adoptWrapper } from './snapshot-contract.js';
 import type { AnyStateMachine, StateMachine } from './state-machine.js';
 
 /** The default of `electionTimeoutMs` in every protocol: call timeouts, heartbeats and the limit for disks follow it. */
@@ -84,6 +85,7 @@ export function resolveLogNodeOptions<Result>(
   const node = resolveNodeOptions(options, protocol);
   const { stateMachine } = options;
   checkStateMachine(stateMachine);
+  adoptWrapper(stateMachine, options);
   const time = { min: 1, integer: false };
   const hour = { ...time, max: 3_600_000 };
   const electionTimeoutMs = checkNumber('electionTimeoutMs', options.electionTimeoutMs ?? ELECTION_TIMEOUT_MS, hour);

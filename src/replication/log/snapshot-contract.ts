@@ -1,9 +1,9 @@
 import { copyBytes, isBytes } from '../../base/core/bytes.js';
 import { describeValue, QuorateError } from '../../base/core/errors.js';
-import { warn, warnOnce, type LogOptions } from '../../base/core/report.js';
+import { warner, type LogOptions, type WarnOnce } from '../../base/core/report.js';
 import { isGenerator, isPromise } from '../../base/core/returned.js';
 import { wrongReturn, type AnyStateMachine } from './state-machine.js';
-import { givesNoBytes, givesPlaceholder, ignoresArgument, mayReturnBeforeLoop, returnsAssignment } from './stubs.js';
+import { givesPlaceholder, ignoresArgument } from './stubs.js';
 
 /* All calls of a user's `snapshot` and `restore` go through this file. */
 
@@ -14,6 +14,8 @@ interface Wrapping {
   readonly inner: AnyStateMachine;
   /** Makes the wrapper's snapshot from that of the inner state machine. */
   readonly wrap: (chunks: Chunks) => Chunks;
+  /** Tells the wrapper where its warnings go. */
+  readonly warnThrough: (warnOnce: WarnOnce) => void;
 }
 
 const wrappers = /* @__PURE__ */ new WeakMap<AnyStateMachine, Wrapping>();
@@ -21,6 +23,11 @@ const wrappers = /* @__PURE__ */ new WeakMap<AnyStateMachine, Wrapping>();
 /** Registers a wrapper, so that the checks here look at the methods of the state machine inside it. */
 export function noteWrapper(wrapper: AnyStateMachine, wrapping: Wrapping): void {
   wrappers.set(wrapper, wrapping);
+}
+
+/** Sends the warnings of a wrapper to the `log` of the node that runs it. */
+export function adoptWrapper(machine: AnyStateMachine, node: LogOptions): void {
+  wrappers.get(machine)?.warnThrough(warner(node));
 }
 
 function innermost(machine: AnyStateMachine): AnyStateMachine {
@@ -33,46 +40,30 @@ export function hasSnapshots(machine: AnyStateMachine): boolean {
   return innermost(machine).snapshot !== undefined;
 }
 
-function hasPlaceholder(machine: AnyStateMachine): boolean {
-  const { snapshot } = innermost(machine);
-  return snapshot !== undefined && givesPlaceholder(snapshot);
-}
-
 const STUB_REMEDY =
   'write both snapshot and restore; or, if no member has stored a snapshot yet, remove both to keep the whole log';
-
-/** Warns of a stub. It is not refused, since it is right for a state machine without a state in memory. */
-export function warnOfStub(options: LogOptions, machine: AnyStateMachine): void {
-  const { snapshot, restore } = innermost(machine);
-  if (snapshot === undefined || restore === undefined) return;
-  const isBoundStub = restore.length === 0 && restore.name.startsWith('bound '); // a guess: it has no source text
-  if (!givesNoBytes(snapshot) && !ignoresArgument(restore) && !isBoundStub) return;
-  const stub = givesNoBytes(snapshot) ? 'snapshot returns no data' : 'restore does not read its chunks';
-  warn(
-    options,
-    'state-machine',
-    `the state machine's ${stub}, so a snapshot would lose any state in memory; ${STUB_REMEDY}`,
-  );
-}
 
 /**
  * Takes a snapshot. Unless it is frozen, the state must not change until its last chunk is read.
  *
  * @throws QuorateError with code `state-machine`, and what `snapshot` throws
  */
-export function snapshotOf(machine: AnyStateMachine): Chunks {
+export function snapshotOf(machine: AnyStateMachine, warnOnce: WarnOnce): Chunks {
   if (machine.snapshot === undefined)
     throw new QuorateError('state-machine', 'the state machine cannot take a snapshot; add snapshot and restore to it');
-  const chunks = toChunks(machine.snapshot());
+  const chunks = toChunks(machine.snapshot(), warnOnce);
   return machine.snapshotIsFrozen === true ? started(chunks) : chunks;
 }
 
 /** As {@link snapshotOf}, for a snapshot that replaces the log. It fails if it has data that `restore` cannot read. */
-export function snapshotToStore(machine: AnyStateMachine): Chunks {
-  const { restore } = innermost(machine);
-  if (restore === undefined || !ignoresArgument(restore) || hasPlaceholder(machine)) return snapshotOf(machine);
+export function snapshotToStore(machine: AnyStateMachine, warnOnce: WarnOnce): Chunks {
+  const { snapshot, restore } = innermost(machine);
+  const hasStub = snapshot && restore && ignoresArgument(restore) && !givesPlaceholder(snapshot);
+  if (!hasStub) return snapshotOf(machine, warnOnce);
   const wrapping = wrappers.get(machine);
-  return wrapping === undefined ? requireEmpty(snapshotOf(machine)) : wrapping.wrap(snapshotToStore(wrapping.inner));
+  return wrapping === undefined
+    ? requireEmpty(snapshotOf(machine, warnOnce))
+    : wrapping.wrap(snapshotToStore(wrapping.inner, warnOnce));
 }
 
 async function* requireEmpty(chunks: Chunks): AsyncGenerator<Uint8Array> {
@@ -83,19 +74,19 @@ async function* requireEmpty(chunks: Chunks): AsyncGenerator<Uint8Array> {
   }
 }
 
-function toChunks(returned: unknown): Chunks {
+function toChunks(returned: unknown, warnOnce: WarnOnce): Chunks {
   if (isBytes(returned)) return [returned];
-  if (isGenerator(returned)) return yieldedChunks(returned as Chunks);
+  if (isGenerator(returned)) return yieldedChunks(returned as Chunks, warnOnce);
   const isObject = typeof returned === 'object' && returned !== null;
   if (isObject && (Symbol.asyncIterator in returned || Symbol.iterator in returned)) return returned as Chunks;
-  if (isPromise(returned)) return promisedChunks(awaitedLater(returned));
+  if (isPromise(returned)) return promisedChunks(awaitedLater(returned), warnOnce);
   throw wrongReturn('snapshot must return a Uint8Array, or a list or generator of them', describeValue(returned));
 }
 
 const MUST_YIELD = 'snapshot is a generator, so it must yield all its data: what it returns is not stored';
 
 /** Fails if a generator returns its data and yields none. An empty snapshot would replace the log. */
-function yieldedChunks(generator: Chunks): Chunks {
+function yieldedChunks(generator: Chunks, warnOnce: WarnOnce): Chunks {
   const source = iteratorOf(generator);
   let hasYielded = false;
   function check(step: IteratorResult<Uint8Array, unknown>): IteratorResult<Uint8Array> {
@@ -122,8 +113,8 @@ function holdsData(value: unknown): boolean {
   return isBytes(value) || typeof value === 'string' ? value.length > 0 : isGenerator(value);
 }
 
-async function* promisedChunks(promise: Promise<unknown>): AsyncGenerator<Uint8Array> {
-  yield* toChunks(await promise);
+async function* promisedChunks(promise: Promise<unknown>, warnOnce: WarnOnce): AsyncGenerator<Uint8Array> {
+  yield* toChunks(await promise, warnOnce);
 }
 
 /** Keeps a rejection from counting as unhandled until the promise is awaited. */
@@ -167,13 +158,14 @@ const MISTAKE = /^(Type|Syntax|Range|Reference)Error$/;
 const RESTORE_REMEDY =
   'restore must read all chunks with `for await` before it resolves, even those that it does not need, and they may be split differently than snapshot wrote them';
 
-const RETURNED_STATE =
-  "the state machine's restore returned a value, which the node ignores. If that is the state, it is missing now, and the next snapshot loses it for good; restore must set the state itself, and return nothing";
-
 /** As {@link restoreWhole}, and adds a remedy to the error of a bug in `restore`. */
-export async function restoreFrom(machine: AnyStateMachine, chunks: AsyncIterable<Uint8Array>): Promise<void> {
+export async function restoreFrom(
+  machine: AnyStateMachine,
+  chunks: AsyncIterable<Uint8Array>,
+  warnOnce: WarnOnce,
+): Promise<void> {
   try {
-    await restoreWhole(machine, chunks);
+    await restoreWhole(machine, chunks, warnOnce);
   } catch (cause) {
     if (!(cause instanceof Error && MISTAKE.test(cause.name))) throw cause;
     const found = `the state machine threw in restore: ${cause.message}`;
@@ -182,45 +174,49 @@ export async function restoreFrom(machine: AnyStateMachine, chunks: AsyncIterabl
 }
 
 /**
- * Restores a state machine, and checks that it took all bytes. It need not ask for more after the last one. Leaving
- * its loop early, or returning before it, only gets a warning: its own database may have that state already.
+ * Restores a state machine. Skipping data only gets a warning, since its own database may have that state already. It
+ * fails if `restore` resolves while it waits for data: its state would then change after commands were applied.
  *
  * @throws QuorateError with code `state-machine`, and what `restore` or the chunks throw
  */
-export async function restoreWhole(machine: AnyStateMachine, chunks: AsyncIterable<Uint8Array>): Promise<void> {
+export async function restoreWhole(
+  machine: AnyStateMachine,
+  chunks: AsyncIterable<Uint8Array>,
+  warnOnce: WarnOnce,
+): Promise<void> {
   if (machine.restore === undefined) {
     const found = 'a snapshot has replaced the start of the log, but the state machine has no restore';
     throw new QuorateError('state-machine', `${found}; give it snapshot and restore on all members`);
   }
   const source = chunks[Symbol.asyncIterator]();
   let hasReturned = false;
-  let maySkip = hasPlaceholder(machine) || mayReturnBeforeLoop(machine.restore);
+  let isWaiting = false;
   // A read whose result `restore` has not got: it is still under way, or has failed.
   let openRead: Promise<IteratorResult<Uint8Array>> | undefined;
-  async function* watched(): AsyncGenerator<Uint8Array> {
-    maySkip = false;
-    try {
-      for (;;) {
-        openRead ??= source.next();
-        const next = await openRead;
-        if (next.done === true) return;
-        if (hasReturned) await new Promise(() => {}); // an error here would be an unhandled rejection in the user's code
-        openRead = undefined;
-        yield next.value;
-      }
-    } finally {
-      maySkip = true;
+  async function* read(): AsyncGenerator<Uint8Array> {
+    for (;;) {
+      isWaiting = true;
+      openRead ??= source.next();
+      const next = await openRead;
+      if (next.done === true) return;
+      if (hasReturned) await new Promise(() => {}); // an error here would be an unhandled rejection in the user's code
+      openRead = undefined;
+      isWaiting = false;
+      yield next.value;
     }
   }
-  const returned: unknown = await machine.restore(watched());
+  const watched = read();
+  watched[Symbol.asyncIterator] = () => {
+    isWaiting = true; // a stream takes the iterator at once, and reads later
+    return watched;
+  };
+  await machine.restore(watched);
   hasReturned = true;
-  if (returned !== undefined && returned !== machine && !returnsAssignment(machine.restore))
-    warn({}, 'state-machine', RETURNED_STATE);
   openRead ??= source.next();
   for (let next = await openRead; next.done !== true; next = await source.next()) {
     if (next.value.length === 0) continue;
     const message = `the state machine left a part of the snapshot unread; ${RESTORE_REMEDY}`;
-    if (!maySkip) throw new QuorateError('state-machine', message);
-    warn({}, 'state-machine', message);
+    if (isWaiting) throw new QuorateError('state-machine', message);
+    warnOnce(message, 'state-machine', () => message);
   }
 }

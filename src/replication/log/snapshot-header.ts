@@ -2,6 +2,7 @@ import { messagePackCodec } from '../../base/codec/messagepack.js';
 import { joinBytes } from '../../base/core/bytes.js';
 import { MalformedError } from '../../base/core/errors.js';
 import type { Journal, JournalRecord } from '../../base/core/journal.js';
+import { warner, type LogOptions } from '../../base/core/report.js';
 import { encodeBlock } from '../../io/driver/blocks.js';
 import { replayGroup } from '../../io/driver/replay-group.js';
 import { restoreFrom } from './snapshot-contract.js';
@@ -92,7 +93,7 @@ export class HeaderCodec<Header> {
 }
 
 /** Options of {@link recoverLog}. */
-export interface RecoveryOptions<Header> {
+export interface RecoveryOptions<Header> extends LogOptions {
   readonly journal: Journal;
   readonly group: string;
   readonly stateMachine: StateMachine;
@@ -111,6 +112,6 @@ export async function recoverLog<Header>(options: RecoveryOptions<Header>): Prom
   await replayGroup(journal, group, replay, async (chunks) => {
     const { header, rest } = await headers.open(chunks);
     replaySnapshot(header);
-    await restoreFrom(stateMachine, rest);
+    await restoreFrom(stateMachine, rest, warner(options));
   });
 }

@@ -1,10 +1,10 @@
 import type { Clock } from '../../base/core/clock.js';
 import type { Journal, JournalRecord } from '../../base/core/journal.js';
-import { warn, type LogOptions } from '../../base/core/report.js';
+import { warner, type LogOptions, type WarnOnce } from '../../base/core/report.js';
 import { deferred, type Deferred } from '../../base/waiting/index.js';
 import { checkpoint, checkpointChunks, checkpointUnderWay } from '../../io/driver/checkpoint.js';
 import { OwnSnapshot } from './own-snapshot.js';
-import { hasSnapshots, restoreFrom, snapshotToStore, warnOfStub } from './snapshot-contract.js';
+import { hasSnapshots, restoreFrom, snapshotToStore } from './snapshot-contract.js';
 import { openSnapshot } from './snapshot-header.js';
 import type { StateMachine } from './state-machine.js';
 
@@ -81,12 +81,12 @@ export class SnapshotTaking {
   /** Why the last attempt failed; `null` if it succeeded, or if another node's snapshot was installed since. */
   failure: SnapshotFailure | null = null;
   readonly #options: SnapshotTakingOptions;
+  readonly #warnOnce: WarnOnce;
   /** The result of the snapshot in progress, from its request until it is durable. */
   #taking: Deferred<number> | null = null;
   /** Its data, once the state machine was asked for it. */
   #snapshot: OwnSnapshot | null = null;
   #isInstalling = false;
-  #hasWarned = false;
   /** Applied since the last snapshot of this run was begun. */
   #bytesSince = 0;
   /** The index of this run's last durable snapshot. The machine learns it later. */
@@ -100,7 +100,7 @@ export class SnapshotTaking {
 
   constructor(options: SnapshotTakingOptions) {
     this.#options = options;
-    warnOfStub(options, options.stateMachine);
+    this.#warnOnce = warner(options);
   }
 
   /** Takes a snapshot, or joins the one that is being taken; resolves with its index. */
@@ -169,11 +169,11 @@ export class SnapshotTaking {
     this.#begun = index;
     this.#bytesSince = 0;
     try {
-      this.#snapshot = new OwnSnapshot(index, snapshotToStore(stateMachine), {
+      this.#snapshot = new OwnSnapshot(index, snapshotToStore(stateMachine, this.#warnOnce), {
         clock,
         stalledMs: Math.max(MIN_STALLED_MS, callTimeoutMs / 2),
         hasBacklog: () => this.#options.hasBacklog?.() ?? true,
-        warn: (message) => this.#warnOnce(message),
+        warn: (message) => this.#warnOnce('slow snapshot', 'state-machine', () => message),
       });
     } catch (error) {
       return this.#failed(error);
@@ -189,11 +189,6 @@ export class SnapshotTaking {
     } catch (error) {
       if (this.#snapshot === snapshot) this.#failed(error);
     }
-  }
-
-  #warnOnce(message: string): void {
-    if (!this.#hasWarned) warn(this.#options, 'state-machine', message);
-    this.#hasWarned = true;
   }
 
   /**
@@ -257,7 +252,7 @@ export class SnapshotTaking {
     this.#drop(); // its copy may wait for the journal, which would get it only after this installation
     this.#run(async () => {
       const { rest } = await openSnapshot(checkpointChunks(journal, group));
-      await restoreFrom(stateMachine, rest);
+      await restoreFrom(stateMachine, rest, this.#warnOnce);
       this.#isInstalling = false;
       if (this.#options.isOver()) return;
       this.installed(index);

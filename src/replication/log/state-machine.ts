@@ -1,5 +1,5 @@
 import { describeValue, QuorateError } from '../../base/core/errors.js';
-import { warnOnce } from '../../base/core/report.js';
+import type { WarnOnce } from '../../base/core/report.js';
 import { isPromise } from '../../base/core/returned.js';
 
 /** A committed command, as a {@link StateMachine} gets it. */
@@ -15,8 +15,6 @@ export function wrongReturn(must: string, returned: string): QuorateError {
   return new QuorateError('state-machine', `${must}; it returned ${returned}`);
 }
 
-const UNAWAITED_RESULTS =
-  'apply returned a list of promises, which the node does not await, so reads and snapshots may miss their effects; make apply async, and await each command in it';
 const RETURNED_ERROR = 'checkCommand returned an error, which does not refuse the command; throw it';
 
 /** Calls `apply`. A promise of another library becomes a native one. */
@@ -35,7 +33,6 @@ export function applyTo<Result>(
  */
 export function requireResults(results: readonly unknown[], commands: readonly unknown[]): void {
   const isList = typeof results === 'object' && typeof (results as typeof results | null)?.length === 'number';
-  if (isList && isPromise(results[0])) warnOnce(UNAWAITED_RESULTS, 'state-machine', () => UNAWAITED_RESULTS);
   if (isList && results.length === commands.length) return;
   const returned = isList ? `${results.length} results for ${commands.length} commands` : describeValue(results);
   throw wrongReturn('apply must return a list with one result for each command', returned);
@@ -46,7 +43,7 @@ export function requireResults(results: readonly unknown[], commands: readonly u
  *
  * @throws whatever it throws, and QuorateError with code `state-machine` if it returns `false` or a promise
  */
-export function checkBy(stateMachine: AnyStateMachine, command: Uint8Array): void {
+export function checkBy(stateMachine: AnyStateMachine, command: Uint8Array, warnOnce: WarnOnce): void {
   const returned: unknown = stateMachine.checkCommand?.(command);
   if (returned instanceof Error) warnOnce(RETURNED_ERROR, 'state-machine', () => RETURNED_ERROR);
   if (returned !== false && !isPromise(returned)) return;
@@ -57,7 +54,8 @@ export function checkBy(stateMachine: AnyStateMachine, command: Uint8Array): voi
 /**
  * Your state machine, to which a replicated log applies its commands. It must be deterministic: the same commands in
  * the same order give the same state and results on every member. So it must not use clocks, randomness or anything
- * external. Nodes also accept the looser {@link AnyStateMachine}, such as one with `apply` alone.
+ * external. Nodes also accept the looser {@link AnyStateMachine}, such as one with `apply` alone. Give each node its
+ * own instance.
  *
  * @typeParam Result - what a proposal resolves with
  */
@@ -65,7 +63,7 @@ export interface StateMachine<Result = unknown> {
   /**
    * Applies commands in order, and returns their results in the same order, or a promise of them. Calls never overlap.
    * For an invalid command, return a result that says so. Throw only if the state machine is broken: that stops the
-   * node.
+   * node. Promises inside the list are not awaited.
    */
   apply(commands: readonly CommittedCommand[]): readonly Result[] | Promise<readonly Result[]>;
   /**
@@ -83,8 +81,8 @@ export interface StateMachine<Result = unknown> {
   readonly snapshotIsFrozen?: boolean;
   /**
    * Replaces the whole state with the data from {@link StateMachine.snapshot}. The data may be split into different
-   * chunks than `snapshot` returned. The node fails if this method resolves before it has read all data.
-   * It must set the state itself: a returned value is ignored, with a warning.
+   * chunks than `snapshot` returned. The node warns if this method skips data, and fails if it resolves while a read
+   * is still pending. It must set the state itself: a returned value is ignored.
    */
   restore(chunks: AsyncIterable<Uint8Array>): void | Promise<void>;
   /**
@@ -95,7 +93,7 @@ export interface StateMachine<Result = unknown> {
   firstCommand?(): Uint8Array;
   /**
    * Validates a command before it enters the log; throw to reject the command. Called on the server where the command
-   * is proposed, with the unchecked bytes from the client. Optional.
+   * is proposed, with the unchecked bytes from the client. Returning an error rejects nothing. Optional.
    */
   checkCommand?(command: Uint8Array): void;
   /**

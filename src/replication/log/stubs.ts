@@ -1,6 +1,7 @@
 /*
- * Recognises placeholders for `snapshot` and `restore` by their source text. Calling them cannot tell: `restore` would
- * replace the live state, and an empty snapshot is right for an empty state.
+ * Compatibility: a released program may have a real `snapshot` and a stub such as `restore() {}`. Its state survives a
+ * restart only because its log is never compacted. Calling `restore` to find that out would replace the live state, so
+ * this file reads source text. Its only effect is that a log is kept. Add no case.
  */
 
 type Method = (...parameters: never[]) => unknown;
@@ -9,8 +10,6 @@ type Method = (...parameters: never[]) => unknown;
 const NO_PARAMETER = /^[\w$]*\(\)/;
 const HEAD = /^[\w$*]*(\([\w$]*\)(=>)?|=>)/;
 const NO_WORK = /^(|undefined|void0|null|Promise\.resolve\(\))$/;
-const NO_BYTES = /^\[?(|newUint8Array(\(0?\))?|Buffer\.alloc\(0\))\]?$/;
-const RETURNED_ASSIGNMENT = /(=>|return)\(?([\w$.#]+=[^=>]|Object\.assign\([\w$.#]+,)/;
 const LITERAL_BYTES =
   /^(yield|\[)?(newUint8Array|Uint8Array\.of|Buffer\.(from|alloc)|newTextEncoder\(\)\.encode)\((\d+|\[\d+\]|'[^']+'|"[^"]+")\)\]?$/;
 
@@ -31,22 +30,7 @@ export function ignoresArgument(method: Method): boolean {
   return NO_PARAMETER.test(source) || NO_WORK.test(bodyOf(method));
 }
 
-/** Whether a function certainly gives no bytes, as `snapshot: () => []`. */
-export function givesNoBytes(method: Method): boolean {
-  return NO_BYTES.test(bodyOf(method));
-}
-
-/** Whether a function seems to return a value only because it assigns it, as `async (c) => (state = await json(c))`. */
-export function returnsAssignment(method: Method): boolean {
-  return RETURNED_ASSIGNMENT.test(sourceOf(method).replace(/\s/g, ''));
-}
-
 /** Whether a function gives a literal, as `snapshot: () => [Buffer.from('{}')]`. Such bytes hold no state. */
 export function givesPlaceholder(method: Method): boolean {
-  return LITERAL_BYTES.test(bodyOf(method)) && !givesNoBytes(method);
-}
-
-/** Whether an async function has a `return` before it looks at its argument, and a `for await` after that. */
-export function mayReturnBeforeLoop(method: Method): boolean {
-  return /^async\b[^(]*\(\s*(\w+)\s*\)(?:(?!\b\1\b)[^])*\breturn\b[^]*\bfor\s+await\b/.test(sourceOf(method));
+  return LITERAL_BYTES.test(bodyOf(method));
 }

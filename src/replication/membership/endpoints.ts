@@ -1,5 +1,5 @@
 import { checkFunction, checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import { isPromise, warnOfValue } from '../../base/core/returned.js';
+import { ignoreRejection } from '../../base/core/returned.js';
 import { checkSignal, Feed, onAbort } from '../../base/waiting/index.js';
 import type { Endpoint } from '../../traffic/health/endpoint.js';
 import type { HealthSource } from '../../traffic/health/health-source.js';
@@ -67,8 +67,7 @@ export function memberEndpoints(
 /** Reads a result of `toEndpoint`. Like `null`, `undefined` and `false` leave the member out. */
 function readEndpoint(result: Endpoint | string | null): Endpoint | null {
   if (typeof result === 'string') return { node: result };
-  if (isPromise(result)) warnOfValue('the result of toEndpoint', result, 'a name, an endpoint or null');
-  return result || null;
+  return ignoreRejection(result) || null;
 }
 
 /**

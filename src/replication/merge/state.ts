@@ -10,7 +10,7 @@ import { decodeDelta, encodeDelta } from './delta-codec.js';
 import { MergeStore } from './store.js';
 import { Site, type MergeType, type Replica } from './types/type.js';
 
-/** The type of each value of a merged state, by name: `{ visits: counter() }`. */
+/** The type of each value of a merged state, by name: `{ visits: counter() }`. To change a type, use a new name. */
 // eslint-disable-next-line @typescript-eslint/no-explicit-any -- the views of all kinds
 export type MergeShape = Readonly<Record<string, MergeType<any>>>;
 

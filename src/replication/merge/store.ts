@@ -9,7 +9,7 @@ import {
 import { encodeVector, type VersionVector } from '../../base/clock/vector.js';
 import type { Key } from '../../base/core/key.js';
 import type { NodeId } from '../../base/core/node-id.js';
-import { warnOnce } from '../../base/core/report.js';
+import { warnOnce as warnProcessOnce, type WarnOnce } from '../../base/core/report.js';
 import { common, isEmpty, runsOf, without } from './events.js';
 import { retiredRuns, RETIREMENTS } from './retired.js';
 
@@ -83,6 +83,8 @@ export class MergeStore {
   readonly forgotten = new Set<NodeId>();
   /** Under which name each removal counts as an event, so that sessions can wait for it; `null` when it does not. */
   remover: NodeId | null = null;
+  /** A replica replaces it with one that writes to its `log`. */
+  warnOnce: WarnOnce = warnProcessOnce;
   #size = 0;
   #listener: StoreListener | null = null;
 
@@ -218,7 +220,7 @@ export class MergeStore {
       const known = hasDot(seen, entry.actor, entry.count) ? this.entryOf(entry.actor, entry.count) : undefined;
       if (known === undefined) {
         if (!this.#hasSeen(entry)) added.push(entry);
-      } else if (isStronger(entry, known)) {
+      } else if (isStronger(entry, known, this.warnOnce)) {
         this.#drop(known);
         added.push(entry);
       } else {
@@ -419,7 +421,7 @@ function inOrder(entries: DeltaEntry[]): DeltaEntry[] {
  * Two entries of one dot differ when two replicas used one actor, as copies of a program's memory do. One of them wins everywhere: the one
  * whose value, then whose path, is the greater text.
  */
-function isStronger(entry: DeltaEntry, known: Entry): boolean {
+function isStronger(entry: DeltaEntry, known: Entry, warnOnce: WarnOnce): boolean {
   const difference = compareBytes(entry.value, known.value);
   const path = pathOf(known.place);
   if (difference === 0 && path.length === entry.path.length && path.every((key, i) => key === entry.path[i]))

@@ -2,7 +2,7 @@ import type { Cancel, Clock } from '../../base/core/clock.js';
 import { isTemporary, withUnknownOutcome } from '../../base/core/error-meaning.js';
 import { isQuorateError, TimeoutError, type Outcome, type QuorateError } from '../../base/core/errors.js';
 import { causesOf } from '../../base/core/reason.js';
-import { warnOnce } from '../../base/core/report.js';
+import type { WarnOnce } from '../../base/core/report.js';
 import { backOffMs, Deadlines, holdProcess, onAbort } from '../../base/waiting/index.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
 import { RequestError } from '../../io/requests/request.js';
@@ -63,7 +63,7 @@ export interface RepeatOptions {
 }
 
 /** {@link RepeatOptions} with the defaults filled in. */
-export type RepeatRules = Required<RepeatOptions>;
+export type RepeatRules = Required<RepeatOptions> & { readonly warnOnce: WarnOnce };
 
 /** How much earlier than asked for the timers of platforms may fire. */
 const EARLY_MS = 1;
@@ -197,7 +197,7 @@ export class Attempts<Call, Result> {
   }
 
   #failed(error: unknown): void {
-    const { repeat } = this.#owner.rules;
+    const { repeat, warnOnce } = this.#owner.rules;
     if (!repeat(error)) return this.#fail(this.#unknown ? withUnknownOutcome(error, MAYBE_APPLIED) : error);
     const isRedirect = this.#news === undefined && error instanceof NotLeaderError && error.leader !== null;
     if (isRedirect && ++this.#redirects === MOST_REDIRECTS) warnOnce(ON_FOLLOWER, 'not-leader', () => ON_FOLLOWER);

@@ -1,7 +1,6 @@
-import { describeValue, InvalidOptionError } from '../../base/core/errors.js';
+import { InvalidOptionError } from '../../base/core/errors.js';
 import { checkNumber, checkOptionKeys } from '../../base/core/options.js';
-import { reporter, warnOnce, type Report, type ReportOptions } from '../../base/core/report.js';
-import { isPromise } from '../../base/core/returned.js';
+import { reporter, warner, type Report, type ReportOptions } from '../../base/core/report.js';
 import { checkClock, systemRandom } from '../../base/core/system.js';
 import { isWorthRepeating, type RepeatOptions, type RepeatRules } from './attempts.js';
 import { isSessionId } from './session-command.js';
@@ -67,25 +66,9 @@ export function resolveOptions(options: SessionOptions): ResolvedOptions {
   const maxWaiting = checkNumber('maxWaiting', options.maxWaiting ?? 4096, { min: 0 });
   const callTimeoutMs = checkTimeout(options.callTimeoutMs);
   const clock = checkClock(options.clock);
-  const rules = { clock, random, repeat: checkedRepeat(repeat), minPauseMs, maxPauseMs, callTimeoutMs };
+  const rules = { clock, random, repeat, minPauseMs, maxPauseMs, callTimeoutMs, warnOnce: warner(options) };
   const report = reporter(options, 'a session could not be kept alive');
   return { id, rules, signal, maxOutstanding, maxWaiting, keepAlive, report };
-}
-
-/** Warns of a `repeat` that only logs, and so never retries, or that is async, and so always does. */
-function checkedRepeat(repeat: RepeatRules['repeat']): RepeatRules['repeat'] {
-  return (error) => {
-    const answer: unknown = repeat(error);
-    if (answer === undefined || isPromise(answer)) {
-      const found = `repeat returned ${describeValue(answer)}, which counts as ${answer !== undefined}`;
-      warnOnce(
-        found,
-        'invalid-option',
-        () => `${found}; return isWorthRepeating(error) or another boolean, without async`,
-      );
-    }
-    return Boolean(answer);
-  };
 }
 
 /** Clocks shorten what is longer than 2^31 - 1. */

@@ -1,5 +1,5 @@
 import { messagePackCodec } from '../../base/codec/messagepack.js';
-import { checkBytes, isBytes } from '../../base/core/bytes.js';
+import { checkBytes } from '../../base/core/bytes.js';
 import type { Codec } from '../../base/core/codec.js';
 import { checkOptionKeys } from '../../base/core/options.js';
 import { warnOnce } from '../../base/core/report.js';
@@ -87,7 +87,7 @@ export function withSessions<Result>(
   const { resultCodec } = checkOptionKeys('withSessions', options, 'resultCodec');
   return new WrappedMachine(stateMachine, resultCodec ?? messagePackCodec(), {
     isSmall: (result) => resultCodec === undefined && isSmall(result),
-    onMalformed: () => warnOnce(NOT_APPLIED, 'malformed', () => NOT_APPLIED),
+    warnsOfMalformed: true,
   });
 }
 
@@ -102,8 +102,8 @@ export interface SessionTraits<Result> {
    * keep still answers the attempt that made it.
    */
   readonly leastBytes?: ((result: Result, mostBytes: number) => number) | undefined;
-  /** Called for each entry that is skipped because it is not a command of a session. */
-  readonly onMalformed?: () => void;
+  /** Whether to warn of an entry that is skipped because it is not a command of a session. */
+  readonly warnsOfMalformed?: boolean;
 }
 
 /** The encoded size of `{ value: number }`. */
@@ -122,8 +122,6 @@ interface Batch<Result> {
   /** For each of them what its session remembers; `null` for plain ones. */
   readonly remembered: (Remembered | null)[];
 }
-
-const NOT_BYTES = 'resultCodec.encode must return a Uint8Array; otherwise snapshots lose the results of sessions';
 
 const NOT_APPLIED =
   'a command in the log is not a command of a session, so it is not applied; propose through openSession or plainCommand, and use withSessions from the first entry of a log';
@@ -144,7 +142,8 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
   readonly #startOf: (data: Uint8Array) => number;
   readonly #isSmall: (result: Result) => boolean;
   readonly #leastBytes: SessionTraits<Result>['leastBytes'];
-  readonly #onMalformed: (() => void) | undefined;
+  readonly #warnsOfMalformed: boolean;
+  #warnOnce = warnOnce;
   #table = new SessionTable();
   /** That of the state machine inside, if it has one. */
   declare readonly restoredFromBackup?: NonNullable<StateMachine['restoredFromBackup']>;
@@ -155,9 +154,13 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
     this.#startOf = traits.startOf ?? (() => 0);
     this.#isSmall = traits.isSmall;
     this.#leastBytes = traits.leastBytes;
-    this.#onMalformed = traits.onMalformed;
+    this.#warnsOfMalformed = traits.warnsOfMalformed ?? false;
     if (machine.restoredFromBackup !== undefined) this.restoredFromBackup = machine.restoredFromBackup.bind(machine);
-    noteWrapper(this, { inner: machine, wrap: (chunks) => this.#withTable(chunks) });
+    noteWrapper(this, {
+      inner: machine,
+      wrap: (chunks) => this.#withTable(chunks),
+      warnThrough: (ofNode) => (this.#warnOnce = ofNode),
+    });
   }
 
   /** The table of sessions is copied on write, so this depends on the inner state machine alone. */
@@ -194,7 +197,7 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
     const command = parseSessionCommand(data, this.#startOf(data));
     if (command?.type === 'rules') requireKnown(command.rules); // it would end all members
     const payload = command !== null && 'payload' in command ? command.payload : null;
-    if (payload !== null) checkBy(this.#machine, payload);
+    if (payload !== null) checkBy(this.#machine, payload, this.#warnOnce);
   }
 
   firstCommand(): Uint8Array {
@@ -204,7 +207,7 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
   }
 
   snapshot(): AsyncIterable<Uint8Array> {
-    return this.#withTable(snapshotOf(this.#machine));
+    return this.#withTable(snapshotOf(this.#machine, this.#warnOnce));
   }
 
   #withTable(chunks: Chunks): AsyncIterable<Uint8Array> {
@@ -214,7 +217,7 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
   async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
     const reader = new SnapshotReader(chunks);
     const table = await readTable(reader);
-    await restoreWhole(this.#machine, reader.rest());
+    await restoreWhole(this.#machine, reader.rest(), this.#warnOnce);
     this.#table = table;
   }
 
@@ -254,7 +257,7 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
         table.follow(command.rules);
         return command.payload === null ? DONE : add(batch, { index, data: command.payload }, null);
       case undefined:
-        this.#onMalformed?.();
+        if (this.#warnsOfMalformed) this.#warnOnce(NOT_APPLIED, 'malformed', () => NOT_APPLIED);
         return refused('malformed');
     }
   }
@@ -301,7 +304,6 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
     if (result === undefined) return NO_RESULT;
     try {
       const bytes = this.#codec.encode(result);
-      if (!isBytes(bytes)) warnOnce(NOT_BYTES, 'invalid-option', () => NOT_BYTES);
       return bytes.length > maxResultBytes ? null : bytes;
     } catch {
       return null;

@@ -1,4 +1,5 @@
 import { QuorateError } from '../../base/core/errors.js';
+import { warnOnce } from '../../base/core/report.js';
 import type { Collection } from './collections/collection.js';
 import type { Range, StateKey } from './collections/keys.js';
 import { Loans, type Lender } from './loans.js';
@@ -32,6 +33,8 @@ export class ChangeLog {
   reads: Reads | null = null;
   /** Set while a call of the log runs: it must do what it always did, and that may be to change stored bytes in place. */
   sharesBytes = false;
+  /** For warnings about commands that are also given in production. A replica sends them to its `log`. */
+  warnOnce = warnOnce;
   #notes: unknown[] = [];
   /** How many of them count: to empty an array for each command would cost more than the change. */
   #noted = 0;

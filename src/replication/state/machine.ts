@@ -1,5 +1,6 @@
 import { messagePackCodec } from '../../base/codec/messagepack.js';
 import type { Clock } from '../../base/core/clock.js';
+import { warner, type LogOptions } from '../../base/core/report.js';
 import { checkClock } from '../../base/core/system.js';
 import { soon } from '../../base/waiting/index.js';
 import { lostError } from '../log/log-errors.js';
@@ -25,7 +26,7 @@ import { UpdateLog, VOID } from './updates/update-log.js';
 import { isBeginning, isPart } from './updates/update.js';
 
 /** Options of a {@link CollectionMachine}. */
-export interface StateMachineOptions {
+export interface StateMachineOptions extends LogOptions {
   /** Tells queries the time. Default: `systemClock` */
   readonly clock?: Clock;
   /** See `ReplicaOptions.onWarning`. */
@@ -68,20 +69,25 @@ export class CollectionMachine implements StateMachine<Answer> {
   changeover: Changeover | null = null;
   readonly #definition: AnyState;
   readonly #clock: Clock;
-  readonly #warn: Warn | null;
+  readonly #newContents: () => Contents;
   readonly #onApplied: () => void;
   readonly #sessions: WrappedMachine<CallResult>;
   readonly #calls: CallLog;
   readonly #updates: UpdateLog;
   #run: Run = () => undefined;
 
-  constructor(definition: AnyState, { clock, onWarning, onApplied = () => {} }: StateMachineOptions) {
+  constructor(definition: AnyState, { clock, log, onWarning, onApplied = () => {} }: StateMachineOptions) {
     this.#definition = definition;
     this.#clock = checkClock(clock);
-    this.#warn = onWarning ?? null;
+    const warnOnce = warner({ log });
+    this.#newContents = () => {
+      const contents = new Contents(definition, onWarning ?? null);
+      contents.store.changes.warnOnce = warnOnce;
+      return contents;
+    };
     this.#onApplied = onApplied;
     this.time = new StateClock(this.#clock);
-    this.contents = new Contents(definition, this.#warn);
+    this.contents = this.#newContents();
     this.#sessions = new WrappedMachine(
       this.#inside((command) => this.#run(command)),
       messagePackCodec(),
@@ -113,7 +119,7 @@ export class CollectionMachine implements StateMachine<Answer> {
       apply: (commands) => commands.map(run),
       snapshot: () => this.contents.snapshot(),
       restore: async (chunks) => {
-        const contents = new Contents(this.#definition, this.#warn);
+        const contents = this.#newContents();
         await contents.restore(chunks, () => new Promise((resolve) => soon(this.#clock, resolve)));
         this.contents.speculation.drop(lostError());
         this.contents = contents;

@@ -240,7 +240,7 @@ export async function openLogReplica<State extends AnyState, Node extends Replic
   const onApplied = (): void => {
     for (const listener of listeners) listener();
   };
-  const machine = new CollectionMachine(settings.state, { clock, onApplied, onWarning });
+  const machine = new CollectionMachine(settings.state, { clock, log: reporting.log, onApplied, onWarning });
   const wantsCalls = checkReplicate(options, machine.contents.store.canRedo);
   const revertTo = checkRevertTo(options);
   // Before the node is open clients are told to ask another member.

@@ -1,7 +1,6 @@
 import { joinBytes } from '../../base/core/bytes.js';
 import { QuorateError } from '../../base/core/errors.js';
-import { clusterIds } from '../log/cluster-requests.js';
-import { onNodeFailure, tellNodeFailure } from '../log/node-failure.js';
+import { INTERNALS, internalsOf } from '../log/node-internals.js';
 import type { CommittedCommand, StateMachine } from '../log/state-machine.js';
 import { encodeCount, SnapshotReader } from '../sessions/snapshot-reader.js';
 import type { Answer } from './call-result.js';
@@ -128,7 +127,5 @@ export function guestNode(node: ReplicaNode, guest: number, stop: () => Promise<
     close,
     [Symbol.asyncDispose]: close,
   };
-  clusterIds.set(view, clusterIds.get(node)!);
-  onNodeFailure(node, () => tellNodeFailure(view));
-  return view;
+  return Object.assign(view, { [INTERNALS]: internalsOf(node) });
 }

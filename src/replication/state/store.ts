@@ -1,5 +1,5 @@
 import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
-import { warn } from '../../base/core/report.js';
+import type { WarnOnce } from '../../base/core/report.js';
 import { Agenda } from './agenda.js';
 import { fieldOf, isRefused, refusalOf, requireSync, type CallResult } from './call-result.js';
 import { ChangeLog } from './change-log.js';
@@ -229,7 +229,7 @@ export class Store {
     try {
       const value = functions[key]!(context === undefined ? state : { ...state, context }, ...args);
       requireSync(name, value);
-      if (context === undefined && this.changes.writeBack()) warnOfBytes(name);
+      if (context === undefined && this.changes.writeBack()) warnOfBytes(name, this.changes.warnOnce);
       return value === undefined ? undefined : { value: seal(value) };
     } catch (error) {
       const refusal = refusalOf(error);
@@ -257,9 +257,13 @@ export function isEmpty(collection: Collection): boolean {
 }
 
 /** Also in production: the command may have taken the bytes for a copy of its own. */
-function warnOfBytes(name: string): void {
+function warnOfBytes(name: string, warnOnce: WarnOnce): void {
   const remedy = 'store a changed value yourself, and use slice() for a copy that is not to be stored';
-  warn({}, 'read-only', `${name} changed stored bytes in place, and the change is kept; ${remedy}`);
+  warnOnce(
+    `bytes of ${name}`,
+    'read-only',
+    () => `${name} changed stored bytes in place, and the change is kept; ${remedy}`,
+  );
 }
 
 function unknownCollection(name: string, kind: string): QuorateError {

@@ -1,7 +1,7 @@
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import { checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import { reporter } from '../../base/core/report.js';
+import { reporter, warner } from '../../base/core/report.js';
 import { checkSignal, pause, unlessAborted, waitAtMost } from '../../base/waiting/index.js';
 import { checkpointUnderWay } from '../../io/driver/checkpoint.js';
 import { Emitter } from '../../io/driver/emitter.js';
@@ -88,7 +88,7 @@ export class AsyncPrimaryBackupNode<Result = unknown>
         'an object with snapshot and restore, which roll back lost commands',
       );
     const blank: Uint8Array[] = [];
-    for await (const chunk of copiedChunks(snapshotOf(stateMachine))) blank.push(chunk);
+    for await (const chunk of copiedChunks(snapshotOf(stateMachine, warner(settings)))) blank.push(chunk);
     const node = new AsyncPrimaryBackupNode(all, settings, blank);
     await node.#start(settings);
     return node;
@@ -129,7 +129,7 @@ export class AsyncPrimaryBackupNode<Result = unknown>
       await checkpointUnderWay(journal, group);
       await journal.append([]); // what the node has written is there
       if ((await journal.readCheckpoint(group, 0, 1)) === null)
-        await restoreFrom(stateMachine, copiedChunks(this.#blank));
+        await restoreFrom(stateMachine, copiedChunks(this.#blank), warner(this.#settings));
       if (!this.#isClosed) await this.#start(resolveNodeOptions(this.#options));
     } catch (error) {
       if (this.#isClosed) return;

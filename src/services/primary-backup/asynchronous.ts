@@ -1,6 +1,7 @@
 import type { NodeId } from '../../base/core/node-id.js';
 import { output, write } from '../../replication/consensus/leader-log/context.js';
 import { lastIndexOfTerm, lastTerm, termAt } from '../../replication/consensus/leader-log/log.js';
+import { acknowledgedNote } from '../../replication/log/notes.js';
 import type { FailoverOutput } from './messages.js';
 import type { Member, PrimaryBackupState } from './state.js';
 
@@ -8,14 +9,10 @@ import type { Member, PrimaryBackupState } from './state.js';
  * Asynchronous mode commits as the synchronous one does, when the whole in-sync set has an entry. Only the primary applies entries before
  * that, as soon as its own disk has them. So backups and snapshots never have what a failover can lose, and a former primary gets rid of it by
  * starting again from its own snapshot.
- */
-
-/**
+ *
  * A later epoch erases from the journal what a former primary has acknowledged. So a note keeps that until the loss is
- * reported. It is stored among the journal identities, which every version reads and carries through checkpoints.
+ * reported.
  */
-const NOTE = '(acknowledged)';
-const SETTLED = 'settled';
 
 /** Up to where the state machine may apply the log. */
 export function appliableIndex({ state }: Member): number {
@@ -32,31 +29,30 @@ export function appliableIndex({ state }: Member): number {
  */
 export function recallAcknowledged(state: PrimaryBackupState, id: NodeId): void {
   const { log, votedFor, currentTerm } = state;
-  const [term, index, notedIn = 0] = hasNote(state) ? state.acquaintances[NOTE]!.split(' ').map(Number) : [];
-  if (votedFor === id && lastTerm(log) === currentTerm && notedIn < currentTerm) {
+  const noted = acknowledgedNote.read(state);
+  if (votedFor === id && lastTerm(log) === currentTerm && (noted?.notedIn ?? 0) < currentTerm) {
     state.acknowledged = { term: currentTerm, index: log.lastIndex };
-  } else if (term !== undefined) state.acknowledged = { term, index: index! };
+  } else if (noted !== null) state.acknowledged = { term: noted.term, index: noted.index };
 }
 
 /** Writes the note, each time just before the journal gets a later epoch. */
 export function noteAcknowledged(member: Member): void {
   const { acknowledged, currentTerm } = member.state;
   if (acknowledged === null || acknowledged.term === currentTerm) return;
-  writeNote(member, `${acknowledged.term} ${acknowledged.index} ${currentTerm}`);
+  writeNote(member, { ...acknowledged, notedIn: currentTerm });
 }
 
-function hasNote({ acquaintances }: PrimaryBackupState): boolean {
-  return (acquaintances[NOTE] ?? SETTLED) !== SETTLED;
+function hasNote(state: PrimaryBackupState): boolean {
+  return acknowledgedNote.read(state) !== null;
 }
 
-function writeNote(member: Member, identity: string): void {
-  member.state.acquaintances[NOTE] = identity;
-  member.state.hardStateWrite = write(member, { type: 'introduced', member: NOTE, identity });
+function writeNote(member: Member, note: ReturnType<typeof acknowledgedNote.read>): void {
+  member.state.hardStateWrite = write(member, { type: 'introduced', ...acknowledgedNote.set(member.state, note) });
 }
 
 /** One turn after the report, so that a crash in between repeats the report rather than loses it. */
 function dropNote(member: Member): void {
-  writeNote(member, SETTLED);
+  writeNote(member, null);
   if (member.state.mustRewind) output<FailoverOutput>(member, { type: 'rewind' }, member.state.writeCount);
 }
 

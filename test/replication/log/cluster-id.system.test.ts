@@ -11,7 +11,8 @@ import { openRequests } from '../../../src/io/requests/request.js';
 import { leaderLogCodec } from '../../../src/replication/consensus/leader-log/message-codec.js';
 import { ClusterGate } from '../../../src/replication/log/cluster-gate.js';
 import { CLUSTER_NOTE } from '../../../src/replication/log/cluster-id.js';
-import { ClientCluster, clusterIds } from '../../../src/replication/log/cluster-requests.js';
+import { ClientCluster } from '../../../src/replication/log/cluster-requests.js';
+import { internalsOf } from '../../../src/replication/log/node-internals.js';
 import { LeaderRoute, serveClients } from '../../../src/replication/sessions/leader-route.js';
 import { seedsFor } from '../../budget.js';
 import { StateCluster } from '../state/cluster.js';
@@ -32,7 +33,10 @@ describe.each<[string, (options: Options) => Promise<Node>]>([
     const cluster = await startLogCluster<Node, Options>(open, { ids, onError, heartbeatIntervalMs: 25 });
     await write(cluster, await cluster.leader(), text);
     await cluster.run(60);
-    return Object.assign(cluster, { onError, idOf: (id: string) => clusterIds.get(cluster.get(id).node)!.final });
+    return Object.assign(cluster, {
+      onError,
+      idOf: (id: string) => internalsOf(cluster.get(id).node).clusterId!.final,
+    });
   }
 
   it('gives its id to a new member, which keeps it through a snapshot and a restart', async () => {
@@ -111,7 +115,7 @@ it('a restored cluster keeps its id', async () => {
   const journal = new MemoryJournal();
   await seedNewCluster(old.journal, journal, { node: 'a', members: { a: null } });
   const { node } = await cluster.start('a', { journal });
-  expect(clusterIds.get(node)!.matches(clusterIds.get(old.node)!.final!)).toBe(true);
+  expect(internalsOf(node).clusterId!.matches(internalsOf(old.node).clusterId!.final!)).toBe(true);
 });
 
 describe('a client', () => {

@@ -121,6 +121,10 @@ function clusterOf(open: Open, ids = ['a'], more = {}) {
   return { clock, network, warnings, errors, settled, start };
 }
 
+async function skipIfCurrent(chunks: AsyncIterable<Uint8Array>, isCurrent = true): Promise<void> {
+  if (!isCurrent) await new Counters().restore(chunks);
+}
+
 const failure = (text: string) => ({ code: 'state-machine', message: expect.stringContaining(text) as string });
 
 describe.each(Object.entries(logs))('%s', (_, open) => {
@@ -248,28 +252,30 @@ describe.each(Object.entries(logs))('%s', (_, open) => {
   );
 
   it('keeps the log if restore cannot read the snapshot', async () => {
-    const { node, settled, restarted, warnings } = await afterThreeCommands(({ bytes }) => ({
+    const { node, settled, restarted } = await afterThreeCommands(({ bytes }) => ({
       snapshot: () => [bytes],
       restore() {},
     }));
-    expect(warnings).toEqual([expect.stringContaining('restore does not read')]);
     await expect(settled(node.snapshot())).rejects.toMatchObject(failure('the log is kept'));
     expect(await restarted()).toEqual([3, 13, 23]);
   });
 
-  it('warns of two stubs, and still takes the snapshots of a stateless program', async () => {
-    const { node, settled, restarted, warnings } = await afterThreeCommands(() => ({
+  it('takes the snapshots of a stateless program with two stubs', async () => {
+    const { node, settled, restarted } = await afterThreeCommands(() => ({
       snapshot: () => [],
       restore() {},
     }));
-    expect(warnings).toEqual([expect.stringContaining('snapshot returns no data')]);
     await settled(node.snapshot());
     expect(await restarted()).toEqual([0, 10, 20]);
   });
 
   it.each<[string, Methods, string]>([
     ['is missing', applyAlone, 'has no restore'],
-    ['is a stub', ({ bytes }) => ({ snapshot: () => bytes, restore() {} }), 'unread'],
+    [
+      'does not await its stream',
+      ({ bytes }) => ({ snapshot: () => bytes, restore: (chunks) => void Readable.from(chunks).resume() }),
+      'unread',
+    ],
     [
       'is not awaited',
       ({ bytes, restore }) => ({ snapshot: () => bytes, restore: (chunks) => void restore(chunks) }),
@@ -279,6 +285,18 @@ describe.each(Object.entries(logs))('%s', (_, open) => {
     const { node, settled, restarted } = await afterThreeCommands(plain);
     await settled(node.snapshot());
     await expect(restarted(methods)).rejects.toMatchObject(failure(text));
+  });
+
+  it.each<[string, NonNullable<AnyStateMachine['restore']>]>([
+    ['a stub', () => {}],
+    ['conditional', skipIfCurrent],
+    ['bound', skipIfCurrent.bind(null)],
+    ['wrapped', (...given) => skipIfCurrent(...given)],
+  ])('opens, and warns through its log, if a restore that skips the data is %s', async (_, restore) => {
+    const { node, settled, restarted, warnings } = await afterThreeCommands(plain);
+    await settled(node.snapshot());
+    await restarted(({ bytes }) => ({ snapshot: () => bytes, restore }));
+    expect(warnings).toEqual([expect.stringContaining('unread')]);
   });
 
   it('accepts a restore that stops after its last byte', async () => {

@@ -1,16 +1,7 @@
 import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { messagePackCodec } from '../../../src/entries/codec.js';
 import { seededRandom } from '../../../src/entries/core.js';
-import {
-  counter,
-  document,
-  map,
-  MergeState,
-  multiRegister,
-  register,
-  set,
-  type MergeShape,
-} from '../../../src/entries/merge.js';
+import { counter, document, MergeState, register, set } from '../../../src/entries/merge.js';
 import { openMergeReplica } from '../../../src/entries/merge/replica.js';
 import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
@@ -28,34 +19,12 @@ it('a document refuses an async merge function before it replaces updates', () =
   expect(state.encode()).toEqual(before);
 });
 
-describe('a name whose kind has changed', () => {
-  const old = new MergeState({ title: register(), visits: counter(), tags: set() }, { id: 'a' });
+it('a counter does not count the timestamp of a register with the same name', () => {
+  const old = new MergeState({ title: register() }, { id: 'a' });
   old.data.title.set(5);
-  old.data.visits.add(3);
-  old.data.tags.add('red');
-  const bytes = old.encode();
-  const read = <Shape extends MergeShape>(shape: Shape) => {
-    const state = new MergeState(shape, { id: 'b' });
-    state.merge(bytes);
-    return state.data;
-  };
-
-  it("does not count a register's timestamp", () => {
-    catchWarnings();
-    expect(read({ title: counter() }).title.value).toBe(0);
-  });
-
-  it.each<[string, () => unknown]>([
-    ['register to counter', () => read({ title: counter() }).title.value],
-    ['register to multiRegister', () => read({ title: multiRegister() }).title.get()],
-    ['counter to register', () => read({ visits: register() }).visits.get()],
-    ['counter to map', () => read({ visits: map(counter()) }).visits.keys()],
-    ['set to register', () => read({ tags: register() }).tags.get()],
-  ])('from %s gives a warning', (_, get) => {
-    const warnings = catchWarnings();
-    get();
-    expect(warnings[0]?.message).toContain('another kind');
-  });
+  const state = new MergeState({ title: counter() }, { id: 'b' });
+  state.merge(old.encode());
+  expect(state.data.title.value).toBe(0);
 });
 
 it.each(['xy', 'yx'])('two states with one random name warn when their writes %s collide', (tags) => {

@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream';
 import { expect, it, vi } from 'vitest';
-import { clusterIds } from '../../../src/replication/log/cluster-requests.js';
 import { onNodeFailure, tellNodeFailure } from '../../../src/replication/log/node-failure.js';
+import { internalsOf } from '../../../src/replication/log/node-internals.js';
 import type { CommittedCommand } from '../../../src/replication/log/state-machine.js';
 import { guestNode, SharedMachine } from '../../../src/replication/state/shared-log.js';
 
@@ -46,11 +46,11 @@ it('restores each machine, and refuses the snapshot of another number of machine
 
 it('tells a guest the cluster id and the failure of its node', () => {
   const node = {};
-  clusterIds.set(node, 'id' as never);
+  internalsOf(node).clusterId = 'id' as never;
   const view = guestNode(node as never, 1, async () => {});
   const failed = vi.fn();
   onNodeFailure(view, failed);
   tellNodeFailure(node);
-  expect(clusterIds.get(view)).toBe('id');
+  expect(internalsOf({ ...view }).clusterId).toBe('id');
   expect(failed).toHaveBeenCalledOnce();
 });

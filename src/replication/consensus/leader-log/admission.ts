@@ -2,8 +2,9 @@ import type { NodeId } from '../../../base/core/node-id.js';
 import { majoritySize } from '../../../base/quorum/majority.js';
 import { CLUSTER_NOTE } from '../../log/cluster-id.js';
 import { JOINED } from '../../log/new-voters.js';
+import { joiningNote } from '../../log/notes.js';
 import { knownJournal, noteAnswer } from '../admission.js';
-import { joiningNote, noteJoining, positionIn, type Position } from '../joining.js';
+import { noteJoining, type Position } from '../joining.js';
 import { memberIdsIn, voterIdsIn } from './configuration.js';
 import { hardState, output, saveHardState, send, write, type Server } from './context.js';
 import type { Identity, Introduced, LeaderLogRecord } from './entry.js';
@@ -70,7 +71,7 @@ function release(server: Server, id: NodeId, identity: string): void {
   if (peer.returning?.identity !== identity) peer.returning = { identity, round };
   const isConfirmed = reachedByQuorum(server, round, (other) => other.round) > peer.returning.round;
   if (isConfirmed && index >= termStartIndex)
-    send(server, id, { type: 'introductionReply', identity, known: joiningNote({ term, index }) });
+    send(server, id, { type: 'introductionReply', identity, known: joiningNote(id).encode({ term, index }) });
 }
 
 /** Rejoins as a new member. Adopts the leader's term, so that this server acknowledges nothing to an earlier leader. */
@@ -94,7 +95,7 @@ export function handleIntroductionReply(server: Server, from: NodeId, reply: Int
   const denied = Object.values(state.introductions).includes(false);
   const isKnown = noteAnswer(state, from, reply);
   if (isKnown === null || denied) return;
-  const released = positionIn(reply.known);
+  const released = joiningNote(server.options.id).decode(reply.known);
   if (released !== null && !state.admitted) return acceptRelease(server, reply.identity, released);
   if (!isKnown) return deny(server, from);
   const needed = introductionsNeeded(voterIds(server).length);

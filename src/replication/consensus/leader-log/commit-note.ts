@@ -1,3 +1,4 @@
+import { commitNote } from '../../log/notes.js';
 import type { Introduced } from './entry.js';
 import { termAt } from './log.js';
 import type { LeaderLogState } from './state.js';
@@ -5,10 +6,7 @@ import type { LeaderLogState } from './state.js';
 /*
  * A node notes its commit index in the journal, so that it can refuse a leader that lacks committed entries after a
  * restart too. The protocol does not need the note: no message waits for it, and no entry is applied because of it.
- *
- * The note is stored among the journal identities, which every version reads and carries through checkpoints.
  */
-const KEY = '(commit)';
 
 /** The highest index that this server has known to be committed, in this run or an earlier one. */
 export function knownCommit({ commitIndex, notedCommit = 0 }: LeaderLogState): number {
@@ -20,14 +18,12 @@ export function takeCommitNote(state: LeaderLogState): Introduced | null {
   const { log, notedCommit = 0 } = state;
   const index = Math.min(state.commitIndex, state.storedIndex);
   if (index <= Math.max(notedCommit, log.snapshotIndex)) return null;
-  const identity = `${index} ${termAt(log, index)!}`;
   state.notedCommit = index;
-  state.acquaintances[KEY] = identity;
-  return { type: 'introduced', member: KEY, identity };
+  return { type: 'introduced', ...commitNote.set(state, { index, term: termAt(log, index)! }) };
 }
 
 /** Reads the note after a replay. Ignores it if an older version has replaced the entry since. */
 export function recallCommit(state: LeaderLogState): void {
-  const [index, term] = state.acquaintances[KEY]?.split(' ').map(Number) ?? [];
-  if (index !== undefined && termAt(state.log, index) === term) state.notedCommit = index;
+  const noted = commitNote.read(state);
+  if (noted !== null && termAt(state.log, noted.index) === noted.term) state.notedCommit = noted.index;
 }

@@ -1,7 +1,8 @@
 import type { Journal } from '../../../base/core/journal.js';
+import { warner, type LogOptions } from '../../../base/core/report.js';
 import { applyError } from '../../log/log-errors.js';
 import { indexAfterRestore } from '../../log/restored-index.js';
-import { copiedChunks, snapshotToStore } from '../../log/snapshot-contract.js';
+import { copiedChunks, snapshotOf } from '../../log/snapshot-contract.js';
 import { applyTo, requireResults, type CommittedCommand, type StateMachine } from '../../log/state-machine.js';
 import { withHeader } from './checkpoints.js';
 import type { Identity, LeaderLogRecord } from './entry.js';
@@ -24,7 +25,7 @@ import {
  */
 
 /** Options of {@link jump}. */
-export interface JumpOptions {
+export interface JumpOptions extends LogOptions {
   readonly journal: Journal;
   readonly group: string;
   readonly protocol: ProtocolName;
@@ -56,7 +57,7 @@ export async function jump(state: LeaderLogState, options: JumpOptions): Promise
     }),
   ];
   const carry = encodeRecords(group, records, protocol);
-  const chunks = copiedChunks(snapshotToStore(stateMachine));
+  const chunks = copiedChunks(snapshotOf(stateMachine, warner(options)));
   await journal.checkpoint(group, withHeader(header, chunks), { keepFrom: Infinity, carry });
   replaySnapshot(state, header);
   state.history = [];

@@ -30,6 +30,7 @@ export async function recover<State extends LeaderLogState>(
     journal,
     group,
     stateMachine,
+    log: options.log,
     headers: snapshotHeader,
     replaySnapshot(header) {
       replaySnapshot(state, header);

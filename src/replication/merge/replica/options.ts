@@ -7,7 +7,6 @@ import { checkClock, systemRandom } from '../../../base/core/system.js';
 import type { Channel, Transport } from '../../../base/core/transport.js';
 import { checkMethods } from '../../../io/driver/check-methods.js';
 import { checkGroup, maxPayloadBytes } from '../../../io/driver/group.js';
-import { warnOfOtherGroups } from '../../../io/driver/other-groups.js';
 import type { Member } from '../../../io/driver/members.js';
 import type { NodeOptions } from '../../../io/driver/node-options.js';
 import type { MergeShape } from '../state.js';
@@ -77,7 +76,6 @@ export function resolveMergeOptions<Shape extends MergeShape>(
   checkMethods('transport', transport, ['channel'], 'a Transport: see openTcpTransport');
   if (journal !== undefined) checkMethods('journal', journal, ['append'], 'a Journal: see openFileJournal');
   const group = checkGroup(options.group ?? 'merge');
-  if (journal !== undefined) warnOfOtherGroups(journal, group, options);
   const channel = transport.channel(group);
   return {
     shape: options.shape,

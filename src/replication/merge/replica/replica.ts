@@ -7,7 +7,7 @@ import type { DropReason } from '../../../base/core/transport.js';
 import { deferred, whileHeld, type Deferred } from '../../../base/waiting/index.js';
 import { blocksIn } from '../../../io/driver/blocks.js';
 import { ChannelDriver, type NodeStatus } from '../../../io/driver/channel-driver.js';
-import { reporter, type Report } from '../../../base/core/report.js';
+import { reporter, warner, type Report } from '../../../base/core/report.js';
 import { Emitter, type NodeEmitter } from '../../../io/driver/emitter.js';
 import { MemberAddresses } from '../../../io/driver/member-addresses.js';
 import { tellFailure } from '../../../io/driver/node-events.js';
@@ -397,6 +397,7 @@ export async function openMergeReplica<Shape extends MergeShape>(
     random,
     maxValueBytes: Math.floor(maxMessageBytes / 2),
   });
+  state.store.warnOnce = warner(resolved);
   if (journal !== null) {
     const replay = replayInto(state.store);
     await replayGroup(

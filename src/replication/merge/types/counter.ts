@@ -3,9 +3,8 @@ import { QuorateError } from '../../../base/core/errors.js';
 import { isNodeId, type NodeId } from '../../../base/core/node-id.js';
 import { checkNumber } from '../../../base/core/options.js';
 import { isCount } from '../../../base/core/parsing.js';
-import { warnOnce } from '../../../base/core/report.js';
 import type { Entry } from '../store.js';
-import { valueOf, warnOfKind, type MergeType, type Past, type Site } from './type.js';
+import { valueOf, type MergeType, type Past, type Site } from './type.js';
 
 /*
  * Each replica has a share: the sum of what it added, and the number of its write with which the sum began (its run). It alone changes its
@@ -56,7 +55,7 @@ export class MergedCounter {
     const parts = new Parts(this.#site);
     let value = 0;
     for (const share of parts.shares.values()) value += parts.left(share);
-    if (!Number.isSafeInteger(value)) warnOnce(ROUNDED, 'overflow', () => ROUNDED);
+    if (!Number.isSafeInteger(value)) this.#site.replica.store.warnOnce(ROUNDED, 'overflow', () => ROUNDED);
     return value;
   }
 
@@ -102,7 +101,6 @@ class Parts {
   constructor(site: Site) {
     const { entries } = site;
     this.#all = entries.map(parse).filter((part) => part !== null);
-    if (this.#all.length < entries.length) warnOfKind(entries[0]!.place);
     for (const part of this.#all) {
       const newest: Map<NodeId, Part> = part.run === null ? this.marks : this.shares;
       if (part.count > (newest.get(part.owner)?.count ?? 0)) newest.set(part.owner, part);

@@ -1,5 +1,4 @@
-import { isCount } from '../../../base/core/parsing.js';
-import { plainType, valueOf, warnOfKind, type MergeType, type Site } from './type.js';
+import { plainType, valueOf, type MergeType, type Site } from './type.js';
 
 /** A register that keeps all concurrent writes, until a later write replaces them. */
 export class MergedMultiRegister<Value> {
@@ -13,9 +12,7 @@ export class MergedMultiRegister<Value> {
   /** Copies of the current values: one, or several after concurrent writes. The order is the same on all replicas. */
   get(): Value[] {
     const entries = [...this.#site.entries].sort((a, b) => (a.actor < b.actor ? -1 : 1));
-    const values = entries.map((entry) => valueOf(entry) as Value).filter((value) => value !== undefined);
-    if (values.some(isStamped)) warnOfKind(entries[0]!.place);
-    return values;
+    return entries.map((entry) => valueOf(entry) as Value).filter((value) => value !== undefined);
   }
 
   /**
@@ -30,11 +27,6 @@ export class MergedMultiRegister<Value> {
   delete(): void {
     this.#site.clear();
   }
-}
-
-/** Whether a value looks like what a `register` writes: a time after 2001 in milliseconds, a count, and the value. */
-function isStamped(value: unknown): boolean {
-  return Array.isArray(value) && value.length === 3 && isCount(value[0]) && value[0] > 1e12 && isCount(value[1]);
 }
 
 const type = /* @__PURE__ */ plainType((site) => new MergedMultiRegister<unknown>(site));

@@ -1,7 +1,7 @@
 import { compareHybridTimestamps, isHybridTimestamp, type HybridTimestamp } from '../../../base/clock/hybrid.js';
 import { isQuorateError } from '../../../base/core/errors.js';
 import type { Entry } from '../store.js';
-import { encodeAfter, plainType, valueOf, warnOfKind, type MergeType, type Site } from './type.js';
+import { encodeAfter, plainType, valueOf, type MergeType, type Site } from './type.js';
 
 /** A last-writer-wins register. Of two concurrent writes, the one with the later timestamp wins on all replicas. */
 export class MergedRegister<Value> {
@@ -53,7 +53,6 @@ function newest(entries: readonly Entry[]): Written | undefined {
   let last: Written | undefined;
   for (const entry of lastOfEachActor(entries)) {
     const written = parse(entry);
-    if (written?.value === undefined) warnOfKind(entry.place);
     if (written === undefined) continue;
     const order = last === undefined ? 1 : compareHybridTimestamps(written.stamp, last.stamp);
     if (order > 0 || (order === 0 && written.actor > last!.actor)) last = written;

@@ -3,9 +3,8 @@ import { messagePackCodec } from '../../../base/codec/messagepack.js';
 import { QuorateError } from '../../../base/core/errors.js';
 import type { Key } from '../../../base/core/key.js';
 import type { NodeId } from '../../../base/core/node-id.js';
-import { warnOnce } from '../../../base/core/report.js';
 import { MAX_DEPTH } from '../delta-codec.js';
-import { entriesBelow, type Entry, type MergeStore, type Path, type Place } from '../store.js';
+import { entriesBelow, type Entry, type MergeStore, type Path } from '../store.js';
 
 /** What all values of a merged state share. */
 export interface Replica {
@@ -62,16 +61,12 @@ export class Site {
 
   /** The entries at this place: of several replicas when they wrote at once. */
   get entries(): readonly Entry[] {
-    const place = this.replica.store.find(this.path);
-    if (place?.children) warnOfKind(place);
-    return place?.entries ?? [];
+    return this.replica.store.find(this.path)?.entries ?? [];
   }
 
   /** The keys right below. */
   get keys(): readonly Key[] {
-    const place = this.replica.store.find(this.path);
-    if (place !== undefined && place.entries.length > 0) warnOfKind(place);
-    return Array.from(place?.children?.keys() ?? []);
+    return Array.from(this.replica.store.find(this.path)?.children?.keys() ?? []);
   }
 
   /** How many keys are right below. */
@@ -111,13 +106,6 @@ export class Site {
     const place = store.find(this.path);
     if (place !== undefined) for (const entry of Array.from(entriesBelow(place))) store.remove(entry);
   }
-}
-
-/** Warns that a place has data which does not fit its kind. Entries do not record their kind, so this is a guess. */
-export function warnOfKind(place: Place): void {
-  if (place.parent?.parent) return warnOfKind(place.parent); // keys of maps may be secret
-  const problem = `the merged value "${place.key}" seems to hold data of another kind`;
-  warnOnce(problem, 'invalid-option', () => `${problem}; to change a kind in the shape, use a new name`);
 }
 
 /** Encodes some numbers and a user's value as one array. @throws NotEncodableError with a path within the value */

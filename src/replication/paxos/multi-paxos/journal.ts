@@ -1,4 +1,5 @@
 import type { Journal } from '../../../base/core/journal.js';
+import type { LogOptions } from '../../../base/core/report.js';
 import type { Founding } from '../../log/log-options.js';
 import { recoverOwnLog } from '../../consensus/own-journal.js';
 import type { StateMachine } from '../../log/state-machine.js';
@@ -19,12 +20,14 @@ export async function recover(
   group: string,
   options: ResolvedMultiPaxosOptions,
   stateMachine: StateMachine,
+  { log }: LogOptions = {},
 ): Promise<MultiPaxosState> {
   const state = initialState(options);
   await recoverOwnLog('Multi-Paxos', {
     journal,
     group,
     stateMachine,
+    log,
     headers: snapshotHeader,
     replaySnapshot(header) {
       replaySnapshot(state, header);

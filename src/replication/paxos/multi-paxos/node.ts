@@ -84,7 +84,7 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
   ): Promise<MultiPaxosNode<Result>> {
     const resolved = resolveNodeOptions(options);
     const { journal, group, paxos, stateMachine } = resolved;
-    const state = await recover(journal, group, paxos, stateMachine);
+    const state = await recover(journal, group, paxos, stateMachine, options);
     requireOwn(state.identity, paxos.id);
     await found(journal, group, state, resolved);
     return new MultiPaxosNode(resolved, state);

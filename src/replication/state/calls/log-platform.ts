@@ -23,6 +23,8 @@ const LogDate = /* @__PURE__ */ new Proxy(Date, {
 /**
  * Runs commands with `Date` and `Math.random` of the log: those of the platform would give each member another state. Commands
  * are not async, so nobody else sees them.
+ *
+ * Compatibility: stored logs of calls replay correctly only with this. Replace no further global.
  */
 export function withLogPlatform<Result>(context: StateContext, run: () => Result): Result {
   const { Date: date } = globalThis;

@@ -1,4 +1,3 @@
-import { warn } from '../../../base/core/report.js';
 import type { ChangeLog } from '../change-log.js';
 import type { Lender } from '../loans.js';
 import type { Collection } from './collection.js';
@@ -80,7 +79,7 @@ export abstract class MapCollection<K extends StateKey, V> implements Collection
   #repaired<Sought>(given: Sought, stored: Sought): Sought {
     if (!this.changes.sharesBytes || Object.is(given, stored)) return stored;
     const found = 'a command looks up a key with half a character, which matches no entry while the log holds calls';
-    warn({}, 'invalid-key', `${found}; pass key.toWellFormed()`);
+    this.changes.warnOnce(found, 'invalid-key', () => `${found}; pass key.toWellFormed()`);
     return given;
   }
 

@@ -4,10 +4,10 @@ import { reporter } from '../../../base/core/report.js';
 import { checkClock, systemRandom } from '../../../base/core/system.js';
 import { advisedPayloadBytes } from '../../../io/driver/group.js';
 import { ChannelRequests } from '../../../io/requests/request.js';
-import { addProblems } from '../../../replication/log/added-problems.js';
 import { keepInCluster } from '../../../replication/log/cluster-requests.js';
 import { NotLeaderError } from '../../../replication/log/log-errors.js';
 import { onNodeFailure } from '../../../replication/log/node-failure.js';
+import { internalsOf } from '../../../replication/log/node-internals.js';
 import { RaftNode } from '../../../replication/raft/node.js';
 import { CLIENT_KEYS, openClient } from '../../../replication/state/client.js';
 import type { ClientOptions, StateClient, WithNews, WithRoom } from '../../../replication/state/client.js';
@@ -231,7 +231,7 @@ export class Records {
     this.#opened.unshift(node);
     keepInCluster(requests, node);
     machine.start();
-    addProblems(node, () => machine.repairs.problems(transport.id));
+    internalsOf(node).findProblems = () => machine.repairs.problems(transport.id);
     requests.serve((body) => machine.piece(body));
     const stamp = () => ({ time: (timed as CollectionMachine).time.read(), ...this.#limits });
     const keyWanted = (): string | undefined => {

@@ -1,0 +1,64 @@
+import type { NodeId } from '../../base/core/node-id.js';
+
+/*
+ * Notes are small durable facts of a member. They are stored as strings among the journal identities (`acquaintances`),
+ * because every released version replays those and carries them through checkpoints, even under keys that it does not
+ * know. The keys and strings here are a stored format.
+ */
+
+/** The part of a protocol's state that holds the notes. */
+export interface Notes {
+  readonly acquaintances: Record<NodeId, string>;
+}
+
+/** A note is a prefix and some integers, separated by spaces. */
+class Note<Field extends string> {
+  readonly key: string;
+  readonly #fields: readonly Field[];
+  readonly #prefix: string;
+  readonly #number: RegExp;
+
+  constructor(key: string, fields: readonly Field[], { prefix = '', isSigned = false } = {}) {
+    this.key = key;
+    this.#fields = fields;
+    this.#prefix = prefix;
+    this.#number = isSigned ? /^-?\d+$/ : /^\d+$/;
+  }
+
+  /** A key cannot be deleted, so `null` has a string too. */
+  encode(value: Readonly<Record<Field, number>> | null): string {
+    return value === null ? 'settled' : this.#prefix + this.#fields.map((field) => value[field]).join(' ');
+  }
+
+  /** Returns `null` for any other string, such as a journal identity. */
+  decode(text = ''): Record<Field, number> | null {
+    const words = text.startsWith(this.#prefix) ? text.slice(this.#prefix.length).split(' ') : [];
+    const numbers = words.map((word) => (this.#number.test(word) ? Number(word) : NaN));
+    if (numbers.length !== this.#fields.length || !numbers.every(Number.isSafeInteger)) return null;
+    return Object.fromEntries(this.#fields.map((field, at) => [field, numbers[at]])) as Record<Field, number>;
+  }
+
+  read(state: Notes): Record<Field, number> | null {
+    return this.decode(state.acquaintances[this.key]);
+  }
+
+  /** Changes the state, and returns the fields of the record that the caller must write to the journal. */
+  set(state: Notes, value: Readonly<Record<Field, number>> | null): { member: string; identity: string } {
+    const identity = this.encode(value);
+    state.acquaintances[this.key] = identity;
+    return { member: this.key, identity };
+  }
+}
+
+/** The cluster's id, negative while it is only proposed. */
+export const clusterNote = /* @__PURE__ */ new Note('$cluster-id', ['stamp'], { isSigned: true });
+
+/** The last entry that this member knows to be committed. */
+export const commitNote = /* @__PURE__ */ new Note('(commit)', ['index', 'term']);
+
+/** The last entry that a former primary acknowledged, and the epoch in which it noted that. */
+export const acknowledgedNote = /* @__PURE__ */ new Note('(acknowledged)', ['term', 'index', 'notedIn']);
+
+/** The log position at which a member joined, under its own id. A leader sends the same string to let it rejoin. */
+export const joiningNote = (id: NodeId): Note<'term' | 'index'> =>
+  new Note(id, ['term', 'index'], { prefix: 'joined ' });
