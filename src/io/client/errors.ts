@@ -42,3 +42,16 @@ export class UnconfirmedError extends QuorateError {
     super('unavailable', message, { outcome: 'unknown' });
   }
 }
+
+/** Refusals of a server that a client handles itself, and that have no error code of their own. */
+type Refusal = 'compacted' | 'future-revision' | 'auth-disabled' | 'unknown-node';
+
+/** Marks an error where the server's answer is read, so that nothing depends on the wording of our message. */
+export function asRefusal(refusal: Refusal | undefined, error: QuorateError): QuorateError {
+  return refusal === undefined ? error : Object.assign(error, { refusal });
+}
+
+/** Whether {@link asRefusal} has marked an error so. */
+export function isRefusal(error: unknown, refusal: Refusal): boolean {
+  return (Object(error) as { readonly refusal?: Refusal }).refusal === refusal;
+}

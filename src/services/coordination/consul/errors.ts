@@ -1,5 +1,5 @@
 import { QuorateError } from '../../../base/core/errors.js';
-import { unavailableError } from '../../../io/client/errors.js';
+import { asRefusal, unavailableError } from '../../../io/client/errors.js';
 import { SessionLostError } from '../errors.js';
 
 /** What the words of Consul mean, whatever the status is: it sends most errors with 500, and those of a transaction with 409. */
@@ -9,8 +9,9 @@ export function errorInWords(words: string): QuorateError | null {
   if (/invalid session "/i.test(words)) return new SessionLostError('Consul has ended it');
   if (/too large|exceeds \d+ byte limit/i.test(words)) return tooLargeError(why);
   if (/invalid session ttl/i.test(words)) return new QuorateError('not-supported', `${why}; choose another ttlMs`);
-  const isTurnedAway = /rate limit exceeded|no known consul servers|missing node registration/i.test(words);
-  return isTurnedAway ? unavailableError('Consul', words, { outcome: 'failed' }) : null;
+  const turnedAway = (): QuorateError => unavailableError('Consul', words, { outcome: 'failed' });
+  if (/missing node registration/i.test(words)) return asRefusal('unknown-node', turnedAway());
+  return /rate limit exceeded|no known consul servers/i.test(words) ? turnedAway() : null;
 }
 
 /** The error for a status that is not an answer. One that nobody has sorted passes: proxies send many. */

@@ -1,6 +1,6 @@
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { systemRandom } from '../../../base/core/system.js';
-import { unlessRefused } from '../../../io/client/errors.js';
+import { isRefusal, unlessRefused } from '../../../io/client/errors.js';
 import type { EngineSession } from '../engine.js';
 import type { ConsulClient, ConsulSettings } from './client.js';
 
@@ -64,7 +64,7 @@ export class Sessions {
     try {
       return await create(NODE);
     } catch (error) {
-      if (!isQuorateError(error, 'unavailable') || !/missing node registration/i.test(error.message)) throw error;
+      if (!isRefusal(error, 'unknown-node')) throw error;
     }
     const { random = systemRandom } = this.#settings;
     const Meta = { [CLUSTER]: Math.floor(random() * 2 ** 52).toString(16) };

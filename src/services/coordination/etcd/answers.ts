@@ -1,5 +1,5 @@
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
-import { unavailableError } from '../../../io/client/errors.js';
+import { asRefusal, unavailableError } from '../../../io/client/errors.js';
 import { SessionLostError } from '../errors.js';
 import { parseObject } from '../recipes/json.js';
 
@@ -50,6 +50,12 @@ export interface WatchAnswer {
 const CODES = { InvalidArgument: 3, NotFound: 5, PermissionDenied: 7, OutOfRange: 11, Unauthenticated: 16 };
 /** Those after which nothing has happened, though they mean that the server cannot answer. */
 const REFUSALS: readonly number[] = [8, 9, 11, 12];
+/** Only etcd's words tell these apart from other failures with the same code. */
+const HANDLED = [
+  ['compacted', 'compacted'],
+  ['future revision', 'future-revision'],
+  ['authentication is not enabled', 'auth-disabled'],
+] as const;
 
 /**
  * Reads an answer of etcd.
@@ -67,7 +73,10 @@ export function readAnswer<Answer, Result>(
   const answer = parseObject(text) as Record<string, unknown> | null;
   const result = Object(answer?.['result'] ?? answer) as { readonly header?: unknown };
   const failure = failureOf(answer);
-  if (failure !== null) throw etcdError(failure.code, failure.message, url);
+  if (failure !== null) {
+    const [, refusal] = HANDLED.find(([words]) => failure.message.includes(words)) ?? [];
+    throw asRefusal(refusal, etcdError(failure.code, failure.message, url));
+  }
   if (status >= 400) throw httpError(text, status, url);
   try {
     if (typeof result.header === 'object') return decode(result as Answer);

@@ -1,7 +1,7 @@
 import { isQuorateError } from '../../../base/core/errors.js';
 import { linkAbort, onAbort } from '../../../base/waiting/index.js';
 import { EngineCalls } from '../../../io/client/engine-calls.js';
-import { unavailableError } from '../../../io/client/errors.js';
+import { isRefusal, unavailableError } from '../../../io/client/errors.js';
 import type { User } from '../checks.js';
 import { Endpoints } from '../requests/endpoints.js';
 import { isInBrowser, networkError, readAnswerText, readLines } from '../requests/fetch.js';
@@ -144,7 +144,7 @@ export class EtcdClient {
         this.#ask({ path: 'auth/authenticate', body: user, signal, isRepeatable: true }, '', readWhole(decode)),
       );
     } catch (error) {
-      if (isQuorateError(error) && error.message.includes('authentication is not enabled')) return '';
+      if (isRefusal(error, 'auth-disabled')) return '';
       throw error;
     }
   }

@@ -1,6 +1,6 @@
 import { toBase64 } from '../../../base/core/binary-text.js';
 import { QuorateError } from '../../../base/core/errors.js';
-import { reasonOf } from '../../../base/core/reason.js';
+import { isRefusal } from '../../../io/client/errors.js';
 import type { StoreChange } from '../watches.js';
 import type { RangeAnswer } from './answers.js';
 import type { EtcdClient } from './client.js';
@@ -52,8 +52,8 @@ export async function confirm(watched: Watched, witness: Witness, signal: AbortS
     if (await watched.client.read({ path: 'kv/range', body: witness.range, signal, decode: witness.isSame }))
       return witness;
   } catch (error) {
-    if (reasonOf(error).includes('compacted')) return findWitness(watched, signal);
-    if (!reasonOf(error).includes('future revision')) throw error;
+    if (isRefusal(error, 'compacted')) return findWitness(watched, signal);
+    if (!isRefusal(error, 'future-revision')) throw error;
   }
   throw new QuorateError(
     'went-back',

@@ -3,7 +3,7 @@ import type { MsgHdrs, ServerInfo } from '@nats-io/transport-node';
 import { compactBytes } from '../../../base/core/bytes.js';
 import { isQuorateError, QuorateError, type Outcome } from '../../../base/core/errors.js';
 import type { JetStream, NatsLink } from './connection.js';
-import { hadNoResponders, isAnswer } from './errors.js';
+import { hadNoResponders, isAnswer, wasGone } from './errors.js';
 
 /** A message of a bucket. */
 export interface Message {
@@ -188,7 +188,7 @@ export class Bucket {
       const remove = ({ manager }: JetStream): Promise<boolean> =>
         manager.streams.deleteMessage(this.stream, sequence, false);
       return this.#run(signal, 'unknown', remove).catch((error: unknown) => {
-        if (/no message found|not found|EOF/.test(String(error))) return false;
+        if (wasGone(error)) return false;
         throw error;
       });
     }

@@ -56,3 +56,10 @@ export function isAnswer(error: unknown, kind: keyof typeof NUMBERS): boolean {
 export function hadNoResponders(error: unknown): boolean {
   return causesOf(error).some(({ name }) => name === 'NoResponders');
 }
+
+/** Whether a message to delete was gone already. Servers give all failed deletions one number, so their words must tell. */
+export function wasGone(error: unknown): boolean {
+  return causesOf(error).some(
+    (cause) => !isQuorateError(cause) && /no message found|not found|EOF/.test(cause.message),
+  );
+}

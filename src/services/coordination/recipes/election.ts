@@ -1,6 +1,5 @@
 import { ClosedError } from '../../../base/core/errors.js';
 import type { Report } from '../../../base/core/report.js';
-import { warnOfValue } from '../../../base/core/returned.js';
 import { withAnySignal } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { reporterOf, WATCH_FAILED } from '../background.js';
@@ -46,8 +45,6 @@ export class Election {
    */
   async campaign(options: LockOptions = {}): Promise<Grant> {
     const { signal: given } = options;
-    if (typeof options === 'function')
-      warnOfValue('the argument of campaign', options, 'options: await the campaign, then do the work');
     const { signal: resigned } = this.#resignation;
     const grant = await withAnySignal([given, resigned], (signal) => this.#lock.lock({ ...options, signal }));
     this.#leadership = grant;

@@ -1,7 +1,7 @@
 import type { Cancel, Clock } from '../../../base/core/clock.js';
 import { ClosedError, isQuorateError } from '../../../base/core/errors.js';
 import type { Report } from '../../../base/core/report.js';
-import { checkHandler, isGenerator, isPromise, warnOfValue } from '../../../base/core/returned.js';
+import { checkHandler } from '../../../base/core/returned.js';
 import { holdProcess, linkAbort, unlessAborted, whileHeld } from '../../../base/waiting/index.js';
 import { whenLasting } from '../../../io/client/errors.js';
 import { SessionLostError } from '../errors.js';
@@ -180,14 +180,7 @@ export async function runUnder<Result>(
 ): Promise<Result> {
   const release = holdProcess(clock);
   try {
-    const result = await checkHandler('action', action)(grant);
-    if (isGenerator(result) || (Array.isArray(result) && isPromise(result[0])))
-      warnOfValue(
-        "the result of a lock's action",
-        result,
-        'finished work: a generator or a list of promises goes on without the lock',
-      );
-    return result;
+    return await checkHandler('action', action)(grant);
   } finally {
     release();
     await grant.release();

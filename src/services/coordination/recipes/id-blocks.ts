@@ -5,6 +5,7 @@ import { unlessAborted, whileHeld } from '../../../base/waiting/index.js';
 import { unlessRefused } from '../../../io/client/errors.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { RESTORED_FROM } from '../../../replication/log/restored-index.js';
+import { logOf } from '../background.js';
 import { checkName } from '../checks.js';
 import type { Entry } from '../entry.js';
 import type { CoordinationStore } from '../store.js';
@@ -87,13 +88,13 @@ export class IdBlocks {
     this.#size = checkNumber('size', size, { min: 1, max: 1_000_000_000 });
     this.#first = checkNumber('first', first, { min: 0 });
     this.#hasFirst = options.first !== undefined;
-    this.#logging = { log: options.log };
+    this.#logging = { log: options.log ?? logOf(store) };
     this.#mayLose = store.caps.fencing === 'none' && !unsafe;
     if (!this.#mayLose) return;
     const what = `${store.engine} may lose writes, so the ids of ${JSON.stringify(name)} can repeat after a failover or a restart`;
     const remedy = 'use another engine, or pass unsafe: true to count from `first` without this warning';
     const start = this.#hasFirst ? '' : '. To make that rare, a new counter starts from the clock (16 digits)';
-    warn(options, 'no-fencing', `${what}${start}; ${remedy}`);
+    warn(this.#logging, 'no-fencing', `${what}${start}; ${remedy}`);
   }
 
   /**

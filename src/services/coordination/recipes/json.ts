@@ -1,8 +1,14 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { warnOfJsonLoss } from '../../../base/core/json-loss.js';
+import type { LogOptions } from '../../../base/core/report.js';
+
+/** The recipe that stores a value, for warnings. */
+export interface JsonOwner extends LogOptions {
+  readonly what: string;
+}
 
 /** A value as it is stored. @throws InvalidOptionError for what JSON cannot say */
-export function toJson(name: string, value: unknown): string {
+export function toJson(name: string, value: unknown, owner: JsonOwner): string {
   const allowed = 'a value that JSON can hold: no function, no bigint, no object that contains itself';
   let text: string | undefined;
   try {
@@ -11,7 +17,7 @@ export function toJson(name: string, value: unknown): string {
     throw new InvalidOptionError(name, value, allowed);
   }
   if (text === undefined) throw new InvalidOptionError(name, value, allowed);
-  warnOfJsonLoss('a value of a task or a setting', value, text);
+  warnOfJsonLoss(`a value of ${owner.what}`, value, text, owner);
   return text;
 }
 

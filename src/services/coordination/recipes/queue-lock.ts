@@ -68,7 +68,7 @@ export class QueueLock {
 
   /**
    * Waits for the lock, runs `action`, and releases the lock. The lock can be lost meanwhile, so watch the grant's
-   * signal.
+   * signal. Work that `action` does not await, such as a returned list of promises, continues without the lock.
    */
   async run<Result>(action: (grant: Grant) => Result | Promise<Result>, options?: LockOptions): Promise<Result> {
     return runUnder(this.store.clock, await this.lock(options), action);

@@ -1,6 +1,6 @@
 import { ClosedError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import type { Report } from '../../../base/core/report.js';
+import type { LogOptions, Report } from '../../../base/core/report.js';
 import {
   deferred,
   linkAbort,
@@ -20,7 +20,7 @@ import { inBackground, retryCall, retryWhenLost } from '../waits.js';
 import { checkOwnInstance, type RegisteredInstance, type ServiceInstance } from './service-instance.js';
 
 /** What {@link Registration} is made with. */
-interface RegistrationOptions {
+interface RegistrationOptions extends LogOptions {
   /** What the keys of the service begin with. */
   readonly prefix: string;
   readonly ttlMs: number;
@@ -57,7 +57,7 @@ export class Registration implements AsyncDisposable {
     options: RegistrationOptions,
     signal: AbortSignal | undefined,
   ): Promise<Registration> {
-    const registration = new Registration(store, checkOwnInstance(instance), options);
+    const registration = new Registration(store, checkOwnInstance(instance, options), options);
     const unlink = linkAbort(registration.#over, [signal]);
     try {
       const { signal: over } = registration.#over;
@@ -94,7 +94,7 @@ export class Registration implements AsyncDisposable {
   async update(changes: Partial<RegisteredInstance>, options: CallOptions = {}): Promise<void> {
     const { signal } = checkOptionKeys('update', checkOptions('options', options), 'signal');
     this.#over.signal.throwIfAborted();
-    const instance = checkOwnInstance({ ...this.#instance, ...changes });
+    const instance = checkOwnInstance({ ...this.#instance, ...changes }, this.#options);
     checkValue(this.#store, JSON.stringify(instance));
     this.#instance = instance;
     this.#changed();

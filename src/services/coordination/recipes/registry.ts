@@ -4,7 +4,7 @@ import type { Report, ReportOptions } from '../../../base/core/report.js';
 import { checkSignal } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import type { Endpoint } from '../../../traffic/health/endpoint.js';
-import { reporterOf, WATCH_FAILED } from '../background.js';
+import { logOf, reporterOf, WATCH_FAILED } from '../background.js';
 import { checkName } from '../checks.js';
 import type { CoordinationStore, WatchEvent } from '../store.js';
 import { signalOf } from '../waits.js';
@@ -44,6 +44,7 @@ export class Registry implements ServiceRegistry {
   readonly #store: CoordinationStore;
   readonly #ttlMs: number;
   readonly #report: Report;
+  readonly #log: RegistryOptions['log'];
   readonly #reportWatch: Report;
 
   /** @throws InvalidOptionError */
@@ -53,6 +54,7 @@ export class Registry implements ServiceRegistry {
     if (given.list === undefined && given.watch === undefined && given.openSession === undefined)
       throw new InvalidOptionError('store', store, 'a store; for a membership use MemberRegistry');
     this.#store = store;
+    this.#log = options.log ?? logOf(store);
     this.#ttlMs = checkNumber('ttlMs', ttlMs, { min: 1, integer: false });
     this.#report = reporterOf(store, options, 'a registration failed and is retried');
     this.#reportWatch = reporterOf(store, options, WATCH_FAILED);
@@ -65,7 +67,7 @@ export class Registry implements ServiceRegistry {
    * @throws InvalidOptionError
    */
   async register(service: string, instance: ServiceInstance, options: CallOptions = {}): Promise<Registration> {
-    const given = { prefix: prefixOf(service), ttlMs: this.#ttlMs, onError: this.#report };
+    const given = { prefix: prefixOf(service), ttlMs: this.#ttlMs, onError: this.#report, log: this.#log };
     return Registration.open(this.#store, instance, given, signalOf('register', options));
   }
 

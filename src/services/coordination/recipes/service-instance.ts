@@ -1,6 +1,6 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkBoolean, checkNumber, checkOptionKeys, checkOptions, checkRecord } from '../../../base/core/options.js';
-import { warn } from '../../../base/core/report.js';
+import { warn, type LogOptions } from '../../../base/core/report.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import type { Endpoint } from '../../../traffic/health/endpoint.js';
 import { parseObject } from './json.js';
@@ -35,13 +35,13 @@ const NAME = /^[\x21-\x7e]{1,512}$/;
 const ANY_ADDRESS = /^(\w+:\/\/)?(0\.0\.0\.0|\[::\]|::)(:|$)/;
 
 /** An instance from the program, which is warned of unknown fields. Those of other processes may have newer ones. @throws InvalidOptionError */
-export function checkOwnInstance(instance: ServiceInstance): RegisteredInstance {
+export function checkOwnInstance(instance: ServiceInstance, owner: LogOptions = {}): RegisteredInstance {
   const fields: ServiceInstance & { readonly isDraining?: boolean } = checkOptions('instance', instance);
   checkOptionKeys('a service instance', fields, 'address weight zone version metadata isDraining');
   const checked = checkInstance(instance);
   if (ANY_ADDRESS.test(checked.address))
     warn(
-      {},
+      owner,
       'invalid-option',
       `the address ${checked.address} leads each client to its own machine; register one that others can reach`,
     );

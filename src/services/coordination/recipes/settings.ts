@@ -6,12 +6,12 @@ import type { Report, ReportOptions } from '../../../base/core/report.js';
 import { linkAbort, waitAtMost, whileHeld } from '../../../base/waiting/index.js';
 import { unlessRefused } from '../../../io/client/errors.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
-import { reporterOf, WATCH_FAILED } from '../background.js';
+import { logOf, reporterOf, WATCH_FAILED } from '../background.js';
 import { checkName } from '../checks.js';
 import type { Entry } from '../entry.js';
 import type { CoordinationStore, WatchEvent } from '../store.js';
 import { signalOf } from '../waits.js';
-import { parseObject, toJson } from './json.js';
+import { parseObject, toJson, type JsonOwner } from './json.js';
 import { stoppable } from './stoppable.js';
 
 /** One version of the settings. */
@@ -87,6 +87,7 @@ export class Settings<Value> {
   readonly #cacheAfterMs: number;
   readonly #lastSeen: LastSeen;
   readonly #report: Report;
+  readonly #owner: JsonOwner;
   readonly #reportWatch: Report;
 
   /** @throws InvalidOptionError */
@@ -94,6 +95,7 @@ export class Settings<Value> {
     const { historyLimit = 20, cacheAfterMs = 2000, cache } = checkOptions('options', options);
     checkOptionKeys('Settings', options, 'initial check historyLimit cache cacheAfterMs onError log');
     this.#store = store;
+    this.#owner = { what: `the settings ${name}`, log: options.log ?? logOf(store) };
     this.#prefix = `settings/${checkName(name)}/`;
     this.#key = `${this.#prefix}current`;
     this.#check = options.check ?? ((value) => value as Value);
@@ -157,7 +159,7 @@ export class Settings<Value> {
     const { signal, note = '' } = checkOptionKeys('set', checkOptions('options', options), SET_KEYS);
     if (typeof note !== 'string') throw new InvalidOptionError('note', note, 'a string');
     const checked = this.#check(value);
-    toJson('value', checked);
+    toJson('value', checked, this.#owner);
     return whileHeld(this.#store.clock, this.#set(checked, options, { signal }));
   }
 

@@ -10,7 +10,7 @@ export type Fetch = (url: string, init: RequestInit) => Promise<Response>;
 /** That of the platform, as it is at each call: programs replace it, for instance in tests. */
 const platformFetch: Fetch = (url, init) => fetch(url, init);
 
-/** Whether requests may have only the headers that their server allows (CORS). */
+/** Whether requests may have only the headers that their server allows (CORS). Compatibility: add no further test. */
 export function isInBrowser(): boolean {
   return 'origin' in globalThis;
 }

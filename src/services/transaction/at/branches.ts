@@ -1,6 +1,6 @@
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { logIn, warn, type LogOptions } from '../../../base/core/report.js';
+import { logIn, type LogOptions } from '../../../base/core/report.js';
 import type { Database, SqlDialect } from '../../../io/sql/database.js';
 import { fullReasonOf, isLockedByBranch } from '../../../io/sql/errors.js';
 import type { Query } from '../../../io/sql/query.js';
@@ -57,7 +57,7 @@ export class AtBranches {
   constructor(database: Database, options: AtOptions = {}) {
     checkOptionKeys('AtBranches', checkOptions('options', options), 'table strict log');
     const { table = 'quorate_fence', log: logger } = options;
-    const strict = strictIn(options);
+    const strict = options.strict === true;
     logIn(options);
     this.#database = database;
     this.#fence = new BranchFence(database, { table });
@@ -227,12 +227,4 @@ export class AtBranches {
       for (const text of end) await query(text).catch(() => statementsOf(query)?.discardConnection());
     }
   }
-}
-
-/** An invalid value only gets a warning, since version 0.1 ignored the option. */
-function strictIn(options: AtOptions): boolean {
-  const { strict = false } = options;
-  if (typeof strict === 'boolean') return strict;
-  warn(options, 'invalid-option', 'the option strict is ignored; it must be true or false');
-  return false;
 }

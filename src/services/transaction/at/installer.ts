@@ -1,7 +1,7 @@
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { warn, type LogOptions } from '../../../base/core/report.js';
 import type { Database } from '../../../io/sql/database.js';
-import { faultOf, fullReasonOf, isForbidden } from '../../../io/sql/errors.js';
+import { faultOf, fullReasonOf, hasCode, isForbidden } from '../../../io/sql/errors.js';
 import type { Query } from '../../../io/sql/query.js';
 import { statement } from '../../../io/sql/statement.js';
 import { isOurs, runAll, type Dialect, type LockTable, type TrackedTable, type Trigger } from './dialect.js';
@@ -61,7 +61,7 @@ export class Installer {
       await this.update(table).catch(async (error: unknown) => {
         if (this.#options.strict || !isQuorateError(error, 'no-permission')) throw error;
         if (table !== name) this.doubt(name, `its changes cascade to ${table.text}, but ${error.message}`);
-        else if (/\bALTER command denied/.test(error.message)) await this.#replace(name);
+        else if (lacksAlter(error.cause)) await this.#replace(name);
         else throw error;
       });
     }
@@ -276,4 +276,9 @@ function explained({ text }: TableName, cause: unknown): unknown {
     return new InvalidOptionError('table', text, allowed);
   }
   return cause;
+}
+
+/** MariaDB and MySQL have one number for all table privileges. They name the missing one in every language. */
+function lacksAlter(cause: unknown): boolean {
+  return hasCode(cause, 1142) && /\bALTER\b/.test(fullReasonOf(cause));
 }

@@ -31,11 +31,11 @@ const SWEEP_MS = 60_000;
 
 const keyOf = ({ table, isWritten, doubt }: Touched): string => JSON.stringify([table, isWritten, doubt]);
 
-/** Whether an error may come from a trigger that no longer fits its table. */
+/** Whether an error may come from a trigger that no longer fits its table. It looks for names, which servers do not translate. */
 function mayBeOutdated(error: unknown): boolean {
   const mentionsImages = (cause: unknown): boolean => {
     const { message, where } = Object(cause) as { readonly message?: unknown; readonly where?: unknown };
-    return /function \S*quorate_undo_|['`](old|new)_/.test(`${String(message)} ${String(where)}`);
+    return /quorate_undo_\w*"?\(|['`](old|new)_/.test(`${String(message)} ${String(where)}`);
   };
   return !isPassing(error) && (faultOf(error) === 'missing' || causesOf(error).some(mentionsImages));
 }

@@ -96,7 +96,7 @@ export class HalfMessages {
   async send<Result>(message: OutboxMessage, work: (query: Query) => Result | Promise<Result>): Promise<Result> {
     const { key, body, id = randomId() } = checkOptions('message', message, 'an object with key and body');
     const { clock } = this.#outbox.database;
-    const half = { id, key, text: toText(body), due: clock.wall() + this.#checkAfterMs };
+    const half = { id, key, text: toText(body, this.#reporting), due: clock.wall() + this.#checkAfterMs };
     const isNew = await this.#table.share(half);
     const leaveToCheck = (error: unknown): void => this.#report(error, id);
     let hasFailed = false;

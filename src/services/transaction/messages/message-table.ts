@@ -1,6 +1,7 @@
 import { wallForDueTimes } from '../../../base/clock/due-time.js';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { warnOfJsonLoss } from '../../../base/core/json-loss.js';
+import type { LogOptions } from '../../../base/core/report.js';
 import { writeAlone } from '../../../io/sql/autocommit.js';
 import type { Database } from '../../../io/sql/database.js';
 import { faultOf, fullReasonOf } from '../../../io/sql/errors.js';
@@ -336,10 +337,10 @@ export function toMessage(row: Row): StoredMessage {
 }
 
 /** The JSON of a body. @throws InvalidOptionError; QuorateError with code `too-large` */
-export function toText(body: unknown): string {
+export function toText(body: unknown, owner?: LogOptions): string {
   const text = JSON.stringify(body) as string | undefined;
   if (text === undefined) throw new InvalidOptionError('body', body, 'data that JSON can hold');
-  warnOfJsonLoss('the body of a message', body, text);
+  warnOfJsonLoss('the body of a message', body, text, owner);
   if (text.length <= MAX_TEXT_LENGTH) return text;
   const found = `the body has ${text.length} characters of JSON, but the limit is ${MAX_TEXT_LENGTH}`;
   throw new QuorateError('too-large', `${found}; store the data elsewhere, and send a reference`);

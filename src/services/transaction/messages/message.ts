@@ -53,10 +53,10 @@ export function randomId(): string {
  *
  * @throws QuorateError with code `not-received`
  */
-export function checkAnswer(answer: unknown, clock: Clock, warnOnce?: WarnOnce): void {
+export function checkAnswer(answer: unknown, clock: Clock, warnOnce?: WarnOnce, name = 'a send function'): void {
   // Compatibility: any `{ ok: false }` fails, as some SDKs return it.
   const { ok, status } = Object(answer) as Partial<Response>;
-  if (ok !== false) return warnIfUndone('a send function', answer, warnOnce);
+  if (ok !== false) return warnIfUndone(name, answer, warnOnce);
   const error = new QuorateError('not-received', `the receiver answered with status ${String(status)}`);
   const askedMs = isErrorResponse(answer) ? parseRetryAfter(answer.headers.get('retry-after') ?? '', clock) : undefined;
   throw askedMs === undefined ? error : Object.assign(error, { retryAfterMs: Math.min(askedMs, MAX_RETRY_AFTER_MS) });

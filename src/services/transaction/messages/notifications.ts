@@ -1,6 +1,7 @@
 import { tell } from '../../../base/core/call-listener.js';
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { warner } from '../../../base/core/report.js';
 import { checkHandler } from '../../../base/core/returned.js';
 import { verdictOf } from '../../../base/waiting/verdict.js';
 import type { Database } from '../../../io/sql/database.js';
@@ -144,6 +145,7 @@ export class Notifications {
     const reportPostponed = failureReporter(this.#table, options, 'is sent again later');
     const reportGivenUp = failureReporter(this.#table, options, 'is given up');
     const retries = { ...BACK_OFF, pausesMs, maxAttempts: pausesMs.length + 1, retriesFinal: true };
+    const warnOnce = warner(options);
     const work: RelayWork = {
       send: async (message, signal) => {
         const { id, about, to, body, sequence } = toStatus(message);
@@ -153,6 +155,8 @@ export class Notifications {
         checkAnswer(
           await send({ id, about, to, body: body as Body, sequence, attempt, text, headers }, { signal }),
           clock,
+          warnOnce,
+          `the send function of ${this.#table.name}`,
         );
       },
       receiverOf: (message) => originOf(toStatus(message).to),

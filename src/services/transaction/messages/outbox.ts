@@ -1,5 +1,6 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkBoolean, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { warner } from '../../../base/core/report.js';
 import { checkHandler } from '../../../base/core/returned.js';
 import { onAbort } from '../../../base/waiting/index.js';
 import { trace } from '../../../io/requests/traced.js';
@@ -133,8 +134,9 @@ export class Outbox {
     checkHandler('send', send, 'a function that sends a message');
     checkOptionKeys('relay', checkOptions('options', options), `${RELAY_KEYS} ${FAILURE_KEYS} maxStuckMs target`);
     const target = targetOf(send, options.target);
-    const local = { table: this.#table.name, send, target };
-    const running = checkLocalRelays(this.database, local, options);
+    const local = { table: this.#table.name, target };
+    const running = checkLocalRelays(this.database, local);
+    const warnOnce = warner(options);
     const work: RelayWork = {
       send: ({ id, key, text, attempts, traceparent }, signal) => {
         const about: TracedMessage = { id, name: this.#table.name, traceparent };
@@ -142,13 +144,13 @@ export class Outbox {
           const message = { id, key, body: JSON.parse(text) as Body, attempt: attempts + 1 };
           const { traceparent } = about;
           const answer = await send(traceparent === undefined ? message : { ...message, traceparent }, { signal });
-          checkAnswer(answer, this.database.clock);
+          checkAnswer(answer, this.database.clock, warnOnce, `the send function of ${this.#table.name}`);
         });
       },
       keepsOrder: true,
       finish: (messages) => this.#table.remove(messages),
       fail: postponing(this.#table, options),
-      rivals: new Rivals(this.#table, target, options),
+      rivals: new Rivals(this.#table, target),
       start: (closing) => {
         running.add(local);
         onAbort(closing, () => running.delete(local));

@@ -1,6 +1,5 @@
 import { crc32 } from '../../../base/core/crc32.js';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
-import { warn, type LogOptions } from '../../../base/core/report.js';
 import { encoder } from '../../../base/core/utf8.js';
 import type { Database } from '../../../io/sql/database.js';
 import type { MessageTable } from './message-table.js';
@@ -24,28 +23,27 @@ export function asAdapter<Marked extends Send>(send: Marked, adapter: Adapter): 
 }
 
 /** Where a relay sends, as far as relays can compare that. */
-export interface Target {
+interface Target {
   /** The same in all processes and versions of a program; `undefined` if it has none. */
   readonly name: string | undefined;
-  /** A checksum of the source text of the send function. */
-  readonly code: string;
+  readonly adapter: Adapter | undefined;
 }
 
 /** A name fits into the name of a relay, which has at most 128 characters. */
 const NAME = /^[!-~]([ -~]{0,78}[!-~])?$/;
 
 /**
- * Identifies where a relay sends messages: by a name, and by a checksum of the send function's code.
+ * Identifies where a relay sends messages.
  *
  * @param given - the option `target`
  * @throws InvalidOptionError if `given` is not a valid name
  */
-export function targetOf(send: Send, given: string | undefined): Target & { readonly adapter: Adapter | undefined } {
+export function targetOf(send: Send, given: string | undefined): Target {
   if (given !== undefined && !(typeof given === 'string' && NAME.test(given)))
     throw new InvalidOptionError('target', given, '1 to 80 printable ASCII characters, without a space at either end');
   const adapter = adapters.get(send);
   const name = given ?? (adapter && fitted(adapter.target));
-  return { name, code: checksumOf(Function.prototype.toString.call(send)), adapter };
+  return { name, adapter };
 }
 
 function fitted(name: string): string {
@@ -67,14 +65,9 @@ function conflict(table: string, mine: string, other: string): QuorateError {
   );
 }
 
-function warnOfSplit(options: LogOptions, what: string): void {
-  warn(options, 'relay-split', `${what}: ${REMEDY}`);
-}
-
 /** A relay of this process. */
 export interface LocalRelay {
   readonly table: string;
-  readonly send: Send;
   readonly target: Target;
 }
 
@@ -86,38 +79,31 @@ const localRelays = /* @__PURE__ */ new WeakMap<Database, Set<LocalRelay>>();
  * @returns the relays of the database: keep the new one there while it runs
  * @throws QuorateError with code `relay-conflict`
  */
-export function checkLocalRelays(database: Database, relay: LocalRelay, options: LogOptions): Set<LocalRelay> {
+export function checkLocalRelays(database: Database, relay: LocalRelay): Set<LocalRelay> {
   const relays = localRelays.get(database) ?? new Set();
   localRelays.set(database, relays);
   const { name } = relay.target;
-  for (const { table, send, target } of relays) {
-    if (table !== relay.table) continue;
-    if (name !== undefined && target.name !== undefined) {
-      if (target.name !== name) throw conflict(table, name, target.name);
-    } else if (send !== relay.send) {
-      warnOfSplit(options, `two relays of ${table} in this process have different functions or closures`);
-    }
+  for (const { table, target } of relays) {
+    if (table !== relay.table || name === undefined || target.name === undefined) continue;
+    if (target.name !== name) throw conflict(table, name, target.name);
   }
   return relays;
 }
 
 /**
  * Compares a relay with those of all processes. Each has its target at the end of its name in the table of leases, where released versions
- * take it for a part of the name. Source texts differ during a deploy too, so only names can conflict.
+ * take it for a part of the name. A relay without a target conflicts with none.
  */
 export class Rivals {
   /** The end of the name of this relay. */
   readonly suffix: string;
   readonly #table: string;
   readonly #target: Target;
-  readonly #options: LogOptions;
-  #hasWarned = false;
 
-  constructor(table: MessageTable, target: Target, options: LogOptions) {
-    this.suffix = target.name === undefined ? ` by ${target.code}` : ` to ${target.name}`;
+  constructor(table: MessageTable, target: Target) {
+    this.suffix = target.name === undefined ? '' : ` to ${target.name}`;
     this.#table = table.name;
     this.#target = target;
-    this.#options = options;
   }
 
   /**
@@ -128,16 +114,9 @@ export class Rivals {
    */
   objection(relays: readonly string[], hasJoined: boolean): Error | undefined {
     const mine = this.#target.name;
-    const others = relays.flatMap((relay) => {
-      const [suffix, name] = / (?:to (.+)|by \w+)$/.exec(relay) ?? [];
-      return suffix === undefined || suffix === this.suffix ? [] : [name];
-    });
-    const rival = others.find((name) => name !== undefined && mine !== undefined && (!hasJoined || name < mine));
-    if (rival !== undefined) return conflict(this.#table, mine!, rival);
-    if (!this.#hasWarned && others.some((name) => name === undefined || mine === undefined)) {
-      this.#hasWarned = true;
-      warnOfSplit(this.#options, `another relay of ${this.#table} has a different function, as during a deploy`);
-    }
-    return undefined;
+    if (mine === undefined) return undefined;
+    const names = relays.flatMap((relay) => / to (.+)$/.exec(relay)?.[1] ?? []);
+    const rival = names.find((name) => (hasJoined ? name < mine : name !== mine));
+    return rival === undefined ? undefined : conflict(this.#table, mine, rival);
   }
 }

@@ -4,7 +4,6 @@ import { syncBuiltinESMExports } from 'node:module';
 import timers from 'node:timers';
 import promises from 'node:timers/promises';
 import type { Cancel } from '../../../base/core/clock.js';
-import { warn } from '../../../base/core/report.js';
 import { systemClock } from '../../../base/core/system.js';
 import { processes, type SimulatedProcess } from './process.js';
 import { detectRealIo } from './real-io.js';
@@ -13,8 +12,6 @@ import { delayOf, IMMEDIATE_MS, sleep, ticks, timeoutSignal, VirtualTimer, type 
 import type { AppWorld } from './world.js';
 
 type PlatformFunction = (...args: unknown[]) => unknown;
-
-const WATCH_MS = 1000;
 
 /** The open worlds. Code outside of all simulated processes is the test of the last one. */
 const worlds: AppWorld[] = [];
@@ -32,7 +29,6 @@ export function simulateGlobals(world: AppWorld): Cancel {
     detectRealIo(replacements);
     syncBuiltinESMExports();
   }
-  watchForFakes(world, globalThis.setTimeout);
   return () => {
     worlds.splice(worlds.indexOf(world), 1);
     if (worlds.length > 0) return;
@@ -40,15 +36,6 @@ export function simulateGlobals(world: AppWorld): Cancel {
     syncBuiltinESMExports();
     processes.disable();
   };
-}
-
-/** Nothing moves fake timers that replace the virtual ones. This only warns, since a spy looks the same. */
-function watchForFakes(world: AppWorld, virtual: unknown): void {
-  world.timeline.protocolClock.after(WATCH_MS, () => {
-    if (globalThis.setTimeout === virtual) return watchForFakes(world, virtual);
-    const found = 'setTimeout was replaced while a test app is open, so your timers may never fire';
-    warn(world.settings.options, 'simulation-failed', `${found}; use its advance instead of fake timers`);
-  });
 }
 
 /** Replaces a function. Code that keeps the replacement gets the real function again after the test. */

@@ -1,4 +1,5 @@
 import { expect, it, vi } from 'vitest';
+import { readAnswer } from '../../../../src/services/coordination/etcd/answers.js';
 import { Keys } from '../../../../src/services/coordination/etcd/keys.js';
 import { confirm, findWitness, witnessOf } from '../../../../src/services/coordination/etcd/witness.js';
 
@@ -33,10 +34,12 @@ it('the witness of a deletion is the key just before it', () => {
 it.each([
   ['has been compacted', { range: { revision: '9' } }],
   ['is a future revision', { code: 'went-back' }],
-  ['no leader', { message: 'no leader' }],
+  ['no leader', { code: 'unavailable' }],
 ])('a confirmation that meets "%s" ends with %j', async (message, result) => {
   const { watched, read } = open();
-  read.mockRejectedValueOnce(new Error(message));
+  read.mockImplementationOnce(async () =>
+    readAnswer(JSON.stringify({ code: 11, message }), 400, '', () => expect.unreachable()),
+  );
   const confirming = confirm(watched, { range: {}, isSame: () => true }, signal);
   expect(await confirming.catch((error: unknown) => error)).toMatchObject(result);
 });

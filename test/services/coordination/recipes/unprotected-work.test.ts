@@ -1,10 +1,6 @@
-import { beforeEach, describe, expect, it, vi } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { Election, Mutex, Semaphore, type CoordinationStore } from '../../../../src/entries/coordination.js';
-import { forgetWarnings } from '../../../../src/base/core/report.js';
-import { catchWarnings } from '../../../warnings.js';
 import { Owners } from '../owners.js';
-
-beforeEach(forgetWarnings);
 
 function* steps(): Generator<number> {
   yield 1;
@@ -15,16 +11,6 @@ describe('run', () => {
     const mutex = new Mutex(new Owners().open(), 'job');
     await expect(mutex.run(steps)).rejects.toMatchObject({ code: 'invalid-option' });
     expect(await mutex.holder()).toBeNull();
-  });
-
-  it.each<[string, number, () => unknown]>([
-    ['a generator', 1, () => steps()],
-    ['a list of promises', 1, () => [1, 2, 3].map(async (one) => one)],
-    ['a list of values', 0, () => [1, 2, 3]],
-  ])('with an action that returns %s gives %i warnings', async (_, count, action) => {
-    const warnings = catchWarnings();
-    await new Semaphore(new Owners().open(), 'job', 3).run(action);
-    expect(warnings).toHaveLength(count);
   });
 
   it('reports a lock that expired while the action blocked the process', async () => {

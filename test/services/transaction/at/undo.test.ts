@@ -284,9 +284,3 @@ describe('the installation for an undo', () => {
     expect(open().at.schema.join()).toMatch(/quorate_fence.*quorate_undo.*quorate_branch/s);
   });
 });
-
-it('a strict that is not a boolean is ignored with a warning', async () => {
-  const { database, log } = open();
-  await new AtBranches(database, { strict: 'yes' as never, log }).install('x');
-  expect(log.mock.calls).toEqual([['warn', expect.stringContaining('strict is ignored'), { code: 'invalid-option' }]]);
-});

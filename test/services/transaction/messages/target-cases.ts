@@ -90,11 +90,11 @@ export function targetCases(here: DatabasesHere): void {
   });
 
   it.each([
-    ['replicas', mail, {}, {}, 0],
-    ['a deploy with an edited function', bill, {}, {}, 2],
-    ['a deploy that adds a target', mail, {}, { target: 'mail' }, 2],
-    ['a deploy with a target and an edited function', bill, { target: 'mail' }, { target: 'mail' }, 0],
-  ])('%s: they share the messages', async (_, send, before, after, warnings) => {
+    ['replicas', mail, {}, {}],
+    ['a deploy with an edited function', bill, {}, {}],
+    ['a deploy that adds a target', mail, {}, { target: 'mail' }],
+    ['a deploy with a target and an edited function', bill, { target: 'mail' }, { target: 'mail' }],
+  ])('%s: they share the messages', async (_, send, before, after) => {
     const log = vi.fn();
     const first = start(mail, { ...before, log });
     await first.idle();
@@ -104,6 +104,6 @@ export function targetCases(here: DatabasesHere): void {
     await addAll(outbox);
     await Promise.all([first.idle(), second.idle()]);
     expect([...mailed, ...billed].sort()).toEqual(keys);
-    expect(log.mock.calls).toEqual(Array(warnings).fill(['warn', expect.any(String), { code: 'relay-split' }]));
+    expect(log).not.toHaveBeenCalled();
   });
 }

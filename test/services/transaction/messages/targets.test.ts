@@ -1,8 +1,8 @@
 import Sqlite from 'libsql';
 import { beforeEach, describe, expect, it, vi } from 'vitest';
-import { Outbox, sqliteDatabase, type Message } from '../../../../src/entries/transaction.js';
+import { Outbox, sqliteDatabase } from '../../../../src/entries/transaction.js';
 import { Rivals } from '../../../../src/services/transaction/messages/target.js';
-import { addAll, bill, billed, conflict, forgetSent, keys, mail, mailed } from './target-cases.js';
+import { addAll, bill, conflict, forgetSent, keys, mail, mailed } from './target-cases.js';
 
 beforeEach(forgetSent);
 
@@ -13,13 +13,11 @@ describe('relays of one process', () => {
     await outbox.createTable();
   });
 
-  it.each([{}, { target: 'mail' }])('share the messages with another function and %j, and warn', async (options) => {
+  it.each([{}, { target: 'mail' }])('share the messages with another function and %j', async (options) => {
     const log = vi.fn();
     await using first = outbox.relay(mail, { log() {} });
     await using second = new Outbox(outbox.database).relay((message) => mail(message), { ...options, log });
-    expect(log).toHaveBeenCalledExactlyOnceWith('warn', expect.stringContaining('option target'), {
-      code: 'relay-split',
-    });
+    expect(log).not.toHaveBeenCalled();
     await addAll(outbox);
     await Promise.all([first.idle(), second.idle()]);
     expect(mailed.toSorted()).toEqual(keys);
@@ -41,24 +39,12 @@ describe('relays of one process', () => {
     await Promise.all([first.close(), outbox.relay(bill, { target: 'bills', log() {} }).close()]);
   });
 
-  it('warn of two closures of one function, and not of the same one', async () => {
-    const log = vi.fn();
-    const into = (list: string[]) => (message: Message) => list.push(message.key);
-    const send = into(mailed);
-    await using _ = outbox.relay(send, { log });
-    await outbox.relay(send, { log }).close();
-    expect(log).not.toHaveBeenCalled();
-    await outbox.relay(into(billed), { log }).close();
-    expect(log).toHaveBeenCalledExactlyOnceWith('warn', expect.stringContaining('closures'), { code: 'relay-split' });
-  });
-
   it.each(['', ' a', 'a ', 'größe', 'a'.repeat(81), 7])('refuse the target %j', (target) => {
     expect(() => outbox.relay(mail, { target: target as string })).toThrow('target is');
   });
 });
 
-it('a relay of an earlier version, whose name has no target, is no rival', () => {
-  const log = vi.fn();
-  const rivals = new Rivals({ name: 'outbox' } as never, { name: 'mail', code: '1' }, { log });
-  expect([rivals.objection(['relay 7'], false), log.mock.calls]).toEqual([undefined, []]);
+it('relays without a target are no rivals, also with the checksum of version 0.3', () => {
+  const rivals = new Rivals({ name: 'outbox' } as never, { name: 'mail', adapter: undefined });
+  expect(rivals.objection(['relay 7', 'relay 8 by 1f'], false)).toBeUndefined();
 });

@@ -88,17 +88,14 @@ it('allows synchronous work, and I/O of the test while the clock stands', async 
   expect(Date.now()).toBe(before);
 });
 
-it('runs over fake timers, warns when they change, and does not put removed ones back', async () => {
-  const warnings: string[] = [];
+it('runs over fake timers, and does not put removed ones back', async () => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
-  await using world = await openTestApp({ ...one, log: (_, text) => void warnings.push(text) });
+  await using world = await openTestApp(one);
   await world.runOn('a', () => new Promise((resolve) => globalThis.setTimeout(resolve, 2000)));
-  expect(warnings).toEqual([]);
   vi.useRealTimers();
   await world.advance(3000);
   await world.close();
-  expect(warnings).toEqual([expect.stringContaining('setTimeout was replaced')]);
   expect(globalThis.setTimeout).toBe(realTimer);
 });
 

@@ -2,12 +2,13 @@ import { wallForDueTimes } from '../../../../base/clock/due-time.js';
 import { isQuorateError } from '../../../../base/core/errors.js';
 import type { Report } from '../../../../base/core/report.js';
 import { unlessRefused } from '../../../../io/client/errors.js';
-import { unlessAway } from '../../background.js';
+import { logOf, unlessAway } from '../../background.js';
 import { checkName, checkValue } from '../../checks.js';
 import { countKeys } from '../../create-store.js';
 import type { Entry } from '../../entry.js';
 import type { CoordinationStore, Guard, ListOptions } from '../../store.js';
 import { retryCall } from '../../waits.js';
+import type { JsonOwner } from '../json.js';
 import { checkRoom, parseRecord, type TaskRecord } from './record.js';
 import { Turns } from './turns.js';
 
@@ -51,13 +52,15 @@ type Put = (guard?: Guard) => Promise<bigint>;
  */
 export class TaskTable {
   readonly store: CoordinationStore;
+  readonly owner: JsonOwner;
   readonly #report: Report;
   readonly #prefix: string;
   readonly #wall: () => number;
 
   /** @throws InvalidOptionError */
-  constructor(store: CoordinationStore, name: string, report: Report) {
+  constructor(store: CoordinationStore, name: string, report: Report, log = logOf(store)) {
     this.store = store;
+    this.owner = { what: `the tasks ${name}`, log };
     this.#report = report;
     this.#wall = wallForDueTimes(store.clock);
     this.#prefix = `tasks/${checkName(name)}/`;

@@ -124,7 +124,7 @@ export class RunningTask implements Task {
   }
 
   async checkpoint(value: unknown): Promise<void> {
-    const checkpoint: unknown = JSON.parse(toJson('checkpoint', value)); // as it is now
+    const checkpoint: unknown = JSON.parse(toJson('checkpoint', value, this.#table.owner)); // as it is now
     const writing = this.#writing.then(() => this.#write(checkpoint));
     this.#writing = writing.catch(() => {});
     await writing;
@@ -179,7 +179,7 @@ export class RunningTask implements Task {
   }
 
   #partOf(input: unknown, part: number, due: number): TaskRecord {
-    toJson(`inputs[${part}]`, input);
+    toJson(`inputs[${part}]`, input, this.#table.owner);
     const { id, run } = this.#stored.record;
     return { id: partId(id, part), state: 'waiting', due, input, attempts: 0, parent: { id, part, run } };
   }

@@ -136,7 +136,7 @@ export class Tasks<Input = unknown, Result = unknown> {
       warnOnce: warner({ log: options.log ?? logOf(store) }),
     };
     this.#report = reporterOf(store, options, 'a task worker had an error and continues');
-    this.#table = new TaskTable(store, name, this.#report);
+    this.#table = new TaskTable(store, name, this.#report, options.log);
     const fieldsOf = ({ id, attempt }: TaskFailure): Record<string, unknown> => ({ task: id, attempt });
     // Two, so that the warning of a failed attempt does not hold back that of the last one.
     const [failed, givenUp] = ['failed, and is run again', 'was given up'].map((what) =>
@@ -160,7 +160,7 @@ export class Tasks<Input = unknown, Result = unknown> {
     const { runAt = this.#table.now() } = checkOptionKeys('add', checkOptions('options', options), 'runAt signal');
     if (typeof id !== 'string' || id === '') throw new InvalidOptionError('id', id, 'a non-empty string');
     const due = Math.ceil(checkNumber('runAt', Number(runAt), { min: 0, max: 1e15, integer: false }));
-    toJson('input', input);
+    toJson('input', input, this.#table.owner);
     const signal = checkSignal(options.signal) ?? new AbortController().signal;
     const record = { id, state: 'waiting', due, input, attempts: 0 } as const;
     const ended = deferred();

@@ -269,7 +269,7 @@ export class TaskWorker {
     try {
       const result = (await this.#handle(task)) ?? null;
       isHandled = true;
-      toJson('the result', result);
+      toJson('the result', result, table.owner);
       const stored = await task.settled();
       if (task.parts !== null) await rules.split(stored, task.parts, over);
       else await rules.finish(stored, await postponed, result, over);

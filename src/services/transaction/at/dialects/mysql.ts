@@ -3,7 +3,7 @@ import { systemRandom } from '../../../../base/core/system.js';
 import { encoder } from '../../../../base/core/utf8.js';
 import { retryTemporary } from '../../../../base/waiting/index.js';
 import { TRANSACTIONAL_ENGINE } from '../../../../io/sql/create.js';
-import { faultOf, LOCKED_BY_BRANCH } from '../../../../io/sql/errors.js';
+import { faultOf, hasCode, LOCKED_BY_BRANCH } from '../../../../io/sql/errors.js';
 import type { Query, Row } from '../../../../io/sql/query.js';
 import { statement } from '../../../../io/sql/statement.js';
 import { columnTypes } from '../../../../io/sql/table.js';
@@ -238,7 +238,7 @@ async function lockTables(query: Query, name: TableName): Promise<void> {
   const tables = [...(isThere ? [name.sql] : []), name.undo, name.lock];
   await query(`LOCK TABLES ${tables.map((table) => `${table} WRITE`).join(', ')}`).catch(async (error: unknown) => {
     // A user without this privilege can still install a table that no branch is using.
-    const isDenied = /denied/i.test(String(error));
+    const isDenied = hasCode(error, 1044, 1142);
     if (!isDenied || (await read(query, `SELECT 1 FROM ${name.lock} LIMIT 1`)).length > 0) throw error;
   });
 }

@@ -1,0 +1,38 @@
+import Sqlite from 'libsql';
+import { expect, it } from 'vitest';
+import { memoryStore, Registry, Tasks } from '../../src/entries/coordination.js';
+import { withSessions } from '../../src/entries/host/sessions.js';
+import { RaftNode } from '../../src/entries/raft.js';
+import { MemoryJournal } from '../../src/entries/storage/memory.js';
+import { Outbox, sqliteDatabase } from '../../src/entries/transaction.js';
+import { MemoryNetwork } from '../../src/entries/transport/memory.js';
+
+/** Programs by a part of the warning that they cause. */
+const programs: Record<string, (log: (level: string, message: string) => void) => Promise<void>> = {
+  async 'the tasks mails'(log) {
+    await using store = memoryStore({ log });
+    await new Tasks(store, 'mails').add('a', new Set([1]));
+  },
+  async 'the address 0.0.0.0'(log) {
+    await using store = memoryStore();
+    await (await new Registry(store, { log }).register('shop', { address: '0.0.0.0:80' })).close();
+  },
+  async 'the send function of quorate_outbox'(log) {
+    const outbox = new Outbox(sqliteDatabase(new Sqlite(':memory:')));
+    await outbox.createTable();
+    await outbox.database.transaction((query) => outbox.add(query, { key: 'k', body: 1 }));
+    await using relay = outbox.relay(() => new Error('not thrown'), { log });
+    await relay.idle();
+  },
+  async 'not a command of a session'(log) {
+    const parts = { transport: new MemoryNetwork().transport('a'), journal: new MemoryJournal(), members: { a: null } };
+    await using node = await RaftNode.open({ ...parts, stateMachine: withSessions({ apply: (all) => all }), log });
+    await node.propose(Uint8Array.of(1, 2, 3));
+  },
+};
+
+it.each(Object.entries(programs))('the warning about "%s" reaches the log of each owner', async (text, run) => {
+  const logs: string[][] = [[], []];
+  for (const lines of logs) await run((_, message) => void lines.push(message));
+  expect(logs).toEqual(logs.map(() => [expect.stringContaining(text)]));
+});
