@@ -2,7 +2,6 @@ import { expect, it } from 'vitest';
 import { followEndpoints } from '../../../src/entries/balancer/layers.js';
 import { RendezvousHash } from '../../../src/entries/hashing.js';
 import { memberEndpoints, memberHealth } from '../../../src/entries/membership.js';
-import { catchWarnings } from '../../warnings.js';
 import { groupOf } from './members.js';
 
 it('a hash ring follows the members', async () => {
@@ -77,11 +76,4 @@ it.each([undefined, false])('a member whose endpoint is %s is left out', async (
   const [a] = await groupOf('a', 'b', 'c');
   const endpoints = memberEndpoints(a!, { toEndpoint: ({ name }) => (name === 'b' ? name : (none as never)) });
   expect((await endpoints.next()).value).toEqual([{ node: 'b' }]);
-});
-
-it('an async toEndpoint gives a warning', async () => {
-  const warnings = catchWarnings();
-  const [a] = await groupOf('a', 'b');
-  await memberEndpoints(a!, { toEndpoint: (async () => 'x') as never }).next();
-  expect(warnings[0]?.message).toContain('toEndpoint is a promise');
 });

@@ -471,8 +471,8 @@ export const coordinationMutants: readonly Mutant[] = [
     name: 'a checkpoint has changes that were made after the call',
     suite: 'test/services/coordination/recipes/tasks-attempts.test.ts',
     file: 'services/coordination/recipes/tasks/task.ts',
-    find: "JSON.parse(toJson('checkpoint', value));",
-    replace: "(toJson('checkpoint', value), value);",
+    find: "JSON.parse(toJson('checkpoint', value, this.#table.owner));",
+    replace: "(toJson('checkpoint', value, this.#table.owner), value);",
   },
   {
     name: 'a new leader with the same name is not told',

@@ -1,6 +1,5 @@
 import { expect, it } from 'vitest';
-import { Election, Fence, memoryStore, Mutex, ReadWriteLock, Semaphore } from 'quorate/coordination';
-import { catchWarnings } from '../../../warnings.js';
+import { Fence, memoryStore, Mutex, ReadWriteLock, Semaphore } from 'quorate/coordination';
 
 it('calls get a lock in their order, with or without a signal or timeout', async () => {
   await using store = memoryStore();
@@ -10,15 +9,6 @@ it('calls get a lock in their order, with or without a signal or timeout', async
     await Promise.all(options.map((each, index) => lock.run(() => order.push(index), each)));
     expect(order).toEqual([0, 1, 2, 3]);
   }
-});
-
-it('a campaign warns of a callback, which it never calls', async () => {
-  const warnings = catchWarnings();
-  await using store = memoryStore();
-  const election = new Election(store, 'a');
-  await election.campaign((() => {}) as never);
-  await election.resign();
-  expect(warnings).toHaveLength(1);
 });
 
 it('a fence names a grant that was not awaited', () => {

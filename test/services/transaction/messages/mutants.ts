@@ -144,8 +144,8 @@ export const messagesMutants: readonly Mutant[] = [
     name: 'relays with different targets share the messages',
     suite: 'test/services/transaction/messages',
     file: 'services/transaction/messages/target.ts',
-    find: 'if (rival !== undefined) return',
-    replace: 'if (false) return',
+    find: 'return rival === undefined ?',
+    replace: 'return true ?',
   },
   {
     name: 'a message that RabbitMQ returns counts as sent',
