@@ -1,8 +1,9 @@
 import fc from 'fast-check';
-import { afterEach, beforeAll, beforeEach, expect } from 'vitest';
+import { beforeAll, beforeEach, expect } from 'vitest';
 import { seededRandom, streamOf } from '../src/base/core/random.js';
 import { forgetWarnings } from '../src/base/core/report.js';
 import { budget, FIRST_SEED } from './budget.js';
+import { catchWarningsOfChildren } from './warnings.js';
 
 // A property runs a fixed number of cases, and the same ones for one seed.
 fc.configureGlobal({ seed: FIRST_SEED, numRuns: budget(25, 200) });
@@ -15,13 +16,21 @@ beforeEach(({ task }) => {
 // A process prints a warning once, and files share their process.
 beforeAll(forgetWarnings);
 
-// A part that passes its own options on to another would warn users of options that are right.
-const unknownOptions: string[] = [];
-const noteWarning = ({ code, message }: NodeJS.ErrnoException): void => {
-  if (code === 'unknown-option') unknownOptions.push(message);
-};
-beforeEach(() => void process.on('warning', noteWarning));
-afterEach(() => {
-  process.off('warning', noteWarning);
-  expect(unknownOptions.splice(0), 'a test that expects such a warning calls catchWarnings').toEqual([]);
+// Guides and examples are correct programs, so neither they nor the processes that they start may get any warning.
+const TEACHES = /^test\/examples\/|guide|getting-started|tutorial|-recipe|carriers\/recipes/;
+// In other tests, these would mean that a part blames users for options that are right.
+const BLAMES_OPTIONS = ['unknown-option', 'invalid-option'];
+
+beforeEach(({ task }) => {
+  const teaches = TEACHES.test(task.file.name);
+  const warnings: string[] = [];
+  const note = ({ name, code = '', message }: NodeJS.ErrnoException): void => {
+    if (teaches ? name === 'QuorateWarning' : BLAMES_OPTIONS.includes(code)) warnings.push(message);
+  };
+  process.on('warning', note);
+  const ofChildren = teaches ? catchWarningsOfChildren() : () => [];
+  return () => {
+    process.off('warning', note);
+    expect([...warnings, ...ofChildren()], 'a test that expects a warning calls catchWarnings').toEqual([]);
+  };
 });

@@ -1,3 +1,6 @@
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { onTestFinished, vi } from 'vitest';
 
 /** A warning of the process. */
@@ -16,4 +19,16 @@ export function catchWarnings(): Warning[] {
   });
   onTestFinished(() => spy.mockRestore());
   return warnings;
+}
+
+/** Collects the library's warnings from processes started from now on. The returned function stops, and returns them. */
+export function catchWarningsOfChildren(): () => string[] {
+  const folder = mkdtempSync(join(tmpdir(), 'quorate-warnings-'));
+  const file = (process.env['NODE_REDIRECT_WARNINGS'] = join(folder, 'warnings'));
+  return () => {
+    delete process.env['NODE_REDIRECT_WARNINGS'];
+    const text = readFileSync(file, { encoding: 'utf8', flag: 'a+' });
+    rmSync(folder, { recursive: true });
+    return text.match(/.*(Quorate|MaxListenersExceeded)Warning.*/g) ?? [];
+  };
 }

@@ -140,9 +140,12 @@ export function logIn({ log }: LogOptions): Log | undefined {
 }
 
 /** The option `onError`, if it is a function. Another value only gets a warning, as in {@link logIn}. */
-export function onErrorIn<Listener>({ onError }: { readonly onError?: Listener | undefined }): Listener | undefined {
+export function onErrorIn<Listener>({
+  onError,
+  log,
+}: LogOptions & { readonly onError?: Listener | undefined }): Listener | undefined {
   if (typeof onError === 'function') return onError;
-  if (onError) warn({}, 'invalid-option', 'the option onError is ignored; it must be a function');
+  if (onError) warn({ log }, 'invalid-option', 'the option onError is ignored; it must be a function');
   return undefined;
 }
 

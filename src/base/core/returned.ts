@@ -1,6 +1,5 @@
 import { InvalidOptionError } from './errors.js';
 import { checkFunction } from './options.js';
-import { warnOnce } from './report.js';
 
 /** Whether a value is a promise, also one of another library or realm, which `instanceof` does not recognise. */
 export function isPromise(value: unknown): value is PromiseLike<unknown> {
@@ -43,19 +42,6 @@ export function checkSync<Value>(name: string, returned: Value): Value {
 /** Returns a result that nobody awaits. If it is a promise, its rejection does not end the process. */
 export function ignoreRejection<Value>(returned: Value): Value {
   if (isPromise(returned)) returned.then(null, () => {});
-  return returned;
-}
-
-/** Warns once of a wrong value with which a program may still work. It shows only the type, since keys may be secret. */
-export function warnOfValue(name: string, value: unknown, allowed: string): void {
-  if (isPromise(value)) value.then(null, () => {}); // nobody awaits it
-  const found = isPromise(value) ? 'a promise, which is not awaited' : `a wrong value of type ${typeof value}`;
-  warnOnce(name, 'invalid-option', () => `${name} is ${found}; it must be ${allowed}`);
-}
-
-/** Returns the result of a user's predicate, and warns if it is a promise. */
-export function warnIfAsync<Value>(name: string, returned: Value): Value {
-  if (isPromise(returned)) warnOfValue(`the result of ${name}`, returned, 'true or false');
   return returned;
 }
 

@@ -1,6 +1,6 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { toLog } from '../../../src/base/core/log.js';
-import { forgetWarnings, reporter, warn, warner, warningTo, warnOnce } from '../../../src/base/core/report.js';
+import { reporter, warn, warner, warningTo, warnOnce } from '../../../src/base/core/report.js';
 import { TimeoutError } from '../../../src/entries/core.js';
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
 import { catchWarnings } from '../../warnings.js';
@@ -87,12 +87,12 @@ describe('reporter', () => {
   });
 
   it.each(['ignore', true])('warns of the onError %j, and reports to the log', (onError) => {
-    const warnings = catchWarnings();
     const log = vi.fn();
-    forgetWarnings();
     reporter({ onError, log } as never, 'it failed')(error);
-    expect(log.mock.calls).toEqual([['error', 'it failed', { error }]]);
-    expect(warnings).toMatchObject([{ message: 'the option onError is ignored; it must be a function' }]);
+    expect(log.mock.calls).toEqual([
+      ['warn', 'the option onError is ignored; it must be a function', { code: 'invalid-option' }],
+      ['error', 'it failed', { error }],
+    ]);
   });
 });
 

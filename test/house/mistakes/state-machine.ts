@@ -7,7 +7,6 @@ import { majority } from 'quorate/quorum';
 import { RaftNode } from 'quorate/raft';
 import { MemoryJournal } from 'quorate/storage/memory';
 import { MemoryNetwork } from 'quorate/transport/memory';
-import { encodeSessionCommand } from '../../../src/replication/sessions/session-command.js';
 import { withStore } from '../../services/primary-backup/node-store.js';
 import { untyped, type Mistake, type Mistakes } from '../mistake.js';
 
@@ -42,15 +41,6 @@ const restoring = (restore: (chunks: AsyncIterable<Uint8Array>) => unknown) => (
   return machine.restore(untyped(machine.snapshot()));
 };
 
-const encodingResults = (encode: unknown) => () => {
-  const commands = [
-    encodeSessionCommand({ type: 'open', id: 'c', stampMs: 1 }),
-    encodeSessionCommand({ type: 'command', session: 1, sequence: 1, lowest: 1, stampMs: 1, payload: bytes }),
-  ];
-  const machine = withSessions({ apply }, { resultCodec: untyped({ encode, decode: String }) });
-  return machine.apply(commands.map((data, at) => ({ index: at + 1, data })));
-};
-
 function* returning(returned: unknown, chunks: Uint8Array[] = []) {
   yield* chunks;
   return returned;
@@ -73,12 +63,12 @@ const replaying = (replay: () => unknown) => () =>
   RaftNode.open({ ...parts(), journal: Object.assign(new MemoryJournal(), { replay }), stateMachine: { apply } });
 
 /** Opens a session on a node that leads only after it has refused 12 attempts. */
-const openingOnFollower = (repeat?: unknown) => () =>
+const openingOnFollower = () =>
   onLog(withSessions({ apply }), (node) => {
     let attempts = 0;
     const propose = (command: Uint8Array) =>
       attempts++ < 12 ? Promise.reject(new NotLeaderError('b')) : node.propose(command);
-    const options = { minPauseMs: 1, maxPauseMs: 1, repeat: untyped(repeat) };
+    const options = { minPauseMs: 1, maxPauseMs: 1 };
     return openSession(untyped({ propose }), options).catch(() => {});
   });
 
@@ -134,7 +124,6 @@ export default {
     ['returns undefined', proposing({ apply() {} }), { refused: 'apply must return' }],
     ['returns an empty list', proposing({ apply: () => [] }), { refused: 'apply must return' }],
     ['is async', proposing({ apply: () => Promise.resolve([7]) }), { gives: 7 }],
-    ['returns a list of promises', proposing({ apply: () => [Promise.resolve(7)] }), { warns: 'make apply async' }],
   ],
   snapshot: [
     ['returns bare bytes', storedBytes(() => bytes), { gives: 3 }],
@@ -154,12 +143,9 @@ export default {
     ],
     ['is a generator that returns an empty list', storedBytes(() => returning([])), { gives: 0 }],
     ['returns a list of numbers', storedBytes(() => [1, 2]), { refused: 'each chunk of snapshot' }],
-    ['is a stub', proposing({ snapshot: () => [] }), { warns: 'snapshot returns no data' }],
   ],
   restore: [
-    ['is a stub', proposing({ restore() {} }), { warns: 'restore does not read' }],
-    ['is a bound stub', proposing({ restore: (() => {}).bind(null) }), { warns: 'restore does not read' }],
-    ['reads one chunk of three', restoring((chunks) => chunks[Symbol.asyncIterator]().next()), { refused: 'unread' }],
+    ['reads one chunk of three', restoring((chunks) => chunks[Symbol.asyncIterator]().next()), { warns: 'unread' }],
     [
       'leaves its loop early',
       restoring(async (chunks) => {
@@ -167,7 +153,6 @@ export default {
       }),
       { warns: 'unread' },
     ],
-    ['returns its state', restoring((chunks) => buffer(chunks)), { warns: 'restore returned a value' }],
     ['does not await its reading', restoring((chunks) => void buffer(chunks)), { refused: 'unread' }],
   ],
   checkCommand: [
@@ -183,10 +168,6 @@ export default {
   'the command of propose': notBytes((value) => onLog(whole, (node) => node.propose(value)), 'command'),
   'a log with sessions': [['gets bare bytes', () => onLog(withSessions({ apply })), { warns: 'plainCommand' }]],
   'the payload of plainCommand': notBytes(plainCommand, 'Uint8Array'),
-  'the resultCodec of withSessions': [
-    ['encodes to a text', encodingResults(JSON.stringify), { warns: 'resultCodec' }],
-    ['is async', encodingResults(() => Promise.resolve(bytes)), { warns: 'resultCodec' }],
-  ],
   'a journal': [
     ['replay without a result', replaying(() => {}), { refused: 'journal.replay' }],
     ['replay promises a list', replaying(() => Promise.resolve([])), { refused: 'journal.replay' }],
@@ -195,11 +176,7 @@ export default {
     ['append without a promise', withJournal({ append() {} }), { refused: 'journal.append' }],
     ['checkpoint without a promise', withJournal({ checkpoint() {} }), { refused: 'journal.checkpoint' }],
   ],
-  openSession: [
-    ['on a follower', openingOnFollower(), { warns: 'forwardProposals' }],
-    ['a repeat that only logs', openingOnFollower(() => {}), { warns: 'repeat returned undefined' }],
-    ['an async repeat', openingOnFollower(() => Promise.resolve(false)), { warns: 'without async' }],
-  ],
+  openSession: [['on a follower', openingOnFollower, { warns: 'forwardProposals' }]],
   'one system for both phases': [
     ['PaxosNode', () => PaxosNode.open({ ...parts(), quorums: untyped(majority(['a'])) }), { refused: 'phase' }],
     [
