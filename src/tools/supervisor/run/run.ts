@@ -102,10 +102,11 @@ export class Run {
   async #endAll(): Promise<void> {
     let wasAsked = false;
     for (let looks = 0; ; looks++) {
+      const wasStarting = this.#isStarting; // read first, since the process may appear right after the search
       const mustKill = this.#clock.now() >= this.#killAt;
       const isWaiting: boolean = wasAsked && !mustKill && this.id !== null && isAlive(this.id);
       const remains: ReturnType<typeof remainsOf> = isWaiting ? [] : this.#remains();
-      if (remains.length === 0 && !isWaiting && !this.#isStarting) return;
+      if (remains.length === 0 && !isWaiting && !wasStarting) return;
       if (mustKill || !wasAsked) signalAll(remains, mustKill ? 'SIGKILL' : 'SIGTERM');
       wasAsked ||= remains.length > 0;
       await pauseInBackground(this.#clock, doubled(FIRST_LOOK_MS, looks, LOOK_MS));
