@@ -55,7 +55,7 @@ export const quorumMutants: readonly Mutant[] = [
     name: 'removes a hint before it was delivered',
     suite: 'test/base/quorum/hints.test.ts',
     file: 'base/quorum/hints.ts',
-    find: "await expectPromise('deliver', deliver(values.first, signal))",
+    find: 'await deliver(values.first, signal)',
     replace: 'deliver(values.first, signal).then(null, () => {})',
   },
   {
@@ -118,7 +118,7 @@ export const quorumMutants: readonly Mutant[] = [
     name: 'a write to nobody succeeds',
     suite: 'test/house/mistakes.test.ts',
     file: 'base/quorum/gather.ts',
-    find: 'if (needsNobody(system))',
+    find: 'if (lacksMembers(system))',
     replace: 'if (false)',
   },
   {
