@@ -72,12 +72,7 @@ export class Leases {
       isOpen: (run, deadline) => this.#has(run) && run.validUntil === deadline,
       expire: (run) => void this.#expire(run),
     });
-    settings.link.leases.add(this);
-    void this.#renew().then(() => settings.link.leases.delete(this));
-  }
-
-  holds(queue: string, id: string): boolean {
-    return queue === this.#settings.queue && this.#held.has(id);
+    void this.#renew();
   }
 
   /** Renews the lease of a run until its end is written. */

@@ -11,8 +11,4 @@ export type JobsOptions = LinkOptions;
 export class Link extends EngineLink<JobEngine> {
   /** Whether a worker runs the last attempt of a job that may crash the process. */
   runsSuspect = false;
-  /** The leases of this process's workers. @internal */
-  readonly leases = new Set<{ holds(queue: string, id: string): boolean }>();
-  /** What an `add` must wait for, by job id or key: see `afterRemovals`. @internal */
-  readonly blocked = new Map<string, Promise<unknown>>();
 }

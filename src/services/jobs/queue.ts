@@ -12,7 +12,7 @@ import { healthOf, reasonsOf, type QueueHealth, type WaitReason } from './health
 import type { Link } from './link.js';
 import { allIds, pageOf, pageOfKey } from './listing.js';
 import { OptionConflicts } from './option-conflicts.js';
-import { afterRemovals, removeJobs } from './removal.js';
+import { removeJobs } from './removal.js';
 import { resultsOf } from './results.js';
 import type { QueueRules } from './rules.js';
 import type { Job } from './run.js';
@@ -282,8 +282,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
   /**
    * Removes jobs in any state, but not their children, and returns their number. The signal of a running job aborts.
    * If that job has a key, the call waits up to 15 s for its handler to end. Then it frees the key anyway, and warns.
-   * If this `Jobs` runs the handler, the call returns within a second and the wait continues in the background, so a
-   * handler can remove its own job. Adding the same id again waits until the job is gone.
+   * A handler that removes its own job gives up the key after a second; `cancel` keeps it until the handler ends.
    *
    * Over 1,000 ids take several steps, from the end. Give a key's ids in their order, so that no step unblocks the rest.
    */
@@ -375,9 +374,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
   #send(drafts: readonly JobDraft[], options: SendOptions): Promise<AddedJob[]> {
     if (options.query === undefined) this.#adder.checkRoom();
     const jobs = drafts.map(({ job }) => job);
-    return traceAdd(this.name, jobs, (traced) =>
-      afterRemovals(this.#link, jobs, options.signal, () => this.#store(drafts, traced, options)),
-    );
+    return traceAdd(this.name, jobs, (traced) => this.#store(drafts, traced, options));
   }
 
   async #store(

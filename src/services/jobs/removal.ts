@@ -1,14 +1,22 @@
 import { isQuorateError } from '../../base/core/errors.js';
-import { reporter, warn } from '../../base/core/report.js';
-import { unlessAborted, waitAtMost } from '../../base/waiting/index.js';
+import { warn } from '../../base/core/report.js';
+import { createAsyncStorage } from '../../base/core/system.js';
 import { GRACE_MS } from '../../base/waiting/runner.js';
-import type { NewJob } from './engine.js';
+import type { StoredJob } from './engine.js';
 import { ifSupported } from './health.js';
 import type { Link } from './link.js';
 import { resultsOf } from './results.js';
 
 /** How long `remove` waits for a handler to stop: as long as the default lease. */
 const STOP_MS = 15_000;
+
+/** The job whose handler is making the current call. `undefined` on a platform without async context. */
+const caller = /* @__PURE__ */ createAsyncStorage<Pick<StoredJob, 'queue' | 'id' | 'addedAt'>>();
+
+/** Calls a handler so that `remove` can recognise it. Async context slows promises, so only jobs with a key use it. */
+export function asHandlerOf({ queue, id, key, addedAt }: StoredJob, handle: () => unknown): unknown {
+  return key === null || caller === undefined ? handle() : caller.run({ queue, id, addedAt }, handle);
+}
 
 /** Removes up to 1,000 jobs, and says of each whether it existed. A running job keeps its key until its handler stops. */
 export async function removeJobs(
@@ -27,55 +35,22 @@ export async function removeJobs(
   return answers.map(Boolean);
 }
 
-/** A handler of this process may be the caller. So after the grace period, its removal continues in the background. */
-async function awaitRemoval(link: Link, queue: string, id: string, signal: AbortSignal | undefined): Promise<void> {
-  if (![...link.leases].some((leases) => leases.holds(queue, id))) return finishRemoval(link, queue, id, signal);
-  const report = reporter(link.reporting, `a job of the queue ${queue} stays until its handler ends`);
-  const removal = finishRemoval(link, queue, id).catch((error: unknown) => link.isClosing || report(error));
-  await waitAtMost({ clock: link.clock, timeoutMs: GRACE_MS, signal }, block(link, [`${queue} id ${id}`], removal));
-}
-
-/**
- * Calls `add` once the ids of its jobs are no longer being removed, or the engine would drop them as duplicates. Later
- * jobs of their keys wait behind them.
- */
-export function afterRemovals<Result>(
-  link: Link,
-  jobs: readonly NewJob[],
-  signal: AbortSignal | undefined,
-  add: () => Promise<Result>,
-): Promise<Result> {
-  if (link.blocked.size === 0) return add();
-  const ids = jobs.map(({ queue, id }) => `${queue} id ${id}`);
-  const keys = jobs.flatMap(({ queue, key }) => (key === null ? [] : `${queue} key ${key}`));
-  const earlier = [...ids, ...keys].flatMap((name) => link.blocked.get(name) ?? []);
-  return earlier.length === 0 ? add() : block(link, keys, unlessAborted(Promise.all(earlier), signal).then(add));
-}
-
-function block<Result>({ blocked }: Link, names: readonly string[], work: Promise<Result>): Promise<Result> {
-  for (const name of names) {
-    const ended: Promise<unknown> = Promise.allSettled([blocked.get(name), work]).then(
-      () => blocked.get(name) === ended && blocked.delete(name),
-    );
-    blocked.set(name, ended);
-  }
-  return work;
-}
-
 /** Removes a marked job that its worker does not end. The worker may be stuck, dead, or too old to know marks. */
-async function finishRemoval(link: Link, queue: string, id: string, given?: AbortSignal): Promise<void> {
+async function awaitRemoval(link: Link, queue: string, id: string, given: AbortSignal | undefined): Promise<void> {
   const read = () => link.call(given, (signal) => link.engine.get(queue, id, { signal }));
   const marked = await read();
   if (marked === null || marked.token === 0) return; // it is gone, and its id may have been added again
+  const own = caller?.getStore();
+  const isOwn = own?.queue === queue && own.id === id && own.addedAt === marked.addedAt; // it may await this very call
   try {
-    await resultsOf(link, queue).ended(id, STOP_MS, given);
+    await resultsOf(link, queue).ended(id, isOwn ? GRACE_MS : STOP_MS, given);
   } catch (error) {
     if (!isQuorateError(error, 'timeout')) throw error;
   }
   const job = await read();
   if (job?.addedAt !== marked.addedAt) return;
   await link.call(given, (signal) => link.engine.remove(queue, [id], { signal }));
-  if (job.state !== 'running') return;
+  if (isOwn || job.state !== 'running') return;
   const found = `the job ${id} of the queue ${queue} was removed, but its handler did not stop within ${STOP_MS} ms`;
   warn(link.reporting, 'timeout', `${found}, so the next job of its key may run beside it; obey job.signal`);
 }

@@ -17,6 +17,7 @@ import { CANCELLED_OUTCOME, MAX_BATCH, MAX_TEXT_BYTES, type Claim, type Claimed,
 import { Leases } from './leases.js';
 import { BACK_OFF } from '../engine-client/link.js';
 import type { Link } from './link.js';
+import { asHandlerOf } from './removal.js';
 import type { QueueRules } from './rules.js';
 import { leaseLost, Run, type Ending, type Job } from './run.js';
 import { ScheduleDispatcher } from './schedules/dispatcher.js';
@@ -397,7 +398,8 @@ export class Worker implements AsyncDisposable {
     const { input: schema, limits, maxStuckMs } = this.#rules;
     const call = (input: unknown): unknown => {
       run.throwIfAborted();
-      return this.#handler(run.jobWith(input, this.#link, (run) => this.#leases.write(run)));
+      const job = run.jobWith(input, this.#link, (run) => this.#leases.write(run));
+      return asHandlerOf(run.stored, () => this.#handler(job));
     };
     const start = (): unknown =>
       schema === undefined

@@ -122,19 +122,19 @@ describe('cancel and remove', () => {
   it('remove waits only a second for its own caller', async () => {
     const { queue, clock, add, inputs } = open();
     await add('ab', 'k');
-    queue.work(({ id }) => id === 'a' && queue.remove(id));
+    queue.work(async ({ id }) => (await queue.get(id))?.id === 'a' && queue.remove(id));
     await clock.run(1100);
     expect([await queue.get('a'), await inputs('done')]).toEqual([null, ['b']]);
   });
 
-  it('remove frees the id for the next add, though the handler still runs', async () => {
+  it('remove waits for the handler if another caller in its process asks', async () => {
     const { queue, clock, add, inputs } = open();
     await add('a', 'k');
     queue.work(() => pauseInBackground(clock, 5000));
     await clock.run(100);
-    void queue.remove('a').then(() => Promise.all([add('a', 'k'), add('b', 'k'), add('c', 'other')]));
+    const removedAt = queue.remove('a').then(() => clock.now());
     await clock.run(25_000);
-    expect((await inputs('done')).reverse()).toEqual(['c', 'a', 'b']);
+    expect(await removedAt).toBeGreaterThanOrEqual(5000);
   });
 
   it('remove frees the key of a silent worker after 15 s, and warns', async () => {

@@ -23,7 +23,8 @@ export function requireRoom(write: Write, maxBytes: number): void {
   if (!fits()) removeDone(write, fits);
   if (fits()) return;
   const found = `all queues hold ${held} bytes, and ${growth} more exceed the limit of ${maxBytes}`;
-  const remedy = 'add workers, retry or remove dead jobs, or raise maxBytes and the heap of the members';
+  const remedy =
+    'add workers, retry or remove dead jobs, lower keep.done, or raise maxBytes and the heap of the members';
   throw new QuorateError('queue-full', `${found}; ${remedy}`);
 }
 
