@@ -1,5 +1,6 @@
 import { NumberMap } from '../../base/collections/number-map.js';
 import type { Cancel, Clock } from '../../base/core/clock.js';
+import { ERRORS } from '../../base/core/error-table.js';
 import {
   brand,
   ClosedError,
@@ -131,7 +132,9 @@ export class RequestError extends QuorateError {
     options: QuorateErrorOptions & { readonly details?: unknown; readonly retryAfterMs?: number | undefined } = {},
   ) {
     super(code, message, options);
-    brand(this, 'RequestError');
+    // Compatibility: a subclass with one of our codes must state its outcome, or callers would repeat the call.
+    if (new.target === RequestError || options.outcome !== undefined || !Object.hasOwn(ERRORS, code))
+      brand(this, 'RequestError');
     if (options.outcome === undefined && UNCERTAIN.test(code)) warnOfOutcome(code);
     this.details = options.details;
     this.retryAfterMs = options.retryAfterMs;

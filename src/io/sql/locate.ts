@@ -50,8 +50,10 @@ export async function locate(
     const name = row?.['name'];
     const configured = configuredNameOf(database);
     const differs = String(name).toLowerCase() !== configured?.toLowerCase();
-    if (configured && differs) warnOfChoice(owner, table, name, ` instead of ${configured}, because of USE`);
-    const follows = configured === undefined ? (await query(IN_MYSQL, [table])).length > 1 : differs;
+    const hasTwin = !configured && (await query(IN_MYSQL, [table])).length > 1;
+    const follows = configured === undefined ? hasTwin : differs;
+    if (differs && (configured || (configured === '' && hasTwin)))
+      warnOfChoice(owner, table, name, ` instead of ${configured || 'another'}, because of USE`);
     return { qualifier: qualifierOf(name, '`'), mayVary: true, ...(follows && FOLLOWING) };
   }
   const [row = {}] = await query(IN_POSTGRES, [table]).catch((error: unknown): Row[] => {

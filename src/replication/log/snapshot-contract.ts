@@ -210,6 +210,8 @@ export async function restoreWhole(
     isWaiting = true; // a stream takes the iterator at once, and reads later
     return watched;
   };
+  const stop = watched.return.bind(watched);
+  watched.return = (value) => stop(value).finally(() => (isWaiting = false));
   await machine.restore(watched);
   hasReturned = true;
   openRead ??= source.next();

@@ -145,6 +145,7 @@ export default {
     ['returns a list of numbers', storedBytes(() => [1, 2]), { refused: 'each chunk of snapshot' }],
   ],
   restore: [
+    ['closes its iterator', restoring((chunks) => chunks[Symbol.asyncIterator]().return!()), { warns: 'unread' }],
     ['reads one chunk of three', restoring((chunks) => chunks[Symbol.asyncIterator]().next()), { warns: 'unread' }],
     [
       'leaves its loop early',

@@ -45,6 +45,13 @@ it('a subclass of RequestError keeps its outcome', async () => {
   await expect(setUp([], { order }).order()).rejects.toMatchObject({ code: 'sold-out', outcome: 'failed' });
 });
 
+it('a subclass of RequestError that states no outcome causes no retry', async () => {
+  class Down extends RequestError {}
+  let calls = 0;
+  const order = () => Promise.reject(new Down('unavailable', `call ${++calls}`));
+  await expect(setUp([], { order }).order()).rejects.toMatchObject({ message: 'call 1', outcome: 'unknown' });
+});
+
 describe('authentication', () => {
   it.each([false, '', NaN, new Error('no'), Promise.resolve(false), (function* () {})()])(
     'refuses the identity %o',
