@@ -12,10 +12,17 @@ const STOP_MS = 15_000;
 
 /** The job whose handler is making the current call. `undefined` on a platform without async context. */
 const caller = /* @__PURE__ */ createAsyncStorage<Pick<StoredJob, 'queue' | 'id' | 'addedAt'>>();
+let handlers = 0;
 
-/** Calls a handler so that `remove` can recognise it. Async context slows promises, so only jobs with a key use it. */
+/** Calls a handler so that `remove` can recognise it. Async context slows all promises, so it is on only for jobs with a key. */
 export function asHandlerOf({ queue, id, key, addedAt }: StoredJob, handle: () => unknown): unknown {
-  return key === null || caller === undefined ? handle() : caller.run({ queue, id, addedAt }, handle);
+  if (key === null || caller === undefined) return handle();
+  handlers++;
+  return caller
+    .run({ queue, id, addedAt }, async () => await handle())
+    .finally(() => {
+      if (--handlers === 0) caller.disable();
+    });
 }
 
 /** Removes up to 1,000 jobs, and says of each whether it existed. A running job keeps its key until its handler stops. */

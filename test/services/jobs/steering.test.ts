@@ -128,7 +128,7 @@ describe('cancel and remove', () => {
   });
 
   it('remove waits for the handler if another caller in its process asks', async () => {
-    const { queue, clock, add, inputs } = open();
+    const { queue, clock, add } = open();
     await add('a', 'k');
     queue.work(() => pauseInBackground(clock, 5000));
     await clock.run(100);
