@@ -1,4 +1,4 @@
-import { warn, type LogOptions } from './report.js';
+import { warnerOf, type LogOptions } from './report.js';
 
 /**
  * Warns if JSON has dropped the entries of a `Map` or a `Set`.
@@ -8,7 +8,7 @@ import { warn, type LogOptions } from './report.js';
  */
 export function warnOfJsonLoss(what: string, value: unknown, text: string, options: LogOptions = {}): void {
   if (!text.includes('{}') || !hasCollection(value)) return;
-  warn(options, 'not-encodable', `${what} has a Map or a Set, which is stored as {}; use an array or a plain object`);
+  reportLoss(options, `${what} has a Map or a Set, which is stored as {}; use an array or a plain object`);
 }
 
 function hasCollection(value: unknown): boolean {
@@ -30,11 +30,8 @@ const CHANGES: Readonly<Partial<Record<string, string>>> = {
   '[object ArrayBuffer]': 'an ArrayBuffer, which comes back as {}',
 };
 
-const MAX_WARNINGS = 100;
-const warned = /* @__PURE__ */ new WeakMap<LogOptions, Set<string>>();
-
 /**
- * Warns if a part of a value comes back from JSON as another type. Gives each warning once for the same `options`.
+ * Warns if a part of a value comes back from JSON as another type.
  *
  * @param what - names the value, the same text each time
  */
@@ -44,12 +41,13 @@ export function warnOfJsonChange(what: string, value: unknown, options: LogOptio
     change ??= changeOf(this[key], Array.isArray(this)); // `part` has been through `toJSON`
     return change === undefined ? part : undefined;
   });
-  if (change === undefined) return;
-  const message = `${what} has ${change}; convert it to plain data`;
-  const given = warned.get(options) ?? new Set();
-  if (given.has(message) || given.size === MAX_WARNINGS) return;
-  warned.set(options, given.add(message));
-  warn(options, 'not-encodable', message);
+  if (change !== undefined) reportLoss(options, `${what} has ${change}; convert it to plain data`);
+}
+
+/** Gives each warning once for the same `options`. */
+function reportLoss(options: LogOptions, message: string): void {
+  const warnOnce = warnerOf(options);
+  warnOnce(message, 'not-encodable', () => message);
 }
 
 function changeOf(part: unknown, isInArray: boolean): string | undefined {

@@ -1,5 +1,5 @@
 import { InvalidOptionError, QuorateError } from './errors.js';
-import { warn, warnOnce, type LogOptions } from './report.js';
+import { warn, warner, warnerOf, warnOnce, type LogOptions, type WarningOwner } from './report.js';
 
 /** The range that {@link checkNumber} accepts. @group Inner */
 export interface NumberRange {
@@ -144,12 +144,14 @@ function listOf(keys: string): ReadonlySet<string> {
  *
  * @param call - the public function or class that takes them
  * @param keys - all keys of `Options`, separated by spaces or line ends; the compiler checks the list
+ * @param owner - the object whose method is called. It gets each warning once, unless the call has its own `log`.
  * @returns the options
  */
 export function checkOptionKeys<Options extends object | undefined, const Keys extends string>(
   call: string,
   options: Options,
   keys: Keys & NoInfer<AllKeys<NonNullable<Options>, Keys>>,
+  owner?: WarningOwner,
 ): Options {
   if (typeof options !== 'object' || options === null) return options;
   const known = listOf(keys);
@@ -159,7 +161,8 @@ export function checkOptionKeys<Options extends object | undefined, const Keys e
     const missed = missedProtection(key, given, known);
     const message = describeUnknown(call, key, missed ?? nearest(key, [...known]));
     const danger = missed === undefined ? '' : ` It runs WITHOUT ${missed}.`;
-    warn(known.has('log') ? options : {}, 'unknown-option', message + danger);
+    const warnOnce = known.has('log') && given['log'] !== undefined ? warner(options) : warnerOf(owner ?? {});
+    warnOnce(message + danger, 'unknown-option', () => message + danger);
   }
   return options;
 }

@@ -131,6 +131,18 @@ export function warner(options: LogOptions): WarnOnce {
   };
 }
 
+/** Whom a warning belongs to: an object's {@link WarnOnce}, or the options that it keeps for its lifetime. */
+export type WarningOwner = WarnOnce | LogOptions;
+
+const warners = /* @__PURE__ */ new WeakMap<LogOptions, WarnOnce>();
+
+/** The {@link WarnOnce} of an owner. For options it is created at the first warning, so correct calls cost nothing. */
+export function warnerOf(owner: WarningOwner): WarnOnce {
+  if (typeof owner === 'function') return owner;
+  if (!warners.has(owner)) warners.set(owner, warner(owner));
+  return warners.get(owner)!;
+}
+
 /** The {@link Log} of the option `log`. Another value only gets a warning: settings often have a key such as `log: 'info'`. */
 export function logIn({ log }: LogOptions): Log | undefined {
   if (log === undefined) return undefined;

@@ -1,4 +1,5 @@
 import { checkOptionKeys } from '../../base/core/options.js';
+import type { WarningOwner } from '../../base/core/report.js';
 
 /** Options for cancelling a single call. */
 export interface CallOptions {
@@ -7,6 +8,11 @@ export interface CallOptions {
 }
 
 /** Warns of unknown options. The context of a handler may stand in for them, since it has a signal. */
-export function checkCallOptions(call: string, options: CallOptions | undefined, keys = 'signal'): void {
-  if (options?.constructor === Object) checkOptionKeys(call, options, keys as never);
+export function checkCallOptions(
+  call: string,
+  options: CallOptions | undefined,
+  keys = 'signal',
+  owner?: WarningOwner,
+): void {
+  if (options?.constructor === Object) checkOptionKeys(call, options, keys as never, owner);
 }

@@ -395,7 +395,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
   async ready(options: ReadyOptions = {}): Promise<void> {
     const { timeoutMs = READY_TIMEOUT_MS } = checkOptions('options', options);
     if (timeoutMs !== Infinity) checkNumber('timeoutMs', timeoutMs, { min: 0, integer: false });
-    checkCallOptions('ready', options, 'signal timeoutMs');
+    checkCallOptions('ready', options, 'signal timeoutMs', this.#options);
     const signal = checkSignal(options.signal);
     const { transport, clock, standing, electionTimeoutMs } = this.#options;
     // Those that were removed can read for a while.

@@ -1,6 +1,7 @@
 import type { Clock } from '../../base/core/clock.js';
 import { InvalidOptionError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';
+import type { LogOptions } from '../../base/core/report.js';
 import type { Transport } from '../../base/core/transport.js';
 import { checkSignal, linkAbort, onDeadline, whileHeld } from '../../base/waiting/index.js';
 import { idsOf } from '../../io/driver/members.js';
@@ -24,7 +25,7 @@ export interface ProtocolMembers {
 }
 
 /** What {@link MemberChanges} are made with. */
-export interface MemberChangesOptions extends ProtocolMembers {
+export interface MemberChangesOptions extends ProtocolMembers, LogOptions {
   readonly clock: Clock;
   readonly transport: Transport;
   readonly callTimeoutMs: number;
@@ -49,7 +50,7 @@ export class MemberChanges {
 
   /** Catching up may take long, and is waited for. A new voter that is silent for `callTimeoutMs` never will catch up. */
   async change(request: MembershipRequest, options: ChangeMembersOptions = {}): Promise<void> {
-    checkCallOptions('changeMembers', options, 'signal force');
+    checkCallOptions('changeMembers', options, 'signal force', this.#options);
     const { force = false } = options;
     if (typeof force !== 'boolean') throw new InvalidOptionError('force', force, 'true or false');
     const { clock, transport, leader } = this.#options;

@@ -257,7 +257,7 @@ class ClientSession<Result> implements Session<Result> {
   propose(payload: Uint8Array, options?: CallOptions): Promise<Result> {
     return new Promise((resolve, reject) => {
       checkBytes('payload', payload);
-      checkCallOptions('propose', options);
+      checkCallOptions('propose', options, 'signal', this.#options.rules.warnOnce);
       if (this.#closing !== null) throw new ClosedError('the session');
       if (this.#expired && !this.#opensAnew) throw new SessionExpiredError('failed');
       const signal = checkSignal(options?.signal);

@@ -115,7 +115,7 @@ export class Caller {
   /** A function for each one of the state. */
   calls<State extends AnyState>(settings: CallSettings = {}): Calls<State> {
     const { signal, reads = 'linearizable' } = checkOptions('settings', settings);
-    checkCallOptions('with', settings, 'signal reads');
+    checkCallOptions('with', settings, 'signal reads', this.#options.reporting);
     if (reads !== 'linearizable' && reads !== 'local') {
       throw new InvalidOptionError('reads', reads, "'linearizable' or 'local'");
     }
@@ -136,7 +136,7 @@ export class Caller {
 
   /** Asks the `onRequest` of the member that leads, once. */
   ask(body: unknown, options: AskOptions = {}): Promise<unknown> {
-    checkCallOptions('ask', options, 'signal timeoutMs idempotent');
+    checkCallOptions('ask', options, 'signal timeoutMs idempotent', this.#options.reporting);
     return this.#options.route.ask(body, options.signal, options.timeoutMs, options.idempotent);
   }
 

@@ -15,7 +15,12 @@ export async function untilAnswer(
   settings: AppSettings,
   options: ReadyOptions = {},
 ): Promise<void> {
-  const { timeoutMs = READY_TIMEOUT_MS, signal: given } = checkOptionKeys('ready', options, 'timeoutMs signal');
+  const { timeoutMs = READY_TIMEOUT_MS, signal: given } = checkOptionKeys(
+    'ready',
+    options,
+    'timeoutMs signal',
+    settings,
+  );
   checkNumber('timeoutMs', timeoutMs, { min: 0, max: Infinity, integer: false });
   const clock = checkClock(settings.clock);
   let cause: unknown;

@@ -1,7 +1,7 @@
 import { isTemporary } from '../../base/core/error-meaning.js';
 import { isQuorateError } from '../../base/core/errors.js';
 import { checkFunction } from '../../base/core/options.js';
-import { onErrorIn, reporter, type Report, type ReportOptions } from '../../base/core/report.js';
+import { onErrorIn, reporter, type LogOptions, type Report, type ReportOptions } from '../../base/core/report.js';
 import type { CoordinationStore } from './store.js';
 
 /** Options of {@link createStore}, shared by all stores. They set where background failures are reported. */
@@ -39,6 +39,11 @@ export function randomOf(store: CoordinationStore): (() => number) | undefined {
 /** The `log` that a store was made with. */
 export function logOf(store: CoordinationStore): StoreOptions['log'] {
   return backgrounds.get(store)?.log;
+}
+
+/** Where a store warns, or a recipe on it with these options. */
+export function loggingOf(store: CoordinationStore, { log }: LogOptions = {}): LogOptions {
+  return log ? { log } : (backgrounds.get(store) ?? {});
 }
 
 /** Has news end the pauses of the calls of a store: see `RetryOptions.news`. */

@@ -5,7 +5,15 @@ import type { Report } from '../../base/core/report.js';
 import { checkSignal, holdProcess, linkAbort, onAbort, withAnySignal } from '../../base/waiting/index.js';
 import { afterOtherWork } from '../../base/waiting/work.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
-import { keepOptions, randomOf, reporterOf, SESSION_FAILED, WATCH_FAILED, type StoreOptions } from './background.js';
+import {
+  keepOptions,
+  loggingOf,
+  randomOf,
+  reporterOf,
+  SESSION_FAILED,
+  WATCH_FAILED,
+  type StoreOptions,
+} from './background.js';
 import { checkKey, checkPrefix, checkRevision, checkValue, checkWriteOptions } from './checks.js';
 import type { StoreEngine } from './engine.js';
 import type { Entry } from './entry.js';
@@ -98,7 +106,7 @@ class EngineStore implements CoordinationStore {
 
   async openSession(options: SessionOptions = {}): Promise<Session> {
     const { clock, minTtlMs } = this.#engine;
-    const signal = this.#begin(checkOptionKeys('openSession', options, 'ttlMs signal onError log'));
+    const signal = this.#begin(checkOptionKeys('openSession', options, 'ttlMs signal onError log', loggingOf(this)));
     const ttlMs = checkTtl(options, minTtlMs);
     const report = reporterOf(this, options, SESSION_FAILED);
     const askedAt = clock.now();
@@ -114,7 +122,7 @@ class EngineStore implements CoordinationStore {
 
   async get(key: string, options: CallOptions = {}): Promise<Entry | null> {
     checkKey(this, key);
-    return this.#engine.get(key, this.#begin(checkOptionKeys('get', options, 'signal')));
+    return this.#engine.get(key, this.#begin(checkOptionKeys('get', options, 'signal', loggingOf(this))));
   }
 
   /** Not async, which would cost each put a frame and a promise. */
@@ -122,7 +130,7 @@ class EngineStore implements CoordinationStore {
     try {
       checkKey(this, key);
       checkValue(this, value);
-      const signal = this.#begin(checkOptionKeys('put', options, 'ifRevision guard session signal'));
+      const signal = this.#begin(checkOptionKeys('put', options, 'ifRevision guard session signal', loggingOf(this)));
       const { ifRevision, guard, session } = checkWriteOptions(this, options);
       const written = this.#engine.put(key, value, { ifRevision, guard, session: session?.id }, signal);
       return session === undefined
@@ -135,13 +143,13 @@ class EngineStore implements CoordinationStore {
 
   async delete(key: string, options: WriteOptions = {}): Promise<boolean> {
     checkKey(this, key);
-    const signal = this.#begin(checkOptionKeys('delete', options, 'ifRevision guard signal'));
+    const signal = this.#begin(checkOptionKeys('delete', options, 'ifRevision guard signal', loggingOf(this)));
     return this.#engine.delete(key, checkWriteOptions(this, options), signal);
   }
 
   async list(prefix: string, options: ListOptions = {}): Promise<Listing> {
     checkPrefix(this, prefix);
-    const signal = this.#begin(checkOptionKeys('list', options, 'limit signal'));
+    const signal = this.#begin(checkOptionKeys('list', options, 'limit signal', loggingOf(this)));
     const { limit } = options;
     if (limit === undefined) return this.#engine.list(prefix, signal);
     const { entries, revision } = await this.#engine.list(prefix, signal, checkNumber('limit', limit, { min: 1 }));
@@ -151,7 +159,7 @@ class EngineStore implements CoordinationStore {
   async previous(prefix: string, revision: bigint, options: CallOptions = {}): Promise<Entry | null> {
     checkPrefix(this, prefix);
     checkRevision('revision', revision);
-    const signal = this.#begin(checkOptionKeys('previous', options, 'signal'));
+    const signal = this.#begin(checkOptionKeys('previous', options, 'signal', loggingOf(this)));
     if (this.#engine.previous !== undefined) return this.#engine.previous(prefix, revision, signal);
     let last: Entry | null = null;
     for (const entry of (await this.#engine.list(prefix, signal)).entries) {
@@ -167,7 +175,7 @@ class EngineStore implements CoordinationStore {
     options: EnqueueOptions = {},
   ): Promise<Enqueued> {
     checkPrefix(this, prefix);
-    const signal = this.#begin(checkOptionKeys('enqueue', options, 'session signal'));
+    const signal = this.#begin(checkOptionKeys('enqueue', options, 'session signal', loggingOf(this)));
     const { session } = options;
     if (this.#engine.enqueue === undefined) {
       const revision = await this.put(prefix + name, value, { ...(session && { session }), signal, ifRevision: 0n });
@@ -185,7 +193,7 @@ class EngineStore implements CoordinationStore {
 
   watch(prefix: string, options: WatchOptions = {}): AsyncIterable<WatchEvent> {
     checkPrefix(this, prefix);
-    const signal = this.#begin(checkOptionKeys('watch', options, 'signal onError log'));
+    const signal = this.#begin(checkOptionKeys('watch', options, 'signal onError log', loggingOf(this)));
     return this.#watchUntil(prefix, signal, reporterOf(this, options, WATCH_FAILED));
   }
 
@@ -218,7 +226,7 @@ class EngineStore implements CoordinationStore {
   async untilGone(key: string, options: CallOptions = {}): Promise<void> {
     checkKey(this, key);
     const engine = this.#engine;
-    const given = this.#begin(checkOptionKeys('untilGone', options, 'signal'));
+    const given = this.#begin(checkOptionKeys('untilGone', options, 'signal', loggingOf(this)));
     if (engine.untilGone !== undefined) {
       const report = reporterOf(this, {}, WATCH_FAILED);
       return withAnySignal([given, this.#over.signal], (signal) =>

@@ -1,7 +1,7 @@
 import { isTemporary } from '../../base/core/error-meaning.js';
 import { isQuorateError, TimeoutError } from '../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import type { Report } from '../../base/core/report.js';
+import { type LogOptions, type Report } from '../../base/core/report.js';
 import {
   backOffMs,
   checkSignal,
@@ -34,9 +34,9 @@ const IN_CALLS = { backoffMs: 50, maxBackoffMs: 1000 };
 const IN_BACKGROUND = { backoffMs: 50, maxBackoffMs: 5000 };
 
 /** The signal of a call that has no other option. @throws its reason; InvalidOptionError */
-export function signalOf(call: string, options: CallOptions | undefined): AbortSignal | undefined {
+export function signalOf(call: string, options: CallOptions | undefined, owner?: LogOptions): AbortSignal | undefined {
   if (options === undefined) return undefined;
-  return checkSignal(checkOptionKeys(call, checkOptions('options', options), 'signal').signal);
+  return checkSignal(checkOptionKeys(call, checkOptions('options', options), 'signal', owner).signal);
 }
 
 /**
@@ -50,12 +50,12 @@ export function signalOf(call: string, options: CallOptions | undefined): AbortS
  */
 export async function withLockOptions<Result>(
   { clock }: Pick<CoordinationStore, 'clock'>,
-  { call, what }: { readonly call: string; readonly what: string },
+  { call, what, logging }: { readonly call: string; readonly what: string; readonly logging?: LogOptions },
   options: LockOptions,
   wait: (signal: AbortSignal | undefined) => Promise<Result>,
   take?: (signal: AbortSignal | undefined) => Promise<Result | null>,
 ): Promise<Result> {
-  const { timeoutMs = Infinity } = checkOptionKeys(call, checkOptions('options', options), 'signal timeoutMs');
+  const { timeoutMs = Infinity } = checkOptionKeys(call, checkOptions('options', options), 'signal timeoutMs', logging);
   const signal = checkSignal(options.signal);
   if (timeoutMs === Infinity) return wait(signal);
   checkNumber('timeoutMs', timeoutMs, { min: 0, integer: false });

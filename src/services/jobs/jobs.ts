@@ -1,5 +1,6 @@
 import { InvalidOptionError } from '../../base/core/errors.js';
 import { checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { warningTo } from '../../base/core/report.js';
 import type { SchemaInput, SchemaOutput, StandardSchema } from '../../base/core/standard-schema.js';
 import { checkCallOptions, type CallOptions } from '../../io/requests/call-options.js';
 import { Adder } from './adder.js';
@@ -44,7 +45,7 @@ export class Jobs implements AsyncDisposable {
   /** Returns a queue whose inputs are not validated at run time. */
   queue<Input = unknown, Result = unknown>(name: string, options?: QueueOptions): Queue<Input, Result>;
   queue(name: string, options: QueueOptions = {}): Queue {
-    const rules = rulesOf(name, options, this.#link.defaultAttempts);
+    const rules = warningTo(this.#link.warnOnce, () => rulesOf(name, options, this.#link.defaultAttempts));
     this.#conflicts.noteQueue(rules, options);
     return new Queue(this.#link, this.#adder, rules, this.#conflicts);
   }
@@ -56,7 +57,7 @@ export class Jobs implements AsyncDisposable {
 
   /** The names of the queues that the engine knows, up to 1,000. */
   async queues(options?: CallOptions): Promise<readonly string[]> {
-    checkCallOptions('queues', options);
+    checkCallOptions('queues', options, 'signal', this.#link.reporting);
     return this.#link.call(options?.signal, (signal) => this.engine.queues({ signal }));
   }
 

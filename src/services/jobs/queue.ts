@@ -103,7 +103,12 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
    * `queue-full`; InvalidOptionError; OverloadedError if too many jobs in this process are waiting to be sent
    */
   async add(input: Input, options: WithIsoTime<JobOptions> & SendOptions = {}): Promise<AddedJob> {
-    checkOptionKeys('add', checkOptions('options', options), `${JOB_KEYS} signal query ifWaiting`);
+    checkOptionKeys(
+      'add',
+      checkOptions('options', options),
+      `${JOB_KEYS} signal query ifWaiting`,
+      this.#link.reporting,
+    );
     const drafts = [draftOf(this.#link, this.#rules, input, options)];
     this.#checkIfWaiting(drafts, options);
     // Not awaited: that would keep the input in memory beside its text.
@@ -121,9 +126,14 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
     jobs: Iterable<WithIsoTime<JobOptions> & { readonly input: Input }>,
     options: SendOptions = {},
   ): Promise<AddedJob[]> {
-    checkOptionKeys('addMany', checkOptions('options', options), 'signal query ifWaiting');
+    checkOptionKeys('addMany', checkOptions('options', options), 'signal query ifWaiting', this.#link.reporting);
     const drafts = checkList('jobs', jobs, 'objects with an input').map((job) => {
-      checkOptionKeys('addMany', checkOptions('a job', job, 'an object with an input'), `${JOB_KEYS} input`);
+      checkOptionKeys(
+        'addMany',
+        checkOptions('a job', job, 'an object with an input'),
+        `${JOB_KEYS} input`,
+        this.#link.reporting,
+      );
       return draftOf(this.#link, this.#rules, job.input, job);
     });
     this.#checkIfWaiting(drafts, options);
@@ -147,7 +157,12 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
    * @throws QuorateError with code `not-encodable` or `too-large`; InvalidOptionError
    */
   child(input: Input, options: WithIsoTime<Omit<JobOptions, 'id'>> = {}): JobDraft {
-    checkOptionKeys('child', checkOptions('options', options), 'key priority delayMs runAt children');
+    checkOptionKeys(
+      'child',
+      checkOptions('options', options),
+      'key priority delayMs runAt children',
+      this.#link.reporting,
+    );
     return draftOf(this.#link, this.#rules, input, options);
   }
 
@@ -169,7 +184,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
    * the queue does not have the job
    */
   async result(id: string, options: CallOptions & { readonly timeoutMs?: number } = {}): Promise<Result> {
-    checkOptionKeys('result', checkOptions('options', options), 'timeoutMs signal');
+    checkOptionKeys('result', checkOptions('options', options), 'timeoutMs signal', this.#link.reporting);
     const timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? Infinity, {
       min: 0,
       max: Infinity,
@@ -191,7 +206,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
    * waiting jobs of a key come in the order in which they will run.
    */
   async list(state: JobState, options: ListJobsOptions = {}): Promise<JobPage<JobInfo<Input, Result>>> {
-    checkOptionKeys('list', checkOptions('options', options), 'after limit key signal');
+    checkOptionKeys('list', checkOptions('options', options), 'after limit key signal', this.#link.reporting);
     const { after = null, limit = 100, key, signal } = options;
     const listing = { link: this.#link, queue: this.name, state: checkState(state), signal };
     if (after !== null && typeof after !== 'string')
@@ -287,7 +302,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
    * Over 1,000 ids take several steps, from the end. Give a key's ids in their order, so that no step unblocks the rest.
    */
   async remove(ids: string | Iterable<string>, options?: CallOptions): Promise<number> {
-    checkCallOptions('remove', options);
+    checkCallOptions('remove', options, 'signal', this.#link.reporting);
     return countChanged(batchesOf(ids).reverse(), (part) => removeJobs(this.#link, this.name, part, options?.signal));
   }
 
@@ -296,7 +311,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
    * pause the queue first if no job may start meanwhile.
    */
   async clear(state: JobState = 'waiting', options?: CallOptions): Promise<number> {
-    checkCallOptions('clear', options);
+    checkCallOptions('clear', options, 'signal', this.#link.reporting);
     const ids = await allIds({ link: this.#link, queue: this.name, state: checkState(state), signal: options?.signal });
     // The last jobs of a key go first, so that a removal frees no job that is still to be removed.
     return countChanged(batchesOf(ids).reverse(), async (part) => {
@@ -324,7 +339,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
 
   /** Removes a schedule for all replicas, and returns whether it existed. Its jobs stay. */
   async unschedule(name: string, options?: CallOptions): Promise<boolean> {
-    checkCallOptions('unschedule', options);
+    checkCallOptions('unschedule', options, 'signal', this.#link.reporting);
     return new QueueSchedules(this.#link, this.#rules).remove(name, options?.signal);
   }
 
@@ -336,7 +351,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
   async schedules(
     options?: CallOptions & { readonly after?: string | null; readonly limit?: number },
   ): Promise<ScheduleInfo<Input>[]> {
-    checkCallOptions('schedules', options, 'after limit signal');
+    checkCallOptions('schedules', options, 'after limit signal', this.#link.reporting);
     return new QueueSchedules(this.#link, this.#rules).list(options ?? {});
   }
 
@@ -367,7 +382,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
     options: CallOptions | undefined,
     request: (engine: JobEngine, signal: AbortSignal) => Promise<Value>,
   ): Promise<Value> {
-    checkCallOptions(what, options);
+    checkCallOptions(what, options, 'signal', this.#link.reporting);
     return this.#link.call(options?.signal, (signal) => request(this.#link.engine, signal));
   }
 

@@ -123,7 +123,7 @@ export class Worker implements AsyncDisposable {
 
   /** @internal */
   constructor(link: Link, rules: QueueRules, handler: (job: Job) => unknown, options: WorkerOptions) {
-    checkOptionKeys('work', checkOptions('options', options), 'concurrency ttlMs drainMs onError log');
+    checkOptionKeys('work', checkOptions('options', options), 'concurrency ttlMs drainMs onError log', link.reporting);
     const { concurrency = 1, ttlMs = 15_000, drainMs = 8000 } = options;
     const { clock, engine } = link;
     const { name: queue } = rules;

@@ -33,7 +33,9 @@ export class Contender {
       return whileHeld(settings.clock, turn);
     };
     const names = { call, what: `the Lease ${key}` };
-    return withLockOptions(settings, names, options, wait, (signal) => this.tryAcquire(signal));
+    return withLockOptions(settings, { ...names, logging: settings }, options, wait, (signal) =>
+      this.tryAcquire(signal),
+    );
   }
 
   /** Takes the Lease if it is free. Asks a second time only to learn the outcome of a write whose answer was lost. */

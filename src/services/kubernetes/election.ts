@@ -69,7 +69,7 @@ export class LeaseElection implements AsyncDisposable {
     checkFunction('work', work);
     const { settings } = this.#remote;
     const { signal: closing } = this.#closing;
-    const given = signalOf('run', options);
+    const given = signalOf('run', options, this.#remote.settings);
     closing.throwIfAborted();
     const terms = withAnySignal([given, closing], async (signal) => {
       while (!signal.aborted) {
@@ -106,7 +106,7 @@ export class LeaseElection implements AsyncDisposable {
 
   /** Returns the current leader, or `null` if there is no leader. The answer may already be out of date. */
   async leader(options?: CallOptions): Promise<LeaseHolder | null> {
-    const reading = this.#remote.read(signalOf('leader', options));
+    const reading = this.#remote.read(signalOf('leader', options, this.#remote.settings));
     return (await whileHeld(this.#remote.settings.clock, reading)).holder;
   }
 
@@ -115,7 +115,7 @@ export class LeaseElection implements AsyncDisposable {
    * be skipped. Rejects when the signal aborts or the election closes. Needs only the RBAC verb `get`.
    */
   async *observe(options?: CallOptions): AsyncGenerator<LeaseHolder | null, never, undefined> {
-    const signals = [signalOf('observe', options), this.#closing.signal];
+    const signals = [signalOf('observe', options, this.#remote.settings), this.#closing.signal];
     for (let last: LeaseHolder | null | undefined; ;) {
       yield (last = await withAnySignal(signals, (signal) => this.#nextLeader(last, signal)));
     }

@@ -47,7 +47,7 @@ export class LeaseMutex {
    * whole duration. A program that tries only once should call `lock` with a `timeoutMs` of twice `ttlMs`.
    */
   async tryLock(options?: CallOptions): Promise<Grant | null> {
-    return this.#contender.tryAcquire(signalOf('tryLock', options));
+    return this.#contender.tryAcquire(signalOf('tryLock', options, this.#remote.settings));
   }
 
   /**
@@ -62,7 +62,7 @@ export class LeaseMutex {
    * Returns the current holder, or `null` if the lock is free. For display only: the answer may already be out of date.
    */
   async holder(options?: CallOptions): Promise<LeaseHolder | null> {
-    const reading = this.#remote.read(signalOf('holder', options));
+    const reading = this.#remote.read(signalOf('holder', options, this.#remote.settings));
     return (await whileHeld(this.#remote.settings.clock, reading)).holder;
   }
 }

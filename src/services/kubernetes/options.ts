@@ -2,7 +2,7 @@ import type { Clock } from '../../base/core/clock.js';
 import { InvalidOptionError } from '../../base/core/errors.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { retryAfterOf } from '../../base/core/reason.js';
-import { reporter, type Report, type ReportOptions } from '../../base/core/report.js';
+import { reporter, type LogOptions, type Report, type ReportOptions } from '../../base/core/report.js';
 import { systemRandom } from '../../base/core/system.js';
 import { backOffMs } from '../../base/waiting/index.js';
 import { checkLabel } from '../../traffic/kubernetes/calls.js';
@@ -44,7 +44,7 @@ export interface LeaseOptions extends ReportOptions {
 }
 
 /** Checked options. */
-export interface LeaseSettings {
+export interface LeaseSettings extends LogOptions {
   readonly name: string;
   readonly namespace: string;
   readonly owner: string;
@@ -90,7 +90,16 @@ export function checkLeaseOptions(
   }
   const namespace = checkLabel('namespace', options.namespace ?? client.namespace);
   const report = reporter({ onError, log, clock }, `an operation on the Lease ${namespace}/${name} failed`);
-  return { name, namespace, owner, ...checkTimes(options), clock, random: checkFunction('random', random), report };
+  return {
+    name,
+    namespace,
+    owner,
+    ...checkTimes(options),
+    clock,
+    random: checkFunction('random', random),
+    report,
+    log,
+  };
 }
 
 function checkTimes(options: LeaseOptions): Pick<LeaseSettings, keyof LeaseSettings & `${string}Ms`> {

@@ -167,7 +167,7 @@ export class PrimaryBackupNode<Result = unknown> extends LeaderLogNode<Result, P
    * @throws the same errors as `read`, if the member was promoted but cannot commit
    */
   async promote(options: PromoteOptions = {}): Promise<number> {
-    checkCallOptions('promote', options, 'signal force');
+    checkCallOptions('promote', options, 'signal force', this.#settings);
     const force = checkBoolean('force', options.force ?? false);
     const { signal } = options;
     await whileHeld(
@@ -217,7 +217,7 @@ export class PrimaryBackupNode<Result = unknown> extends LeaderLogNode<Result, P
    * that time
    */
   override async transferLeadership(to: NodeId | null = null, options?: CallOptions): Promise<NodeId> {
-    checkCallOptions('transferLeadership', options);
+    checkCallOptions('transferLeadership', options, 'signal', this.#settings);
     const late = this.#lateSuccessors(this.status(), to);
     if (late.length > 0 && !(await this.#awaitSuccessor(to, options?.signal))) throw notInSyncError(late);
     return super.transferLeadership(to, options);

@@ -127,7 +127,7 @@ const KEYS =
   'servers replicaOnly monitors prefix balancer pollMs pollTimeoutMs maxLagMs waitMs maxFallbacks maxWaiting timeoutMs clock random onError log';
 
 /** The options with their defaults. */
-export type Settings = Required<Omit<ReplicaRouterOptions, 'servers' | 'monitors' | 'random' | keyof ReportOptions>> & {
+export type Settings = Required<Omit<ReplicaRouterOptions, 'servers' | 'monitors' | 'random' | 'onError'>> & {
   readonly servers: ReadonlyMap<string, Database>;
   readonly monitors: ReadonlyMap<string, Database>;
 };
@@ -160,7 +160,7 @@ export function settingsOf(options: ReplicaRouterOptions): Settings {
   if (typeof prefix !== 'string' || !/^[\w-]{1,32}$/.test(prefix))
     throw new InvalidOptionError('prefix', prefix, '1 to 32 letters, digits, _ or -');
   return {
-    ...{ servers, monitors, replicaOnly, prefix, balancer, clock: checkClock(options.clock) },
+    ...{ servers, monitors, replicaOnly, prefix, balancer, clock: checkClock(options.clock), log: options.log },
     pollMs: checkNumber('pollMs', pollMs, { min: 1, integer: false }),
     pollTimeoutMs: checkNumber('pollTimeoutMs', pollTimeoutMs, { min: 1, integer: false }),
     maxLagMs: checkMs('maxLagMs', maxLagMs),

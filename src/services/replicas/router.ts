@@ -125,7 +125,7 @@ class Router<Name extends string> implements ReplicaRouter<Name> {
     work: (query: Query, server: Name) => Result | Promise<Result>,
     options: ReadRouteOptions = {},
   ): Promise<Result> {
-    checkCall(work, checkOptionKeys('read', options, 'session maxAgeMs timeoutMs signal'));
+    checkCall(work, checkOptionKeys('read', options, 'session maxAgeMs timeoutMs signal', this.#settings));
     const run = ({ node }: Route): Promise<Result> =>
       this.#settings.servers.get(node)!.connection(async (query) => work(query, node as Name));
     return this.#call('read', run, options, () => true);
@@ -135,7 +135,7 @@ class Router<Name extends string> implements ReplicaRouter<Name> {
     work: (query: Query, server: Name) => Result | Promise<Result>,
     options: RouteOptions = {},
   ): Promise<Result> {
-    checkCall(work, checkOptionKeys('write', options, 'session timeoutMs signal'));
+    checkCall(work, checkOptionKeys('write', options, 'session timeoutMs signal', this.#settings));
     let statements: Statements | undefined;
     const run = (route: Route): Promise<Result> =>
       this.#settings.servers.get(route.node)!.transaction(async (query) => {
@@ -152,7 +152,7 @@ class Router<Name extends string> implements ReplicaRouter<Name> {
     work: (server: Name) => Result | PromiseLike<Result>,
     options: ReadRouteOptions = {},
   ): Promise<Result> {
-    checkCall(work, checkOptionKeys('readOn', options, 'session maxAgeMs timeoutMs signal'));
+    checkCall(work, checkOptionKeys('readOn', options, 'session maxAgeMs timeoutMs signal', this.#settings));
     return this.#call(
       'read',
       ({ node }) => work(node as Name),
@@ -165,7 +165,7 @@ class Router<Name extends string> implements ReplicaRouter<Name> {
     work: (server: Name) => Result | PromiseLike<Result>,
     options: RouteOptions = {},
   ): Promise<Result> {
-    checkCall(work, checkOptionKeys('writeOn', options, 'session timeoutMs signal'));
+    checkCall(work, checkOptionKeys('writeOn', options, 'session timeoutMs signal', this.#settings));
     return this.#call(
       'write',
       ({ node }) => work(node as Name),

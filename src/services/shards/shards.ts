@@ -8,7 +8,7 @@ import { checkSignal, Feed, pauseInBackground, retryForever, whileHeld, withLimi
 import { addWork } from '../../base/waiting/work.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
 import { RequestError } from '../../io/requests/request.js';
-import { randomOf, reporterOf } from '../coordination/background.js';
+import { loggingOf, randomOf, reporterOf } from '../coordination/background.js';
 import { checkName, requireFencing } from '../coordination/checks.js';
 import { checkTtl } from '../coordination/session.js';
 import type { CoordinationStore } from '../coordination/store.js';
@@ -125,6 +125,7 @@ export async function joinShards(store: CoordinationStore, options: ShardsOption
     run: checkHandler('run', run),
     drainMs: checkNumber('drainMs', drainMs, { min: 0, max: Infinity, integer: false }),
     report: reporterOf(store, options, `the shards ${name} have a problem`),
+    logging: loggingOf(store, options),
   };
   const member = { id: checkLabel('id', id), address: address === undefined ? null : checkLabel('address', address) };
   const ttlMs = checkTtl(options);
@@ -197,7 +198,7 @@ export class Shards implements AsyncDisposable {
    * calls are already waiting; ClosedError; InvalidOptionError
    */
   async ownerOf(key: string, options: OwnerOptions = {}): Promise<ShardOwner> {
-    checkOptionKeys('ownerOf', checkOptions('options', options), 'signal timeoutMs');
+    checkOptionKeys('ownerOf', checkOptions('options', options), 'signal timeoutMs', this.#rules.logging);
     const timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? 30_000, { min: 0, max: Infinity, integer: false });
     const [shard, signal] = [this.shardOf(key), checkSignal(options.signal)];
     const owner = await this.waiters.until(() => this.ownerNow(shard), { timeoutMs, signal });
@@ -245,7 +246,7 @@ export class Shards implements AsyncDisposable {
     const feed: Feed<ShardsStatus> = new Feed({
       newest: () => this.status(),
       stop,
-      signal: signalOf('watch', options),
+      signal: signalOf('watch', options, this.#rules.logging),
     });
     this.#feeds.add(feed);
     if (this.waiters.isClosed) feed.end();

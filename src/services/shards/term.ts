@@ -1,4 +1,5 @@
 import { isQuorateError } from '../../base/core/errors.js';
+import type { LogOptions } from '../../base/core/report.js';
 import { backOffMs, WakeablePause, withLimit } from '../../base/waiting/index.js';
 import { randomOf, unlessAway } from '../coordination/background.js';
 import { notHeldError } from '../coordination/errors.js';
@@ -20,6 +21,7 @@ export interface TermRules extends Omit<HoldingRules, 'failed'>, Layout {
   readonly spreads?: boolean;
   /** Called when the view or the holdings may have changed. */
   readonly changed: () => void;
+  readonly logging?: LogOptions;
 }
 
 /** Keeps the view up to date, and says when it has changed. @throws the reason of the signal; QuorateError with code `layout-differs` */

@@ -1,5 +1,5 @@
 import { checkBoolean, checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import { reporter } from '../../base/core/report.js';
+import { reporter, type LogOptions } from '../../base/core/report.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
 import type { DriverQuery } from '../../io/sql/query.js';
 import { Cursor, type PartitionPage } from './cursor.js';
@@ -30,8 +30,13 @@ export interface ReadOptions extends CallOptions {
 }
 
 /** @throws InvalidOptionError */
-export function checkReadOptions(call: string, options: ReadOptions): ReadOptions {
-  const { from, follow } = checkOptionKeys(call, checkOptions('options', options), 'from partition follow signal');
+export function checkReadOptions(call: string, options: ReadOptions, owner?: LogOptions): ReadOptions {
+  const { from, follow } = checkOptionKeys(
+    call,
+    checkOptions('options', options),
+    'from partition follow signal',
+    owner,
+  );
   if (from !== undefined) checkFrom('from', from);
   if (follow !== undefined) checkBoolean('follow', follow);
   return options;

@@ -124,8 +124,13 @@ function hasLongNumber(json: string): boolean {
 }
 
 /** @throws InvalidOptionError; QuorateError with code `too-large` or `not-encodable` */
-export function toNewRecord(draft: RecordDraft, newId: () => string, format = JSON_FORMAT): NewRecord {
-  checkOptionKeys('a record', checkOptions('record', draft, 'an object with data'), 'data key id headers');
+export function toNewRecord(
+  draft: RecordDraft,
+  newId: () => string,
+  format = JSON_FORMAT,
+  owner?: WarnOnce,
+): NewRecord {
+  checkOptionKeys('a record', checkOptions('record', draft, 'an object with data'), 'data key id headers', owner);
   if (draft.data === undefined) throw new InvalidOptionError('data', undefined, 'given, as in append({ key, data })');
   const record = format.encode(draft, draft.id === undefined ? newId() : checkLabel('id', draft.id));
   const isSmall = 4 * record.data.length < MAX_RECORD_BYTES;

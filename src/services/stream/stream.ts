@@ -116,10 +116,13 @@ export class Stream<Input = unknown, Data = Input> {
     mayBePassed: boolean,
   ): Promise<AppendResult<Position | null>> {
     const { appender, schema, format } = this.#parts;
-    if (options !== undefined) checkOptionKeys('append', checkOptions('options', options), 'expected query signal');
+    if (options !== undefined)
+      checkOptionKeys('append', checkOptions('options', options), 'expected query signal', this.#log.link.reporting);
     const signal = checkSignal(options?.signal);
     const drafts = (Array.isArray(given) ? given : [given]) as readonly RecordDraft[];
-    const records = drafts.map((draft) => toNewRecord(draft, () => this.#log.link.newId(), format));
+    const records = drafts.map((draft) =>
+      toNewRecord(draft, () => this.#log.link.newId(), format, this.#log.link.warnOnce),
+    );
     if (records.length === 0) throw new InvalidOptionError('records', given, 'at least one record');
     const expected = options?.expected === undefined ? null : checkNumber('expected', options.expected, { min: 0 });
     const other = expected === null ? undefined : records.find(({ key }) => key !== records[0]!.key);
@@ -142,13 +145,13 @@ export class Stream<Input = unknown, Data = Input> {
    * the position is from another stream, or the server has lost records; `stream-deleted` if the stream was deleted
    */
   read(options: ReadOptions = {}): AsyncIterableIterator<StreamRecord<Data>> {
-    checkReadOptions('read', options);
+    checkReadOptions('read', options, this.#log.link.reporting);
     return eachOf(stoppable(options.signal, (signal) => this.#batches(options, signal)));
   }
 
   /** Reads like {@link Stream.read}, but yields batches of up to 1,000 records from one partition. This is faster. */
   readBatches(options: ReadOptions = {}): AsyncIterableIterator<readonly StreamRecord<Data>[]> {
-    checkReadOptions('readBatches', options);
+    checkReadOptions('readBatches', options, this.#log.link.reporting);
     return stoppable(options.signal, (signal) => this.#batches(options, signal));
   }
 
@@ -162,6 +165,7 @@ export class Stream<Input = unknown, Data = Input> {
       'readKey',
       checkOptions('options', options),
       'afterVersion query signal',
+      this.#log.link.reporting,
     );
     const query = queryOf(this.#log, options);
     const place = {
@@ -202,21 +206,23 @@ export class Stream<Input = unknown, Data = Input> {
    * @throws InvalidOptionError
    */
   group(name: string, options: GroupOptions = {}): Group<Input> {
-    const table = tableOf(checkOptionKeys('group', Object(options) as GroupOptions, 'database table'));
+    const table = tableOf(
+      checkOptionKeys('group', Object(options) as GroupOptions, 'database table', this.#log.link.reporting),
+    );
     return new Group(this.#parts, checkGroupName(name), table);
   }
 
   /** Lists the names of the stream's consumer groups, up to 1,000. */
   async groups(options?: CallOptions): Promise<readonly string[]> {
     const { groups } = this.#log.link.engine;
-    const given = signalOf('groups', options);
+    const given = signalOf('groups', options, this.#log.link.reporting);
     if (await this.#log.isMissing(given)) return [];
     return this.#log.call(given, (info, signal) => groups.list(info, { signal }));
   }
 
   /** Returns the stream's layout, limits and offsets. Creates the stream if it is missing, since `end` needs its id. */
   async status(options?: CallOptions): Promise<StreamStatus> {
-    return this.#log.call(signalOf('status', options), async (info, signal) => {
+    return this.#log.call(signalOf('status', options, this.#log.link.reporting), async (info, signal) => {
       const bounds = await this.#log.link.engine.bounds(info, { signal });
       const { maxBytes, maxAgeMs } = (await this.#log.stored(signal)) ?? info;
       return {
@@ -233,7 +239,7 @@ export class Stream<Input = unknown, Data = Input> {
   async trim(before: From, options?: CallOptions): Promise<void> {
     const log = this.#log;
     checkFrom('before', before);
-    const signal = signalOf('trim', options);
+    const signal = signalOf('trim', options, this.#log.link.reporting);
     if (await log.isMissing(signal)) return;
     const offsets = await log.call(signal, (info, signal) => {
       if (!info.versioned) return log.offsetsOf(info, before, signal);
@@ -250,7 +256,7 @@ export class Stream<Input = unknown, Data = Input> {
   async erase(key: string, options?: CallOptions): Promise<void> {
     const log = this.#log;
     const stored = this.#parts.format.keyOf(key);
-    const given = signalOf('erase', options);
+    const given = signalOf('erase', options, this.#log.link.reporting);
     if (await log.isMissing(given)) throw notVersioned(log.name, 'erase');
     await log.call(given, (info, signal) =>
       log.link.engine.erase(info, log.partitionOf(requireVersioned(info, 'erase'), stored), stored, { signal }),
@@ -263,7 +269,7 @@ export class Stream<Input = unknown, Data = Input> {
    * @throws QuorateError with code `conflict` if the stream still has consumers
    */
   async delete(options?: CallOptions): Promise<void> {
-    const signal = signalOf('delete', options);
+    const signal = signalOf('delete', options, this.#log.link.reporting);
     if (await this.#log.isMissing(signal)) return;
     const groups = (await this.groups(options)).map((name) => this.group(name));
     for (const group of groups) await group.requireUnused(signal);

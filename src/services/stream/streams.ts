@@ -100,7 +100,12 @@ export class Streams implements AsyncDisposable {
   /** Returns a stream whose data is not validated at run time. */
   stream<Data = unknown>(name: string, options?: StreamOptions): Stream<Data>;
   stream(name: string, options: StreamOptions = {}): Stream {
-    checkOptionKeys('stream', checkOptions('options', options), 'partitions versioned maxBytes maxAgeMs schema format');
+    checkOptionKeys(
+      'stream',
+      checkOptions('options', options),
+      'partitions versioned maxBytes maxAgeMs schema format',
+      this.#link.reporting,
+    );
     const appender = this.#appenderOf(checkStreamName(this.engine, name), wantedOf(this.engine, options));
     const schema = options.schema === undefined ? undefined : checkSchema('schema', options.schema);
     const format = formatOf(this.engine, options.format);
@@ -114,7 +119,9 @@ export class Streams implements AsyncDisposable {
 
   /** Lists the engine's streams, with those of dead letters: up to 11,000, and on Kafka up to 1,000. */
   async streams(options?: CallOptions): Promise<readonly StreamInfo[]> {
-    return this.#link.call(signalOf('streams', options), (signal) => this.engine.list({ signal }));
+    return this.#link.call(signalOf('streams', options, this.#link.reporting), (signal) =>
+      this.engine.list({ signal }),
+    );
   }
 
   /**

@@ -84,7 +84,7 @@ export class Cache<Key, Value> {
    * already running
    */
   async fetch(key: Key, options?: FetchOptions): Promise<Value | undefined> {
-    const signal = checkSignal(checkOptionKeys('fetch', options, 'signal')?.signal);
+    const signal = checkSignal(checkOptionKeys('fetch', options, 'signal', this.#options)?.signal);
     const entry = this.#entries.get(key);
     const value = entry?.value as Value | undefined; // a loader may change the cache, and the entry with it
     const staleMs = this.#staleMsOf(entry);
@@ -118,7 +118,7 @@ export class Cache<Key, Value> {
    * @throws InvalidOptionError
    */
   set(key: Key, value: Value | undefined, options?: SetOptions): void {
-    const ttlMs = checkOptionKeys('set', options, 'ttlMs')?.ttlMs;
+    const ttlMs = checkOptionKeys('set', options, 'ttlMs', this.#options)?.ttlMs;
     this.#loads?.void(key);
     this.#store(key, value, 0, ttlMs === undefined ? undefined : checkNumber('ttlMs', ttlMs, TIME_LEFT));
   }

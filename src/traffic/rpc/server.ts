@@ -317,7 +317,7 @@ export class RpcServer implements AsyncDisposable {
    * aborts the signals of the remaining calls. Close the transports afterwards. Safe to call twice.
    */
   close(options: CloseOptions = {}): Promise<void> {
-    checkOptionKeys('close', options, 'timeoutMs');
+    checkOptionKeys('close', options, 'timeoutMs', this.warnOnce);
     const timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? 10_000, { min: 0, integer: false });
     return (this.#closing ??= this.#close(timeoutMs));
   }

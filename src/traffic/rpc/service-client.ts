@@ -83,11 +83,12 @@ function callOf(service: string, name: string, method: Method, settings: ClientS
     return (input, options) => {
       if (options === undefined) return begin(input);
       const hasTwo =
-        checkOptionKeys(path, options, CALL_KEYS).signal !== undefined && options.within?.signal !== undefined;
+        checkOptionKeys(path, options, CALL_KEYS, warnOnce).signal !== undefined &&
+        options.within?.signal !== undefined;
       return hasTwo ? withBothSignals(begin, input, options) : begin(input, options);
     };
   }
-  return (input, options) => itemsOf(begin, output, input, checkOptionKeys(path, options, CALL_KEYS));
+  return (input, options) => itemsOf(begin, output, input, checkOptionKeys(path, options, CALL_KEYS, warnOnce));
 }
 
 type Begin = (input: unknown, options?: CallOptions, reader?: ItemReader) => Promise<unknown>;

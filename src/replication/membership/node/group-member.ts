@@ -56,7 +56,7 @@ export class GroupMember extends Membership {
    * signal aborts
    */
   async ready(options: ReadyOptions = {}): Promise<void> {
-    checkOptionKeys('ready', checkOptions('options', options), 'signal timeoutMs');
+    checkOptionKeys('ready', checkOptions('options', options), 'signal timeoutMs', this.#logging);
     const signal = checkSignal(options.signal);
     const timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? READY_MS, { min: 1, max: 0x7fff_ffff });
     if (!(await this.#seeds.ready(timeoutMs, signal))) throw noSeed(this.#addresses, timeoutMs);

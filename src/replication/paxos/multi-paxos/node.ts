@@ -164,7 +164,7 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
    * @throws The signal's reason when the signal aborts; the command may still be applied
    */
   async propose(command: Uint8Array, options?: CallOptions): Promise<Result> {
-    checkCallOptions('propose', options);
+    checkCallOptions('propose', options, 'signal', this.#options);
     return this.#host.requireOpen().propose(command, options);
   }
 
@@ -176,7 +176,7 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
    * @throws The signal's reason when the signal aborts
    */
   async read(options?: CallOptions): Promise<void> {
-    checkCallOptions('read', options);
+    checkCallOptions('read', options, 'signal', this.#options);
     return this.#host.requireOpen().reads.read(options);
   }
 

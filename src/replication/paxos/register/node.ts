@@ -250,7 +250,7 @@ export class RegisterNode<Changes extends ChangeFunctions = ChangeFunctions>
     ...rest: ChangeArguments<Changes[Name]>
   ): Promise<ReturnType<Changes[Name]>> {
     const [argument = null, options] = rest as [unknown, ChangeOptions?];
-    checkCallOptions('change', options, 'signal once');
+    checkCallOptions('change', options, 'signal once', this.#options);
     const { changes } = this.#options.registers;
     if (getOwn(changes, name) === undefined) {
       throw new InvalidOptionError(
@@ -273,7 +273,7 @@ export class RegisterNode<Changes extends ChangeFunctions = ChangeFunctions>
    * @throws QuorateError with code `overloaded`, `closed` or `node-failed`
    */
   async read(key: string, options?: CallOptions): Promise<RegisterValue<Changes>> {
-    checkCallOptions('read', options);
+    checkCallOptions('read', options, 'signal', this.#options);
     return (await this.#call({ type: 'read', key }, options)) as RegisterValue<Changes>;
   }
 
@@ -286,7 +286,7 @@ export class RegisterNode<Changes extends ChangeFunctions = ChangeFunctions>
    * @throws QuorateError with the same codes as {@link RegisterNode.change}
    */
   async delete(key: string, options?: CallOptions): Promise<void> {
-    checkCallOptions('delete', options);
+    checkCallOptions('delete', options, 'signal', this.#options);
     await this.#call({ type: 'delete', key }, options);
   }
 

@@ -191,7 +191,7 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
    * proposal was pending
    */
   async propose(value: Uint8Array, options?: CallOptions): Promise<Uint8Array> {
-    checkCallOptions('propose', options);
+    checkCallOptions('propose', options, 'signal', this.#options);
     this.#checkCall();
     checkBytes('value', value);
     const most = maxPayloadBytes(this.#options.channel);
@@ -207,7 +207,7 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
 
   /** Resolves with the chosen value, without proposing one. There is no timeout. */
   async learn(options?: CallOptions): Promise<Uint8Array> {
-    checkCallOptions('learn', options);
+    checkCallOptions('learn', options, 'signal', this.#options);
     this.#checkCall();
     return this.#chosen ?? this.#awaitValue(options);
   }

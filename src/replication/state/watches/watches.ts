@@ -101,7 +101,7 @@ export class Watches {
   /** See {@link WatchQuery}. */
   open(name: string, args: readonly unknown[] = [], options: WatchOptions = {}): QueryWatch<unknown> {
     const { definition } = this.#options;
-    checkCallOptions('watch', checkOptions('options', options));
+    checkCallOptions('watch', checkOptions('options', options), 'signal', this.#options.reporting);
     const signal = checkSignal(options.signal);
     const queries = Object.keys(definition.queries as object);
     if (!queries.includes(name))

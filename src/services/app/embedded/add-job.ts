@@ -19,7 +19,7 @@ export function withAddJob(jobs: JobsState, { clock, reporting }: Pick<Link, 'cl
     );
     if (refused !== undefined)
       throw new InvalidOptionError(refused, 'given', 'left out in context.addJob; use queue.add');
-    checkOptionKeys('addJob', options, 'id key priority delayMs runAt maxJobs');
+    checkOptionKeys('addJob', options, 'id key priority delayMs runAt maxJobs', reporting);
     const { maxJobs, ...ofJob } = options;
     const newId = (): string => `${state.context.id}-${state.sequence.value.toString(36)}`;
     const { job } = draftOf(

@@ -8,7 +8,7 @@ import type { CallOptions } from '../../../io/requests/call-options.js';
 import type { CallSettings } from '../../../replication/state/caller.js';
 import type { WithNews, WithRoom } from '../../../replication/state/client.js';
 import type { Calls } from '../../../replication/state/define.js';
-import { keepNews, type StoreOptions } from '../background.js';
+import { keepNews, loggingOf, type StoreOptions } from '../background.js';
 import { createStore, STORE_KEYS } from '../create-store.js';
 import type { CoordinationStore } from '../store.js';
 import { retryCall, signalOf } from '../waits.js';
@@ -90,7 +90,7 @@ const STATUS_WITHIN_MS = 10_000;
  * if no leader answers for 10 s
  */
 export async function storeStatus(store: CoordinationStore, options?: CallOptions): Promise<StoreStatus> {
-  const signal = signalOf('storeStatus', options);
+  const signal = signalOf('storeStatus', options, loggingOf(store));
   const access = accessOf(store);
   const deadline = store.clock.now() + STATUS_WITHIN_MS;
   const mayRetry = (error: unknown): boolean => isTemporary(error) && store.clock.now() <= deadline;

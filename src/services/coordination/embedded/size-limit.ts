@@ -1,4 +1,4 @@
-import { warn, type LogOptions } from '../../../base/core/report.js';
+import { warner, type LogOptions, type WarnOnce } from '../../../base/core/report.js';
 import { MAX_BYTES } from './write.js';
 
 /** Measures how many more bytes of its heap the process may use. */
@@ -22,25 +22,24 @@ export class SizeLimit {
   /** See {@link shareOf}. */
   readonly share: number;
   readonly #first: number;
-  readonly #logging: LogOptions;
+  readonly #warnOnce: WarnOnce;
   readonly #heapRoom: HeapRoom | undefined;
   /** Never falls, so that deleting keys makes room before their memory is collected. */
   #maxBytes: number;
-  #hasWarned = false;
 
   /** @param heapRoom - absent for a fixed limit */
   constructor(maxBytes: number, { log }: LogOptions, heapRoom?: HeapRoom) {
     this.share = shareOf(maxBytes);
     this.#first = maxBytes;
     this.#maxBytes = maxBytes;
-    this.#logging = { log };
+    this.#warnOnce = warner({ log });
     this.#heapRoom = heapRoom;
   }
 
   /** The limit for a store that holds `bytes`, and is about to add `growth`. */
   maxBytes(bytes: number, growth = 0): number {
     if (this.#heapRoom === undefined) return this.#maxBytes;
-    if (bytes > this.#first) this.#warn();
+    if (bytes > this.#first) this.#warnOnce('large', 'store-full', () => describeLarge(this.#first));
     // These data came from the journal or from another leader. Locks need some room beside them.
     if (bytes > this.#maxBytes) this.#raiseTo(bytes + MIB);
     // Small keys take several times their counted size.
@@ -61,12 +60,10 @@ export class SizeLimit {
   #raiseTo(bytes: number): void {
     this.#maxBytes = Math.min(Math.max(this.#maxBytes, bytes), MAX_BYTES);
   }
+}
 
-  #warn(): void {
-    if (this.#hasWarned) return;
-    this.#hasWarned = true;
-    const what = `the store holds more than ${this.#first} bytes, a quarter of the heap`;
-    const risk = 'a member may run out of memory while it receives a snapshot';
-    warn(this.#logging, 'store-full', `${what}, so ${risk}; raise --max-old-space-size, or set maxBytes`);
-  }
+function describeLarge(limit: number): string {
+  const what = `the store holds more than ${limit} bytes, a quarter of the heap`;
+  const risk = 'a member may run out of memory while it receives a snapshot';
+  return `${what}, so ${risk}; raise --max-old-space-size, or set maxBytes`;
 }

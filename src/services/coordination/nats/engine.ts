@@ -1,4 +1,3 @@
-import type { StreamConfig } from '@nats-io/jetstream';
 import type { MsgHdrs } from '@nats-io/transport-node';
 import type { Clock } from '../../../base/core/clock.js';
 import { linkAbort } from '../../../base/waiting/index.js';
@@ -93,15 +92,16 @@ export class NatsEngine implements StoreEngine {
     const bytes = Math.min(this.#options.maxPayloadBytes, ofBucket > 0 ? ofBucket : Infinity);
     const maxValueBytes = Math.min(MAX_VALUE_BYTES, bytes - Math.min(HEADER_BYTES, Math.ceil(bytes / 2)));
     this.caps = { ...this.caps, maxValueBytes };
-    this.#warnOfRisks(state.config, this.#options.replicas);
+    const risks = [...risksOf(state.config, this.#options.replicas)];
     if (this.#options.missesRaces && state.config.num_replicas > 1)
-      this.#options.warn(
+      risks.push(
         'with replicas, NATS before 2.9.21 can let a write with ifRevision replace a simultaneous write without it; upgrade NATS',
       );
+    this.#warnOfRisks(risks);
   }
 
-  #warnOfRisks(config: StreamConfig, replicas: number): void {
-    for (const risk of risksOf(config, replicas)) {
+  #warnOfRisks(risks: readonly string[]): void {
+    for (const risk of risks) {
       if (!this.#warnings.has(risk)) this.#options.warn(risk);
       this.#warnings.add(risk);
     }
@@ -116,7 +116,7 @@ export class NatsEngine implements StoreEngine {
     const session = await this.#calls.run(signal, async (until) => {
       const { config } = await this.#entries.open(until); // the last session may have been lost with the bucket
       const opened = await sessions.open(until, ttlMs);
-      this.#warnOfRisks(opened.config, config.num_replicas);
+      this.#warnOfRisks(risksOf(opened.config, config.num_replicas));
       return opened;
     });
     const { id } = session;

@@ -45,8 +45,8 @@ export class Barrier {
    * it
    */
   wait(options: LockOptions = {}): Promise<void> {
-    const what = `the barrier ${this.#places.prefix}`;
-    return withLockOptions(this.#store, { call: 'wait', what }, options, (signal) => this.#join(signal));
+    const about = { call: 'wait', what: `the barrier ${this.#places.prefix}`, logging: this.#places.logging };
+    return withLockOptions(this.#store, about, options, (signal) => this.#join(signal));
   }
 
   async #join(signal: AbortSignal | undefined): Promise<void> {

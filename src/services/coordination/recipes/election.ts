@@ -68,7 +68,7 @@ export class Election {
    * Rejects when the signal aborts or the store closes.
    */
   async *observe(options: CallOptions = {}): AsyncGenerator<Holder | null, never, undefined> {
-    const signal = signalOf('observe', options);
+    const signal = signalOf('observe', options, this.#queue.logging);
     const { store, prefix } = this.#queue;
     let behind: Holder[] = [];
     // New candidates stand behind the known ones, so the next of these leads if it is still there.

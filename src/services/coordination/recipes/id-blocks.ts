@@ -103,7 +103,7 @@ export class IdBlocks {
    * @throws whatever {@link IdBlocks.take} throws, when a new block is needed
    */
   async next(options?: CallOptions): Promise<number> {
-    const signal = signalOf('next', options);
+    const signal = signalOf('next', options, this.#logging);
     for (;;) {
       const { first, last } = this.#block;
       if (first <= last) {
@@ -132,7 +132,7 @@ export class IdBlocks {
    * @throws OverloadedError when all numbers are used up
    */
   async take(options?: CallOptions): Promise<IdBlock> {
-    return whileHeld(this.#store.clock, this.#take({ signal: signalOf('take', options) }));
+    return whileHeld(this.#store.clock, this.#take({ signal: signalOf('take', options, this.#logging) }));
   }
 
   async #take(options: CallOptions): Promise<IdBlock> {

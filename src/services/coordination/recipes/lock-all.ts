@@ -1,6 +1,7 @@
 import { InvalidOptionError, TimeoutError } from '../../../base/core/errors.js';
 import { checkList } from '../../../base/core/options.js';
 import { linkAbort, withAnySignal } from '../../../base/waiting/index.js';
+import { loggingOf } from '../background.js';
 import { retryWhenLost, withLockOptions, type LockOptions } from '../waits.js';
 import type { Grant } from './grant.js';
 import type { QueueLock } from './queue-lock.js';
@@ -73,7 +74,8 @@ export function lockAll(locks: Iterable<QueueLock>, options: LockOptions = {}): 
       if (error.cause === undefined) return null;
       throw error.cause as Error;
     });
-  return withLockOptions(store, { call: 'lockAll', what }, options, wait, take);
+  const about = { call: 'lockAll', what, logging: loggingOf(store) };
+  return withLockOptions(store, about, options, wait, take);
 }
 
 function checkLocks(locks: readonly QueueLock[]): readonly QueueLock[] {

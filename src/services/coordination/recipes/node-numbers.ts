@@ -1,10 +1,10 @@
 import { OverloadedError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import type { Report } from '../../../base/core/report.js';
+import { type LogOptions, type Report } from '../../../base/core/report.js';
 import { whileHeld, withAnySignal } from '../../../base/waiting/index.js';
 import { unlessRefused } from '../../../io/client/errors.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
-import { reporterOf, unlessAway } from '../background.js';
+import { loggingOf, reporterOf, unlessAway } from '../background.js';
 import { checkName, requireFencing } from '../checks.js';
 import type { Entry } from '../entry.js';
 import type { Session } from '../session.js';
@@ -47,6 +47,7 @@ export class NodeNumbers {
   readonly #count: number;
   readonly #ttlMs: number;
   readonly #owner: string;
+  readonly #logging: LogOptions;
   readonly #report: Report;
 
   /**
@@ -58,6 +59,7 @@ export class NodeNumbers {
     checkOptionKeys('NodeNumbers', options, 'count ttlMs owner unsafe onError log');
     requireFencing(store, unsafe);
     this.#store = store;
+    this.#logging = loggingOf(store, options);
     this.#prefix = `numbers/${checkName(name)}/`;
     this.#count = checkNumber('count', count, { min: 1, max: 65_536 });
     this.#ttlMs = checkNumber('ttlMs', ttlMs, { min: 1, integer: false });
@@ -73,7 +75,7 @@ export class NodeNumbers {
    * @throws QuorateError with code `unavailable` when the engine cannot be reached
    */
   async take(options?: CallOptions): Promise<NodeNumber> {
-    const given = signalOf('take', options);
+    const given = signalOf('take', options, this.#logging);
     const taking = retryWhenLost(this.#store, given, async () => {
       const session = await sharedSession(this.#store, this.#ttlMs, given);
       return withAnySignal([given, session.signal], (signal) => this.#takeWith(session, signal));

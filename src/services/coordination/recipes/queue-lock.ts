@@ -49,7 +49,7 @@ export class QueueLock {
   lock(options: LockOptions = {}): Promise<Grant> {
     return withLockOptions(
       this.store,
-      { call: 'lock', what: `the lock ${this.prefix}` },
+      { call: 'lock', what: `the lock ${this.prefix}`, logging: this.#queue.logging },
       options,
       (signal) => this.#queue.wait((turn) => this.#untilFirst(turn), signal, this.#kind),
       (signal) => this.tryLock({ signal }),
@@ -63,7 +63,7 @@ export class QueueLock {
       await turn.place.release();
       return null;
     };
-    return this.#queue.join(take, signalOf('tryLock', options), this.#kind);
+    return this.#queue.join(take, signalOf('tryLock', options, this.#queue.logging), this.#kind);
   }
 
   /**

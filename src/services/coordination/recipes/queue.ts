@@ -1,8 +1,8 @@
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import type { Report, ReportOptions } from '../../../base/core/report.js';
+import { type LogOptions, type Report, type ReportOptions } from '../../../base/core/report.js';
 import { holdProcess, withAnySignal } from '../../../base/waiting/index.js';
-import { reporterOf } from '../background.js';
+import { loggingOf, reporterOf } from '../background.js';
 import { requireFencing } from '../checks.js';
 import type { Entry } from '../entry.js';
 import type { Session } from '../session.js';
@@ -82,6 +82,7 @@ export class Queue {
   /** The prefix of all keys of the queue. */
   readonly prefix: string;
   readonly report: Report;
+  readonly logging: LogOptions;
   readonly #ttlMs: number;
   readonly #owner: string;
 
@@ -93,6 +94,7 @@ export class Queue {
     const { ttlMs = 15_000, owner = '', unsafe = false } = options;
     requireFencing(store, unsafe);
     this.store = store;
+    this.logging = loggingOf(store, options);
     this.prefix = prefix;
     this.#ttlMs = checkNumber('ttlMs', ttlMs, { min: 1, integer: false });
     this.#owner = owner;

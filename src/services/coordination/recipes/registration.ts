@@ -92,7 +92,7 @@ export class Registration implements AsyncDisposable {
    * @throws InvalidOptionError; QuorateError with code `too-large`; ClosedError
    */
   async update(changes: Partial<RegisteredInstance>, options: CallOptions = {}): Promise<void> {
-    const { signal } = checkOptionKeys('update', checkOptions('options', options), 'signal');
+    const { signal } = checkOptionKeys('update', checkOptions('options', options), 'signal', this.#options);
     this.#over.signal.throwIfAborted();
     const instance = checkOwnInstance({ ...this.#instance, ...changes }, this.#options);
     checkValue(this.#store, JSON.stringify(instance));

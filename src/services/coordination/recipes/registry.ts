@@ -1,10 +1,10 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import type { Report, ReportOptions } from '../../../base/core/report.js';
+import { type LogOptions, type Report, type ReportOptions } from '../../../base/core/report.js';
 import { checkSignal } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import type { Endpoint } from '../../../traffic/health/endpoint.js';
-import { logOf, reporterOf, WATCH_FAILED } from '../background.js';
+import { loggingOf, reporterOf, WATCH_FAILED } from '../background.js';
 import { checkName } from '../checks.js';
 import type { CoordinationStore, WatchEvent } from '../store.js';
 import { signalOf } from '../waits.js';
@@ -44,7 +44,7 @@ export class Registry implements ServiceRegistry {
   readonly #store: CoordinationStore;
   readonly #ttlMs: number;
   readonly #report: Report;
-  readonly #log: RegistryOptions['log'];
+  readonly #logging: LogOptions;
   readonly #reportWatch: Report;
 
   /** @throws InvalidOptionError */
@@ -54,7 +54,7 @@ export class Registry implements ServiceRegistry {
     if (given.list === undefined && given.watch === undefined && given.openSession === undefined)
       throw new InvalidOptionError('store', store, 'a store; for a membership use MemberRegistry');
     this.#store = store;
-    this.#log = options.log ?? logOf(store);
+    this.#logging = loggingOf(store, options);
     this.#ttlMs = checkNumber('ttlMs', ttlMs, { min: 1, integer: false });
     this.#report = reporterOf(store, options, 'a registration failed and is retried');
     this.#reportWatch = reporterOf(store, options, WATCH_FAILED);
@@ -67,13 +67,13 @@ export class Registry implements ServiceRegistry {
    * @throws InvalidOptionError
    */
   async register(service: string, instance: ServiceInstance, options: CallOptions = {}): Promise<Registration> {
-    const given = { prefix: prefixOf(service), ttlMs: this.#ttlMs, onError: this.#report, log: this.#log };
-    return Registration.open(this.#store, instance, given, signalOf('register', options));
+    const given = { prefix: prefixOf(service), ttlMs: this.#ttlMs, onError: this.#report, log: this.#logging.log };
+    return Registration.open(this.#store, instance, given, signalOf('register', options, this.#logging));
   }
 
   /** Lists the instances of a service, sorted by address. */
   async list(service: string, options?: CallOptions): Promise<readonly RegisteredInstance[]> {
-    const { entries } = await this.#store.list(prefixOf(service), { signal: signalOf('list', options) });
+    const { entries } = await this.#store.list(prefixOf(service), { signal: signalOf('list', options, this.#logging) });
     return new Instances().replace(entries).list();
   }
 
@@ -83,7 +83,7 @@ export class Registry implements ServiceRegistry {
    */
   watch(service: string, options: CallOptions = {}): AsyncIterableIterator<readonly RegisteredInstance[]> {
     const prefix = prefixOf(service);
-    return stoppable(signalOf('watch', options), (signal) => this.#follow(prefix, signal));
+    return stoppable(signalOf('watch', options, this.#logging), (signal) => this.#follow(prefix, signal));
   }
 
   /**
@@ -94,7 +94,12 @@ export class Registry implements ServiceRegistry {
    * @throws InvalidOptionError
    */
   endpoints(service: string, options: RegistryEndpointsOptions = {}): AsyncIterableIterator<readonly Endpoint[]> {
-    const { graceMs = 15_000 } = checkOptionKeys('endpoints', checkOptions('options', options), 'signal graceMs');
+    const { graceMs = 15_000 } = checkOptionKeys(
+      'endpoints',
+      checkOptions('options', options),
+      'signal graceMs',
+      this.#logging,
+    );
     checkNumber('graceMs', graceMs, { min: 0, integer: false });
     const prefix = prefixOf(service);
     const settings = { clock: this.#store.clock, graceMs, signal: checkSignal(options.signal) };

@@ -55,9 +55,8 @@ export class Semaphore {
         void first.release();
       }
     };
-    return withLockOptions(this.#store, { call: 'acquire', what }, options, wait, (signal) =>
-      this.tryAcquire({ signal }),
-    );
+    const about = { call: 'acquire', what, logging: this.#permits.logging };
+    return withLockOptions(this.#store, about, options, wait, (signal) => this.tryAcquire({ signal }));
   }
 
   /** Takes a permit if one is free; otherwise resolves with null. */
@@ -67,7 +66,7 @@ export class Semaphore {
       await turn.place.release();
       return null;
     };
-    return this.#permits.join(take, signalOf('tryAcquire', options), SHARED);
+    return this.#permits.join(take, signalOf('tryAcquire', options, this.#permits.logging), SHARED);
   }
 
   /** Waits for a permit, runs `action`, and releases the permit. */

@@ -37,7 +37,7 @@ const ANY_ADDRESS = /^(\w+:\/\/)?(0\.0\.0\.0|\[::\]|::)(:|$)/;
 /** An instance from the program, which is warned of unknown fields. Those of other processes may have newer ones. @throws InvalidOptionError */
 export function checkOwnInstance(instance: ServiceInstance, owner: LogOptions = {}): RegisteredInstance {
   const fields: ServiceInstance & { readonly isDraining?: boolean } = checkOptions('instance', instance);
-  checkOptionKeys('a service instance', fields, 'address weight zone version metadata isDraining');
+  checkOptionKeys('a service instance', fields, 'address weight zone version metadata isDraining', owner);
   const checked = checkInstance(instance);
   if (ANY_ADDRESS.test(checked.address))
     warn(

@@ -114,7 +114,7 @@ export class Settings<Value> {
    */
   async get(options?: CallOptions): Promise<SettingsVersion<Value>> {
     const over = new AbortController();
-    const unlink = linkAbort(over, [signalOf('get', options)]);
+    const unlink = linkAbort(over, [signalOf('get', options, this.#owner)]);
     const asked = this.#store.get(this.#key, { signal: over.signal });
     const limit = { clock: this.#store.clock, timeoutMs: this.#lastSeen.isKept ? this.#cacheAfterMs : Infinity };
     try {
@@ -156,7 +156,7 @@ export class Settings<Value> {
    * @throws what `check` throws; QuorateError with code `conflict` when `ifVersion` is not the current version
    */
   async set(value: Value, options: SetOptions = {}): Promise<SettingsVersion<Value>> {
-    const { signal, note = '' } = checkOptionKeys('set', checkOptions('options', options), SET_KEYS);
+    const { signal, note = '' } = checkOptionKeys('set', checkOptions('options', options), SET_KEYS, this.#owner);
     if (typeof note !== 'string') throw new InvalidOptionError('note', note, 'a string');
     const checked = this.#check(value);
     toJson('value', checked, this.#owner);
@@ -200,7 +200,7 @@ export class Settings<Value> {
 
   /** Returns the kept versions as they were stored, newest first, including the current one. */
   async history(options?: CallOptions): Promise<readonly SettingsVersion<unknown>[]> {
-    const { entries } = await this.#store.list(this.#prefix, { signal: signalOf('history', options) });
+    const { entries } = await this.#store.list(this.#prefix, { signal: signalOf('history', options, this.#owner) });
     const versions = new Map(entries.map((entry) => [entry.key, parseVersion(entry)]));
     const current = versions.get(this.#key);
     if (current === undefined) return [];
@@ -215,7 +215,7 @@ export class Settings<Value> {
    */
   async rollback(version: number, options: SetOptions = {}): Promise<SettingsVersion<Value>> {
     checkNumber('version', version, { min: 0 });
-    const { signal } = checkOptionKeys('rollback', checkOptions('options', options), SET_KEYS);
+    const { signal } = checkOptionKeys('rollback', checkOptions('options', options), SET_KEYS, this.#owner);
     const value = version === 0 ? this.#first.value : await this.#former(version, { signal });
     return this.set(value, { note: `rollback to version ${version}`, ...pickOptions(options, SET_KEYS) });
   }
@@ -236,7 +236,7 @@ export class Settings<Value> {
    * settings to keep using.
    */
   watch(options: CallOptions = {}): AsyncIterableIterator<SettingsVersion<Value>> {
-    return stoppable(signalOf('watch', options), (signal) => this.#follow(signal));
+    return stoppable(signalOf('watch', options, this.#owner), (signal) => this.#follow(signal));
   }
 
   async *#follow(signal: AbortSignal): AsyncGenerator<SettingsVersion<Value>, void> {

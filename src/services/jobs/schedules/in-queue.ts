@@ -65,7 +65,9 @@ export class QueueSchedules {
   async define(name: string, given: ScheduleDefinition & CallOptions): Promise<Schedule> {
     checkName('the name of the schedule', name);
     checkOptions('definition', given, 'an object with cron or everyMs');
-    const signal = checkSignal(checkOptionKeys('schedule', given, `${DEFINITION_KEYS} signal`).signal);
+    const signal = checkSignal(
+      checkOptionKeys('schedule', given, `${DEFINITION_KEYS} signal`, this.#link.reporting).signal,
+    );
     const { engine, reporting } = this.#link;
     const definition = checkSize(checkDefinition(given, reporting));
     if (definition.runBy === 'workers' && engine.dueSchedules === undefined) {

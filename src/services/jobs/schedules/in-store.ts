@@ -94,11 +94,11 @@ export async function openSchedule<Input = undefined>(
   return {
     name,
     async info(given) {
-      const entry = await store.get(key, { signal: signalOf('info', given) });
+      const entry = await store.get(key, { signal: signalOf('info', given, logging) });
       return entry && scheduleInfoOf(name, entry.text, Math.floor(clock.wall()));
     },
     async remove(given) {
-      const wasThere = await store.delete(key, { signal: signalOf('remove', given) });
+      const wasThere = await store.delete(key, { signal: signalOf('remove', given, logging) });
       await close();
       return wasThere;
     },

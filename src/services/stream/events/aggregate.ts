@@ -158,7 +158,7 @@ export class Aggregate<State, Command, Written, Event = Written> {
    */
   load(key: string, options?: CallOptions): Promise<AggregateState<State>>;
   async load(key: string, options: InTransaction = {}): Promise<AggregateState<State, Position | null>> {
-    checkOptionKeys('load', checkOptions('options', options), 'query signal');
+    checkOptionKeys('load', checkOptions('options', options), 'query signal', this.#log.link.reporting);
     const call = { signal: checkSignal(options.signal), query: queryOf(this.#log, options) };
     const { state, version, position } = await this.#histories.read(checkLabel('key', key), call);
     return { state, version, position };
@@ -191,7 +191,12 @@ export class Aggregate<State, Command, Written, Event = Written> {
       id,
       expected,
       headers: given = {},
-    } = checkOptionKeys('execute', checkOptions('options', options), 'id expected headers query signal');
+    } = checkOptionKeys(
+      'execute',
+      checkOptions('options', options),
+      'id expected headers query signal',
+      this.#log.link.reporting,
+    );
     const headers = checkHeaders(given);
     if (COMMAND_ID in headers)
       throw new InvalidOptionError(`headers.${COMMAND_ID}`, headers[COMMAND_ID], 'left out; use the option id instead');
@@ -220,7 +225,7 @@ export class Aggregate<State, Command, Written, Event = Written> {
    * Copies stay in projections, dead letters and backups.
    */
   async erase(key: string, options?: CallOptions): Promise<void> {
-    const signal = signalOf('erase', options);
+    const signal = signalOf('erase', options, this.#log.link.reporting);
     await this.#stream.erase(key, { signal });
     await this.#snapshots.delete(key, signal).catch((error: unknown) => {
       throw error === signal?.reason ? error : withUnknownOutcome(error);

@@ -124,7 +124,11 @@ export class Projection<Written = unknown, Event = Written> {
     const group = this.#groupOf(version);
     const keys =
       'concurrency backoffMs maxBackoffMs timeoutMs maxStuckMs ttlMs drainMs id database table maxLagMs signal onError log';
-    const { maxLagMs = 5000, signal, ...rest } = checkOptionKeys('run', checkOptions('options', options), keys);
+    const {
+      maxLagMs = 5000,
+      signal,
+      ...rest
+    } = checkOptionKeys('run', checkOptions('options', options), keys, this.#log.link.reporting);
     checkNumber('maxLagMs', maxLagMs, { min: 500, max: Infinity, integer: false });
     checkHandler('handler', handler);
     if (this.#table !== undefined && options.database === undefined)
@@ -181,7 +185,7 @@ export class Projection<Written = unknown, Event = Written> {
    * version, higher ones that run nowhere are passed over. As a rule this costs one request.
    */
   async current(options?: CallOptions): Promise<number | null> {
-    const signal = signalOf('current', options);
+    const signal = signalOf('current', options, this.#log.link.reporting);
     return this.#currentOf(await this.#verifiedMarks(signal), signal);
   }
 
@@ -225,7 +229,7 @@ export class Projection<Written = unknown, Event = Written> {
 
   /** Returns the versions of the projection, each with its lag. */
   async status(options?: CallOptions): Promise<ProjectionStatus> {
-    const signal = signalOf('status', options);
+    const signal = signalOf('status', options, this.#log.link.reporting);
     const form = new RegExp(`^${this.name}-v([1-9]\\d{0,5})$`);
     const [groups, marks] = await Promise.all([this.#stream.groups({ signal }), this.#verifiedMarks(signal)]);
     const numbers = groups.flatMap((group) => form.exec(group)?.[1] ?? []).map(Number);
@@ -244,7 +248,7 @@ export class Projection<Written = unknown, Event = Written> {
    * @throws QuorateError with code `conflict` while the version runs in some process
    */
   async drop(version: number, options?: CallOptions): Promise<void> {
-    const signal = signalOf('drop', options);
+    const signal = signalOf('drop', options, this.#log.link.reporting);
     const group = this.#stream.group(this.#groupOf(version));
     await group.requireUnused(signal);
     await this.#mark('dropped', version, signal);

@@ -1,7 +1,7 @@
 import { crc32 } from '../../../base/core/crc32.js';
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { reporter, warn, type Report } from '../../../base/core/report.js';
+import { reporter, type Report } from '../../../base/core/report.js';
 import { encoder } from '../../../base/core/utf8.js';
 import { withAnySignal, withLimit } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
@@ -87,7 +87,6 @@ export class Snapshots {
   readonly #kept = new Map<string, { readonly snapshot: Snapshot; readonly bytes: number }>();
   #bytes = 0;
   #hasComplained = false;
-  #hasWarned = false;
 
   /** @throws InvalidOptionError */
   constructor(log: Log, options: SnapshotOptions | undefined, maxBytes: number, initial: () => unknown) {
@@ -162,10 +161,8 @@ export class Snapshots {
 
   /** A snapshot is of an earlier stream with this name. That may have been deleted on purpose, so this only warns. */
   warnOfNewStream(): void {
-    if (this.#hasWarned) return;
-    this.#hasWarned = true;
     const what = `the stream ${this.#log.name} was created again, so keys that had events look new`;
-    warn(this.#log.link.reporting, 'stream-deleted', `${what}; unless you deleted it, restore the server's data`);
+    this.#log.link.warnOnce(what, 'stream-deleted', () => `${what}; unless you deleted it, restore the server's data`);
   }
 
   /** Removes the snapshots of a key. @throws what the store throws */

@@ -1,6 +1,6 @@
 import { ClosedError, isQuorateError, TimeoutError } from '../../../base/core/errors.js';
 import { reasonOf } from '../../../base/core/reason.js';
-import { reporter, warner, type Report } from '../../../base/core/report.js';
+import { reporter, warner, warningTo, type Report } from '../../../base/core/report.js';
 import { holdProcess, linkAbort, pauseInBackground, retryForever, withAnySignal } from '../../../base/waiting/index.js';
 import { GRACE_MS, Runner } from '../../../base/waiting/runner.js';
 import { addWork } from '../../../base/waiting/work.js';
@@ -78,7 +78,8 @@ export class Consumer implements AsyncDisposable {
   ) {
     const { link, name: stream } = parts.appender.log;
     const { clock } = link;
-    const rules = { ...rulesOf(options, link.newId(), link.defaultAttempts), mayGiveUp };
+    const checked = warningTo(link.warnOnce, () => rulesOf(options, link.newId(), link.defaultAttempts));
+    const rules = { ...checked, mayGiveUp };
     const reporting = link.reportingOf(options);
     const report = reporter<[FailedRecord]>(reporting, 'a record failed', (record) => ({ ...record }));
     this.group = new Group(parts, group);
@@ -149,7 +150,7 @@ export class Consumer implements AsyncDisposable {
    * @returns the number of dead letters that were replayed
    */
   async replayDead(options?: CallOptions): Promise<number> {
-    const signals = [signalOf('replayDead', options), this.#draining.signal];
+    const signals = [signalOf('replayDead', options, this.#parts.appender.log.link.reporting), this.#draining.signal];
     const replay = withAnySignal(signals, (signal) => this.#replay(signal));
     this.#track(replay.catch(() => null)); // the caller gets the error
     return replay;

@@ -90,7 +90,7 @@ export class Group<Data = unknown> {
 
   /** Returns the group's members, its lag and its number of dead letters. */
   async status(options?: CallOptions): Promise<GroupStatus> {
-    const given = signalOf('status', options);
+    const given = signalOf('status', options, this.#log.link.reporting);
     if (await this.#log.isMissing(given)) return unusedStatus(this.#log.name, this.name);
     const [info, stored, bounds] = await this.#log.call(given, async (info, signal) => [
       info,
@@ -149,7 +149,12 @@ export class Group<Data = unknown> {
    * handles them again.
    */
   async deadLetters(options: DeadLettersOptions = {}): Promise<readonly DeadLetter<Data>[]> {
-    const { limit = 100 } = checkOptionKeys('deadLetters', checkOptions('options', options), 'limit signal');
+    const { limit = 100 } = checkOptionKeys(
+      'deadLetters',
+      checkOptions('options', options),
+      'limit signal',
+      this.#log.link.reporting,
+    );
     checkNumber('limit', limit, { min: 1, max: MAX_RECORDS });
     const dead = await deadLogOf(this.#dead, this.name, options.signal);
     if (dead === undefined || dead.count === 0) return [];
@@ -167,7 +172,7 @@ export class Group<Data = unknown> {
 
   /** Deletes the group's dead letters, and returns their number. */
   async dropDead(options?: CallOptions): Promise<number> {
-    const given = signalOf('dropDead', options);
+    const given = signalOf('dropDead', options, this.#log.link.reporting);
     const dead = await deadLogOf(this.#dead, this.name, given);
     if (dead === undefined || dead.count === 0) return 0;
     const { engine } = this.#dead.link;
@@ -185,7 +190,7 @@ export class Group<Data = unknown> {
    * @throws QuorateError with code `conflict` if the group still has consumers
    */
   async delete(options?: CallOptions): Promise<void> {
-    const given = signalOf('delete', options);
+    const given = signalOf('delete', options, this.#log.link.reporting);
     if (await this.#log.isMissing(given)) return;
     await this.requireUnused(given);
     if ((await deadLogOf(this.#dead, this.name, given)) !== undefined) {
@@ -210,7 +215,7 @@ export class Group<Data = unknown> {
     options: CallOptions | undefined,
     request: (info: StreamInfo, signal: AbortSignal) => Promise<Result>,
   ): Promise<Result> {
-    return this.#log.call(signalOf(call, options), request);
+    return this.#log.call(signalOf(call, options, this.#log.link.reporting), request);
   }
 
   #until(call: string, place: From, options: GroupWaitOptions, usualMs: number): Promise<void> {
@@ -258,7 +263,12 @@ export function withinWait<Result>(
   action: (signal: AbortSignal) => Promise<Result>,
 ): Promise<Result> {
   const { call, options, usualMs, whom } = wait;
-  const { timeoutMs = usualMs } = checkOptionKeys(call, checkOptions('options', options), 'timeoutMs signal');
+  const { timeoutMs = usualMs } = checkOptionKeys(
+    call,
+    checkOptions('options', options),
+    'timeoutMs signal',
+    log.link.reporting,
+  );
   checkNumber('timeoutMs', timeoutMs, { min: 0, max: Infinity, integer: false });
   const what = `the wait for ${whom} of the stream ${log.name}`;
   const signal = checkSignal(options.signal);

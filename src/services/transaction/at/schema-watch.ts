@@ -160,7 +160,7 @@ export class SchemaWatch {
     this.#versions.clear();
     const lost = await this.#database.connection((query) => dialect.withoutTriggers!(query, null));
     for (const table of lost ?? [])
-      await this.#installer.update(table).catch((error: unknown) => this.#warn(table, error));
+      await this.#installer.update(table).catch((error: unknown) => this.#installer.doubt(table, notInstalled(error)));
     this.#nextSweepAt = clock.now() + SWEEP_MS;
   }
 
@@ -179,20 +179,19 @@ export class SchemaWatch {
     for (const table of tables) {
       await this.#installer.update(table).catch((error: unknown) => {
         if (this.#isStrict || isPassing(error) || isQuorateError(error, 'table-in-use')) throw error;
-        this.#warn(table, error);
+        this.#installer.doubt(table, notInstalled(error));
         isDone = false;
       });
     }
     return isDone;
   }
 
-  #warn(table: TableName, error: unknown): void {
-    const doubt = `its triggers are out of date; call install for it. The automatic install failed: ${fullReasonOf(error)}`;
-    this.#installer.doubt(table, doubt);
-  }
-
   #remember(seen: Touched): void {
     if (this.#versions.size === MAX_TABLES) this.#versions.clear();
     this.#versions.set(keyOf(seen), seen.version);
   }
+}
+
+function notInstalled(error: unknown): string {
+  return `its triggers are out of date; call install for it. The automatic install failed: ${fullReasonOf(error)}`;
 }

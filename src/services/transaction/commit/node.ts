@@ -147,7 +147,7 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
    */
   async commit(transaction: string, participants: Iterable<NodeId>, options?: CallOptions): Promise<CommitDecision> {
     this.#driver.requireOpen();
-    checkOptionKeys('commit', options, 'signal');
+    checkOptionKeys('commit', options, 'signal', this.#options);
     if (this.#stopping) throw new ClosedError('the node');
     const command = {
       type: 'commit',

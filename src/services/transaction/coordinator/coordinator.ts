@@ -126,7 +126,7 @@ export class Coordinator implements AsyncDisposable {
     wait: (signal?: AbortSignal) => Promise<unknown>,
   ): Promise<unknown> {
     this.#waiters.requireRoom();
-    const signal = checkSignal(checkOptionKeys(call, options, 'signal')?.signal);
+    const signal = checkSignal(checkOptionKeys(call, options, 'signal', this.#options)?.signal);
     return waitAtMost({ clock: this.#options.clock, signal }, wait(signal));
   }
 

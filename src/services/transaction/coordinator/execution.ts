@@ -254,7 +254,12 @@ export class Execution {
       sleep: (name: string, ms: number) => this.#call(() => this.#waitOf(checkWait('sleep', name, ms))),
       event: (name: string, options: EventOptions = {}) =>
         this.#call(() => {
-          const { timeoutMs = Infinity } = checkOptionKeys('event', checkOptions('options', options), 'timeoutMs');
+          const { timeoutMs = Infinity } = checkOptionKeys(
+            'event',
+            checkOptions('options', options),
+            'timeoutMs',
+            this.#settings,
+          );
           return this.#waitOf(checkWait('event', name, timeoutMs));
         }),
     },
@@ -287,7 +292,7 @@ export class Execution {
   }
 
   #stepOf(name: string, action: unknown, options: FunctionStepOptions<unknown>): ExecutedStep {
-    checkOptionKeys('step', options, 'pivot maxAttempts isFinal undo');
+    checkOptionKeys('step', options, 'pivot maxAttempts isFinal undo', this.#settings);
     const count = (this.#counts.get(name) ?? 0) + 1;
     this.#counts.set(name, count);
     const label = count === 1 ? name : `${name} ${MARK}${count}`;

@@ -165,7 +165,7 @@ export class HalfMessages {
    * @throws InvalidOptionError
    */
   check(options: CheckOptions = {}): Relay {
-    checkOptionKeys('check', checkOptions('options', options), `${RELAY_KEYS} ${FAILURE_KEYS}`);
+    checkOptionKeys('check', checkOptions('options', options), `${RELAY_KEYS} ${FAILURE_KEYS}`, this.#reporting);
     const settings = (onErrorIn(options) ?? options.log) ? options : { ...options, ...this.#reporting };
     const work = {
       send: (message: StoredMessage) => this.#check(message),

@@ -86,7 +86,7 @@ export class RateLimiter implements Policy {
    * @throws InvalidOptionError if an option is invalid; the limit then stays unchanged
    */
   setLimit(options: Pick<RateLimiterOptions, 'limit' | 'windowMs' | 'burst'>): void {
-    checkOptionKeys('setLimit', options, 'limit windowMs burst');
+    checkOptionKeys('setLimit', options, 'limit windowMs burst', this);
     const rule = ruleOf(options);
     const { limit, windowMs, burst } = this.#rule;
     if (rule.limit === limit && rule.windowMs === windowMs && rule.burst === burst) return;

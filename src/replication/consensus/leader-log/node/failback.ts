@@ -1,7 +1,7 @@
 import type { Clock } from '../../../../base/core/clock.js';
 import { checkNodeId, type NodeId } from '../../../../base/core/node-id.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../../base/core/options.js';
-import { reporter, warn, type ReportOptions } from '../../../../base/core/report.js';
+import { reporter, warner, type ReportOptions } from '../../../../base/core/report.js';
 import type { LeaderLogStatus } from './status.js';
 
 /** The option `failback`: which member should lead whenever it can. */
@@ -63,18 +63,14 @@ export async function runFailback(node: Node, host: Host, settings: Settings): P
   const health = new FollowerHealth(to, electionTimeoutMs);
   const isOpen = (): boolean => host.driver.over === null;
   let retryAt = -Infinity;
-  let hasWarned = false;
+  const warnOnce = warner(settings);
   while (isOpen()) {
     await host.heartbeat();
     const status = node.status();
     if (status.leader !== status.id) continue;
-    if (!hasWarned && !status.members.includes(to) && !status.learners.includes(to)) {
-      hasWarned = true;
-      warn(
-        settings,
-        'invalid-option',
-        `failback.to is ${to}, but the voters are ${status.members.join(', ')}; name one of them, or add ${to}`,
-      );
+    if (!status.members.includes(to) && !status.learners.includes(to)) {
+      const message = `failback.to is ${to}, but the voters are ${status.members.join(', ')}; name one of them, or add ${to}`;
+      warnOnce(`failback ${to}`, 'invalid-option', () => message);
     }
     const dueAt = Math.max(health.healthySince(status, clock.now()) + afterMs, retryAt);
     if (clock.now() < dueAt || status.changing || status.transferringTo !== null) continue;

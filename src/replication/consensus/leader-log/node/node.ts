@@ -216,7 +216,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
    * @throws The reason of the signal: the command may be applied all the same
    */
   async propose(command: Uint8Array, options?: CallOptions): Promise<Result> {
-    checkCallOptions('propose', options);
+    checkCallOptions('propose', options, 'signal', this.#options);
     const { role, leader } = this.#state;
     const elsewhere = role !== 'leader' && leader !== null && leader !== this.#options.tuning.id;
     this.#requireTaking();
@@ -241,7 +241,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
    * @throws `closed`, `node-failed`, and the reason of the signal, which counts only until this resolves
    */
   async lead(options?: CallOptions): Promise<Leadership<Result>> {
-    checkCallOptions('lead', options);
+    checkCallOptions('lead', options, 'signal', this.#options);
     return this.#leaderships.lead(options);
   }
 
@@ -256,7 +256,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
    * so retry in a loop. After a refused read, it waits a millisecond, whether or not other reads have finished.
    */
   async drained(options: CallOptions = {}): Promise<void> {
-    checkCallOptions('drained', options);
+    checkCallOptions('drained', options, 'signal', this.#options);
     this.#host.driver.requireOpen();
     await this.#held.hold(options);
   }
@@ -269,7 +269,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
    * @throws The reason of the signal
    */
   async read(options?: CallOptions): Promise<void> {
-    checkCallOptions('read', options);
+    checkCallOptions('read', options, 'signal', this.#options);
     return this.#host.requireOpen().reads.read(options);
   }
 
@@ -302,7 +302,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
    * @throws The reason of the signal
    */
   async transferLeadership(to: NodeId | null = null, options?: CallOptions): Promise<NodeId> {
-    checkCallOptions('transferLeadership', options);
+    checkCallOptions('transferLeadership', options, 'signal', this.#options);
     this.#host.driver.requireOpen();
     const { role, transfer } = this.#state;
     const { clock, tuning } = this.#options;

@@ -157,7 +157,12 @@ export class Tasks<Input = unknown, Result = unknown> {
    * if the task exceeds the store's size limit for a value
    */
   async add(id: string, input: Input, options: AddTaskOptions = {}): Promise<boolean> {
-    const { runAt = this.#table.now() } = checkOptionKeys('add', checkOptions('options', options), 'runAt signal');
+    const { runAt = this.#table.now() } = checkOptionKeys(
+      'add',
+      checkOptions('options', options),
+      'runAt signal',
+      this.#table.owner,
+    );
     if (typeof id !== 'string' || id === '') throw new InvalidOptionError('id', id, 'a non-empty string');
     const due = Math.ceil(checkNumber('runAt', Number(runAt), { min: 0, max: 1e15, integer: false }));
     toJson('input', input, this.#table.owner);
@@ -186,7 +191,7 @@ export class Tasks<Input = unknown, Result = unknown> {
     options: WorkOptions = {},
   ): Promise<void> {
     const { concurrency = 1, timeoutMs = Infinity, signal } = checkOptions('options', options);
-    checkOptionKeys('work', options, 'concurrency timeoutMs signal');
+    checkOptionKeys('work', options, 'concurrency timeoutMs signal', this.#table.owner);
     checkHandler('handler', handler);
     checkNumber('concurrency', concurrency, { min: 1, max: 1000 });
     if (timeoutMs !== Infinity) checkNumber('timeoutMs', timeoutMs, { min: 1, integer: false });
@@ -200,7 +205,7 @@ export class Tasks<Input = unknown, Result = unknown> {
 
   /** Returns the status of a task; `null` if it does not exist or is no longer kept. */
   async get(id: string, options?: CallOptions): Promise<TaskStatus | null> {
-    const task = await this.#table.read(id, signalOf('get', options));
+    const task = await this.#table.read(id, signalOf('get', options, this.#table.owner));
     return task === null ? null : toStatus(task.record);
   }
 
@@ -208,7 +213,12 @@ export class Tasks<Input = unknown, Result = unknown> {
    * Lists tasks that were given up: the first 100, unless you set `limit`. Inspect them, then `retry` or `remove` them.
    */
   async failed(options: ListOptions = {}): Promise<readonly TaskStatus[]> {
-    const { limit = 100, signal } = checkOptionKeys('failed', checkOptions('options', options), 'limit signal');
+    const { limit = 100, signal } = checkOptionKeys(
+      'failed',
+      checkOptions('options', options),
+      'limit signal',
+      this.#table.owner,
+    );
     const ids = await this.#table.markedFailed({ limit, signal });
     const tasks = await Promise.all(ids.map((id) => this.get(id, { signal })));
     return tasks.filter((task) => task?.state === 'failed') as readonly TaskStatus[];
@@ -216,7 +226,7 @@ export class Tasks<Input = unknown, Result = unknown> {
 
   /** Restarts a task that was given up, from its last checkpoint. Returns whether the task had been given up. */
   async retry(id: string, options: CallOptions = {}): Promise<boolean> {
-    const signal = signalOf('retry', options) ?? new AbortController().signal;
+    const signal = signalOf('retry', options, this.#table.owner) ?? new AbortController().signal;
     const task = await this.#table.read(id, signal);
     if (task?.record.state !== 'failed') return false;
     const reminder = this.#table.reminderOf(task.record);
@@ -230,7 +240,7 @@ export class Tasks<Input = unknown, Result = unknown> {
    * its next checkpoint.
    */
   async remove(id: string, options?: CallOptions): Promise<boolean> {
-    return this.#rules.remove(id, signalOf('remove', options) ?? new AbortController().signal);
+    return this.#rules.remove(id, signalOf('remove', options, this.#table.owner) ?? new AbortController().signal);
   }
 }
 
