@@ -1,3 +1,4 @@
+import { sum } from '../core/arithmetic.js';
 import { InvalidOptionError } from '../core/errors.js';
 import { checkNumber, checkFewKeys, checkOptions } from '../core/options.js';
 import type { NodesLike } from './consistent-hash.js';
@@ -162,8 +163,4 @@ export class HashRing extends Ring {
       else for (let i = 0; i < count; i++) points.add(refuseBigint(this.#pointHash(`${node}#${i}`)), number);
     });
   }
-}
-
-function sum(numbers: readonly number[]): number {
-  return numbers.reduce((total, number) => total + number, 0);
 }

@@ -1,3 +1,4 @@
+import { grouped } from '../collections/grouped.js';
 import { InvalidOptionError } from '../core/errors.js';
 import { checkFunction, checkNumber } from '../core/options.js';
 import type { ConsistentHash } from './consistent-hash.js';
@@ -47,15 +48,4 @@ function spread(nodes: readonly PlacedNode[], depth: number): PlacedNode[] {
     inZone.map((node, rank) => ({ node, rank })),
   );
   return ranked.sort((a, b) => a.rank - b.rank || a.node.position - b.node.position).map(({ node }) => node);
-}
-
-/** `Map.groupBy`, which Node.js 20 lacks. */
-export function grouped<Item, Group>(items: Iterable<Item>, groupOf: (item: Item) => Group): Map<Group, Item[]> {
-  const groups = new Map<Group, Item[]>();
-  for (const item of items) {
-    const group = groupOf(item);
-    if (!groups.has(group)) groups.set(group, []);
-    groups.get(group)!.push(item);
-  }
-  return groups;
 }

@@ -1,6 +1,7 @@
 import { isBytes } from '../../base/core/bytes.js';
 import { isNodeId, type NodeId } from '../../base/core/node-id.js';
 import { isCount } from '../../base/core/parsing.js';
+import { parseList } from '../consensus/fields.js';
 import { isDigest } from './digest.js';
 import { isMetadata, MAX_INCARNATION, utf8Length, type Member, type MemberState } from './member.js';
 
@@ -198,8 +199,8 @@ function parseNews(
   sequence: number,
   [first, second, detail, target]: readonly unknown[],
 ): MembershipMessage | undefined {
-  const updates = parseAll(first, parseUpdate);
-  const events = parseAll(second, parseEvent);
+  const updates = parseList(first, parseUpdate, MAX_UPDATES);
+  const events = parseList(second, parseEvent, MAX_UPDATES);
   if (updates === undefined || events === undefined) return undefined;
   if (type === 'gossip') return { type, updates, events };
   if (type === 'ack') {
@@ -212,7 +213,7 @@ function parseNews(
 }
 
 function parseSync(time: number, [ask, list, digest]: readonly unknown[]): Sync | undefined {
-  const members = parseAll(list, parseMember);
+  const members = parseList(list, parseMember, MAX_UPDATES);
   if (members === undefined || typeof ask !== 'boolean' || time > MAX_TIME) return undefined;
   const sync: Sync = { type: 'sync', ask, time, members };
   if (digest === undefined || digest === null) return sync;
@@ -238,17 +239,6 @@ function parseEvent(value: unknown): GroupEvent | undefined {
 
 function isCoordinate(value: unknown): value is readonly number[] | null {
   return value === null || (Array.isArray(value) && value.length <= MAX_COORDINATE && value.every(Number.isFinite));
-}
-
-function parseAll<T>(list: unknown, parse: (value: unknown) => T | undefined): T[] | undefined {
-  if (!Array.isArray(list) || list.length > MAX_UPDATES) return undefined;
-  const all: T[] = [];
-  for (const value of list) {
-    const parsed = parse(value);
-    if (parsed === undefined) return undefined;
-    all.push(parsed);
-  }
-  return all;
 }
 
 function packUpdate({ member, accuser }: MemberUpdate): readonly unknown[] {

@@ -7,6 +7,7 @@ import {
   type CausalContext,
 } from '../../base/clock/context.js';
 import { encodeVector, type VersionVector } from '../../base/clock/vector.js';
+import { compareBytes } from '../../base/core/bytes.js';
 import type { Key } from '../../base/core/key.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import { warnOnce as warnProcessOnce, type WarnOnce } from '../../base/core/report.js';
@@ -430,10 +431,4 @@ function isStronger(entry: DeltaEntry, known: Entry, warnOnce: WarnOnce): boolea
   warnOnce(problem, 'same-id', () => `${problem}; give each its own id, or remove the option random`);
   if (difference !== 0) return difference > 0;
   return JSON.stringify(entry.path) > JSON.stringify(path);
-}
-
-function compareBytes(a: Uint8Array, b: Uint8Array): number {
-  const length = Math.min(a.length, b.length);
-  for (let i = 0; i < length; i++) if (a[i] !== b[i]) return a[i]! - b[i]!;
-  return a.length - b.length;
 }

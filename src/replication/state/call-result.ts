@@ -1,4 +1,5 @@
 import { isQuorateError, QuorateError, type Outcome } from '../../base/core/errors.js';
+import { unlessThrown } from '../../base/core/returned.js';
 import { RequestError } from '../../io/requests/request.js';
 import type { SessionAnswer } from '../sessions/answer.js';
 import { seal } from './seal.js';
@@ -24,29 +25,18 @@ export function refusalOf(thrown: unknown): Refusal {
     code: typeof code === 'string' && code !== '' ? code : 'rejected',
     message: `${textOf(message)}${isFrozenError(thrown, textOf(message)) ? '; values of a state are frozen: set a changed copy' : ''}`,
   };
-  try {
-    return details === undefined ? refusal : { ...refusal, details: seal(details) };
-  } catch {
-    return refusal; // no plain data
-  }
+  // Details that are not plain data are left out.
+  return unlessThrown(() => (details === undefined ? refusal : { ...refusal, details: seal(details) })) ?? refusal;
 }
 
 /** A field of an error; `undefined` if its getter throws, which must not end the member. */
 export function fieldOf(thrown: unknown, name: string): unknown {
-  try {
-    return Reflect.get(Object(thrown) as object, name);
-  } catch {
-    return undefined;
-  }
+  return unlessThrown(() => Reflect.get(Object(thrown) as object, name));
 }
 
 /** A function may throw one of its arguments, and that may have a field `toString`. */
 function textOf(value: unknown): string {
-  try {
-    return String(value);
-  } catch {
-    return 'an object without a text';
-  }
+  return unlessThrown(() => String(value)) ?? 'an object without a text';
 }
 
 /** The engines of Node.js and Chromium say so in these words. */

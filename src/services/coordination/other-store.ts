@@ -1,15 +1,15 @@
+import { warn, type LogOptions } from '../../base/core/report.js';
 import { isForbidden } from '../../io/sql/errors.js';
 import type { Row } from '../../io/sql/query.js';
 
 /** A store that is being opened in PostgreSQL. */
-export interface Opening {
+export interface Opening extends LogOptions {
   readonly opener: 'connectPostgres' | 'sqlStore';
   /** A table that exists once the store does, as written in SQL. */
   readonly table: string;
   /** Whether the user gave its `schema` or `prefix`, and so asked for a separate store. */
   readonly isNamed: boolean;
   readonly query: (text: string) => Promise<readonly Row[]>;
-  readonly warn: (message: string) => void;
 }
 
 const hasSibling = (name: string): string =>
@@ -43,7 +43,7 @@ const KINDS = {
  * @param create - creates the tables that are missing
  */
 export async function createUnlessOtherStore(opening: Opening, create: () => Promise<void>): Promise<void> {
-  const { opener, isNamed, warn } = opening;
+  const { opener, isNamed } = opening;
   const { other, option } = KINDS[opener];
   const describe = (place: string): string =>
     `the database has a store of ${other} in ${place}, and ${opener} shares no data with it, so a lock can have two owners and ids can repeat; ` +
@@ -52,7 +52,7 @@ export async function createUnlessOtherStore(opening: Opening, create: () => Pro
   await create();
   // Another process may have created the other store meanwhile.
   const found = before ?? (await findOther(opening));
-  if (found !== undefined && (found.isOwnMissing || !isNamed)) warn(describe(found.place));
+  if (found !== undefined && (found.isOwnMissing || !isNamed)) warn(opening, 'unsafe-setting', describe(found.place));
 }
 
 interface OtherStore {

@@ -1,3 +1,4 @@
+import { tryParseJson } from '../../base/core/json.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import { MAX_MEMBERS } from '../../io/driver/members.js';
 import { count, identity, nodeId, parseFields, parseList, type Fields } from '../../replication/consensus/fields.js';
@@ -72,12 +73,8 @@ const FIELDS: Fields<Omit<EpochRecord, 'changes' | 'forced' | 'cluster'>> = {
 
 /** The record in a text from the store; `undefined` when it has none of this format. */
 export function parseRecord(text: string): EpochRecord | undefined {
-  let value: unknown;
-  try {
-    value = JSON.parse(text);
-  } catch {
-    return undefined;
-  }
+  const value = tryParseJson(text);
+  if (value === undefined) return undefined;
   const record = parseFields(value, FIELDS);
   if (record === undefined || (value as { readonly format?: unknown }).format !== FORMAT) return undefined;
   const { primary, inSync, copies } = record;

@@ -1,6 +1,7 @@
 /** How the strings of a `NewRecord` carry any bytes. See decision 38. */
 import { fromBase64, toBase64 } from '../../base/core/binary-text.js';
 import { equalBytes } from '../../base/core/bytes.js';
+import { unlessThrown } from '../../base/core/returned.js';
 import { byteLength, createDecoder, encoder } from '../../base/core/utf8.js';
 import { hashKey128 } from '../../base/hashing/key.js';
 import type { NewRecord } from './engine.js';
@@ -37,11 +38,7 @@ export function escapeValues(values: readonly Value[]): string {
 /** Reverses {@link escapeValues}. A text that it cannot have made stands for itself. */
 export function unescapeValues(text: string): readonly Value[] {
   if (!text.startsWith(PREFIX)) return [text];
-  try {
-    return text.slice(PREFIX.length).split(',').map(fromBase64);
-  } catch {
-    return [text];
-  }
+  return unlessThrown(() => text.slice(PREFIX.length).split(',').map(fromBase64)) ?? [text];
 }
 
 /** The same as {@link unescapeValues} for a key or data, which is never a list. */

@@ -1,4 +1,4 @@
-import { isQuorateError } from '../../base/core/errors.js';
+import { unlessRefused } from '../../io/client/errors.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
 import { inRounds, notListed } from '../engine-client/operate.js';
 import { countBetween } from './count.js';
@@ -26,7 +26,7 @@ export async function countStreams(engine: StreamEngine, signal: AbortSignal, on
     const bounds = await engine.bounds(info, { signal });
     const groups = await inRounds(await engine.groups.list(info, { signal }), signal, async (group) => {
       const letters = all.get(deadName(info.name, group));
-      const dead = letters && (await unlessDeleted(deadRange(engine, letters, group, signal)));
+      const dead = letters && (await unlessRefused('stream-deleted', deadRange(engine, letters, group, signal)));
       const stored = await engine.groups.get(info, group, { signal });
       return groupStatus(engine, info, { group, dead: dead?.count ?? 0, ...stored }, bounds);
     });
@@ -39,18 +39,11 @@ export async function countStreams(engine: StreamEngine, signal: AbortSignal, on
   for (const info of all.values()) {
     signal.throwIfAborted();
     if (info.name !== (only ?? info.name) || ofDead.has(info.name)) continue;
-    const counts = await unlessDeleted(count(info));
+    const counts = await unlessRefused('stream-deleted', count(info));
     for (const { group } of counts?.groups ?? []) ofDead.add(deadName(info.name, group));
-    if (counts !== undefined) counted.push(counts);
+    if (counts !== null) counted.push(counts);
   }
   return counted;
-}
-
-function unlessDeleted<Result>(request: Promise<Result>): Promise<Result | undefined> {
-  return request.catch((error: unknown) => {
-    if (isQuorateError(error, 'stream-deleted')) return undefined;
-    throw error;
-  });
 }
 
 /** Whether retention has removed records that a group has not handled. */

@@ -1,5 +1,6 @@
 import type { Cancel, Clock } from '../../base/core/clock.js';
 import type { NodeId } from '../../base/core/node-id.js';
+import { unlessThrown } from '../../base/core/returned.js';
 import type { Transport } from '../../base/core/transport.js';
 import type { MemberProblem } from '../../replication/log/problems.js';
 import type { ReplicatedLogStatus } from '../../replication/log/replicated-log.js';
@@ -46,11 +47,8 @@ export class Absences {
     const { clock } = this.#sources;
     const look = (): void => {
       cancel = clock.after(LOOK_MS, look);
-      try {
-        this.#look();
-      } catch {
-        // The page shows the error of a `status()` that throws.
-      }
+      // The page shows the error of a `status()` that throws.
+      unlessThrown(() => this.#look());
     };
     let cancel = clock.after(LOOK_MS, look);
     this.#tell = listener;

@@ -2,6 +2,7 @@ import type { Clock } from '../../base/core/clock.js';
 import { meaningOf } from '../../base/core/error-meaning.js';
 import { isQuorateError, QuorateError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';
+import { unlessThrown } from '../../base/core/returned.js';
 import { withLimit } from '../../base/waiting/index.js';
 import type { Tokens } from '../../traffic/http/tokens.js';
 import { viewOf, type ClusterView } from './cluster.js';
@@ -204,11 +205,7 @@ function describe(commands: Readonly<Record<string, PartCommand>>): Json {
 }
 
 function decode(segment: string): string {
-  try {
-    return decodeURIComponent(segment);
-  } catch {
-    return segment;
-  }
+  return unlessThrown(() => decodeURIComponent(segment)) ?? segment;
 }
 
 /** @throws QuorateError with code `malformed` */

@@ -1,4 +1,5 @@
 import type { NodeId } from '../../base/core/node-id.js';
+import { unlessThrown } from '../../base/core/returned.js';
 import { resilience } from '../../base/quorum/analysis/availability.js';
 import { isQuorum } from '../../base/quorum/decide.js';
 import { isSystem, makeSystem, type QuorumSystem } from '../../base/quorum/system.js';
@@ -151,11 +152,8 @@ function among({ threshold, parts, weights }: QuorumSystem, well: readonly NodeI
 }
 
 function mayFailIn(system: QuorumSystem, well: readonly NodeId[]): number {
-  try {
-    return isQuorum(system, well) ? resilience(among(system, well)) : 0;
-  } catch {
-    return 0; // too complex to tell
-  }
+  // It throws if the system is too complex to analyse.
+  return unlessThrown(() => (isQuorum(system, well) ? resilience(among(system, well)) : 0)) ?? 0;
 }
 
 function mayFailOf(

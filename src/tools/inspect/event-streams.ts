@@ -1,4 +1,5 @@
 import type { Clock } from '../../base/core/clock.js';
+import { unlessThrown } from '../../base/core/returned.js';
 import { encoder } from '../../base/core/utf8.js';
 import { onAbort } from '../../base/waiting/index.js';
 import type { EventLog, InspectedEvent } from './events.js';
@@ -82,9 +83,6 @@ function textOf(event: InspectedEvent): string {
 
 /** A stream that its reader has cancelled is closed already. */
 function close(controller: ReadableStreamDefaultController): void {
-  try {
-    controller.close();
-  } catch {
-    // so it is
-  }
+  // It throws if the stream is closed already.
+  unlessThrown(() => controller.close());
 }

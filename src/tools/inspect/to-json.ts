@@ -1,3 +1,4 @@
+import { toBase64 } from '../../base/core/binary-text.js';
 import { isBytes } from '../../base/core/bytes.js';
 import { isQuorateError } from '../../base/core/errors.js';
 
@@ -40,7 +41,7 @@ class Conversion {
   }
 
   #object(value: object): Json | undefined {
-    if (isBytes(value)) return base64(value);
+    if (isBytes(value)) return toBase64(value.subarray(0, MAX_VALUES));
     if (value instanceof Date) return Number.isNaN(value.getTime()) ? 'Invalid Date' : value.toISOString();
     if (this.#around.has(value)) return LEFT_OUT;
     this.#around.add(value);
@@ -80,10 +81,4 @@ function describe(error: Error): object {
   const { name, message, cause } = error;
   const { code, outcome } = isQuorateError(error) ? error : { code: (error as { code?: unknown }).code };
   return { name, message, code, outcome, cause };
-}
-
-function base64(bytes: Uint8Array): string {
-  let text = '';
-  for (const byte of bytes.subarray(0, MAX_VALUES)) text += String.fromCharCode(byte);
-  return btoa(text);
 }

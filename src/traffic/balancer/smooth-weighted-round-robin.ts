@@ -1,3 +1,4 @@
+import { sum } from '../../base/core/arithmetic.js';
 import type { Lease, NodesLike } from './balancer.js';
 import { UncountedMembers, type UncountedMember } from './members.js';
 
@@ -54,8 +55,4 @@ export class SmoothWeightedRoundRobin extends UncountedMembers {
     this.#weights = weights;
     this.#total = total;
   }
-}
-
-function sum(numbers: Float64Array): number {
-  return numbers.reduce((a, b) => a + b, 0);
 }

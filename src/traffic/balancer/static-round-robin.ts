@@ -1,3 +1,4 @@
+import { commonDivisor } from '../../base/core/arithmetic.js';
 import { InvalidOptionError } from '../../base/core/errors.js';
 import { checkFewKeys, checkOptions } from '../../base/core/options.js';
 import type { Lease, NodesLike } from './balancer.js';
@@ -97,10 +98,6 @@ export class StaticRoundRobin extends Members<UncountedMember> {
     const came = active.reduce((sum, member) => (before.has(member) ? sum : sum + member.weight), 0);
     return had + Math.floor((came * this.#next) / this.#total);
   }
-}
-
-function commonDivisor(a: number, b: number): number {
-  return b === 0 ? a : commonDivisor(b, a % b);
 }
 
 /**

@@ -1,3 +1,4 @@
+import { sum } from '../../base/core/arithmetic.js';
 import { checkNumber, checkFewKeys } from '../../base/core/options.js';
 import type { DelayMoments } from './link.js';
 
@@ -113,8 +114,4 @@ export class LinkStatistics {
       },
     };
   }
-}
-
-function sum(values: readonly number[]): number {
-  return values.reduce((total, value) => total + value, 0);
 }

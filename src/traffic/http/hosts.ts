@@ -1,5 +1,6 @@
 import { InvalidOptionError } from '../../base/core/errors.js';
 import { checkList } from '../../base/core/options.js';
+import { unlessThrown } from '../../base/core/returned.js';
 
 /** What the header `Host` may have: names, numbers of IPv4, and IPv6 in brackets; with a port. */
 const HOST = /^(?:[\w.-]+|\[[\da-f:.]+\])(?::\d{1,5})?$/i;
@@ -34,11 +35,7 @@ export class Hosts {
 /** The name alone, in the form that URLs have; `null` when it is not one. */
 function nameIn(host: string): string | null {
   if (!HOST.test(host)) return null;
-  try {
-    return new URL(`http://${host}`).hostname;
-  } catch {
-    return null;
-  }
+  return unlessThrown(() => new URL(`http://${host}`).hostname) ?? null;
 }
 
 /** RFC 6761 gives these names to the machine itself. */

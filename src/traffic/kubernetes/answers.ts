@@ -1,5 +1,6 @@
 import { Gathered } from '../../base/core/body.js';
 import { MalformedError, QuorateError } from '../../base/core/errors.js';
+import { tryParseJson } from '../../base/core/json.js';
 import { decoder } from '../../base/core/utf8.js';
 import { describeCall, type ApiCall } from './calls.js';
 
@@ -48,18 +49,9 @@ function takeText(gathered: Gathered): string {
   return decoder.decode(gathered.take());
 }
 
-/** `undefined` if the text is not JSON. */
-export function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
-}
-
 /** @throws MalformedError */
 export function parseObject(call: ApiCall, text: string): Record<string, unknown> {
-  const value = parseJson(text);
+  const value = tryParseJson(text);
   if (typeof value === 'object' && value !== null && !Array.isArray(value)) return value as Record<string, unknown>;
   throw malformedAnswer(call, 'is not a JSON object');
 }

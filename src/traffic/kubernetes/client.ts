@@ -1,10 +1,11 @@
 import type { Clock } from '../../base/core/clock.js';
 import { wasNotSent } from '../../base/core/error-meaning.js';
 import { ClosedError, InvalidOptionError, isQuorateError, TimeoutError, QuorateError } from '../../base/core/errors.js';
+import { tryParseJson } from '../../base/core/json.js';
 import { reasonOf } from '../../base/core/reason.js';
 import { parseRetryAfter } from '../../base/core/system.js';
 import { checkSignal, forBackground, onDeadline, withAnySignal, withLimit } from '../../base/waiting/index.js';
-import { parseJson, parseObject, readLines, readWhole, type Fields } from './answers.js';
+import { parseObject, readLines, readWhole, type Fields } from './answers.js';
 import { describeCall, METHODS, pathOf, type ApiCall } from './calls.js';
 import { errorOfAnswer } from './errors.js';
 
@@ -184,7 +185,7 @@ export class KubernetesClient implements AsyncDisposable {
       if (answer.status === 401 && isFirst) credentials = await connection.credentials(true);
       if (credentials.token !== token) continue;
       const retryAfterMs = parseRetryAfter(answer.retryAfter ?? '', this.clock);
-      throw errorOfAnswer(call, answer.status, parseJson(text) ?? text, retryAfterMs);
+      throw errorOfAnswer(call, answer.status, tryParseJson(text) ?? text, retryAfterMs);
     }
   }
 

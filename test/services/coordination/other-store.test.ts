@@ -38,7 +38,7 @@ it.each([
   ['57014', 'failed'],
 ])('after the error %s from the catalog, the outcome is: %s', async (code, expected) => {
   const query = () => Promise.reject(Object.assign(new Error('no catalog'), { code }));
-  const opening = { opener: 'sqlStore', table: 'store_head', isNamed: false, query, warn() {} } as const;
+  const opening = { opener: 'sqlStore', table: 'store_head', isNamed: false, query } as const;
   let outcome = '';
   await createUnlessOtherStore(opening, async () => void (outcome = 'created')).catch(() => (outcome = 'failed'));
   expect(outcome).toBe(expected);

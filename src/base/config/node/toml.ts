@@ -1,3 +1,4 @@
+import { unlessThrown } from '../../core/returned.js';
 import { isGroup, type Path } from '../tree.js';
 import { LineError, Lines, type ParsedFile } from './lines.js';
 import { loadToml } from './load.js';
@@ -50,11 +51,7 @@ function linesOf(text: string, parse: Parse): Lines {
 }
 
 function parsed(statement: string, parse: Parse): unknown {
-  try {
-    return parse(statement);
-  } catch {
-    return undefined;
-  }
+  return unlessThrown(() => parse(statement));
 }
 
 /** Where the settings after `[a.b]` belong; after `[[a.b]]`, to a new item of a list. */

@@ -1,3 +1,5 @@
+import { countWhile } from '../../collections/search.js';
+import { compareBytes } from '../../core/bytes.js';
 import { InvalidOptionError } from '../../core/errors.js';
 import { bytesOf, hashKey32, type KeyLike } from '../key.js';
 
@@ -94,14 +96,7 @@ export class RangePartition {
         'a string or bytes in a map by range; pad numbers, since "10" sorts before "9"',
       );
     const bytes = bytesOf(key);
-    let low = 0;
-    let high = this.count - 1;
-    while (low < high) {
-      const middle = (low + high + 1) >>> 1;
-      if (compareBytes(this.#encoded[middle]!, bytes) <= 0) low = middle;
-      else high = middle - 1;
-    }
-    return low;
+    return countWhile(this.count - 1, (at) => compareBytes(this.#encoded[at + 1]!, bytes) <= 0);
   }
 
   indexOfId(id: number): number | undefined {
@@ -136,12 +131,6 @@ function encode(start: string): Uint8Array {
 /** The order of keys: that of their UTF-8, byte by byte, a prefix first. It is the order of code points, everywhere. */
 export function compareKeys(a: string, b: string): number {
   return compareBytes(bytesOf(a).slice(), bytesOf(b));
-}
-
-function compareBytes(a: Uint8Array, b: Uint8Array): number {
-  const common = Math.min(a.length, b.length);
-  for (let i = 0; i < common; i++) if (a[i] !== b[i]) return a[i]! - b[i]!;
-  return a.length - b.length;
 }
 
 /** Whether a key may divide ranges. A lone surrogate may not, since it is encoded like U+FFFD. */

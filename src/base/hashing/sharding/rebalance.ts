@@ -1,7 +1,8 @@
+import { grouped } from '../../collections/grouped.js';
+import { commonDivisor, sum } from '../../core/arithmetic.js';
 import { InvalidOptionError } from '../../core/errors.js';
 import { checkFunction, checkNumber, checkFewKeys, checkOptions } from '../../core/options.js';
 import { checkNodes, type NodesLike } from '../consistent-hash.js';
-import { grouped } from '../zones.js';
 import { FlowNetwork } from './flow.js';
 import { movesBetween, type Move } from './move.js';
 import { MAX_REPLICAS } from './shard-map-json.js';
@@ -203,10 +204,6 @@ class Placement {
   }
 }
 
-function sum(numbers: readonly number[]): number {
-  return numbers.reduce((total, number) => total + number, 0);
-}
-
 function zonesOf(places: readonly Place[], replicas: number): Zone[] {
   const members = [...grouped(places.keys(), (place) => places[place]!.zone).values()];
   const sizes = members.map((inZone) => inZone.length);
@@ -341,8 +338,4 @@ function inTurn(items: readonly number[], shard: number, wanted = items.length):
   let step = 1 + (Math.floor(shard / count) % count);
   while (commonDivisor(step, count) > 1) step = (step + 1) % count;
   return Array.from({ length: Math.min(wanted, count) }, (_, i) => items[(shard + i * step) % count]!);
-}
-
-function commonDivisor(a: number, b: number): number {
-  return b === 0 ? a : commonDivisor(b, a % b);
 }

@@ -1,3 +1,4 @@
+import { countWhile } from '../../collections/search.js';
 import { InvalidOptionError } from '../../core/errors.js';
 import { checkNumber, checkOptionKeys } from '../../core/options.js';
 
@@ -185,14 +186,7 @@ function checkMs(name: string, value: unknown): number {
 
 /** How many of the ascending numbers are at most `limit`. */
 function countUpTo(sorted: Float64Array, limit: number): number {
-  let low = 0;
-  let high = sorted.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (sorted[middle]! <= limit) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+  return countWhile(sorted.length, (at) => sorted[at]! <= limit);
 }
 
 /** Message delays on LinkedIn's machines with SSDs, as fitted by Bailis et al. (2012). */

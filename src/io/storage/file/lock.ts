@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { chmod, constants, mkdir, open, readdir, rename, rm, rmdir, type FileHandle } from 'node:fs/promises';
 import { connect, createServer, type Server } from 'node:net';
 import { join, relative } from 'node:path';
+import { unlessThrown } from '../../../base/core/returned.js';
 import { JournalError, unusableDirectory } from './errors.js';
 import { NO_SOCKETS, openFailure } from './system-failure.js';
 
@@ -146,9 +147,5 @@ function isShort(path: string): boolean {
 
 /** The same path when the working directory was removed: then there is no shorter one. */
 function fromWorkingDirectory(path: string): string {
-  try {
-    return relative(process.cwd(), path);
-  } catch {
-    return path;
-  }
+  return unlessThrown(() => relative(process.cwd(), path)) ?? path;
 }

@@ -1,5 +1,6 @@
 import type { X509Certificate } from 'node:crypto';
 import type { TLSSocket } from 'node:tls';
+import { unlessThrown } from '../../../base/core/returned.js';
 import type { CertificateNames, PeerCertificate, StreamRefusal } from '../stream/byte-stream.js';
 
 /** What precedes a node id in a subject alternative name that is a URI. */
@@ -13,11 +14,8 @@ const ALTERNATIVE_NAME = /(\w+(?: \w+)*):("(?:[^"\\]|\\.)*"|[^",]*)(?:, |$)/gy;
  * only where it has neither, the common name of its subject. One whose names cannot be read names no node.
  */
 export function namesIn(certificate: X509Certificate): CertificateNames {
-  try {
-    return readNames(certificate);
-  } catch {
-    return { ids: [], hosts: [] }; // Node.js 26 throws for a name that it cannot format
-  }
+  // Node.js 26 throws for a name that it cannot format.
+  return unlessThrown(() => readNames(certificate)) ?? { ids: [], hosts: [] };
 }
 
 function readNames(certificate: X509Certificate): CertificateNames {

@@ -3,6 +3,7 @@ import { messagePackCodec } from '../../../base/codec/messagepack.js';
 import { QuorateError } from '../../../base/core/errors.js';
 import type { Key } from '../../../base/core/key.js';
 import type { NodeId } from '../../../base/core/node-id.js';
+import { unlessThrown } from '../../../base/core/returned.js';
 import { MAX_DEPTH } from '../delta-codec.js';
 import { entriesBelow, type Entry, type MergeStore, type Path } from '../store.js';
 
@@ -120,11 +121,7 @@ export function encodeAfter(numbers: readonly number[], value: unknown): Uint8Ar
 
 /** The plain data of an entry; undefined when a program of another kind wrote it. */
 export function valueOf({ value }: Pick<Entry, 'value'>): unknown {
-  try {
-    return codec.decode(value);
-  } catch {
-    return undefined;
-  }
+  return unlessThrown(() => codec.decode(value));
 }
 
 /** Whether there is an entry, as most kinds of values have it. */

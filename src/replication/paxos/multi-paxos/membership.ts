@@ -1,4 +1,5 @@
 import type { NodeId } from '../../../base/core/node-id.js';
+import { unlessThrown } from '../../../base/core/returned.js';
 import { isQuorum } from '../../../base/quorum/decide.js';
 import { idsOf } from '../../../io/driver/members.js';
 import { isReachable, nextMembers, targetOf, type Membership } from '../../log/membership.js';
@@ -31,11 +32,8 @@ export function changeMembers(node: Node, id: number, change: MembershipChange):
 
 function isAllowed(node: Node, current: Membership, target: Membership): boolean {
   if (!isReachable(idsOf(current.voters, current.learners), target)) return false;
-  try {
-    return quorumsOf(node.options, target) !== null;
-  } catch {
-    return false; // the option `quorums` has no intersecting quorums for these voters
-  }
+  // It throws if the option `quorums` has no intersecting quorums for these voters.
+  return unlessThrown(() => quorumsOf(node.options, target) !== null) ?? false;
 }
 
 /**

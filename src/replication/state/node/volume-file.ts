@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { readTextFile } from '../../../base/config/node/text-file.js';
 import { QuorateError } from '../../../base/core/errors.js';
+import { tryParseJson } from '../../../base/core/json.js';
 import { nodeFileLayer } from '../../../io/storage/file/node-file-layer.js';
 import { parseVolume, type VolumeStore } from '../stateful-set/volume.js';
 
@@ -16,7 +17,7 @@ export function volumeFile(directory: string, cluster: string): VolumeStore {
   return {
     async read() {
       if (!(await nodeFileLayer.list(directory)).includes(NAME)) return null;
-      const content = parseJson(await readTextFile(path));
+      const content = tryParseJson(await readTextFile(path));
       const volume = parseVolume(content);
       if (volume !== null) return (content as { readonly cluster?: unknown }).cluster === cluster ? volume : null;
       const remedy = `if the other pods have a majority, delete ${directory}, and this pod will join again`;
@@ -34,12 +35,4 @@ export function volumeFile(directory: string, cluster: string): VolumeStore {
       await nodeFileLayer.syncDirectory(directory, 'metadata-file');
     },
   };
-}
-
-function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return null;
-  }
 }

@@ -84,7 +84,7 @@ async function openOn(
     isNamed: options.schema !== undefined,
     pollMs,
     pool: await openPool({ ...settings, maxConnections, channel: schema, hint }),
-    warn: (message) => warn(options, 'unsafe-setting', message),
+    log: options.log,
   });
   return startStore(engine, options, () => engine.prepare());
 }

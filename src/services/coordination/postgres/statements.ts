@@ -1,4 +1,5 @@
 import { QuorateError } from '../../../base/core/errors.js';
+import type { LogOptions } from '../../../base/core/report.js';
 import { onAbort, retryTemporary } from '../../../base/waiting/index.js';
 import { EngineCalls } from '../../../io/client/engine-calls.js';
 import { unlessRefused } from '../../../io/client/errors.js';
@@ -42,7 +43,7 @@ export interface PostgresSettings extends ServerSettings {
   readonly isNamed?: boolean;
   readonly pollMs: number;
   /** Gets settings of the server that put its data at risk. */
-  readonly warn: (message: string) => void;
+  readonly log?: LogOptions['log'];
 }
 
 /** A `read` ends on the server in any case. A `write` or `renewal` may wait there without a limit. */

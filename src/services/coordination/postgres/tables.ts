@@ -1,4 +1,5 @@
 import { QuorateError } from '../../../base/core/errors.js';
+import { warn } from '../../../base/core/report.js';
 import { createUnlessOtherStore } from '../other-store.js';
 import { isUnprepared } from '../../../io/sql/postgres-errors.js';
 import { creation, FORMAT, upgrade } from './schema.js';
@@ -90,12 +91,12 @@ export class Tables {
   }
 
   async #prepare(send: Send): Promise<void> {
-    const { schema, isNamed = false, warn } = this.#settings;
+    const { schema, isNamed = false, log } = this.#settings;
     const table = `"${schema}".store`;
     const seen = this.#highest;
     const [found] = await send(`SELECT to_regclass('${table}') IS NOT NULL AS is_there`);
     const isMissing = found!['is_there'] !== true;
-    await createUnlessOtherStore({ opener: 'connectPostgres', table, isNamed, query: send, warn }, async () => {
+    await createUnlessOtherStore({ opener: 'connectPostgres', table, isNamed, query: send, log }, async () => {
       if (isMissing) await send(creation(schema, this.#statements.lockTimeoutMs));
     });
     let store = await this.#readStore(send);
@@ -144,13 +145,14 @@ export class Tables {
   }
 
   async #warnOfRisks(send: Send): Promise<void> {
-    const { warn } = this.#settings;
     const risks = await ifAllowed(send(RISKS));
     const effect = 'locks may get two owners, and tokens and ids may be given twice';
-    if (risks?.['skips_disk'] === true)
-      warn(`PostgreSQL runs without fsync: after a power cut ${effect}; set fsync = on`);
-    if (risks?.['skips_standby'] === true)
-      warn(`PostgreSQL has only asynchronous standbys: if one takes over, ${effect}; set synchronous_standby_names`);
+    const messages = {
+      skips_disk: `PostgreSQL runs without fsync: after a power cut ${effect}; set fsync = on`,
+      skips_standby: `PostgreSQL has only asynchronous standbys: if one takes over, ${effect}; set synchronous_standby_names`,
+    };
+    for (const [risk, message] of Object.entries(messages))
+      if (risks?.[risk] === true) warn(this.#settings, 'unsafe-setting', message);
   }
 
   close(): Promise<void> {

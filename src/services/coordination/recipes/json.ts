@@ -1,6 +1,8 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { warnOfJsonLoss } from '../../../base/core/json-loss.js';
+import { tryParseJson } from '../../../base/core/json.js';
 import type { LogOptions } from '../../../base/core/report.js';
+import { unlessThrown } from '../../../base/core/returned.js';
 
 /** The recipe that stores a value, for warnings. */
 export interface JsonOwner extends LogOptions {
@@ -10,12 +12,7 @@ export interface JsonOwner extends LogOptions {
 /** A value as it is stored. @throws InvalidOptionError for what JSON cannot say */
 export function toJson(name: string, value: unknown, owner: JsonOwner): string {
   const allowed = 'a value that JSON can hold: no function, no bigint, no object that contains itself';
-  let text: string | undefined;
-  try {
-    text = JSON.stringify(value);
-  } catch {
-    throw new InvalidOptionError(name, value, allowed);
-  }
+  const text = unlessThrown(() => JSON.stringify(value));
   if (text === undefined) throw new InvalidOptionError(name, value, allowed);
   warnOfJsonLoss(`a value of ${owner.what}`, value, text, owner);
   return text;
@@ -23,11 +20,7 @@ export function toJson(name: string, value: unknown, owner: JsonOwner): string {
 
 /** What a process stored as an object, or `null` when it is anything else. */
 export function parseObject(text: string): object | null {
-  try {
-    const value: unknown = JSON.parse(text);
-    const isObject = typeof value === 'object' && value !== null && !Array.isArray(value);
-    return isObject ? value : null;
-  } catch {
-    return null;
-  }
+  const value = tryParseJson(text);
+  const isObject = typeof value === 'object' && value !== null && !Array.isArray(value);
+  return isObject ? value : null;
 }

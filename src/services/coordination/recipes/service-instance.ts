@@ -1,6 +1,7 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkBoolean, checkNumber, checkOptionKeys, checkOptions, checkRecord } from '../../../base/core/options.js';
 import { warn, type LogOptions } from '../../../base/core/report.js';
+import { unlessThrown } from '../../../base/core/returned.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import type { Endpoint } from '../../../traffic/health/endpoint.js';
 import { parseObject } from './json.js';
@@ -76,11 +77,7 @@ function checkText(name: string, value: unknown, form: RegExp, allowed: string):
 
 /** What is stored as an instance; `null` for what is none. */
 export function parseInstance(text: string): RegisteredInstance | null {
-  try {
-    return checkInstance(parseObject(text) as ServiceInstance);
-  } catch {
-    return null;
-  }
+  return unlessThrown(() => checkInstance(parseObject(text) as ServiceInstance)) ?? null;
 }
 
 /** The interface that `Registry` and `MemberRegistry` share. Use it in code that should work with both. */

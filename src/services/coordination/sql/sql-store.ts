@@ -1,6 +1,6 @@
 import type { Clock } from '../../../base/core/clock.js';
 import { checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
-import { reporter, warn } from '../../../base/core/report.js';
+import { reporter } from '../../../base/core/report.js';
 import { checkClock } from '../../../base/core/system.js';
 import type { Database } from '../../../io/sql/database.js';
 import { checkDatabase, checkTable } from '../../../io/sql/table.js';
@@ -54,7 +54,7 @@ export function sqlStore(options: SqlStoreOptions): SqlStore {
     table: `${checkTable('prefix', prefix)}_head`,
     isNamed: options.prefix !== undefined,
     query: (text) => database.connection((query) => query(text)),
-    warn: (message) => warn(options, 'unsafe-setting', message),
+    log: options.log,
   };
   const engine = new SqlStoreEngine(
     { database: checkDatabase(database), listen: undefined, log: options.log },

@@ -1,3 +1,5 @@
+import { unlessThrown } from '../../../base/core/returned.js';
+
 /**
  * Where keys are in the tree of ZooKeeper: `a/b` is the node `+a/=b`. A node that lives with a session cannot have others below it, so a key
  * and those that begin with it are apart. ZooKeeper refuses some characters and the names `.` and `..`.
@@ -37,9 +39,5 @@ export function split(key: string): { readonly folder: string; readonly name: st
 export function readName(node: string): { readonly isFolder: boolean; readonly name: string } | null {
   const isFolder = node.startsWith('+');
   if (!isFolder && !node.startsWith('=')) return null;
-  try {
-    return { isFolder, name: decodeURIComponent(node.slice(1)) };
-  } catch {
-    return null;
-  }
+  return unlessThrown(() => ({ isFolder, name: decodeURIComponent(node.slice(1)) })) ?? null;
 }

@@ -1,6 +1,7 @@
 /** What becomes of a stored schedule. Pure: the same for a queue and for a store. */
 import { crc32 } from '../../../base/core/crc32.js';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
+import { unlessThrown } from '../../../base/core/returned.js';
 import { encoder } from '../../../base/core/utf8.js';
 import { whenOf, type Definition } from './definition.js';
 import { FORMAT, GRACE_MS, readRecord, type ScheduleRecord } from './record.js';
@@ -74,11 +75,8 @@ export function redefine(
 
 /** How many slots of a record are due after this one, and the last of them. */
 function dueAfter(slot: number, { definition, since }: ScheduleRecord, now: number): ReturnType<Timing['between']> {
-  try {
-    return timingOf(definition).between(Math.max(slot, since), now, 1);
-  } catch {
-    return { count: 0, slots: [] }; // times that cannot be computed here, as of an unknown zone, can still be replaced
-  }
+  // Times that cannot be computed here, as of an unknown zone, can still be replaced.
+  return unlessThrown(() => timingOf(definition).between(Math.max(slot, since), now, 1)) ?? { count: 0, slots: [] };
 }
 
 export function checksumOf(definition: Definition): number {

@@ -1,9 +1,10 @@
-import { ClosedError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
+import { ClosedError, QuorateError } from '../../../base/core/errors.js';
 import { checkNumber, pickOptions } from '../../../base/core/options.js';
 import { warner, type Report } from '../../../base/core/report.js';
 import { retryForever, withAnySignal } from '../../../base/waiting/index.js';
 import { Attempt, checkMaxStuck, drain, Runner } from '../../../base/waiting/runner.js';
 import { addWork } from '../../../base/waiting/work.js';
+import { unlessRefused } from '../../../io/client/errors.js';
 import { logOf, reporterOf } from '../../coordination/background.js';
 import type { Grant } from '../../coordination/recipes/grant.js';
 import { Mutex } from '../../coordination/recipes/mutex.js';
@@ -71,13 +72,7 @@ export async function putRecord(
   record: ScheduleRecord,
   options: WriteOptions,
 ): Promise<boolean> {
-  try {
-    await store.put(key, JSON.stringify(record), options);
-    return true;
-  } catch (error) {
-    if (isQuorateError(error, 'conflict')) return false;
-    throw error;
-  }
+  return (await unlessRefused('conflict', store.put(key, JSON.stringify(record), options))) !== null;
 }
 
 /**

@@ -3,6 +3,7 @@ import { isTemporary, withUnknownOutcome } from '../../../base/core/error-meanin
 import { ClosedError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { checkClock, systemRandom } from '../../../base/core/system.js';
 import { pauseUntilNews, retryTemporary } from '../../../base/waiting/index.js';
+import { unlessRefused } from '../../../io/client/errors.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { isWorthRepeating } from '../../../replication/sessions/attempts.js';
 import type { AskOptions } from '../../../replication/sessions/leader-route.js';
@@ -136,11 +137,7 @@ export class EmbeddedEngine implements Seam.StreamEngine {
   }
 
   async delete({ name, id }: Seam.StreamInfo, options?: CallOptions): Promise<void> {
-    try {
-      await this.#ask({ $stream: 'delete', name, id }, options);
-    } catch (error) {
-      if (!isQuorateError(error, 'stream-deleted')) throw error;
-    }
+    await unlessRefused('stream-deleted', this.#ask({ $stream: 'delete', name, id }, options));
   }
 
   watch({ name, id }: Seam.StreamInfo, wake: (partition: number | null) => void): Cancel {

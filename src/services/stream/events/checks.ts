@@ -1,6 +1,6 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { warn, type LogOptions } from '../../../base/core/report.js';
-import { checkSync, isGenerator } from '../../../base/core/returned.js';
+import { checkSync, isGenerator, unlessThrown } from '../../../base/core/returned.js';
 import type { Log } from '../log.js';
 import type { Offsets } from '../position.js';
 import { JSON_FORMAT } from '../record.js';
@@ -25,11 +25,8 @@ export function checkedInitial<State>({ name, link }: Log, initial: () => State)
 }
 
 function textOf(state: unknown): string | undefined {
-  try {
-    return toStateText(state);
-  } catch {
-    return undefined; // the snapshots report such a state
-  }
+  // The snapshots report a state that cannot be encoded.
+  return unlessThrown(() => toStateText(state));
 }
 
 /** Checks what `evolve` returned. A `switch` without a case for an event returns `undefined`. @throws InvalidOptionError */

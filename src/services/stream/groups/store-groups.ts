@@ -1,5 +1,6 @@
-import { ClosedError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
+import { ClosedError, QuorateError } from '../../../base/core/errors.js';
 import { deferred, linkAbort, onAbort, retryForever, withLimit } from '../../../base/waiting/index.js';
+import { unlessRefused } from '../../../io/client/errors.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { notHeldError } from '../../coordination/errors.js';
 import type { Entry } from '../../coordination/entry.js';
@@ -83,7 +84,7 @@ export function storeGroups(store: CoordinationStore): GroupEngine {
       const entry = await store.get(key, options);
       const text = JSON.stringify(update(parse<Control>(entry) ?? UNTOUCHED));
       const conditions = { ...options, ifRevision: entry?.revision ?? 0n };
-      isDone = text === entry?.text || (await unlessConflict(store.put(key, text, conditions))) !== null;
+      isDone = text === entry?.text || (await unlessRefused('conflict', store.put(key, text, conditions))) !== null;
     }
   };
   /** The first group of a process stays where it runs. Further groups spread over the processes. */
@@ -142,14 +143,6 @@ export function storeGroups(store: CoordinationStore): GroupEngine {
       await store.delete(keys.control, options);
     },
   };
-}
-
-/** `null` if the key has another revision. */
-function unlessConflict(write: Promise<bigint>): Promise<bigint | null> {
-  return write.catch((error: unknown) => {
-    if (isQuorateError(error, 'conflict')) return null;
-    throw error;
-  });
 }
 
 /** A request of an owner. One without an answer is repeated too, since the session would keep the partition meanwhile. */
@@ -308,7 +301,7 @@ class StoredPosition {
         store.put(this.#key, JSON.stringify(next), { ...conditions, signal })
       );
       this.#known = undefined;
-      const written = await unlessConflict(ask(store, shard.signal, put));
+      const written = await unlessRefused('conflict', ask(store, shard.signal, put));
       if (written === null) continue; // by the earlier owner, or by an attempt whose answer was lost
       this.#known = { progress: next, revision: written };
       return committed;

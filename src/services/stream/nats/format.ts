@@ -1,3 +1,4 @@
+import { unlessThrown } from '../../../base/core/returned.js';
 import { encoder } from '../../../base/core/utf8.js';
 import { decoder } from '../../coordination/entry.js';
 import { decodeKey } from '../../coordination/nats/keys.js';
@@ -53,11 +54,8 @@ function quote(text: string): string {
 /** The first value of a header. */
 function unquote(lines: string): string {
   const value = lines.includes('\n') ? lines.split('\n')[0]! : lines;
-  try {
-    return value.startsWith('"') ? (JSON.parse(value) as string) : value;
-  } catch {
-    return value; // of another client
-  }
+  // Another client's value may not be JSON.
+  return unlessThrown(() => (value.startsWith('"') ? (JSON.parse(value) as string) : value)) ?? value;
 }
 
 const RESERVED = /Nats-|^Quorate-/;

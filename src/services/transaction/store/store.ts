@@ -1,4 +1,5 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
+import { unlessThrown } from '../../../base/core/returned.js';
 import type { Database } from '../../../io/sql/database.js';
 import type { Query } from '../../../io/sql/query.js';
 import { checkName } from '../../../io/sql/table.js';
@@ -190,11 +191,7 @@ export function checkStore(store: TransactionStore): TransactionStore {
 
 /** The id to look up; `null` for what no transaction can have, and what databases would convert to another id. */
 export function idToFind(id: string): string | null {
-  try {
-    return checkName('id', typeof id === 'number' ? String(id) : id);
-  } catch {
-    return null;
-  }
+  return unlessThrown(() => checkName('id', typeof id === 'number' ? String(id) : id)) ?? null;
 }
 
 /** What a count reads of a transaction that has not ended. */

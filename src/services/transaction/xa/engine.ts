@@ -1,4 +1,5 @@
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
+import { unlessThrown } from '../../../base/core/returned.js';
 import type { Query } from '../../../io/sql/query.js';
 import type { BranchBounds } from './kept-connections.js';
 
@@ -51,11 +52,7 @@ export function encode(option: string, name: string): string {
 
 /** The name in what {@link encode} made; other text as it is. */
 export function decode(text: string): string {
-  try {
-    return decodeURIComponent(text);
-  } catch {
-    return text;
-  }
+  return unlessThrown(() => decodeURIComponent(text)) ?? text;
 }
 
 /** The work of a branch was to begin a second time, before the end of the first time. */

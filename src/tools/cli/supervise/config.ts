@@ -4,6 +4,7 @@ import { LineError } from '../../../base/config/node/lines.js';
 import { readTextFile } from '../../../base/config/node/text-file.js';
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { isPlain } from '../../../base/core/is-plain.js';
+import { tryParseJson } from '../../../base/core/json.js';
 import { nearest, pickOptions } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import {
@@ -100,13 +101,10 @@ export async function readJsonFile(option: string, path: string, warn: Warn): Pr
     return parseJson(text).values;
   } catch (error) {
     const reason = `${error instanceof LineError ? `line ${error.line}: ` : ''}${reasonOf(error)}`;
-    try {
-      const value: unknown = JSON.parse(text); // valid JSON works, also with a name that is there twice
-      warn(`${path}, ${reason}`);
-      return value;
-    } catch {
-      throw new InvalidOptionError(option, path, `a file with JSON (${reason})`);
-    }
+    const value = tryParseJson(text); // valid JSON works, also with a name that is there twice
+    if (value === undefined) throw new InvalidOptionError(option, path, `a file with JSON (${reason})`);
+    warn(`${path}, ${reason}`);
+    return value;
   }
 }
 

@@ -1,3 +1,5 @@
+import { grouped } from '../../../base/collections/grouped.js';
+import { unlessThrown } from '../../../base/core/returned.js';
 import type { Entry } from '../../../services/coordination/entry.js';
 import type { CoordinationStore } from '../../../services/coordination/store.js';
 import type { Part } from '../part.js';
@@ -32,11 +34,7 @@ export function coordinationPart(store: Pick<CoordinationStore, 'list'>): Part {
 
 /** Places in a queue are below its name; the one that was taken first has the lock. */
 function queuesIn(entries: readonly Entry[]): LockView[] {
-  const queues = new Map<string, Entry[]>();
-  for (const entry of entries) {
-    const name = entry.key.slice(0, entry.key.lastIndexOf('/'));
-    queues.set(name, [...(queues.get(name) ?? []), entry]);
-  }
+  const queues = grouped(entries, (entry) => entry.key.slice(0, entry.key.lastIndexOf('/')));
   return Array.from(queues, ([name, places]) => {
     const first = places.reduce((a, b) => (a.revision < b.revision ? a : b));
     return { name, owner: first.text, waiting: places.length - 1 };
@@ -45,9 +43,5 @@ function queuesIn(entries: readonly Entry[]): LockView[] {
 
 function instanceOf({ key, text }: Entry): object {
   const service = key.split('/')[1];
-  try {
-    return { service, ...(JSON.parse(text) as object) };
-  } catch {
-    return { service, text };
-  }
+  return unlessThrown(() => ({ service, ...(JSON.parse(text) as object) })) ?? { service, text };
 }

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import type { Clock } from '../../../base/core/clock.js';
 import { isQuorateError } from '../../../base/core/errors.js';
 import { reasonOf } from '../../../base/core/reason.js';
+import { unlessThrown } from '../../../base/core/returned.js';
 import { withLimit } from '../../../base/waiting/index.js';
 import { NOTIFY_VARIABLE, parseNotice, type Notice } from '../notify.js';
 import type { Exit } from '../restarts/supervision.js';
@@ -155,11 +156,8 @@ export class SupervisedProgram {
 
   #end(exit: Omit<EndedRun, 'at'>, directory: string): void {
     this.#ended = { ...exit, at: new Date(this.#clock.wall()).toISOString() };
-    try {
-      writeJson(join(directory, FILES.ended), this.#ended);
-    } catch {
-      // The disk is full, or the folder was removed: the next agent finds out by itself that it has ended.
-    }
+    // If the disk is full or the folder was removed, the next agent finds out by itself that it has ended.
+    unlessThrown(() => writeJson(join(directory, FILES.ended), this.#ended));
   }
 
   /** Looks at what the run says, and whether it has written too much. Returns whether it is ready. */

@@ -2,6 +2,7 @@ import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
 import { checkSignal, pause, retryTemporary } from '../../../base/waiting/index.js';
+import { unlessRefused } from '../../../io/client/errors.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import type { CoordinationStore } from '../../../services/coordination/store.js';
 import type { Agent } from '../agent/agent.js';
@@ -103,11 +104,7 @@ export class Fleet {
         return view.record; // written by hand, and wrong: the new plan repairs it
       }
     };
-    try {
-      await this.#change(keep, options);
-    } catch (error) {
-      if (!isQuorateError(error, 'state-damaged')) throw error;
-    }
+    await unlessRefused('state-damaged', this.#change(keep, options));
   }
 
   /**

@@ -1,4 +1,5 @@
 import { QuorateError } from '../../../base/core/errors.js';
+import { tryParseJson } from '../../../base/core/json.js';
 import type { Entry } from '../../../services/coordination/entry.js';
 import type { ProgramOptions } from '../agent/options.js';
 import type { VersionSource } from '../agent/source.js';
@@ -220,12 +221,8 @@ function parsed({ key, text }: Entry): unknown {
 
 /** What an agent has told; `null` for what none of ours writes, so that one bad host does not stop the others. */
 function parseHost(text: string): HostRecord | null {
-  try {
-    const record = JSON.parse(text) as HostRecord | null;
-    return Array.isArray(record?.programs) ? record : null;
-  } catch {
-    return null;
-  }
+  const record = tryParseJson(text) as HostRecord | null | undefined;
+  return Array.isArray(record?.programs) ? record : null;
 }
 
 /** What people see of it. */

@@ -1,4 +1,5 @@
 import { readdirSync } from 'node:fs';
+import { unlessThrown } from '../../../base/core/returned.js';
 import { afterwards } from './afterwards.js';
 import { parseStat, readOrNothing, type ProcessFacts } from './processes.js';
 
@@ -44,10 +45,7 @@ function mayWrite(pid: number): boolean {
 
 function send(targets: readonly number[], signal: NodeJS.Signals): void {
   for (const target of targets) {
-    try {
-      process.kill(target, signal);
-    } catch {
-      // It has just ended, or belongs to another user.
-    }
+    // It throws if the process has just ended, or belongs to another user.
+    unlessThrown(() => process.kill(target, signal));
   }
 }

@@ -1,4 +1,5 @@
 import { readdirSync, readFileSync } from 'node:fs';
+import { unlessThrown } from '../../../base/core/returned.js';
 
 /** Names one process for ever: pids are used again, and start times are counted from the start of the machine. */
 export interface ProcessId {
@@ -81,11 +82,8 @@ export function isArgumentOfAny(argument: string): boolean {
 
 /** The text of a file; nothing if it cannot be read. */
 export function readOrNothing(path: string): string {
-  try {
-    return readFileSync(path, 'utf8');
-  } catch {
-    return ''; // it has ended, or belongs to another user
-  }
+  // It throws if the process has ended, or belongs to another user.
+  return unlessThrown(() => readFileSync(path, 'utf8')) ?? '';
 }
 
 /**
@@ -108,10 +106,7 @@ export function remainsOf(leader: ProcessId, mark: string): readonly ProcessFact
 export function signalAll(processes: readonly ProcessFacts[], signal: NodeJS.Signals): void {
   for (const { pid, startTicks } of processes) {
     if (readProcess(pid)?.startTicks !== startTicks) continue;
-    try {
-      process.kill(pid, signal);
-    } catch {
-      // It has just ended, or belongs to another user.
-    }
+    // It throws if the process has just ended, or belongs to another user.
+    unlessThrown(() => process.kill(pid, signal));
   }
 }

@@ -1,3 +1,4 @@
+import { sum } from '../../../base/core/arithmetic.js';
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import type { FailureDetector } from '../../../traffic/detector/failure-detector.js';
@@ -233,9 +234,4 @@ function ratioOf(numerators: Float64Array, denominators: Float64Array | number):
     return total + (each - value * share) ** 2;
   }, 0);
   return { value, standardError: Math.sqrt((squares * BATCHES) / (BATCHES - 1)) / denominator };
-}
-
-/** The sum of the numbers. */
-function sum(values: Float64Array): number {
-  return values.reduce((total, each) => total + each, 0);
 }

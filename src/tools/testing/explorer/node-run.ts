@@ -74,11 +74,7 @@ export class NodeRun<Message, Command, Output, Write, State, History> {
     this.#inputs.push(input);
     let turns = 0;
     for (let next = this.#inputs.shift(); next !== undefined; next = this.#inputs.shift()) {
-      if (++turns > MAX_TURNS)
-        throw new QuorateError(
-          'does-not-rest',
-          `${this.#id} keeps producing effects; take() must return NOTHING in the end`,
-        );
+      if (++turns > MAX_TURNS) throw doesNotRest(this.#id);
       this.#machine.step(next, this.now);
       this.#drain();
     }
@@ -133,11 +129,7 @@ export class NodeRun<Message, Command, Output, Write, State, History> {
   #drain(): void {
     let turns = 0;
     for (let effects = this.#machine.take(); effects !== NOTHING; effects = this.#machine.take()) {
-      if (++turns > MAX_TURNS)
-        throw new QuorateError(
-          'does-not-rest',
-          `${this.#id} keeps producing effects; take() must return NOTHING in the end`,
-        );
+      if (++turns > MAX_TURNS) throw doesNotRest(this.#id);
       if (effects.writes.length > 0) this.#write(effects.writes);
       for (const { to, message, after } of effects.messages) {
         this.#emit(after, { type: 'sent', envelope: { from: this.#id, to, message } });
@@ -222,4 +214,8 @@ export function withoutRandom<State>(state: State): State {
   const conventions = state as Conventions | null;
   if (conventions?.random !== undefined) conventions.random = { ...IDLE_RANDOM };
   return state;
+}
+
+function doesNotRest(id: string): QuorateError {
+  return new QuorateError('does-not-rest', `${id} keeps producing effects; take() must return NOTHING in the end`);
 }

@@ -1,3 +1,4 @@
+import { unlessThrown } from '../../../base/core/returned.js';
 import { canonicalText } from './canonical.js';
 import type { HistoryOperation } from './history.js';
 
@@ -32,11 +33,7 @@ function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
 }
 
 function textOf(value: unknown): string {
-  try {
-    return canonicalText(value);
-  } catch {
-    return String(value);
-  }
+  return unlessThrown(() => canonicalText(value)) ?? String(value);
 }
 
 /** A text of at most so many characters. */

@@ -1,3 +1,4 @@
+import { grouped } from '../../../base/collections/grouped.js';
 import type { HistoryOperation } from './history.js';
 
 /** An operation to draw. */
@@ -91,11 +92,7 @@ function widthOf({ label, number }: Shown): number {
 
 /** A lane for each process; where a process did several things at a time, its lane has several rows. */
 function intoLanes(placed: readonly Omit<Bar, 'row'>[]): Pick<Layout, 'bars' | 'lanes' | 'rows'> {
-  const byProcess = new Map<string, Omit<Bar, 'row'>[]>();
-  for (const bar of placed) {
-    const process = String(bar.operation.process);
-    byProcess.set(process, [...(byProcess.get(process) ?? []), bar]);
-  }
+  const byProcess = grouped(placed, (bar) => String(bar.operation.process));
   const processes = [...byProcess.keys()].sort((a, b) => Number(a) - Number(b) || (a < b ? -1 : 1));
   const bars: Bar[] = [];
   const lanes: Lane[] = [];

@@ -1,3 +1,4 @@
+import { toBase64 } from '../../../base/core/binary-text.js';
 import { isBytes } from '../../../base/core/bytes.js';
 import { MalformedError } from '../../../base/core/errors.js';
 
@@ -8,7 +9,7 @@ const ESCAPED = '$object';
 /** A message as JSON can say it: bytes become `{"$bytes": base64}`. Linear in the size of the value. */
 export function toJson(value: unknown): unknown {
   if (typeof value !== 'object' || value === null) return value;
-  if (isBytes(value)) return { [BYTES]: encodeBase64(value) };
+  if (isBytes(value)) return { [BYTES]: toBase64(value) };
   if (Array.isArray(value)) return value.map(toJson);
   const plain = Object.fromEntries(Object.entries(value).map(([key, part]) => [key, toJson(part)]));
   return BYTES in plain || ESCAPED in plain ? { [ESCAPED]: plain } : plain;
@@ -38,12 +39,6 @@ export function fromJson(value: unknown, depth = 1): unknown {
 
 function parts(fields: object, depth: number): unknown {
   return Object.fromEntries(Object.entries(fields).map(([key, part]) => [key, fromJson(part, depth + 1)]));
-}
-
-function encodeBase64(bytes: Uint8Array): string {
-  let binary = '';
-  for (const byte of bytes) binary += String.fromCharCode(byte);
-  return btoa(binary);
 }
 
 function decodeBase64(text: string): Uint8Array {

@@ -1,3 +1,4 @@
+import { sum } from '../../../base/core/arithmetic.js';
 import { checkNumber, checkOptionKeys } from '../../../base/core/options.js';
 import type { Group } from './grouped.js';
 
@@ -82,8 +83,4 @@ function percentages(parts: readonly number[], total: number): number[] {
   const first = parts.findIndex((part) => part > 0);
   if (first !== -1) loads[first]! += left;
   return loads;
-}
-
-function sum(numbers: readonly number[]): number {
-  return numbers.reduce((a, b) => a + b, 0);
 }

@@ -1,3 +1,4 @@
+import { evictOldest } from '../../../base/collections/evict.js';
 import type { Cancel, Clock } from '../../../base/core/clock.js';
 import { InvalidOptionError, isQuorateError, MalformedError, QuorateError } from '../../../base/core/errors.js';
 import type { NodeId } from '../../../base/core/node-id.js';
@@ -353,12 +354,12 @@ class Deletes {
       this.#leftAt.delete(id);
       this.#guests.delete(id);
     }
-    dropOldest(this.#leftAt);
+    evictOldest(this.#leftAt, MOST_UNLISTED);
   }
 
   /** A process has sent a request. */
   meet(id: NodeId): void {
-    if (!this.#members.has(id)) dropOldest(this.#guests.add(id));
+    if (!this.#members.has(id)) evictOldest(this.#guests.add(id), MOST_UNLISTED);
   }
 
   /** Keeps a delete for later members, and sends it to each guest once. */
@@ -399,10 +400,6 @@ class Deletes {
     this.#missed.clear();
     await Promise.all(missed.map(([member, keys]) => this.tell(member, keys)));
   }
-}
-
-function dropOldest(unlisted: Set<NodeId> | Map<NodeId, number>): void {
-  while (unlisted.size > MOST_UNLISTED) unlisted.delete(unlisted.keys().next().value!);
 }
 
 /** A key as a string and as a number, if it is an id that programs have in both forms. */

@@ -1,4 +1,5 @@
 import type { IncomingMessage, InformationEvent, ServerResponse } from 'node:http';
+import { unlessThrown } from '../../../base/core/returned.js';
 import {
   byName,
   filterFields,
@@ -125,11 +126,8 @@ export function writeInformation(response: ServerResponse, information: Informat
     socket.write(headText(status, message, fields), 'latin1');
     return;
   }
-  try {
-    stream.additionalHeaders({ ...Object.fromEntries(byName(fields)), ':status': status });
-  } catch {
-    // HTTP/2 refuses some fields, and the answer is complete without them.
-  }
+  // HTTP/2 refuses some fields, and the answer is complete without them.
+  unlessThrown(() => stream.additionalHeaders({ ...Object.fromEntries(byName(fields)), ':status': status }));
 }
 
 /** Whether a client waits for `100 Continue`. Node.js has sent that already, unless it has a listener for `checkContinue`. */

@@ -1,5 +1,6 @@
 import type { IncomingMessage } from 'node:http';
 import { isBytes } from '../../../base/core/bytes.js';
+import { tryParseJson } from '../../../base/core/json.js';
 import { warn } from '../../../base/core/report.js';
 
 /** What body parsers add to a request. */
@@ -58,12 +59,7 @@ function textOf({ body, _body: wasParsed }: ParsedRequest, type: string, length:
 }
 
 function isJson(text: string): boolean {
-  try {
-    JSON.parse(text);
-    return true;
-  } catch {
-    return false;
-  }
+  return tryParseJson(text) !== undefined;
 }
 
 /** Nothing for a number such as 1e999, which would become null. */

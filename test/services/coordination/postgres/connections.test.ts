@@ -40,7 +40,7 @@ function open(changes?: Partial<PoolOptions>) {
     pools[at]!.unsafe.mockRejectedValue(failure('25006'));
     await expect(pool.query('', [], signal)).rejects.toThrow('refused');
   };
-  const statements = new Statements({ ...settings, pool, schema: 'shop', pollMs: 1, warn: () => {} });
+  const statements = new Statements({ ...settings, pool, schema: 'shop', pollMs: 1 });
   return { ...settings, pool, pools, usual: pools[0]!, demote, statements };
 }
 

@@ -9,12 +9,12 @@ const failure = (code: string): Error => Object.assign(new Error('no replica ide
 /** Tables on a server that answers each statement with one row. */
 async function open(fieldsFor: (text: string) => object = () => ({})) {
   const query = vi.fn(async (text: string) => [{ ...ROW, ...fieldsFor(text) }]);
-  const warn = vi.fn();
+  const log = vi.fn();
   const report = vi.fn();
   const settings = { clock: new VirtualClock(), callTimeoutMs: 1000, tls: null, report, pollMs: 1 };
-  const tables = new Tables({ ...settings, pool: ownPool(query), schema: 'shop', warn });
+  const tables = new Tables({ ...settings, pool: ownPool(query), schema: 'shop', log });
   await tables.prepare();
-  return { tables, query, warn, report, write: () => tables.select('write', 'SELECT 1', []) };
+  return { tables, query, log, report, write: () => tables.select('write', 'SELECT 1', []) };
 }
 
 it.each([
@@ -30,8 +30,8 @@ it.each([
   ['skips_disk', 'without fsync'],
   ['skips_standby', 'asynchronous standbys'],
 ])('a server with %s causes a warning', async (risk, words) => {
-  const { warn } = await open(() => ({ [risk]: true }));
-  expect(warn.mock.calls).toEqual([[expect.stringContaining(words)]]);
+  const { log } = await open(() => ({ [risk]: true }));
+  expect(log.mock.calls).toEqual([['warn', expect.stringContaining(words), { code: 'unsafe-setting' }]]);
 });
 
 it('a role that may not read the statistics can write', async () => {

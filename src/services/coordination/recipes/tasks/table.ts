@@ -1,6 +1,7 @@
 import { wallForDueTimes } from '../../../../base/clock/due-time.js';
 import { isQuorateError } from '../../../../base/core/errors.js';
 import type { Report } from '../../../../base/core/report.js';
+import { unlessThrown } from '../../../../base/core/returned.js';
 import { unlessRefused } from '../../../../io/client/errors.js';
 import { logOf, unlessAway } from '../../background.js';
 import { checkName, checkValue } from '../../checks.js';
@@ -271,11 +272,7 @@ export class TaskTable {
   }
 
   #recordIn(entry: Entry): TaskRecord | null {
-    try {
-      return parseRecord(entry);
-    } catch {
-      return null;
-    }
+    return unlessThrown(() => parseRecord(entry)) ?? null;
   }
 
   /** The first reminders by key, sorted by their turns. */

@@ -1,6 +1,7 @@
 import { isWellFormed } from '../../../../base/codec/utf8.js';
 import { fromBase64 } from '../../../../base/core/binary-text.js';
 import { warnOnce } from '../../../../base/core/report.js';
+import { unlessThrown } from '../../../../base/core/returned.js';
 import { layoutOf, type Layout } from '../layout.js';
 import { refuse } from '../misfit.js';
 import { isObject } from '../plain-values.js';
@@ -70,11 +71,7 @@ export function scalarFromJson({ type, resolvedType }: Field, json: unknown): un
 /** In either alphabet, with or without padding. */
 function bytesOf(json: unknown): Uint8Array | undefined {
   if (typeof json !== 'string' || !/^[\w+/-]*={0,2}$/.test(json)) return undefined;
-  try {
-    return fromBase64(json.replaceAll('-', '+').replaceAll('_', '/'));
-  } catch {
-    return undefined;
-  }
+  return unlessThrown(() => fromBase64(json.replaceAll('-', '+').replaceAll('_', '/')));
 }
 
 function fractionOf(type: 'float' | 'double', json: unknown): number | undefined {
