@@ -12,7 +12,7 @@ import {
 import { checkNodeId, type NodeId } from '../../base/core/node-id.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { isCount } from '../../base/core/parsing.js';
-import { reporter, warnOnce, type LogOptions } from '../../base/core/report.js';
+import { reporter, warner, warnOnce, type LogOptions, type WarnOnce } from '../../base/core/report.js';
 import { checkClock, systemRandom } from '../../base/core/system.js';
 import { trySend, type Channel, type DropReason } from '../../base/core/transport.js';
 import { checkSignal, Deadlines, holdProcess, onAbort } from '../../base/waiting/index.js';
@@ -218,6 +218,7 @@ export class ChannelRequests implements Requests {
   /** By id. */
   readonly #pending = new NumberMap<Pending>();
   readonly #deadlines: Deadlines<Pending>;
+  readonly #warnOnce: WarnOnce;
   /** How many pending requests keep the process alive. */
   #holding = 0;
   #isInBackground = false;
@@ -248,6 +249,7 @@ export class ChannelRequests implements Requests {
       send: (to, envelope) =>
         this.#closed ? 'closed' : trySend(channel, to, addClusterId(envelope, this.servedCluster?.told())),
     });
+    this.#warnOnce = warner(options);
     this.#deadlines = new Deadlines({
       clock,
       count: () => this.#pending.size,
@@ -266,7 +268,7 @@ export class ChannelRequests implements Requests {
   }
 
   request(to: NodeId, body: unknown, options: RequestOptions = NO_OPTIONS): Promise<unknown> {
-    if (options !== NO_OPTIONS) checkCallOptions('request', options, 'signal timeoutMs');
+    if (options !== NO_OPTIONS) checkCallOptions('request', options, 'signal timeoutMs', this.#warnOnce);
     if (traced.request?.hasSubscribers !== true) return this.#request(to, body, options);
     const context: TracedRequest = { channel: this.#channel.name, to };
     return trace(traced.request, context, () => this.#request(to, body, options, context));

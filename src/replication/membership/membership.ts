@@ -4,7 +4,7 @@ import { ClosedError, InvalidOptionError, OverloadedError, QuorateError } from '
 import { checkNodeId, type NodeId } from '../../base/core/node-id.js';
 import { checkNumber, checkOptionKeys, checkOptions, checkRecord } from '../../base/core/options.js';
 import { reasonOf } from '../../base/core/reason.js';
-import { onErrorIn, reporter, type Report, type ReportOptions } from '../../base/core/report.js';
+import { onErrorIn, reporter, warner, type Report, type ReportOptions, type WarnOnce } from '../../base/core/report.js';
 import { checkClock, systemSeed } from '../../base/core/system.js';
 import type { Channel, Transport } from '../../base/core/transport.js';
 import type { WithGpidOrText } from '../../base/id/gpid.js';
@@ -132,6 +132,7 @@ export class Membership extends Emitter<MembershipEvents> {
   readonly #joining = new Set<Deferred<true>>();
   #leaving: Deferred | null = null;
   readonly #report: Report;
+  readonly #warnOnce: WarnOnce;
   readonly #hasOnError: boolean;
   /** The process that had the name of this one at the last conflict. */
   #holder: Member | null = null;
@@ -155,6 +156,7 @@ export class Membership extends Emitter<MembershipEvents> {
       seed = systemSeed(),
     } = checkOptions('options', options, 'an object with a gpid and a transport');
     checkOptionKeys('Membership', options, `transport gpid ${MEMBERSHIP_KEYS}`);
+    this.#warnOnce = warner(options);
     this.#report = reporter(options, 'membership has a problem');
     this.#hasOnError = Boolean(onErrorIn(options));
     if (typeof (transport as Partial<Transport> | undefined)?.channel !== 'function')
@@ -198,7 +200,7 @@ export class Membership extends Emitter<MembershipEvents> {
    * @throws QuorateError with code `same-id` when a running member that started later has the same name
    */
   async join(seeds: Readonly<Record<NodeId, string>> | readonly NodeId[], options: JoinOptions = {}): Promise<void> {
-    checkOptionKeys('join', checkOptions('options', options), 'signal timeoutMs');
+    checkOptionKeys('join', checkOptions('options', options), 'signal timeoutMs', this.#warnOnce);
     const signal = checkSignal(options.signal);
     const timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? 10_000, { min: 1, integer: false });
     const names = this.#tellSeeds(seeds).filter((name) => name !== this.#transport.id);

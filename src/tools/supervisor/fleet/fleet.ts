@@ -1,6 +1,6 @@
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
+import { reporter, warner, type Report, type ReportOptions, type WarnOnce } from '../../../base/core/report.js';
 import { checkSignal, pause, retryTemporary } from '../../../base/waiting/index.js';
 import { unlessRefused } from '../../../io/client/errors.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
@@ -61,11 +61,13 @@ export class Fleet {
   readonly #rules: UpgradeRules;
   readonly #ttlMs: number;
   readonly #report: Report;
+  readonly #warnOnce: WarnOnce;
 
   /** @throws InvalidOptionError */
   constructor(store: CoordinationStore, name: string, options: FleetOptions = {}) {
     const { rollout, gate = null, gateMs = 5000, ttlMs = 15_000 } = checkOptions('options', options);
     checkOptionKeys('Fleet', options, 'rollout gate gateMs ttlMs onError log');
+    this.#warnOnce = warner(options);
     this.#report = reporter(options, 'a member of the fleet has a problem');
     this.#store = store;
     this.#name = checkName('name', name);
@@ -83,7 +85,7 @@ export class Fleet {
    */
   async set(plan: FleetPlan, options?: CallOptions): Promise<void> {
     const { programs, version } = withoutValue(plan, () => checkOptions('plan', plan, 'an object with programs'));
-    checkOptionKeys('a plan', plan, 'programs version');
+    checkOptionKeys('a plan', plan, 'programs version', this.#warnOnce);
     for (const [program, given] of programsOf(programs)) {
       const { hosts, ...own } = given;
       checkPrograms({ [program]: own });
@@ -92,7 +94,11 @@ export class Fleet {
     }
     if (version !== undefined) checkVersion(version);
     await this.#keepPlan(options);
-    await this.#store.put(`${this.#prefix}plan`, JSON.stringify({ programs, version }), checkCall(options));
+    await this.#store.put(
+      `${this.#prefix}plan`,
+      JSON.stringify({ programs, version }),
+      checkCall(options, this.#warnOnce),
+    );
   }
 
   /** Records the plan that is about to be replaced, if the controller has not yet: it is what agents run, and the way back. */
@@ -153,7 +159,7 @@ export class Fleet {
 
   /** The controller may write at the same time: then its record is changed. */
   async #change(change: (view: FleetView) => FleetRecord, options: CallOptions | undefined): Promise<void> {
-    const call = checkCall(options);
+    const call = checkCall(options, this.#warnOnce);
     const attempt = async (): Promise<void> => {
       const view = await this.#view(call);
       const record = change(view);
@@ -170,7 +176,7 @@ export class Fleet {
 
   /** Returns the status of the fleet, from the latest reports of its agents. */
   async status(options?: CallOptions): Promise<FleetStatus> {
-    return statusOf(await this.#view(checkCall(options)));
+    return statusOf(await this.#view(checkCall(options, this.#warnOnce)));
   }
 
   /**
@@ -213,8 +219,8 @@ function withDeploy(view: FleetView, version: string): FleetRecord {
   return { ...record, change: { ...confirmed(change, members), plan: change.plan } };
 }
 
-function checkCall(options: CallOptions | undefined): CallOptions {
-  return { signal: checkSignal(checkOptionKeys('a call of Fleet', options, 'signal')?.signal) };
+function checkCall(options: CallOptions | undefined, owner: WarnOnce): CallOptions {
+  return { signal: checkSignal(checkOptionKeys('a call of Fleet', options, 'signal', owner)?.signal) };
 }
 
 function checkName(option: string, name: string): string {

@@ -2,7 +2,7 @@ import type { Socket } from 'node:net';
 import type { Cancel } from '../../../base/core/clock.js';
 import { ClosedError, InvalidOptionError, OverloadedError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { reporter, type Report } from '../../../base/core/report.js';
+import { reporter, warner, type Report, type WarnOnce } from '../../../base/core/report.js';
 import { deferred, onAbort, onDeadline, waitAtMost, type Deferred } from '../../../base/waiting/index.js';
 import type { ServerPool } from '../../http/server-pool.js';
 import { ANY_TIME, NAME, parseName, poolOf, settingsOf, type Settings, type TcpProxyOptions } from './options.js';
@@ -12,6 +12,7 @@ import { Tunnel } from './tunnel.js';
 /** All connections of a TCP proxy: admits, drains and closes them. */
 export class Tunnels {
   readonly settings: Settings;
+  readonly #warnOnce: WarnOnce;
   readonly report: Report<[client: Socket]>;
   readonly pool: ServerPool<Socket>;
   readonly #open = new Set<Tunnel>();
@@ -23,6 +24,7 @@ export class Tunnels {
 
   constructor(options: TcpProxyOptions) {
     this.settings = settingsOf(options);
+    this.#warnOnce = warner(options);
     this.report = reporter(options, 'the TCP proxy dropped a connection', (client: Socket) => ({
       client: client.remoteAddress,
     }));
@@ -58,7 +60,7 @@ export class Tunnels {
   }
 
   async drain(server: string, options: { readonly timeoutMs?: number } = {}): Promise<void> {
-    checkOptionKeys('drain', checkOptions('options', options, 'an object with timeoutMs'), 'timeoutMs');
+    checkOptionKeys('drain', checkOptions('options', options, 'an object with timeoutMs'), 'timeoutMs', this.#warnOnce);
     const timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? Infinity, ANY_TIME);
     const name = parseName('server', server);
     const tunnels = (): Tunnel[] => [...this.#open].filter((tunnel) => tunnel.server?.url === name);
