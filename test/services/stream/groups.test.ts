@@ -276,7 +276,7 @@ describe('owners', () => {
 
   it.each([
     [1000, 0],
-    [1001, 1],
+    [1001, 0],
   ])('after %i unfinished records, repeats %i that passed them', async (count, repeated) => {
     const { world, stream, seen, consume, caughtUp } = await filled(count, 1);
     await world.end(stream.append({ key: 'other', data: -1 }));

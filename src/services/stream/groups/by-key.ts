@@ -10,8 +10,6 @@ const RETRIES_IN_ORDER = 3;
 
 /** A partition reads on while no more than this is unfinished. So other keys pass one that fails, by this much. */
 const [WINDOW_RECORDS, WINDOW_LENGTH] = [10 * MAX_RECORDS, 2 * MAX_PAGE_BYTES];
-/** The next owner is told of so many unfinished records. It repeats all that came after them. */
-const MAX_OPEN = 1000;
 
 interface Open {
   readonly record: StoredRecord;
@@ -72,7 +70,8 @@ class Lanes {
         const page = await run.read(this.#readUntil);
         if (this.#unread !== undefined && !(await run.has(this.#unread))) this.#unread = undefined;
         const { offset = -1, open = [] } = this.#unread ?? {};
-        for (const record of page.records) this.#add(record, record.offset <= offset && !open.includes(record.offset));
+        const unfinished = new Set(open);
+        for (const record of page.records) this.#add(record, record.offset <= offset && !unfinished.has(record.offset));
         if (page.next > offset) this.#unread = undefined;
         this.#readUntil = page.next;
         this.#advance();
@@ -175,11 +174,11 @@ class Lanes {
     this.#room.wake();
   }
 
-  /** The records that have passed unfinished ones, also under the owner before. */
+  /** The records that have passed unfinished ones, also under the owner before. The window keeps this below 200 kB. */
   #passed(): Assignment['passed'] {
     const open: number[] = [];
     let last: StoredRecord | undefined;
-    for (let each = this.#oldest; each !== undefined && open.length <= MAX_OPEN; each = each.next) {
+    for (let each = this.#oldest; each !== undefined; each = each.next) {
       if (each.isDone) last = each.record;
       else open.push(each.record.offset);
     }
