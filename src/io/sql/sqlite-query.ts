@@ -52,7 +52,9 @@ export function sqliteQuery(handle: SqliteHandle & { exec?(text: string): unknow
       if (prepared.size > MAX_PREPARED) prepared.delete(prepared.keys().next().value!);
       return result;
     } catch (error) {
-      if (staysActive(error) && control !== 'commit') unfinished = run;
+      // Finishing one of these needs an exclusive lock, so every later read would wait for that.
+      const needsLock = control === 'commit' || /^\s*(VACUUM|PRAGMA\s+journal_mode)\b/i.test(text);
+      if (staysActive(error) && !needsLock) unfinished = run;
       throw error;
     }
   };
