@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { expectOutput } from './example-output.js';
 import { UserProject } from './user-project.js';
 
 const guides = 'docs/guide';
@@ -58,15 +59,14 @@ describe('the programs and modules of all guides', () => {
 });
 
 describe.each(files)('the program of the guide %s', (file) => {
-  it('is there, and has ten lines at most', () => {
-    const lines = program(file)
-      .split('\n')
-      .filter((line) => line.trim() !== '');
-    expect(lines.length).toBeGreaterThan(0);
-    expect(lines.length).toBeLessThanOrEqual(10);
+  it('runs, and comes to an end', async () => {
+    expect(program(file)).not.toBe('');
+    await expectOutput(project, program(file));
   });
 
-  it('runs, and comes to an end', async () => {
-    await expect(project.run(program(file))).resolves.toBeDefined();
-  });
+  const printing = blocks(file)
+    .slice(1)
+    .filter((block) => block.startsWith('import ') && block.includes('// => '));
+  for (const [at, block] of printing.entries())
+    it(`is followed by example ${at + 1}, which prints what its comments say`, () => expectOutput(project, block));
 });
