@@ -50,8 +50,8 @@ it('removing a running job spares a new job with its id', async () => {
   await using jobs = memoryJobs({ clock });
   const { engine } = jobs;
   const queue = jobs.queue('q');
-  await drive(clock, queue.add('first', { id: 'x' }));
-  await drive(clock, engine.exchange!('q', [], { id: 'c', isRepeat: false, maxJobs: 1, ttlMs: 60_000, limits: {} }));
+  await drive(clock, queue.add('first', { id: 'x', key: 'k' }));
+  await drive(clock, engine.claim('q', { id: 'c', isRepeat: false, maxJobs: 1, ttlMs: 60_000, limits: {} }));
   const removal = queue.remove('x');
   await drive(clock, pause(clock, 100), 10);
   // Another process ends the job and adds its id again, before this one looks.
