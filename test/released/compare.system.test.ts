@@ -45,6 +45,16 @@ it.each([
 
 it.each([
   ['an optional member', 'interface T { a: 1 }', 'interface T { a: 1; b?: 1 }'],
+  [
+    'an internal parameter',
+    'class T {\n/** @internal */ constructor() }',
+    'class T {\n/** @internal */ constructor(a: 1) }',
+  ],
+  [
+    'an optional member in a union',
+    'type T<I = 1> = { i: I } & ({ a: 1 } | { b: 1 })',
+    'type T<I = 1> = { i: I } & ({ a: 1; c?: 1 } | { b: 1 })',
+  ],
   ['members of a class', 'class T { #private }', 'class T { #private; b(): void; static c: 1 }'],
 ])('accepts the addition of %s', (_, before, now) => {
   expect(breaksBetween(before, now)).toEqual([]);
