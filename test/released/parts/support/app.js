@@ -43,7 +43,11 @@ async function checkSagas(sagas, name, waits) {
   for (const [id, expected] of Object.entries(waits))
     same((await sagas.operator.get(id)).waits.map(timeless), expected.map(timeless), `what ${id} waits for`);
   await sagas.send(`${name}-order`, 'shipped', 'today');
-  same(await sagas.result(`${name}-order`), [name, 'today'], 'the events of a saga');
+  same(
+    await sagas.result(`${name}-order`, { signal: AbortSignal.timeout(60_000) }),
+    [name, 'today'],
+    'the events of a saga',
+  );
 }
 
 /** @param name - separates several sets of data in one app */
