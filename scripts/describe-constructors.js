@@ -1,0 +1,31 @@
+/**
+ * A step of the build. An editor shows a class's description for `new Thing()` only if its constructor has no docstring.
+ * So in the declarations, this puts the description in front of each constructor's own docstring.
+ */
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import ts from 'typescript';
+
+/** @param {ts.Node | undefined} node */
+const docstringOf = (node) => node && ts.getJSDocCommentsAndTags(node).find(ts.isJSDoc);
+
+/** @param {string} text of a declaration file */
+function withDescriptions(text) {
+  const { statements } = ts.createSourceFile('file.d.ts', text, ts.ScriptTarget.Latest, true);
+  // From the end, so that earlier positions stay valid.
+  for (const declared of statements.filter(ts.isClassDeclaration).reverse()) {
+    const about = docstringOf(declared);
+    if (about === undefined) continue;
+    const description = text.slice(about.pos, about.tags?.[0]?.pos ?? about.end - 2).replace(/(\s+\*)*\s*$/, '');
+    for (const own of declared.members.filter(ts.isConstructorDeclaration).map(docstringOf).reverse())
+      if (own !== undefined)
+        text = `${text.slice(0, own.pos)}${description}\n *\n *${text.slice(own.pos + '/**'.length)}`;
+  }
+  return text;
+}
+
+for (const file of readdirSync('dist', { recursive: true, encoding: 'utf8' }).filter((name) =>
+  name.endsWith('.d.ts'),
+)) {
+  const text = readFileSync(`dist/${file}`, 'utf8');
+  if (text.includes('constructor(')) writeFileSync(`dist/${file}`, withDescriptions(text));
+}
