@@ -1,4 +1,5 @@
 import { entries } from './scripts/entries.js';
+import { sections } from './scripts/manual.js';
 
 /**
  * A name that two entries export is described in the first. So machines are in `raft/core`, which leaves `raft` with what
@@ -18,11 +19,19 @@ export default {
   entryPoints: entries.map(({ source }) => source).sort((a, b) => rankOf(a) - rankOf(b)),
   skipErrorChecking: true, // `npm run types` checks them
   out: 'docs/api',
-  readme: 'none',
+  readme: 'scripts/api-introduction.md',
+  useFirstParagraphOfCommentAsSummary: true,
+  navigation: { includeGroups: true, includeFolders: false },
   customCss: './scripts/typedoc-pages.css',
-  plugin: ['./scripts/typedoc-plugin.js', './scripts/typedoc-usage.js', './scripts/typedoc-order.js'],
+  plugin: [
+    './scripts/typedoc-plugin.js',
+    './scripts/typedoc-usage.js',
+    './scripts/typedoc-order.js',
+    './scripts/typedoc-modules.js',
+  ],
   sort: ['required-first'], // and otherwise as in the source
   groupOrder: [
+    ...sections.map(({ title }) => title),
     ...['Constructors', 'Properties', 'Accessors', 'Methods'],
     ...['Classes', 'Functions', 'Variables', 'Errors', 'Types', '*', 'Machine', 'Deprecated'],
   ],

@@ -1,12 +1,10 @@
 /** The options with which TypeDoc writes the API reference as pages of the site. */
 import options from './typedoc.config.js';
-import { sections } from './scripts/manual.js';
 
 /** @type {Partial<import('typedoc').TypeDocOptions> & import('typedoc-plugin-markdown').PluginOptions} */
 export default {
   ...options,
   plugin: ['typedoc-plugin-markdown', ...(options.plugin ?? []), './scripts/site-plugin.js'],
-  groupOrder: [...sections.map(({ title }) => title), ...(options.groupOrder ?? [])],
   theme: 'short',
   treatWarningsAsErrors: false,
   entryFileName: 'index',

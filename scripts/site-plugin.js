@@ -1,18 +1,12 @@
-/** Ties the API reference to the guides of the site: modules are grouped as the guides are, and each page links to its guides. */
+/** Ties the API reference to the guides of the site: each page links to its guides. */
 import { readFileSync } from 'node:fs';
-import { CommentTag, Converter, ReflectionKind } from 'typedoc';
-import { guides, sections } from './manual.js';
+import { ReflectionKind } from 'typedoc';
+import { guides } from './manual.js';
 import { ShortTheme } from './site-theme.js';
 
 /** @param {import('typedoc-plugin-markdown').MarkdownApplication} app */
 export function load(app) {
   app.renderer.defineTheme('short', ShortTheme);
-  app.converter.on(Converter.EVENT_RESOLVE_BEGIN, ({ project }) => {
-    for (const { name, comment } of project.children ?? []) {
-      const section = sections.find((one) => one.guides.some(({ api }) => api.includes(name))) ?? sections[0];
-      comment?.blockTags.push(new CommentTag('@group', [{ kind: 'text', text: section?.title ?? '' }]));
-    }
-  });
   app.renderer.markdownHooks.on('content.begin', ({ page: { model } }) => {
     const module = model.kindOf(ReflectionKind.Module) ? model : model.parent;
     const ofModule = guides.filter(({ api }) => api.includes(module?.name ?? ''));

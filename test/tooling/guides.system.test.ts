@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { expectOutput } from './example-output.js';
 import { UserProject } from './user-project.js';
@@ -24,7 +24,9 @@ const withoutProgram = [
   'production.md',
   'requirements.md',
 ];
-const files = readdirSync(guides).filter((file) => file.endsWith('.md') && !withoutProgram.includes(file));
+const files = [...readdirSync(guides), '../../README.md'].filter(
+  (file) => file.endsWith('.md') && !withoutProgram.includes(file),
+);
 
 /** The TypeScript blocks of a guide. */
 function blocks(file: string): readonly string[] {
@@ -45,7 +47,7 @@ function modules(): Map<string, string> {
   const named = files.flatMap((file) =>
     blocks(file).map((block, i) => {
       const [, name] = /^export (?:class|const(?= \w+ = defineState)) (\w+)/m.exec(block) ?? [];
-      return [`${name?.toLowerCase() ?? `${file}-${i + 1}`}.ts`, block] as const;
+      return [`${name?.toLowerCase() ?? `${basename(file)}-${i + 1}`}.ts`, block] as const;
     }),
   );
   return new Map(named.filter(([, block]) => block.startsWith('import ')));

@@ -1,0 +1,22 @@
+/** Makes the first page of the API reference: an introduction, then the modules, grouped as the guides are. */
+import { Comment, CommentTag, Converter } from 'typedoc';
+import { sections } from './manual.js';
+
+/** A priority below that with which TypeDoc reads the option `readme`. */
+const AFTER_README = -1;
+
+/** @param {import('typedoc').Application} app */
+export function load(app) {
+  app.converter.on(Converter.EVENT_RESOLVE_BEGIN, ({ project }) => arrange(project), AFTER_README);
+}
+
+/** @param {import('typedoc').ProjectReflection} project */
+function arrange(project) {
+  // As a readme, the introduction would push the modules to a second page.
+  project.comment = new Comment(project.readme);
+  delete project.readme;
+  for (const { name, comment } of project.children ?? []) {
+    const section = sections.find((one) => one.guides.some(({ api }) => api.includes(name))) ?? sections[0];
+    comment?.blockTags.push(new CommentTag('@group', [{ kind: 'text', text: section?.title ?? '' }]));
+  }
+}
