@@ -13,7 +13,7 @@ const order = saga(
   'order',
   async (step) => {
     await step.sleep('pause', 1);
-    return [await step.event('paid'), await step.event('shipped')];
+    return [await step.event('paid'), await step.event('shipped'), await step.event('rated')];
   },
   { timeoutMs: Infinity },
 );
@@ -29,6 +29,7 @@ const nextToken = (app, name) => new Mutex(app.store, name, { unsafe: true }).ru
 async function makeSagas(sagas, name) {
   await sagas.start(order, `${name}-order`);
   await sagas.send(`${name}-order`, 'paid', name);
+  await sagas.send(`${name}-order`, 'rated', 5); // stays unread
   await sagas.start(nap, `${name}-nap`);
   const waits = {};
   for (const id of [`${name}-order`, `${name}-nap`]) {
@@ -45,7 +46,7 @@ async function checkSagas(sagas, name, waits) {
   await sagas.send(`${name}-order`, 'shipped', 'today');
   same(
     await sagas.result(`${name}-order`, { signal: AbortSignal.timeout(60_000) }),
-    [name, 'today'],
+    [name, 'today', 5],
     'the events of a saga',
   );
 }
