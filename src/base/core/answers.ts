@@ -2,8 +2,11 @@ import { QuorateError } from './errors.js';
 import { warnOnce as warnProcessOnce, type WarnOnce } from './report.js';
 import { FAILS, isErrorResponse } from './response.js';
 
+/** What a healthy replica answers for a missing key, an unchanged value or an outdated write. */
+const REPLICA_STATUSES: readonly number[] = [304, 404, 409, 410, 412];
+
 /**
- * Checks the result of a user's function. An error, or an error response that this part accepts, gets a warning.
+ * Checks the result of a user's function. An error, or an unexpected status that this part accepts, gets a warning.
  *
  * @param name - the function, for messages
  * @throws QuorateError with code `not-received`, whose `cause` is the response
@@ -22,6 +25,7 @@ export function checkResponse(
   const message = `${name} was answered with HTTP status ${status}`;
   if (FAILS[part](status))
     throw new QuorateError('not-received', message, { cause: answer, outcome: status < 500 ? 'failed' : 'unknown' });
+  if (part !== 'handler' && REPLICA_STATUSES.includes(status)) return;
   warnOfSuccess(message, `check the status in ${name}, and throw or return the body`);
 }
 

@@ -8,8 +8,8 @@ const AMBIGUOUS_STATUSES: readonly number[] = [400, 404, 409, 410, 412, 422];
  * returns a `Response` that is not `ok`. Compatibility: programs rely on the differences. The guides teach throwing instead.
  */
 export const FAILS = {
-  /** The caller of `gather` may read other statuses itself. */
-  gather: isUnavailable,
+  /** The caller of `gather` may read other statuses itself. A member that denied access has not answered. */
+  gather: (status: number): boolean => isUnavailable(status) || [401, 403, 407].includes(status),
   /** Read repair and hinted handoff. */
   repair: (status: number): boolean => status >= 400 && !AMBIGUOUS_STATUSES.includes(status),
   /** Retries, breakers and limiters. The same request would get any other status again, however healthy the server is. */

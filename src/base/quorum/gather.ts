@@ -5,7 +5,15 @@ import { checkFunction, checkList, checkNumber, checkOptionKeys, checkOptions } 
 import { reasonOf } from '../core/reason.js';
 import { ignoreRejection, isPromise } from '../core/returned.js';
 import { checkClock } from '../core/system.js';
-import { checkSignal, deferred, holdProcess, onAbort, onDeadline, type Deferred } from '../waiting/index.js';
+import {
+  checkSignal,
+  deferred,
+  holdProcess,
+  keepLinked,
+  onAbort,
+  onDeadline,
+  type Deferred,
+} from '../waiting/index.js';
 import { checkResponse } from '../core/answers.js';
 import { hasReached } from './reached.js';
 import { checkSystem, formatSystem, isSystem, type Part, type QuorumSystem } from './system.js';
@@ -49,8 +57,8 @@ export interface GatherOptions<Answer> extends QuorumOptions {
    * Whether an answer counts as a yes: a truthy result is a yes, and a falsy one is a no. `gather` awaits a promise. If
    * it throws, the error counts as that member's error.
    *
-   * @defaultValue every answer is a yes, except a `Response` of `fetch` with status 408, 429, or 5xx other
-   * than 501
+   * @defaultValue every answer is a yes, except a `Response` of `fetch` with status 401, 403, 407, 408, 429, or 5xx
+   * other than 501
    */
   readonly accepts?: (answer: Answer, member: NodeId) => boolean;
   /**
@@ -66,7 +74,7 @@ export interface GatherOptions<Answer> extends QuorumOptions {
    */
   readonly mayAsk?: (member: NodeId) => boolean;
   /**
-   * Whether to abort pending requests after the decision. Use it for reads.
+   * Whether to abort pending requests after the decision. Use it for reads. Answers that have arrived stay readable.
    *
    * @defaultValue `false`, because an aborted write leaves a replica out of date
    */
@@ -144,10 +152,9 @@ class Gathering<Answer> {
   readonly #yes = new Map<NodeId, Answer>();
   readonly #no = new Map<NodeId, unknown>();
   readonly #unknown = new Map<NodeId, unknown>();
-  readonly #pending = new Set<NodeId>();
+  readonly #pending = new Map<NodeId, AbortController>();
   /** The state of each member, in the order of `system.members`. */
   readonly #states: number[];
-  readonly #stopping = new AbortController();
   readonly #settled = deferred<Gathered<Answer>>();
   readonly #releaseProcess: Cancel;
   readonly #cancelTimeout: Cancel;
@@ -203,10 +210,12 @@ class Gathering<Answer> {
     if (this.#isDecided || states[place] !== NOT_ASKED) return false;
     states[place] = this.#mayAsk(member) ? PENDING : NOT_YES;
     if (states[place] !== PENDING) return false;
-    this.#pending.add(member);
+    const controller = new AbortController();
+    this.#pending.set(member, controller);
     const take = (result: Map<NodeId, unknown>, answer: unknown): void => {
       if (!this.#pending.delete(member)) return; // too late
       result.set(member, answer);
+      keepLinked(answer, controller, this.#options.signal);
       states[place] = result === this.#yes ? YES : NOT_YES;
       this.#advance();
     };
@@ -216,7 +225,7 @@ class Gathering<Answer> {
       return isPromise(verdict) ? verdict.then(count) : count(verdict);
     };
     const request = this.#request;
-    new Promise<Answer>((answer) => answer(request(member, this.#stopping.signal)))
+    new Promise<Answer>((answer) => answer(request(member, controller.signal)))
       .then(judge)
       .catch((error: unknown) => take(isRefusal(error) ? this.#no : this.#unknown, error));
     return !this.#isDecided;
@@ -247,7 +256,7 @@ class Gathering<Answer> {
       this.#isDecided = true;
       if (canReach(YES)) this.#caller.resolve(this.#gathered());
       else this.#caller.reject(this.#notReached());
-      if (this.#options.stopRest) this.#stopping.abort();
+      if (this.#options.stopRest) for (const controller of this.#pending.values()) controller.abort();
     }
     if (this.#isDecided) this.#releaseProcess();
     if (this.#pending.size > 0) return;
@@ -260,11 +269,12 @@ class Gathering<Answer> {
   /** @param toError - makes the caller's error, after pending members are marked as unknown */
   #giveUp(reason: unknown, toError = (): unknown => reason): void {
     this.#isDecided = true;
-    for (const member of this.#pending) this.#unknown.set(member, reason);
+    const pending = new Map(this.#pending);
+    for (const member of pending.keys()) this.#unknown.set(member, reason);
     this.#pending.clear();
     this.#advance();
     this.#caller.reject(toError());
-    this.#stopping.abort(reason);
+    for (const controller of pending.values()) controller.abort(reason);
   }
 
   #gathered(): Gathered<Answer> {
@@ -272,7 +282,7 @@ class Gathering<Answer> {
       yes: new Map(this.#yes),
       no: new Map(this.#no),
       unknown: new Map(this.#unknown),
-      pending: [...this.#pending],
+      pending: [...this.#pending.keys()],
       settled: this.#settled.promise,
     };
   }

@@ -13,7 +13,7 @@ const ANY_ORDER = { min: -Infinity, max: Infinity, integer: false };
 export interface ReadRepairOptions<Answer> extends QuorumOptions {
   /** The quorums to read from and to write to. */
   readonly systems: ReadWriteSystem;
-  /** Reads the value of a member, with its version. */
+  /** Reads the value of a member, with its version. For a missing key, return what `compare` ranks lowest. */
   readonly read: MemberRequest<Answer>;
   /**
    * Stores a value at a member, unless it has the same or a newer one. Resolves when that is durable. Must be harmless to
@@ -61,7 +61,7 @@ export async function readRepair<Answer>(options: ReadRepairOptions<Answer>): Pr
   const deadline = clock.now() + timeoutMs;
   const { yes } = await gather(checkFunction('read', read), systems.read, { ...shared, stopRest: true });
   const order = (a: Answer, b: Answer): number => checkNumber('compare(a, b)', compare(a, b), ANY_ORDER);
-  const value = [...yes.values()].sort(order).at(-1)!;
+  const value = [...yes.values()].reduce((newest, answer) => (order(answer, newest) < 0 ? newest : answer));
   const { members } = systems.write;
   const holders = members.filter((member) => yes.has(member) && order(yes.get(member)!, value) === 0);
   if (isQuorum(systems.write, holders)) return { value, repaired: [] };

@@ -59,10 +59,9 @@ export async function sloppyQuorum<Answer>(
       (member, abort) => request(member, abort, member === home ? null : home),
       or(home, ...fallbacks),
       {
-        ...pickOptions(options, `${QUORUM_KEYS} accepts`),
+        ...pickOptions(options, `${QUORUM_KEYS} accepts stopRest`),
         signal,
         first: [home],
-        stopRest: false,
         mayAsk: (member) => !taken.has(member) && !!taken.add(member),
       },
     );

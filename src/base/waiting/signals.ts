@@ -64,6 +64,30 @@ export function linkAbort(controller: AbortController, signals: readonly (AbortS
   };
 }
 
+/** What an object keeps from being garbage collected: a result its signal, and a signal its controller and its source. */
+const retained = new WeakMap<object, object>();
+/* eslint-disable no-restricted-globals -- only links that nobody can observe any more are collected */
+const unlinker = /* @__PURE__ */ new FinalizationRegistry<WeakRef<Cancel>>((unlink) => unlink.deref()?.());
+
+/**
+ * Call this when a user's function has returned `result`, and its signal was derived from the caller's. The result may
+ * still be in use, like the body of a `Response`, so the caller's signal must still abort it. The link is weak: it ends
+ * when the result and the derived signal are collected. A primitive has nothing left to read, and gets no link.
+ */
+export function keepLinked(result: unknown, controller: AbortController, signal: AbortSignal | undefined): void {
+  if (signal === undefined || typeof result !== 'object' || result === null) return;
+  if (signal.aborted) return controller.abort(signal.reason);
+  if (!retained.has(result)) retained.set(result, controller.signal); // the innermost signal retains the outer ones
+  retained.set(controller.signal, [controller, signal]);
+  const target = new WeakRef(controller);
+  const unlink = onAbort(signal, () => {
+    unlink(); // this reference also keeps `unlink` alive for as long as the signal
+    target.deref()?.abort(signal.reason);
+  });
+  unlinker.register(controller, new WeakRef(unlink)); // weakly, since another listener may refer to the result
+}
+/* eslint-enable no-restricted-globals */
+
 /** Runs an action with a signal that aborts as soon as any of the given signals does. */
 export async function withAnySignal<Result>(
   signals: readonly (AbortSignal | undefined)[],

@@ -1,4 +1,5 @@
 import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
+import type { TimeLimit } from './calls/time-limit.js';
 import {
   CheckedOptions,
   queuedSignalOf,
@@ -35,6 +36,12 @@ const RANKS: Readonly<Record<PolicyKind, number>> = {
   'concurrency-limit': 6,
 };
 
+/** What a policy may wrap despite its rank. A breaker then counts whole calls, and a limit holds one slot for each. */
+const MAY_WRAP: Readonly<Partial<Record<PolicyKind, readonly PolicyKind[]>>> = {
+  breaker: ['total-time-limit', 'retry'],
+  'concurrency-limit': ['total-time-limit', 'retry', 'throttle', 'breaker', 'attempt-time-limit'],
+};
+
 /** What goes wrong when a policy is further in than it may. */
 const TOO_FAR_IN: Readonly<Partial<Record<PolicyKind, string>>> = {
   fallback: 'it would hide failures from the outer policies',
@@ -43,12 +50,15 @@ const TOO_FAR_IN: Readonly<Partial<Record<PolicyKind, string>>> = {
   throttle: 'throttled calls would count against the outer limit',
   breaker: 'the breaker would miss hanging calls, or its refusals would count against the outer limit',
   'rate-limit': 'calls that wait for the rate limit would look slow, or occupy slots',
-  'attempt-time-limit': 'a timeout would free the slot while its call is still running',
 };
 const SHARED_TIME = "all attempts would share one time limit (if you want that, use scope: 'total')";
 
-/** A policy that runs each call through several nested policies. Made by {@link wrap}. */
-export class WrappedPolicy implements Policy {
+/**
+ * A policy that runs each call through several nested policies. Made by {@link wrap}.
+ *
+ * @typeParam Signal - what a task gets: always a signal if one of the policies is a `TimeLimit`
+ */
+export class WrappedPolicy<Signal extends AbortSignal | undefined = AbortSignal | undefined> implements Policy {
   /** The wrapped policies, the outermost first. */
   readonly parts: readonly Policy[];
 
@@ -65,9 +75,13 @@ export class WrappedPolicy implements Policy {
   }
 
   /** Runs a task through all policies. Rejects with the error of a policy or of the task. */
-  async run<T>(task: Task<T>, options: CallOptions = {}): Promise<T> {
+  async run<T>(
+    // Compatibility: `& object` lets one variable hold policies with and without a time limit.
+    task: ((signal: Signal) => T | Promise<T>) & object,
+    options: CallOptions = {},
+  ): Promise<T> {
     const mayQueue = this.parts.some(({ kind }) => kind === 'concurrency-limit');
-    return await this.#runFrom(0, task, options, mayQueue ? queuedSignalOf(options) : signalOf(options));
+    return await this.#runFrom(0, task as Task<T>, options, mayQueue ? queuedSignalOf(options) : signalOf(options));
   }
 
   /** Returns the status of each policy, the outermost first. */
@@ -87,24 +101,38 @@ export class WrappedPolicy implements Policy {
  * Combines policies, the outermost first: `wrap(retry, breaker, timeLimit).run(task)`. The result can be passed to
  * `wrap` again.
  *
- * @throws PolicyOrderError if the order would keep a policy from working, such as a retry inside a circuit breaker
+ * @throws PolicyOrderError if the order would keep a policy from working, such as a fallback inside a circuit breaker
  * @throws InvalidOptionError if an argument is not a policy
  */
-export function wrap(...policies: readonly Policy[]): WrappedPolicy {
+export function wrap<Policies extends readonly Policy[]>(
+  ...policies: Policies
+): WrappedPolicy<
+  true extends {
+    [I in keyof Policies]: Policies[I] extends TimeLimit
+      ? true
+      : Policies[I] extends WrappedPolicy<infer Signal>
+        ? undefined extends Signal
+          ? false
+          : true
+        : false;
+  }[number]
+    ? AbortSignal
+    : AbortSignal | undefined
+> {
   return new WrappedPolicy(policies);
 }
 
 function checkOrder(kinds: readonly PolicyKind[]): void {
   const order = [...kinds].sort((a, b) => RANKS[a] - RANKS[b]);
-  for (const [i, inner] of kinds.entries()) {
-    const outer = kinds[i - 1];
-    if (outer === undefined) continue;
-    const problem = outer === 'attempt-time-limit' && inner === 'retry' ? SHARED_TIME : TOO_FAR_IN[inner];
-    if (RANKS[outer] > RANKS[inner])
-      throw new PolicyOrderError(`the ${nameOf(inner)} cannot be inside the ${nameOf(outer)}: ${problem}`, order);
-    if (outer === 'retry' && inner === 'retry')
-      throw new PolicyOrderError('a retry inside another retry multiplies the attempts', [...new Set(order)]);
-  }
+  for (const [i, inner] of kinds.entries())
+    for (const outer of kinds.slice(0, i).reverse()) {
+      if (MAY_WRAP[outer]?.includes(inner)) continue;
+      const problem = outer === 'attempt-time-limit' && inner === 'retry' ? SHARED_TIME : TOO_FAR_IN[inner];
+      if (RANKS[outer] > RANKS[inner])
+        throw new PolicyOrderError(`the ${nameOf(inner)} cannot be inside the ${nameOf(outer)}: ${problem}`, order);
+      if (outer === 'retry' && inner === 'retry')
+        throw new PolicyOrderError('a retry inside another retry multiplies the attempts', [...new Set(order)]);
+    }
 }
 
 function nameOf(kind: PolicyKind): string {

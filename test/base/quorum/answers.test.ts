@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { checkResponse } from '../../../src/base/core/answers.js';
 import { catchWarnings } from '../../warnings.js';
 
-it.each([304, 400, 404, 409, 410, 412, 422])('a write with status %i succeeds with a warning', (status) => {
+it.each([302, 400, 422])('a write with status %i succeeds with a warning', (status) => {
   const warnings = catchWarnings();
   checkResponse('write', new Response(null, { status }));
   expect(warnings).toHaveLength(1);
@@ -16,3 +16,9 @@ it.each([new Response(), { ok: false, status: 500 }, null])(
     expect(warnings).toEqual([]);
   },
 );
+
+it.each([304, 404, 409, 410, 412])('status %i, which a healthy replica answers, passes silently', (status) => {
+  const warnings = catchWarnings();
+  checkResponse('write', new Response(null, { status }));
+  expect(warnings).toEqual([]);
+});

@@ -62,7 +62,7 @@ export const quorumMutants: readonly Mutant[] = [
     name: 'leaves an older version with a write quorum',
     suite: 'test/base/quorum/read-repair.',
     file: 'base/quorum/read-repair.ts',
-    find: '[...yes.values()].sort(order).at(-1)!',
+    find: '[...yes.values()].reduce((newest, answer) => (order(answer, newest) < 0 ? newest : answer))',
     replace: '[...yes.values()][0]!',
   },
   {

@@ -38,8 +38,9 @@ function requestMistakes(
     ],
     ['status 204', () => counts(ask(http(204), system)), { gives: [3, 0, 0] }],
     ['status 429', () => counts(ask(http(429), system)), { gives: [0, 3, 0] }],
-    ['status 403', () => ask(http(403), system), { warns: 'status 403' }],
-    ['status 404', () => ask(http(404), system), { warns: 'status 404' }],
+    ['status 401', () => counts(ask(http(401), system)), { gives: [0, 3, 0] }],
+    ['status 403', () => counts(ask(http(403), system)), { gives: [0, 3, 0] }],
+    ['status 404', () => counts(ask(http(404), system)), { gives: [3, 0, 0] }],
     ['status 500', () => counts(ask(http(500), system)), { gives: [0, 0, 3] }],
     [
       'status 500 that accepts takes',

@@ -45,7 +45,7 @@ describe('wrap', () => {
   it('stops the task when an outer policy gives up', async () => {
     const seen: string[] = [];
     const call = wrap(total, bulkhead).run((signal) => {
-      signal!.addEventListener('abort', () => seen.push('aborted'));
+      signal.addEventListener('abort', () => seen.push('aborted'));
       return new Promise(() => {});
     });
     const ended = call.catch((error: Error) => seen.push(error.message));
@@ -60,11 +60,15 @@ describe('wrap', () => {
     expect(parts[1]!.status).toMatchObject({ state: 'closed' });
   });
 
-  it('takes any two in the order of the guide, and refuses them the other way round', () => {
+  it('takes any two in the order of the guide, and the other way round only if both still work', () => {
+    const mayWrap = new Map<Policy, Policy[]>([
+      [breaker, [total, retry, throttle]],
+      [bulkhead, [total, retry, throttle, breaker, attempt]],
+    ]);
     for (const [i, outer] of all.entries())
       for (const inner of all.slice(i + 1)) {
         expect(() => wrap(outer, inner)).not.toThrow();
-        if (outer === throttle && inner === breaker) expect(() => wrap(inner, outer)).not.toThrow();
+        if (mayWrap.get(inner)?.includes(outer)) expect(() => wrap(inner, outer)).not.toThrow();
         else expect(() => wrap(inner, outer)).toThrow('cannot be inside');
       }
   });
@@ -73,7 +77,7 @@ describe('wrap', () => {
     ['a fallback inside a breaker', [breaker, fallback], 'wrap(fallback, breaker)', 'hide failures'],
     ['a fallback inside a retry', [retry, fallback], 'wrap(fallback, retry)', 'hide failures'],
     ['a retry outside of a total time limit', [retry, total], 'wrap(total time limit, retry)', 'for each attempt'],
-    ['a breaker outside of a retry', [total, breaker, retry], 'wrap(total time limit, retry, breaker)', 'as one call'],
+    ['two retries with a breaker between', [retry, breaker, retry], 'wrap(retry, breaker)', 'multiplies'],
     [
       'a time limit for each attempt outside of a retry',
       [attempt, retry],
@@ -113,4 +117,13 @@ describe('the options of a call', () => {
     await wrap(new CircuitBreaker()).run(() => 1, options);
     expect(warnings).toMatchObject([{ message: expect.stringContaining('timeoutMs is not an option of run') }]);
   });
+});
+
+it('types the signal as defined if a time limit is among the policies', async () => {
+  let policy = wrap(retry, wrap(breaker, attempt));
+  expect(await policy.run((signal) => ({ signal }) satisfies RequestInit)).toHaveProperty('signal.aborted', false);
+  // @ts-expect-error without one there may be no signal
+  await wrap(breaker).run((signal) => ({ signal }) satisfies RequestInit);
+  policy = wrap(breaker);
+  expect(policy.parts).toEqual([breaker]);
 });

@@ -1,7 +1,7 @@
 import type { Cancel, Clock } from '../../../base/core/clock.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { readFlag } from '../../../base/core/returned.js';
-import { deferred, watchLimit } from '../../../base/waiting/index.js';
+import { deferred, keepLinked, watchLimit } from '../../../base/waiting/index.js';
 import type { RetryBudget } from '../../resilience/retry-budget.js';
 import { isSameEverywhere } from '../../resilience/verdict.js';
 import type { Balancer, Lease } from '../balancer.js';
@@ -145,6 +145,7 @@ export class Hedge<Context, T> {
     }
     this.#underWay.delete(controller);
     lease.done(this.#ended ? ABORTED : ANSWERED);
+    keepLinked(value, controller, this.#nodes.rules.signal);
     this.#answer.resolve(value);
     this.#end();
   }

@@ -2,9 +2,9 @@ import type { Clock } from '../../../base/core/clock.js';
 import { InvalidOptionError, TimeoutError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { checkClock } from '../../../base/core/system.js';
-import { Deadlines, deferred, watchLimit } from '../../../base/waiting/index.js';
+import { Deadlines, deferred, keepLinked, watchLimit } from '../../../base/waiting/index.js';
 import { keepLastError } from '../../../base/waiting/signals.js';
-import { signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
+import { signalOf, type CallOptions, type Policy } from '../policy.js';
 
 /** Options of {@link TimeLimit}. */
 export interface TimeLimitOptions {
@@ -30,6 +30,9 @@ export interface TimeLimitStatus {
 /**
  * Times out slow calls: aborts the task's signal and rejects at once, even if the task ignores the signal. All calls
  * share one timer.
+ *
+ * The limit ends when the task returns. If it returns a `Response` or a stream, only the caller's signal can still abort
+ * the body, so read the body inside the task.
  */
 export class TimeLimit implements Policy {
   readonly kind: 'attempt-time-limit' | 'total-time-limit';
@@ -63,7 +66,7 @@ export class TimeLimit implements Policy {
    * @throws the signal's reason if the signal aborts
    * @throws any error that the task throws
    */
-  async run<T>(task: Task<T>, options?: CallOptions): Promise<T> {
+  async run<T>(task: (signal: AbortSignal) => T | Promise<T>, options?: CallOptions): Promise<T> {
     const signal = signalOf(options);
     const controller = new AbortController();
     const last = keepLastError(controller.signal, signal);
@@ -83,7 +86,9 @@ export class TimeLimit implements Policy {
     this.#deadlines.add(call, this.#clock.now() + this.#timeoutMs);
     new Promise<T>((begin) => begin(task(controller.signal))).then(resolve, reject);
     try {
-      return await promise;
+      const result = await promise;
+      keepLinked(result, controller, signal);
+      return result;
     } finally {
       this.#inFlight--;
       call.expire = null;

@@ -47,7 +47,7 @@ for (const body of [{ stack: 'blue' }, { failed: [] }, { sent: 9, failed: 2 }]) 
   assert.equal(picks, 20);
 }
 
-for (const status of [400, 403, 423, 501]) {
+for (const status of [400, 423, 501]) {
   const { yes } = await gather(() => respond(status), majority(names));
   assert.equal(yes.get('a').status, status);
 }
