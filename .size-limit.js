@@ -21,6 +21,8 @@ const singleBudgets = [
   { name: 'RoundRobin', from: ['.', './balancer'], bytes: 5_450 },
   { name: 'HashRing', from: ['.', './hashing'], bytes: 16_800 },
   { name: 'LogisticPhi', from: ['.', './detector'], bytes: 6_500 },
+  { name: 'Retry', from: ['./resilience'], bytes: 13_000 },
+  { name: 'CircuitBreaker', from: ['./resilience'], bytes: 13_000 },
   { name: 'hmacSigner', from: ['./balancer/node'], bytes: 2_800 },
 ];
 

@@ -52,6 +52,11 @@ export function meaningOf(error: unknown): ErrorMeaning {
   return causes.some(({ code }) => LOST.test(String(code))) ? ERRORS['connection-lost'] : ERRORS.failed;
 }
 
+/** Whether an error of the platform says that a request failed to connect, broke off, timed out or was aborted. */
+export function isInterruption(error: PlatformError): boolean {
+  return /^(Timeout|Abort)Error$/.test(error.name) || LOST.test(String(error.code)) || isBeforeRequest(error);
+}
+
 function meaningOfOwn(error: QuorateError & { readonly details?: unknown }): ErrorMeaning {
   const { code, outcome, details } = error;
   const row = Object.hasOwn(ERRORS, code) ? ERRORS[code as ErrorCode] : OTHER;

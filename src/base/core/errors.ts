@@ -69,6 +69,9 @@ export function hasBrand(error: QuorateError, name: BrandedClass): boolean {
   return (CLASS in error ? error[CLASS] : error.name) === name;
 }
 
+/** Marks a `RequestError` whose code is not in the error table, so that policies can tell without bundling the table. */
+export const CUSTOM_CODE = /* @__PURE__ */ Symbol.for('quorate.custom-code');
+
 /** An option is wrong. Code `invalid-option`. The message names the option, the value and what is allowed. */
 export class InvalidOptionError extends QuorateError {
   static override get name(): string {

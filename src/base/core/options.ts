@@ -119,6 +119,11 @@ type AllKeys<Options, Keys> = [Differing<KeysOf<Options>, Words<Keys>>] extends 
   ? unknown
   : { missingOrExtra: Differing<KeysOf<Options>, Words<Keys>> };
 
+/** A default, lowered to the limit that the user gave. An invalid limit is left to its own check, which names it. */
+export function defaultUpTo(usual: number, limit: number | undefined): number {
+  return limit !== undefined && limit >= 1 && limit < usual ? Math.floor(limit) : usual;
+}
+
 /** Without these options a port, a connection or a file is open to everybody. */
 const PROTECTING: readonly string[] = ['secret', 'tls', 'token', 'keys', 'password', 'encryption'];
 
@@ -134,7 +139,8 @@ const SYNONYMS: Readonly<Record<string, string>> = {
 /** The parsed lists of keys. They are literals in the sources, so their number is limited. */
 const lists = /* @__PURE__ */ new Map<string, ReadonlySet<string>>();
 
-function listOf(keys: string): ReadonlySet<string> {
+/** The words of a string literal, parsed once. */
+export function listOf(keys: string): ReadonlySet<string> {
   return lists.get(keys) ?? lists.set(keys, new Set(keys.trim().split(/\s+/))).get(keys)!;
 }
 

@@ -25,8 +25,8 @@ export interface AnchorHashOptions {
  * many changing nodes, up to a fixed maximum. Only the keys of an added or removed node move. All weights must be 1;
  * for other weights, use `RendezvousHash` or `Maglev`. If you do not know the maximum, use `MementoHash`.
  *
- * **Placement depends on the history of removals**, not only on the list of nodes. Start a new process from the
- * `toJSON()` of another, and make the same changes in the same order everywhere.
+ * **Placement depends on the order of additions and removals**, not only on the list of nodes. Start a new process from
+ * the `toJSON()` of another, and make the same changes in the same order everywhere.
  *
  * A lookup takes about 1 + ln(capacity / nodes) steps. Uses 20 bytes per unit of capacity. The fullest node has 1 %
  * more keys than the average with ten nodes, and 3 % more with a hundred.

@@ -13,7 +13,8 @@ export interface JumpHashOptions {
 
 /**
  * Jump consistent hashing (Lamping & Veach 2014) over nodes sorted by name. Use it for numbered shards that are only
- * added at the end. Pad the numbers, as in `shard-0002`.
+ * added at the end. Pad the numbers, as in `shard-0002`: `shard-10` sorts before `shard-2`, so adding it to
+ * `shard-0` … `shard-9` moves about 80 % of the keys instead of 9 %.
  *
  * Adding or removing any node but the last moves most keys. `MementoHash` places keys in the same way, and lets you
  * remove any node. All weights must be 1. The fullest node has 1 % more keys than the average with ten nodes, and 3 %

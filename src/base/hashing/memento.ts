@@ -18,8 +18,8 @@ export interface MementoHashOptions {
  * MementoHash (Coluzzi, Brocco, Antonucci & Leidi 2023): even distribution in little memory. Any node can be added or
  * removed, and only its keys move. All weights must be 1; for other weights, use `RendezvousHash` or `Maglev`.
  *
- * **Placement depends on the history of removals**, not only on the list of nodes. Start a new process from the
- * `toJSON()` of another, and make the same changes in the same order everywhere.
+ * **Placement depends on the order of additions and removals**, not only on the list of nodes. Start a new process from
+ * the `toJSON()` of another, and make the same changes in the same order everywhere.
  *
  * A lookup takes O(ln nodes), and longer after many removals. If most nodes are gone for good, create a new instance.
  * The fullest node has 1 % more keys than the average with ten nodes, and 3 % more with a hundred.

@@ -22,6 +22,8 @@ const MAX_TOTAL_WEIGHT = 104_857;
  *
  * A lookup takes O(1). Uses 10 bytes per point. The fullest of ten servers has 10 to 20 % more keys than the average.
  *
+ * The weights may total at most 104,857. If yours are larger, divide them all by the same number, in nginx too.
+ *
  * @throws InvalidOptionError for an invalid argument, including a weight that is not a whole number
  */
 export class NginxRing extends Ring {

@@ -9,11 +9,7 @@ export type Hint<Value> = readonly [home: NodeId, value: Value];
 
 /** Options of {@link Hints}. */
 export interface HintsOptions<Value> {
-  /**
-   * How many hints to keep in all.
-   *
-   * @defaultValue 10,000
-   */
+  /** How many hints to keep in all. @defaultValue 10,000, or `maxHintsPerMember` if that is more */
   readonly maxHints?: number;
   /**
    * How many hints to keep for one member.
@@ -48,10 +44,10 @@ export class Hints<Value> {
 
   /** @throws InvalidOptionError; OverloadedError when there are more entries than the limits allow */
   constructor(options: HintsOptions<Value> = {}) {
-    this.#maxHints = checkNumber('maxHints', checkOptions('options', options).maxHints ?? 10_000, { min: 1 });
+    const least = checkNumber('maxHintsPerMember', checkOptions('options', options).maxHintsPerMember ?? 1, { min: 1 });
+    this.#maxHints = checkNumber('maxHints', options.maxHints ?? Math.max(10_000, least), { min: 1 });
     checkOptionKeys('Hints', options, 'maxHints maxHintsPerMember entries');
-    const { maxHintsPerMember = Math.ceil(this.#maxHints / 2) } = options;
-    this.#maxPerMember = checkNumber('maxHintsPerMember', maxHintsPerMember, { min: 1 });
+    this.#maxPerMember = options.maxHintsPerMember ?? Math.ceil(this.#maxHints / 2);
     for (const [home, value] of options.entries ?? []) this.add(home, value);
   }
 

@@ -3,6 +3,7 @@ import type { Cancel, Clock } from '../../base/core/clock.js';
 import { ERRORS } from '../../base/core/error-table.js';
 import {
   brand,
+  CUSTOM_CODE,
   ClosedError,
   OverloadedError,
   QuorateError,
@@ -56,7 +57,7 @@ export interface RequestsOptions extends LogOptions {
    * @defaultValue 4096. This limits the memory that requests to a stalled peer can use
    */
   readonly maxPending?: number;
-  /** How many incoming requests may be served at a time. @defaultValue 4096 */
+  /** How many incoming requests may be served at a time. @defaultValue 4096, or `maxServingPerPeer` if that is more */
   readonly maxServing?: number;
   /**
    * How many requests of one peer may be served at a time.
@@ -132,9 +133,10 @@ export class RequestError extends QuorateError {
     options: QuorateErrorOptions & { readonly details?: unknown; readonly retryAfterMs?: number | undefined } = {},
   ) {
     super(code, message, options);
+    const isCustom = !Object.hasOwn(ERRORS, code);
+    if (isCustom) Object.defineProperty(this, CUSTOM_CODE, { value: true });
     // Compatibility: a subclass with one of our codes must state its outcome, or callers would repeat the call.
-    if (new.target === RequestError || options.outcome !== undefined || !Object.hasOwn(ERRORS, code))
-      brand(this, 'RequestError');
+    if (new.target === RequestError || options.outcome !== undefined || isCustom) brand(this, 'RequestError');
     if (options.outcome === undefined && UNCERTAIN.test(code)) warnOfOutcome(code);
     this.details = options.details;
     this.retryAfterMs = options.retryAfterMs;
@@ -232,7 +234,8 @@ export class ChannelRequests implements Requests {
     checkOptions('options', options);
     const clock = checkClock(options.clock);
     const { handler = null, timeoutMs = 5000, maxPending = 4096, random = systemRandom } = options;
-    const maxServing = checkNumber('maxServing', options.maxServing ?? 4096, { min: 1 });
+    const least = checkNumber('maxServingPerPeer', options.maxServingPerPeer ?? 1, { min: 1 });
+    const maxServing = checkNumber('maxServing', options.maxServing ?? Math.max(4096, least), { min: 1 });
     const { maxServingPerPeer = Math.ceil(maxServing / 2) } = options;
     this.#channel = channel;
     this.#clock = clock;
@@ -245,7 +248,7 @@ export class ChannelRequests implements Requests {
       maxServing,
       onOverloaded,
       onError: reporter(options, 'a request handler failed', about),
-      maxServingPerPeer: checkNumber('maxServingPerPeer', maxServingPerPeer, { min: 1 }),
+      maxServingPerPeer,
       send: (to, envelope) =>
         this.#closed ? 'closed' : trySend(channel, to, addClusterId(envelope, this.servedCluster?.told())),
     });

@@ -1,5 +1,5 @@
 import { checkNodeId, type NodeId } from '../../base/core/node-id.js';
-import { checkBoolean, checkNumber, type NumberRange } from '../../base/core/options.js';
+import { checkBoolean, checkNumber, type NumberRange, defaultUpTo } from '../../base/core/options.js';
 import { ELECTION_TIMEOUT_MS } from './log-options.js';
 
 /** The options that the machines of all replicated logs share. */
@@ -50,7 +50,8 @@ export interface LogMachineOptions {
   readonly logMemoryBytes?: number;
   /**
    * How many entries before a snapshot stay in the journal for members that lag slightly.
-   * @defaultValue 10000
+   *
+   * @defaultValue 10000, or `maxTrailingEntries` if that is less
    */
   readonly trailingEntries?: number;
   /**
@@ -98,7 +99,9 @@ export function resolveLogMachineOptions<Options extends LogMachineOptions>(
   own: Required<Omit<Options, keyof LogMachineOptions>>,
   ownLimits: Limits<Options>,
 ): Required<Options> {
-  const { electionTimeoutMs = ELECTION_TIMEOUT_MS, trailingEntries = TRAILING_ENTRIES } = options;
+  const { electionTimeoutMs = ELECTION_TIMEOUT_MS } = options;
+  const usualTrailing = defaultUpTo(TRAILING_ENTRIES, options.maxTrailingEntries);
+  const { trailingEntries = usualTrailing } = options;
   // The types of the defaults say how each value is checked.
   const values = {
     electionTimeoutMs: ELECTION_TIMEOUT_MS,
@@ -108,7 +111,7 @@ export function resolveLogMachineOptions<Options extends LogMachineOptions>(
     maxApplyBytes: 1024 * 1024,
     maxPendingReads: 10_000,
     logMemoryBytes: 64 * 1024 * 1024,
-    trailingEntries: TRAILING_ENTRIES,
+    trailingEntries: usualTrailing,
     maxTrailingEntries: Math.max(10 * trailingEntries, 100_000),
     stalledWriteMs: electionTimeoutMs,
     seed: 0,

@@ -19,12 +19,15 @@ export interface MembershipProtocolOptions {
   readonly preset?: keyof typeof presets;
   /**
    * The interval between pings. Each ping goes to the next member in turn.
-   * @defaultValue 1000, as in HashiCorp's memberlist
+   *
+   * @defaultValue 1000, as in HashiCorp's memberlist. It is twice a `probeTimeoutMs` that is too long for that
    */
   readonly probeIntervalMs?: number;
   /**
    * How long to wait for the answer to a ping before asking other members to ping too.
-   * @defaultValue 500: above the 99th percentile of round-trip times in a data centre
+   *
+   * @defaultValue 500: above the 99th percentile of round-trip times in a data centre. It is half of a
+   * `probeIntervalMs` that is too short for that
    */
   readonly probeTimeoutMs?: number;
   /**
@@ -178,7 +181,9 @@ export function resolveOptions(options: WithGpidOrText<MembershipMachineOptions>
   }
   if (numbers.probeTimeoutMs >= numbers.probeIntervalMs) {
     const allowed = `less than probeIntervalMs, which is ${numbers.probeIntervalMs}`;
-    throw new InvalidOptionError('probeTimeoutMs', numbers.probeTimeoutMs, allowed);
+    if (options.probeTimeoutMs === undefined) numbers.probeTimeoutMs = Math.max(1, numbers.probeIntervalMs / 2);
+    else if (options.probeIntervalMs === undefined) numbers.probeIntervalMs = 2 * numbers.probeTimeoutMs;
+    else throw new InvalidOptionError('probeTimeoutMs', numbers.probeTimeoutMs, allowed);
   }
   const { maxMessageBytes = Infinity, maxPacketBytes = 1000 } = options;
   if (maxMessageBytes !== Infinity) checkNumber('maxMessageBytes', maxMessageBytes, { min: LEAST_MESSAGE_BYTES });

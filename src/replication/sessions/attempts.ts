@@ -42,7 +42,9 @@ export interface RepeatOptions {
   readonly minPauseMs?: number;
   /**
    * The longest pause between retries, in milliseconds.
-   * @defaultValue 1000, so that a new leader is found within a second after an election
+   *
+   * @defaultValue 1000, so that a new leader is found within a second after an election. It is `minPauseMs` if that is
+   * more
    */
   readonly maxPauseMs?: number;
   /**

@@ -61,7 +61,8 @@ export function resolveOptions(options: SessionOptions): ResolvedOptions {
   const { id = randomId(random) } = options;
   if (!isSessionId(id)) throw new InvalidOptionError('id', id, '1 to 128 printable ASCII characters without spaces');
   const minPauseMs = checkNumber('minPauseMs', options.minPauseMs ?? 20, { min: 1, integer: false });
-  const maxPauseMs = checkNumber('maxPauseMs', options.maxPauseMs ?? 1000, { min: 1, integer: false });
+  const maxPauseMs = options.maxPauseMs ?? Math.max(1000, minPauseMs);
+  checkNumber('maxPauseMs', maxPauseMs, { min: 1, integer: false });
   const maxOutstanding = checkNumber('maxOutstanding', options.maxOutstanding ?? Number.MAX_SAFE_INTEGER, { min: 1 });
   const maxWaiting = checkNumber('maxWaiting', options.maxWaiting ?? 4096, { min: 0 });
   const callTimeoutMs = checkTimeout(options.callTimeoutMs);

@@ -1,5 +1,5 @@
 import { InvalidOptionError } from '../../base/core/errors.js';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions, defaultUpTo } from '../../base/core/options.js';
 import { reporter, type LogOptions, type Report } from '../../base/core/report.js';
 import { isPromise } from '../../base/core/returned.js';
 import { systemNow } from '../../base/core/system.js';
@@ -16,7 +16,9 @@ export interface OutlierDetectorOptions extends LogOptions {
   readonly intervalMs?: number;
   /**
    * How long the first ejection of a server lasts, in milliseconds. The second lasts twice as long, the third three
-   * times as long, and so on. @defaultValue 30000
+   * times as long, and so on.
+   *
+   * @defaultValue 30000, or `maxEjectionMs` if that is less
    */
   readonly baseEjectionMs?: number;
   /**
@@ -113,7 +115,8 @@ export class OutlierDetector {
   constructor(options: OutlierDetectorOptions = {}) {
     checkOptions('options', options);
     checkOptionKeys('OutlierDetector', options, OUTLIER_KEYS);
-    const { intervalMs = 10_000, baseEjectionMs = 30_000, maxEjectionMs = 300_000, maxEjected = 0.1 } = options;
+    const { intervalMs = 10_000, maxEjectionMs = 300_000, maxEjected = 0.1 } = options;
+    const { baseEjectionMs = defaultUpTo(30_000, maxEjectionMs) } = options;
     const { consecutiveFailures = 5, successRate = {}, failurePercentage = {} } = options;
     this.#intervalMs = checkNumber('intervalMs', intervalMs, { min: 1 });
     this.#baseEjectionMs = checkNumber('baseEjectionMs', baseEjectionMs, { min: 1 });

@@ -127,7 +127,11 @@ export interface ServersOptions extends LogOptions {
   readonly budget?: RetryBudget;
   /** @deprecated use `budget` */
   readonly retryBudget?: RetryBudget;
-  /** How long a request waits for the response to start, in milliseconds, across all attempts. @defaultValue 30000 */
+  /**
+   * How long a request waits for the response to start, in milliseconds, across all attempts.
+   *
+   * @defaultValue 30000, or the timeout of an attempt, a connection or the queue if that is more
+   */
   readonly timeoutMs?: number;
   /**
    * How long to wait for a response before trying another server, in milliseconds. A request that cannot be retried,

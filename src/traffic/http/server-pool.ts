@@ -44,6 +44,17 @@ import { Servers, Turn, type Server, type ServerStatus } from './server.js';
 
 interface PoolOptions<Context> extends Omit<ServersOptions, 'balancer' | 'checks'> {
   readonly balancer?: Balancer<Context> | Balancer | undefined;
+  readonly connectTimeoutMs?: number;
+}
+
+/** 30 s, unless the user allows one step of a request a longer, finite time. */
+function defaultTimeoutMs<Context>({
+  attemptTimeoutMs = 0,
+  connectTimeoutMs = 0,
+  balancer,
+}: PoolOptions<Context>): number {
+  const queueTimeoutMs = (balancer && queues.get(balancer)?.timeoutMs) ?? 0;
+  return Math.max(30_000, ...[attemptTimeoutMs, connectTimeoutMs, queueTimeoutMs].filter(Number.isSafeInteger));
 }
 
 type Picker<Context> = Pick<Balancer<Context>, 'pick'>;
@@ -93,7 +104,7 @@ export class ServerPool<Context = HttpRequest> {
     const { servers, ejection = { maxEjected: 0.5 }, signal, random = systemRandom } = options;
     const clock = (this.clock = checkClock(options.clock));
     this.maxAttempts = checkNumber('maxAttempts', options.maxAttempts ?? 3, { min: 1 });
-    this.timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? 30_000, { min: 1 });
+    this.timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? defaultTimeoutMs(options), { min: 1 });
     this.#attemptTimeoutMs = checkNumber('attemptTimeoutMs', options.attemptTimeoutMs ?? this.timeoutMs, { min: 1 });
     const now = (): number => clock.now();
     this.budget = budgetOf(this, clock, options.budget ?? options.retryBudget);

@@ -1,7 +1,7 @@
 import type { Clock } from '../../base/core/clock.js';
 import { isErrorStatus, statusIn } from '../../base/core/http-status.js';
 import { causesOf, retryAfterOf } from '../../base/core/reason.js';
-import { warn } from '../../base/core/report.js';
+import { warnOnce } from '../../base/core/report.js';
 import { isFailedResponse } from '../../base/core/response.js';
 import { parseRetryAfter } from '../../base/core/system.js';
 
@@ -42,7 +42,7 @@ export function tryToJudge<T>(judge: () => T): T | undefined {
     return judge();
   } catch {
     const remedy = 'let it accept an error that has only status and response';
-    warn({}, 'invalid-option', `a function that judges errors threw for a returned Response; ${remedy}`);
+    warnOnce(remedy, 'invalid-option', () => `a function that judges errors threw for a returned Response; ${remedy}`);
     return undefined;
   }
 }

@@ -1,5 +1,5 @@
 import { brand, QuorateError } from '../../base/core/errors.js';
-import { checkOptionKeys } from '../../base/core/options.js';
+import { checkFewKeys } from '../../base/core/options.js';
 import { checkSignal } from '../../base/waiting/index.js';
 
 /**
@@ -18,7 +18,14 @@ export interface CallOptions {
   readonly key?: string | undefined;
 }
 
-/** A policy lets each call through, delays it, or refuses it. Combine policies with `wrap`. */
+/**
+ * A policy lets each call through, delays it, or refuses it. Combine policies with `wrap`.
+ *
+ * A call that waits in a policy keeps the process alive. If a task returns a `Response` with status 408, 429, or 5xx
+ * other than 501 and 505, `Retry`, `Failover` and `AdaptiveThrottle` count a failure. So does `CircuitBreaker`, except
+ * for 429. `ConcurrencyLimiter` treats 503 and 504 as overload. `judge`, `isRetryable` and `isDrop` get such a response
+ * as an error with `status` and `response`. If they throw, the caller gets the response, with a warning.
+ */
 export interface Policy {
   /** The kind of policy, which `wrap` uses to check the order. Omit it in your own policies; they may go anywhere. */
   readonly kind?: PolicyKind;
@@ -61,13 +68,13 @@ export class CheckedOptions {}
 /** The signal of a call of a policy that may begin. Warns of unknown options. @throws the reason of the signal */
 export function signalOf(options: CallOptions | undefined): AbortSignal | undefined {
   if (options === undefined) return undefined;
-  if (options.constructor !== CheckedOptions) checkOptionKeys('run', options, 'signal priority key');
+  if (options.constructor !== CheckedOptions) checkFewKeys('run', options, 'signal priority key');
   return checkSignal(options.signal);
 }
 
 /** The same for a call that may wait in a queue. */
 export function queuedSignalOf(options: CallOptions & WaitOptions): AbortSignal | undefined {
-  return checkSignal(checkOptionKeys('run', options, 'signal priority key timeoutMs').signal);
+  return checkSignal(checkFewKeys('run', options, 'signal priority key timeoutMs').signal);
 }
 
 /** Why a policy refused a call. */

@@ -1,7 +1,7 @@
-import { meaningOf } from '../../base/core/error-meaning.js';
-import { ERRORS } from '../../base/core/error-table.js';
-import { hasBrand, isQuorateError } from '../../base/core/errors.js';
-import { causesOf } from '../../base/core/reason.js';
+import { isInterruption } from '../../base/core/error-meaning.js';
+import { CUSTOM_CODE, hasBrand, isQuorateError, type QuorateError } from '../../base/core/errors.js';
+import { listOf } from '../../base/core/options.js';
+import { causesOf, isShortage } from '../../base/core/reason.js';
 import { ReturnedFailure, statusOf } from './http-answers.js';
 
 /** Whether an error counts as a failure of the service or is ignored. */
@@ -9,6 +9,40 @@ export type Verdict = 'failed' | 'ignored';
 
 /** The HTTP statuses by which a server refuses the content of a request. */
 const REFUSED_INPUT: readonly (number | undefined)[] = [400, 413, 414, 415, 422];
+
+// The only two kinds of the error table that policies need. The whole table would add 6 kB to their bundles. A test
+// compares these lists with it.
+const WRONG_CALL_CODES = `already-served already-split async-function channel-in-use cross-site does-not-rest
+  duplicate-key foreign-position foreign-token id-reused invalid-change invalid-config invalid-input invalid-key
+  invalid-middleware invalid-option key-reused layer-order layout-differs malformed method-not-allowed
+  missing-package no-fleet no-secret no-such-key not-encodable not-json not-plain-data not-symmetric policy-order
+  quorums-disjoint read-only relay-conflict server-not-owned session-in-use too-deep too-large too-many-channels
+  transaction-over unknown-option unsupported-type wrong-host wrong-method`;
+const REFUSED_CODES = `aborted-by-operator already-answered already-exists branch-committed branch-ended
+  branch-lost branch-prepared change-rejected checked-too-early command-unavailable decided empty ended erased
+  exhausted failed-precondition final in-fleet job-failed journal-backup leadership-open lease-exists lock-timeout
+  migration-failed missing-table no-batches no-fencing no-permission no-rollout no-strategy no-such-version
+  no-versions not-conformant not-found not-in-doubt not-prepared not-raft not-supported out-of-range overflow
+  permission-denied prepare-disabled quorums-too-complex quorums-too-many result-not-kept row-changed settled
+  simulation-failed task-failed token-too-large too-many-registers too-many-watches transaction-aborted trimmed
+  unattainable-quality undecided undo-refused unknown-command unknown-function unknown-request unknown-transaction
+  unsupported-platform version-differs wrong-cluster`;
+
+/** The first `QuorateError` in the chain of causes, which decides what an error means. */
+export function ownCauseOf(error: unknown): QuorateError | undefined {
+  return causesOf(error).find((cause) => isQuorateError(cause));
+}
+
+/** A `MalformedError` is about data that this process received, not about its call. */
+function isWrongCall(own: QuorateError): boolean {
+  return listOf(WRONG_CALL_CODES).has(own.code) && !hasBrand(own, 'MalformedError');
+}
+
+/** The same as `isFinal`, without the error table. */
+export function isFinalError(error: unknown): boolean {
+  const own = ownCauseOf(error);
+  return own !== undefined && (isWrongCall(own) || listOf(REFUSED_CODES).has(own.code));
+}
 
 /** Whether the program has passed an option or a value with which no call can be made. */
 export function isBadArgument(error: unknown): boolean {
@@ -20,14 +54,14 @@ export function isBadArgument(error: unknown): boolean {
  * error as `wrong-call` with the outcome `failed`, and always for `invalid-option` and `not-encodable`.
  */
 export function isSameEverywhere(error: unknown): boolean {
-  const { kind, outcome } = meaningOf(error);
-  return (kind === 'wrong-call' && outcome === 'failed') || isBadArgument(error);
+  const own = ownCauseOf(error);
+  return (own?.outcome === 'failed' && isWrongCall(own)) || isBadArgument(error);
 }
 
 /** Whether the error says nothing about the server: the call is wrong, or this process is at one of its limits. */
 export function isOwnFault(error: unknown): boolean {
-  const { fault, duration } = meaningOf(error);
-  const isOwnLimit = fault === 'caller' && duration === 'temporary';
+  const own = ownCauseOf(error);
+  const isOwnLimit = own ? hasBrand(own, 'OverloadedError') || hasBrand(own, 'RefusedError') : isShortage(error);
   return isOwnLimit || isSameEverywhere(error) || isQuorateError(error, 'too-large');
 }
 
@@ -42,10 +76,9 @@ export function isOutOfTime(signal: AbortSignal | undefined): boolean {
  * `sold-out`. A 401, 404 or 409 is not: tokens are renewed, replicas catch up, and servers are set up wrongly.
  */
 export function isCallersMistake(error: unknown): boolean {
-  if (meaningOf(error).kind !== 'other') return isSameEverywhere(error);
-  const own = causesOf(error).find((cause) => isQuorateError(cause));
-  if (own === undefined) return REFUSED_INPUT.includes(statusOf(error));
-  return hasBrand(own, 'RequestError') && own.outcome === 'failed' && !Object.hasOwn(ERRORS, own.code);
+  const own = ownCauseOf(error);
+  if (own !== undefined) return isSameEverywhere(error) || (own.outcome === 'failed' && CUSTOM_CODE in own);
+  return REFUSED_INPUT.includes(statusOf(error)) && !isShortage(error) && !causesOf(error).some(isInterruption);
 }
 
 /** What throttles learn from an error by default: nothing if the caller gave up (unless its time was up), or is at fault. */

@@ -24,7 +24,7 @@ it('an event of more than 512 bytes is not a message', () => {
   expect([gossip(511), gossip(512)]).toEqual([expect.anything(), undefined]);
 });
 
-it.each([{ gpid: null }, { probeTimeoutMs: 1000 }, { metadata: { text: 'x'.repeat(600) } }])(
+it.each([{ gpid: null }, { probeTimeoutMs: 1000, probeIntervalMs: 1000 }, { metadata: { text: 'x'.repeat(600) } }])(
   'a machine refuses %j',
   (options) => {
     expect(() => new Solo(options as never)).toThrow(Object.keys(options)[0]);

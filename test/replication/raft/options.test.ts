@@ -111,6 +111,7 @@ describe('the options of a node', () => {
 
   it('keep a tenth of the entries between two snapshots', () => {
     expect(resolved({ snapshotEveryEntries: 50 }).tuning.trailingEntries).toBe(5);
+    expect(resolved({ maxTrailingEntries: 70 }).tuning.trailingEntries).toBe(70);
   });
 
   it('tell each run from the others', () => {

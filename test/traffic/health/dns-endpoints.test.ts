@@ -665,7 +665,7 @@ describe('options of dnsEndpoints', () => {
     ['a port that is too large', { port: 65_536 }, 'port'],
     ['a port for SRV', { type: 'SRV', port: 80 }, 'port'],
     ['no minimum', { minIntervalMs: 0 }, 'minIntervalMs'],
-    ['a maximum below the minimum', { maxIntervalMs: 29_999 }, 'maxIntervalMs'],
+    ['a maximum below the minimum', { minIntervalMs: 30_000, maxIntervalMs: 29_999 }, 'maxIntervalMs'],
     ['an endless maximum', { maxIntervalMs: Infinity }, 'maxIntervalMs'],
     ['no wait before a retry', { retryMs: 0 }, 'retryMs'],
     ['no time', { timeoutMs: 0 }, 'timeoutMs'],

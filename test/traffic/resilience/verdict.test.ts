@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { MalformedError, OverloadedError, QuorateError, TimeoutError } from 'quorate/core';
+import { MalformedError, meaningOf, OverloadedError, QuorateError, TimeoutError } from 'quorate/core';
 import { RequestError } from 'quorate/host';
 import {
   AdaptiveThrottle,
@@ -9,6 +9,8 @@ import {
   RefusedError,
   Retry,
 } from 'quorate/resilience';
+import { ERRORS } from '../../../src/base/core/error-table.js';
+import { isCallersMistake, isFinalError, isSameEverywhere } from '../../../src/traffic/resilience/verdict.js';
 
 /** An error as a server answers it. */
 const answer = (code: string, outcome: 'failed' | 'unknown' = 'failed'): Error =>
@@ -93,4 +95,20 @@ describe('what policies make of an error', () => {
     expect(await reactions(answer('not-found'))).toBe('counts repeats fallback');
     expect(await reactions(wrapped(answer('not-found')))).toBe('counts repeats-if-idempotent fallback');
   });
+});
+
+it('classifies every code as the error table does', () => {
+  const errors = [...Object.keys(ERRORS), 'sold-out', 'toString', ''].flatMap((code) =>
+    (['failed', 'unknown'] as const).flatMap((outcome) =>
+      [QuorateError, RequestError].map((Class) => new Class(code, code, { outcome })),
+    ),
+  );
+  for (const own of [...errors, new MalformedError('bad')]) {
+    const error = wrapped(own);
+    const { kind, outcome, duration } = meaningOf(error);
+    const isWrong = kind === 'wrong-call' && outcome === 'failed';
+    const isCustom = own instanceof RequestError && outcome === 'failed' && !Object.hasOwn(ERRORS, own.code);
+    const verdicts = [own.code, isSameEverywhere(error), isCallersMistake(error), isFinalError(error)];
+    expect(verdicts).toEqual([own.code, isWrong, isWrong || isCustom, duration === 'final']);
+  }
 });

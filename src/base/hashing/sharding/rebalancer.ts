@@ -5,7 +5,7 @@ import { checkMap, type ShardMap } from './shard-map.js';
 
 /** Options of {@link Rebalancer}. */
 export interface RebalancerOptions {
-  /** How many moves run at a time. @defaultValue 8 */
+  /** How many moves run at a time. @defaultValue 8, or `maxMovesPerNode` if that is more */
   readonly maxConcurrentMoves?: number;
   /** How many running moves one node may take part in. @defaultValue 2, as in Elasticsearch */
   readonly maxMovesPerNode?: number;
@@ -61,9 +61,9 @@ export class Rebalancer {
 
   constructor(map: ShardMap, moves: readonly Move[], options: RebalancerOptions = {}) {
     checkFewKeys('Rebalancer', options, 'maxConcurrentMoves maxMovesPerNode maxAttempts');
-    const { maxConcurrentMoves = 8, maxMovesPerNode = 2, maxAttempts = 3 } = options;
-    checkNumber('maxConcurrentMoves', maxConcurrentMoves, { min: 1 });
+    const { maxMovesPerNode = 2, maxConcurrentMoves = Math.max(8, maxMovesPerNode), maxAttempts = 3 } = options;
     checkNumber('maxMovesPerNode', maxMovesPerNode, { min: 1 });
+    checkNumber('maxConcurrentMoves', maxConcurrentMoves, { min: 1 });
     checkNumber('maxAttempts', maxAttempts, { min: 1 });
     this.#limits = { maxConcurrentMoves, maxMovesPerNode, maxAttempts };
     checkMoves(checkMap('map', map), checkList('moves', moves, 'moves'));

@@ -1,7 +1,7 @@
 import type { Codec } from '../../../base/core/codec.js';
 import { InvalidOptionError, type QuorateError } from '../../../base/core/errors.js';
 import { checkNodeId, type NodeId } from '../../../base/core/node-id.js';
-import { checkNumber, checkOptions } from '../../../base/core/options.js';
+import { checkNumber, checkOptions, defaultUpTo } from '../../../base/core/options.js';
 import type { ReportOptions } from '../../../base/core/report.js';
 import { systemLabel } from '../../../base/core/system.js';
 import type { Codecs } from '../codec-port.js';
@@ -144,7 +144,7 @@ export function checkStreamOptions(
 ): CheckedStreamOptions {
   checkOptions('options', options, 'an object with an id and a cluster');
   const maxFrameBytes = checkNumber('maxFrameBytes', options.maxFrameBytes ?? 8 << 20, { min: 64, max: 1 << 30 });
-  const reconnectMinMs = milliseconds('reconnectMinMs', options.reconnectMinMs ?? 50, 1);
+  const reconnectMinMs = options.reconnectMinMs ?? defaultUpTo(50, options.reconnectMaxMs);
   const reconnectMaxMs = options.reconnectMaxMs ?? Math.max(1000, reconnectMinMs);
   return {
     id: checkNodeId('id', options.id),
@@ -159,7 +159,7 @@ export function checkStreamOptions(
     }),
     maxConnections: checkNumber('maxConnections', options.maxConnections ?? 1024, { min: 1 }),
     handshakeTimeoutMs: milliseconds('handshakeTimeoutMs', options.handshakeTimeoutMs ?? 2000, 1),
-    reconnectMinMs,
+    reconnectMinMs: milliseconds('reconnectMinMs', reconnectMinMs, 1),
     reconnectMaxMs: milliseconds('reconnectMaxMs', reconnectMaxMs, reconnectMinMs),
     silenceTimeoutMs: milliseconds('silenceTimeoutMs', options.silenceTimeoutMs ?? 5000, 1000),
     pingIntervalMs: milliseconds('pingIntervalMs', options.pingIntervalMs ?? pingIntervalMs, 0),

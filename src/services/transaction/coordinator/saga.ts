@@ -1,5 +1,12 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkFunction, checkList, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import {
+  checkFunction,
+  checkList,
+  checkNumber,
+  checkOptionKeys,
+  checkOptions,
+  defaultUpTo,
+} from '../../../base/core/options.js';
 import { checkName } from '../../../io/sql/table.js';
 import type { Branch, BranchContext } from '../branch.js';
 
@@ -96,7 +103,11 @@ export interface SagaOptions {
    * @defaultValue 100
    */
   readonly firstPauseMs?: number;
-  /** The longest pause between retries of a step, in milliseconds. @defaultValue 60,000 */
+  /**
+   * The longest pause between retries of a step, in milliseconds.
+   *
+   * @defaultValue 60,000, or `firstPauseMs` if that is more
+   */
   readonly maxPauseMs?: number;
   /**
    * How many attempts must fail in a row before the transaction is marked as needing attention. Retries continue.
@@ -144,7 +155,8 @@ export function saga<Input, Result>(
 ): Saga<Input, Result> {
   const given = checkOptions('options', options);
   checkOptionKeys('saga', given, 'timeoutMs firstPauseMs maxPauseMs attentionAfter errors');
-  const { timeoutMs = Infinity, firstPauseMs = 100, maxPauseMs = 60_000, attentionAfter = 10 } = given;
+  const { timeoutMs = Infinity, attentionAfter = 10 } = given;
+  const { firstPauseMs = defaultUpTo(100, given.maxPauseMs), maxPauseMs = Math.max(60_000, firstPauseMs) } = given;
   return Object.freeze({
     name: checkName('name', name),
     run: checkFunction('run', run) as Saga<Input, Result>['run'], // tests of users may call it with a plain Step

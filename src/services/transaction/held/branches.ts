@@ -1,5 +1,5 @@
 import { InvalidOptionError, OverloadedError, TimeoutError } from '../../../base/core/errors.js';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions, defaultUpTo } from '../../../base/core/options.js';
 import { reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
 import { pauseInBackground, withLimit } from '../../../base/waiting/index.js';
 import type { Database } from '../../../io/sql/database.js';
@@ -17,10 +17,14 @@ export interface HeldOptions extends ReportOptions {
    * How long a branch waits for `confirm` or `cancel` before it asks the store for the decision, in milliseconds. The
    * branch rolls back if the store does not answer within the same time.
    *
-   * @defaultValue 8000
+   * @defaultValue 8000, or `maxHoldMs` if that is less
    */
   readonly askAfterMs?: number;
-  /** How long a branch waits for a decision before it rolls back, in milliseconds. @defaultValue 60,000 */
+  /**
+   * How long a branch waits for a decision before it rolls back, in milliseconds.
+   *
+   * @defaultValue 60,000, or `askAfterMs` if that is more
+   */
   readonly maxHoldMs?: number;
   /**
    * How many branches may be open at the same time. Each open branch holds a connection, so keep this number below the
@@ -57,7 +61,8 @@ export class HeldBranches {
   constructor(database: Database, options: HeldOptions) {
     const given = checkOptions('options', options, 'an object with store');
     checkOptionKeys('HeldBranches', given, 'store askAfterMs maxHoldMs maxOpen lockTimeoutMs table onError log');
-    const { store, askAfterMs = 8000, maxHoldMs = 60_000, maxOpen = 5 } = given;
+    const { store, maxOpen = 5 } = given;
+    const { askAfterMs = defaultUpTo(8000, given.maxHoldMs), maxHoldMs = Math.max(60_000, askAfterMs) } = given;
     const { lockTimeoutMs = 3000, table = 'quorate_fence' } = given;
     this.#options = {
       store: checkStore(store),

@@ -1,4 +1,4 @@
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { checkNumber, checkOptionKeys, checkOptions, defaultUpTo } from '../../../base/core/options.js';
 
 /**
  * How long to wait before a program is started again. For the delays of Kubernetes, use
@@ -16,7 +16,11 @@ export interface GrowingWaitsOptions {
   readonly firstMs?: number;
   /** How many times longer each wait is than the one before. @defaultValue 2 */
   readonly factor?: number;
-  /** The longest wait, in milliseconds. @defaultValue 60,000, so that a repaired program restarts within a minute */
+  /**
+   * The longest wait, in milliseconds.
+   *
+   * @defaultValue 60,000, so that a repaired program restarts within a minute. It is `firstMs` if that is more
+   */
   readonly maxMs?: number;
 }
 
@@ -30,7 +34,8 @@ export const WAITS_KEYS = 'atOnce firstMs factor maxMs';
  * @throws InvalidOptionError
  */
 export function growingWaits(options: GrowingWaitsOptions = {}): (ends: number) => number {
-  const { atOnce = 1, firstMs = 1000, factor = 2, maxMs = 60_000 } = checkOptions('waits', options);
+  const { atOnce = 1, factor = 2 } = checkOptions('waits', options);
+  const { firstMs = defaultUpTo(1000, options.maxMs), maxMs = Math.max(60_000, firstMs) } = options;
   checkOptionKeys('waits', options, WAITS_KEYS);
   checkNumber('waits.atOnce', atOnce, { min: 0 });
   checkNumber('waits.firstMs', firstMs, { min: 1, max: 86_400_000 });

@@ -34,10 +34,10 @@ export interface RetryOptions extends RepeatRules {
    * @defaultValue 0
    */
   readonly backoffMs?: number;
-  /** The longest wait between attempts, in milliseconds. @defaultValue 1000 */
+  /** The longest wait between attempts, in milliseconds. @defaultValue 1000, or `backoffMs` if that is more */
   readonly maxBackoffMs?: number;
   /** Called for each attempt that failed and is followed by another one. */
-  readonly onRetry?: (node: string, error: unknown, attempt: number) => void;
+  onRetry?(this: void, node: string, error: unknown, attempt: number): void;
   /**
    * A signal that cancels the request. No further attempt starts, but `retrying` waits for the current attempt to end.
    */
@@ -93,7 +93,8 @@ export async function retrying<Context, T>(
   const { onRetry } = options;
   const random = numberSource('random', options.random, systemRandom);
   const backoffMs = checkNumber('backoffMs', options.backoffMs ?? 0, { min: 0, integer: false });
-  const maxBackoffMs = checkNumber('maxBackoffMs', options.maxBackoffMs ?? 1000, { min: 0, integer: false });
+  const maxBackoffMs = options.maxBackoffMs ?? Math.max(1000, backoffMs);
+  checkNumber('maxBackoffMs', maxBackoffMs, { min: 0, integer: false });
   const nodes = beginAttempts(balancer, context, send, options, 3);
   const { clock, signal } = nodes.rules;
   const answer = nodes.run({

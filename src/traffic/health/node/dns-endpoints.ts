@@ -1,6 +1,6 @@
 import type { Cancel, Clock } from '../../../base/core/clock.js';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions, defaultUpTo } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { reporter, type LogOptions, type Report } from '../../../base/core/report.js';
 import { checkClock } from '../../../base/core/system.js';
@@ -38,7 +38,8 @@ export interface DnsEndpointsOptions extends LogOptions {
   /**
    * The shortest time from an answer to the next query, in milliseconds, even if the answer's time to live is shorter.
    *
-   * @defaultValue 30000, as in gRPC: otherwise many clients overload DNS when servers fail
+   * @defaultValue 30000, as in gRPC: otherwise many clients overload DNS when servers fail. It is `maxIntervalMs` if
+   * that is less
    */
   readonly minIntervalMs?: number;
   /**
@@ -295,14 +296,14 @@ const MAX_MS = 0x7fff_ffff;
 
 /** @throws InvalidOptionError */
 function checkWaits(options: Partial<DnsWaits>): DnsWaits {
-  const { minIntervalMs = 30_000, retryMs = 1000 } = options;
+  const { minIntervalMs = defaultUpTo(30_000, options.maxIntervalMs), retryMs = 1000 } = options;
   checkNumber('minIntervalMs', minIntervalMs, { min: 1, max: MAX_MS });
   const { maxIntervalMs = Math.max(300_000, minIntervalMs) } = options;
   checkNumber('maxIntervalMs', maxIntervalMs, { min: 1, max: MAX_MS });
   if (maxIntervalMs < minIntervalMs)
     throw new InvalidOptionError('maxIntervalMs', maxIntervalMs, `at least minIntervalMs, which is ${minIntervalMs}`);
   checkNumber('retryMs', retryMs, { min: 1, max: MAX_MS });
-  return { minIntervalMs, maxIntervalMs, retryMs: Math.min(retryMs, maxIntervalMs) };
+  return { minIntervalMs, maxIntervalMs, retryMs: Math.min(retryMs, options.maxIntervalMs ?? Infinity) };
 }
 
 /** Adds up to 10 % of jitter, since cached records expire at the same moment for all clients. */

@@ -1,7 +1,7 @@
 import { tell } from '../../../base/core/call-listener.js';
 import type { Clock } from '../../../base/core/clock.js';
 import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { checkFunction, checkNumber, checkFewKeys, checkOptions, defaultUpTo } from '../../../base/core/options.js';
 import { ignoreRejection, numberSource } from '../../../base/core/returned.js';
 import { checkClock, systemRandom } from '../../../base/core/system.js';
 import { doubled } from '../../../base/waiting/index.js';
@@ -36,10 +36,10 @@ export interface CircuitBreakerOptions {
   /**
    * How long the circuit stays open, in milliseconds. Each failed probe doubles the time, up to `maxOpenMs`.
    *
-   * @defaultValue 5000
+   * @defaultValue 5000, or `maxOpenMs` if that is less
    */
   readonly openMs?: number;
-  /** The longest time that the circuit stays open, in milliseconds. @defaultValue 60000 */
+  /** The longest time that the circuit stays open, in milliseconds. @defaultValue 60000, or `openMs` if that is more */
   readonly maxOpenMs?: number;
   /**
    * How many probe calls decide whether the circuit closes. The circuit opens again if the fraction of these probes
@@ -52,7 +52,7 @@ export interface CircuitBreakerOptions {
    * The time limit of a probe call in the half-open state, in milliseconds. A probe that hangs for longer counts as
    * failed.
    *
-   * @defaultValue 10000
+   * @defaultValue 10000, or `slowCallMs` if that is more
    */
   readonly probeTimeoutMs?: number;
   /** A call that takes longer than this many milliseconds counts as failed, even if it succeeds. @defaultValue none */
@@ -84,15 +84,17 @@ const KEYS = `failureRate windowMs windowCalls minCalls openMs maxOpenMs probes 
 /** @throws InvalidOptionError */
 function checkBreaker(options: CircuitBreakerOptions): BreakerSettings {
   checkOptions('options', options);
-  checkOptionKeys('CircuitBreaker', options, KEYS);
+  checkFewKeys('CircuitBreaker', options, KEYS);
   const { windowMs, windowCalls, onStateChange } = options;
   if (windowMs !== undefined && windowCalls !== undefined)
     throw new InvalidOptionError('windowCalls', windowCalls, 'left out if windowMs is set');
   const positive = { min: 1, integer: false };
   const most = checkNumber('windowCalls', windowCalls ?? 1_000_000, { min: 1, max: 1_000_000 });
-  const openMs = checkNumber('openMs', options.openMs ?? 5000, positive);
+  const openMs = checkNumber('openMs', options.openMs ?? defaultUpTo(5000, options.maxOpenMs), positive);
   const failureRate = checkNumber('failureRate', options.failureRate ?? 0.5, { min: 0, max: 1, integer: false });
   if (failureRate === 0) throw new InvalidOptionError('failureRate', failureRate, 'more than 0');
+  const slowCallMs =
+    options.slowCallMs === undefined ? undefined : checkNumber('slowCallMs', options.slowCallMs, positive);
   return {
     failureRate,
     window:
@@ -103,8 +105,12 @@ function checkBreaker(options: CircuitBreakerOptions): BreakerSettings {
     openMs,
     maxOpenMs: checkNumber('maxOpenMs', options.maxOpenMs ?? Math.max(openMs, 60_000), { min: openMs, integer: false }),
     probes: checkNumber('probes', options.probes ?? 1, { min: 1 }),
-    probeTimeoutMs: checkNumber('probeTimeoutMs', options.probeTimeoutMs ?? 10_000, positive),
-    slowCallMs: options.slowCallMs === undefined ? Infinity : checkNumber('slowCallMs', options.slowCallMs, positive),
+    probeTimeoutMs: checkNumber(
+      'probeTimeoutMs',
+      options.probeTimeoutMs ?? Math.max(10_000, slowCallMs ?? 0),
+      positive,
+    ),
+    slowCallMs: slowCallMs ?? Infinity,
     judge: checkFunction('judge', options.judge ?? breakerVerdictOf),
     random: numberSource('random', options.random, systemRandom),
     ...(onStateChange !== undefined && { onStateChange: checkFunction('onStateChange', onStateChange) }),

@@ -1,11 +1,9 @@
 import type { Clock } from '../../../base/core/clock.js';
-import { isFinal } from '../../../base/core/error-meaning.js';
 import { isQuorateError } from '../../../base/core/errors.js';
-import { causesOf } from '../../../base/core/reason.js';
 import { ignoreRejection, readFlag } from '../../../base/core/returned.js';
 import { checkClock, systemRandom } from '../../../base/core/system.js';
 import { checkSignal, pause } from '../../../base/waiting/index.js';
-import { isBadArgument, isCallersMistake, isSameEverywhere } from '../verdict.js';
+import { isBadArgument, isCallersMistake, isFinalError, isSameEverywhere, ownCauseOf } from '../verdict.js';
 
 /** The options that decide whether a request may be sent again. */
 export interface RepeatRules {
@@ -34,13 +32,12 @@ export function isSafeToRepeat(error: unknown, rules: RepeatRules): boolean {
 export function canRepeat(error: unknown, rules: RepeatRules): boolean {
   if (isBadArgument(error)) return false;
   // A refused connection alone is not enough: the task may have sent other requests before.
-  const own = causesOf(error).find((cause) => isQuorateError(cause));
-  return readFlag(rules.idempotent) || own?.outcome === 'failed' || saysNotDone(rules, error);
+  return readFlag(rules.idempotent) || ownCauseOf(error)?.outcome === 'failed' || saysNotDone(rules, error);
 }
 
 /** Whether another attempt may end better, as `Retry` and `Failover` see it by default. */
 export function isWorthRepeating(error: unknown, rules: RepeatRules): boolean {
-  const wrapsFinalError = !isQuorateError(error) && isFinal(error); // the task has seen it, and has given up
+  const wrapsFinalError = !isQuorateError(error) && isFinalError(error); // the task has seen it, and has given up
   const isLastWord = isCallersMistake(error) || (wrapsFinalError && !readFlag(rules.idempotent));
   return !isLastWord || saysNotDone(rules, error);
 }

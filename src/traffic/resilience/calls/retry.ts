@@ -1,7 +1,8 @@
+import { tell } from '../../../base/core/call-listener.js';
 import type { Clock } from '../../../base/core/clock.js';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { checkFunction, checkNumber, checkFewKeys, checkOptions } from '../../../base/core/options.js';
 import { causesOf } from '../../../base/core/reason.js';
-import { warn } from '../../../base/core/report.js';
+import { warnOnce } from '../../../base/core/report.js';
 import { ignoreRejection, numberSource } from '../../../base/core/returned.js';
 import { checkClock, systemRandom } from '../../../base/core/system.js';
 import { backOffMs, noteError, pause, type BackOff } from '../../../base/waiting/index.js';
@@ -12,7 +13,7 @@ import { canRepeat, isWorthRepeating, type RepeatRules } from './repeating.js';
 
 /** Options of {@link Retry}. */
 export interface RetryOptions extends RepeatRules {
-  /** The maximum number of attempts, including the first. @defaultValue 3 */
+  /** The maximum number of attempts, including the first. Even with `Infinity`, the budget applies. @defaultValue 3 */
   readonly maxAttempts?: number;
   /**
    * Limits the retries of all calls together.
@@ -38,20 +39,26 @@ export interface RetryOptions extends RepeatRules {
    * The longest wait between attempts, in milliseconds. If an inner policy or a returned `Response` asks for a longer
    * wait, the call ends at once. If any other error does, the next attempt comes after this time.
    *
-   * @defaultValue 2000
+   * @defaultValue 2000, or `backoffMs` if that is more
    */
   readonly maxBackoffMs?: number;
+  // Compatibility: a method here and in `retrying`, so that options typed for one still fit the other.
+  /** Called before each backoff, with the error, the number of the failed attempt (from 1) and the time to wait. */
+  onRetry?(this: void, error: unknown, attempt: number, delayMs: number): void;
   /** Returns a random number in [0, 1). @defaultValue `Math.random` */
   readonly random?: () => number;
   /** @defaultValue `systemClock` */
   readonly clock?: Clock;
 }
 
-const KEYS = 'idempotent wasNotDone maxAttempts budget isRetryable backoffMs maxBackoffMs random clock';
+const KEYS = 'idempotent wasNotDone maxAttempts budget isRetryable backoffMs maxBackoffMs onRetry random clock';
+const TOO_EARLY = 'Retry tries again earlier than the server asks; raise maxBackoffMs, or set isRetryable';
 
 /** What {@link Retry.status} returns. */
 export interface RetryStatus {
   readonly retries: number;
+  /** How many retries the budget has refused. Each ended its call early. `Retry` always sets it. */
+  readonly refused?: number;
   /** How many retries the budget allows now. */
   readonly budget: number;
 }
@@ -60,6 +67,10 @@ export interface RetryStatus {
  * Runs a task again when it fails, if that is safe and the budget allows it. To send each attempt to another server use
  * `retrying` of `quorate/balancer/layers`. Retry in one place only: if three nested layers each make three attempts,
  * one call becomes 27.
+ *
+ * A returned `Response` is a failure with status 408, 429, or 5xx other than 501 and 505. `Retry` cancels its body, and
+ * waits for its `Retry-After`. A thrown error, as from axios, got or ky, is a failure with any status except 400, 413,
+ * 414, 415 and 422. `invalid-option` and `not-encodable` are never retried, whatever `isRetryable` returns.
  */
 export class Retry implements Policy {
   readonly kind = 'retry';
@@ -70,23 +81,26 @@ export class Retry implements Policy {
   readonly #backOff: BackOff;
   readonly #random: () => number;
   readonly #clock: Clock;
+  readonly #onRetry: RetryOptions['onRetry'];
   #retries = 0;
+  #refused = 0;
 
   /** @throws InvalidOptionError */
   constructor(options: RetryOptions = {}) {
     this.#rules = checkOptions('options', options);
-    checkOptionKeys('Retry', options, KEYS);
+    checkFewKeys('Retry', options, KEYS);
     this.#clock = checkClock(options.clock);
-    this.#maxAttempts = checkNumber('maxAttempts', options.maxAttempts ?? 3, { min: 1 });
+    this.#maxAttempts = options.maxAttempts ?? 3;
+    if (this.#maxAttempts !== Infinity) checkNumber('maxAttempts', this.#maxAttempts, { min: 1 });
+    this.#onRetry = options.onRetry;
     this.#budget = options.budget ?? new RetryBudget({ now: () => this.#clock.now() });
     this.#isRetryable = checkFunction(
       'isRetryable',
       options.isRetryable ?? ((error) => isWorthRepeating(error, options)),
     );
-    this.#backOff = {
-      backoffMs: checkNumber('backoffMs', options.backoffMs ?? 100, { min: 0, integer: false }),
-      maxBackoffMs: checkNumber('maxBackoffMs', options.maxBackoffMs ?? 2000, { min: 0, integer: false }),
-    };
+    const backoffMs = checkNumber('backoffMs', options.backoffMs ?? 100, { min: 0, integer: false });
+    const maxBackoffMs = options.maxBackoffMs ?? Math.max(2000, backoffMs);
+    this.#backOff = { backoffMs, maxBackoffMs: checkNumber('maxBackoffMs', maxBackoffMs, { min: 0, integer: false }) };
     this.#random = numberSource('random', options.random, systemRandom);
   }
 
@@ -120,9 +134,9 @@ export class Retry implements Policy {
     }
   }
 
-  /** Returns the number of retries so far, and the remaining budget. */
-  status(): RetryStatus {
-    return { retries: this.#retries, budget: this.#budget.balance };
+  /** Returns how many retries were made and refused so far, and the remaining budget. */
+  status(): Required<RetryStatus> {
+    return { retries: this.#retries, refused: this.#refused, budget: this.#budget.balance };
   }
 
   /** Counts a retry and returns the pause before it; undefined if there is to be none. */
@@ -132,16 +146,16 @@ export class Retry implements Policy {
     if (signal?.aborted === true || attempt >= this.#maxAttempts || (isTooLong && isWaitBinding(error)))
       return undefined;
     if (!canRepeat(error, this.#rules) || !ignoreRejection(this.#isRetryable(error))) return undefined;
-    if (!this.#budget.withdraw()) return undefined;
+    if (!this.#budget.withdraw()) {
+      this.#refused++;
+      return undefined;
+    }
     noteError(signal, error);
     this.#retries++;
-    if (!isTooLong) return leastMs + backOffMs(this.#backOff, attempt, this.#random);
-    warn(
-      {},
-      'invalid-option',
-      'Retry tries again earlier than the server asks; raise maxBackoffMs, or set isRetryable',
-    );
-    return this.#backOff.maxBackoffMs;
+    if (isTooLong) warnOnce(TOO_EARLY, 'invalid-option', () => TOO_EARLY);
+    const delayMs = isTooLong ? this.#backOff.maxBackoffMs : leastMs + backOffMs(this.#backOff, attempt, this.#random);
+    tell(() => this.#onRetry?.(error, attempt, delayMs));
+    return delayMs;
   }
 }
 

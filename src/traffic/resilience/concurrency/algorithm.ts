@@ -1,4 +1,4 @@
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { checkNumber, checkOptionKeys, checkOptions, defaultUpTo } from '../../../base/core/options.js';
 import { numberSource } from '../../../base/core/returned.js';
 import { systemRandom } from '../../../base/core/system.js';
 
@@ -22,7 +22,7 @@ export interface ConcurrencyAlgorithm {
 
 /** The initial, minimum and maximum limit. All algorithms take these options. */
 export interface LimitRange {
-  /** The concurrency limit at the start. @defaultValue 20 */
+  /** The concurrency limit at the start. @defaultValue 20, or the nearest value from `min` to `max` */
   readonly initial?: number;
   /** The lowest concurrency limit that the algorithm may choose. @defaultValue 20, or `initial` if that is less */
   readonly min?: number;
@@ -36,7 +36,8 @@ export interface LimitRange {
 
 /** @throws InvalidOptionError */
 function checkRange(options: LimitRange, most = 200): Required<LimitRange> {
-  const initial = checkNumber('initial', options.initial ?? 20, { min: 1 });
+  const usual = Math.max(defaultUpTo(20, options.max), checkNumber('min', options.min ?? 1, { min: 1 }));
+  const initial = checkNumber('initial', options.initial ?? usual, { min: 1 });
   const min = checkNumber('min', options.min ?? Math.min(20, initial), { min: 1, max: initial });
   return { initial, min, max: checkNumber('max', options.max ?? Math.max(most, initial), { min: initial }) };
 }

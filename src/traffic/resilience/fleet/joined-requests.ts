@@ -96,7 +96,7 @@ export class JoinedRequests {
   /** Requests that hang, as behind a lock, must not use up a pool: each doubles the pause. */
   #retryMs(): number {
     const { retryMs } = this.#settings;
-    return this.#hanging.size > 1 ? doubled(retryMs, this.#hanging.size - 1, MAX_RETRY_MS) : retryMs;
+    return Math.max(retryMs, doubled(retryMs, this.#hanging.size - 1, MAX_RETRY_MS));
   }
 
   #chargeOf(key: string, cost: number): WaitingCharge {

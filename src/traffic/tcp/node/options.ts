@@ -61,7 +61,11 @@ export interface TcpProxyOptions extends Pick<ServersOptions, 'ejection' | 'log'
   readonly proxyProtocol?: 1 | 2 | false;
   /** How many servers to try for one client. @defaultValue 3 */
   readonly maxAttempts?: number;
-  /** How long a client waits for a server, in milliseconds, across all attempts. @defaultValue 30000 */
+  /**
+   * How long a client waits for a server, in milliseconds, across all attempts.
+   *
+   * @defaultValue 30000, or `connectTimeoutMs` if that is more
+   */
   readonly timeoutMs?: number;
   /** How long one attempt may take, in milliseconds. @defaultValue 5000, or half of `timeoutMs` if that is less */
   readonly connectTimeoutMs?: number;
@@ -89,8 +93,8 @@ export interface TcpProxyOptions extends Pick<ServersOptions, 'ejection' | 'log'
 export const NAME = 'this TCP proxy';
 export const ANY_TIME = { min: 0, max: Infinity, integer: false };
 const SOME_TIME = { min: 1, max: Infinity, integer: false };
-const POOL_KEYS = 'servers ejection maxAttempts timeoutMs onError log random clock';
-const KEYS = `${POOL_KEYS} signal checks balancer sticky proxyProtocol connectTimeoutMs maxConnections idleTimeoutMs
+const POOL_KEYS = 'servers ejection maxAttempts timeoutMs connectTimeoutMs onError log random clock';
+const KEYS = `${POOL_KEYS} signal checks balancer sticky proxyProtocol maxConnections idleTimeoutMs
   silenceTimeoutMs closeTimeoutMs` as const;
 
 /** The options that the pool does not handle, with their defaults. */

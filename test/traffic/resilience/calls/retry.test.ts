@@ -127,3 +127,15 @@ it('backOff waits for its fixed time when the random part is 0', async () => {
   await clock.run(100);
   expect(await endedAt).toBe(70);
 });
+
+it('tells onRetry the error, the attempt and the backoff of each retry', async () => {
+  const [error, told] = [new OverloadedError('it', 1), [] as unknown[]];
+  await attempts([error, error, error], { onRetry: (...retry) => told.push(...retry) });
+  expect(told).toEqual([error, 1, 75, error, 2, 150]);
+});
+
+it('retries until the budget refuses with maxAttempts: Infinity, and counts the refusal', async () => {
+  const retry = new Retry({ maxAttempts: Infinity, backoffMs: 0, clock: new VirtualClock() });
+  await expect(retry.run(() => Promise.reject(new OverloadedError('it', 1)))).rejects.toThrow(OverloadedError);
+  expect(retry.status()).toEqual({ retries: 100, refused: 1, budget: 0 });
+});

@@ -32,7 +32,7 @@ export interface TaskTimes {
   readonly report: Report<[TaskFailure]>;
 }
 
-/** The longest pause before another attempt: an hour. */
+/** The longest pause before another attempt, unless `retryMs` is longer: an hour. */
 const MAX_RETRY_MS = 3_600_000;
 
 /** How much of the message of an error is kept, in characters. */
@@ -152,7 +152,8 @@ export class TaskRules {
 
   #verdictOf(error: unknown, attempt: number): Verdict {
     const { maxAttempts, retryMs, random } = this.#times;
-    const rules = { maxAttempts, backoffMs: retryMs, maxBackoffMs: MAX_RETRY_MS, retriesFinal: true };
+    const maxBackoffMs = Math.max(MAX_RETRY_MS, retryMs);
+    const rules = { maxAttempts, backoffMs: retryMs, maxBackoffMs, retriesFinal: true };
     return verdictOf(error, attempt, rules, random);
   }
 

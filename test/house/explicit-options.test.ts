@@ -1,0 +1,46 @@
+import { describe, expect, it } from 'vitest';
+import { RoundRobin } from 'quorate/balancer';
+import { retrying } from 'quorate/balancer/layers';
+import { Hints } from 'quorate/quorum';
+import { aimd, CircuitBreaker, Retry } from 'quorate/resilience';
+import { VirtualClock } from 'quorate/testing';
+import { growingWaits } from '../../src/tools/supervisor/restarts/growing-waits.js';
+import { parseName } from '../../src/traffic/tcp/node/options.js';
+import { ServerPool } from '../../src/traffic/http/server-pool.js';
+
+describe('an explicit option wins over the default of another:', () => {
+  it.each(['Retry', 'retrying'])('backoffMs of %s', async (name) => {
+    const clock = new VirtualClock();
+    const options = { idempotent: true, backoffMs: 10_000, random: () => 0.5, clock };
+    const task = async () => clock.now() || Promise.reject(new Error('down'));
+    const call = name === 'Retry' ? new Retry(options).run(task) : retrying(new RoundRobin(['a', 'b']), task, options);
+    await clock.run(10_000);
+    expect(await call).toBe(7500);
+  });
+
+  it.each(['attemptTimeoutMs', 'connectTimeoutMs'])('%s of a pool of servers', async (name) => {
+    const parts = { name: 'pool', checks: undefined, stickyKey: undefined, parseName };
+    const pool = new ServerPool({ servers: [], [name]: 90_000 }, parts);
+    expect(pool.timeoutMs).toBe(90_000);
+    await pool.close();
+  });
+
+  it('maxOpenMs of a breaker', () => {
+    const breaker = new CircuitBreaker({ maxOpenMs: 700, minCalls: 1, random: () => 0, clock: new VirtualClock() });
+    breaker.leave(breaker.enter(), 'failed');
+    expect(breaker.status().retryAfterMs).toBe(700);
+  });
+
+  it('maxHintsPerMember', () => {
+    const entries = Array.from({ length: 10_001 }, (_, i) => ['a', i] as const);
+    expect(new Hints({ maxHintsPerMember: 20_000, entries }).status().hints).toBe(10_001);
+  });
+
+  it('either bound of a concurrency limit', () => {
+    expect([aimd({ min: 300 }).limit, aimd({ max: 5 }).limit]).toEqual([300, 5]);
+  });
+
+  it('either bound of the restart delay', () => {
+    expect([growingWaits({ firstMs: 90_000 })(2), growingWaits({ maxMs: 70 })(2)]).toEqual([90_000, 70]);
+  });
+});
