@@ -1,5 +1,5 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkOptionKeys } from '../../../base/core/options.js';
+import { checkOptionKeys, defaultUpTo } from '../../../base/core/options.js';
 import { systemSeed } from '../../../base/core/system.js';
 import type { Channel } from '../../../base/core/transport.js';
 import { flexible } from '../../../base/quorum/pairs.js';
@@ -40,7 +40,7 @@ export function resolveNodeOptions<Result>(
   checkOptionKeys('MultiPaxosNode.open', options, KEYS);
   const node = resolveLogNodeOptions(options, 'multi-paxos');
   const paxos = resolveOptions({
-    trailingEntries: Math.floor(node.snapshotEveryEntries / 10),
+    trailingEntries: defaultUpTo(Math.floor(node.snapshotEveryEntries / 10), options.maxTrailingEntries),
     ...options,
     id: options.transport.id,
     seed: options.seed ?? systemSeed(),

@@ -1,4 +1,4 @@
-import { checkBoolean } from '../../../../base/core/options.js';
+import { checkBoolean, defaultUpTo } from '../../../../base/core/options.js';
 import { systemSeed } from '../../../../base/core/system.js';
 import type { Channel } from '../../../../base/core/transport.js';
 import { fittedSize, maxPayloadBytes } from '../../../../io/driver/group.js';
@@ -64,7 +64,7 @@ export function resolveLeaderLogNodeOptions<
 ): ResolvedNodeOptions<Result, Tuning> {
   const node = resolveLogNodeOptions(options, protocol.toLowerCase());
   const usual = resolve({
-    trailingEntries: Math.floor(node.snapshotEveryEntries / 10),
+    trailingEntries: defaultUpTo(Math.floor(node.snapshotEveryEntries / 10), options.maxTrailingEntries),
     ...options,
     id: options.transport.id,
     seed: options.seed ?? systemSeed(),
