@@ -5,7 +5,7 @@ import { parse } from 'yaml';
 /** The files of `docs/guide`, in the order of reading. */
 const SECTIONS = {
   'Start here': 'getting-started app choosing guarantees glossary core requirements replicated-kv how-it-is-tested',
-  'Spread load': 'balancer layers hashing health http tcp-proxy resilience rate-limits cache',
+  'Spread load': 'balancer layers hashing health http tcp-proxy resilience tutorials/http-client rate-limits cache',
   'Call services': 'rpc grpc protobuf connect frameworks',
   'Detect failures': 'detector membership id',
   'Replicate data': 'state state-releases state-testing session-tokens replicas merge shards clocks',
@@ -16,7 +16,7 @@ const SECTIONS = {
   'Stream events': `stream event-sourcing engines/stream-embedded engines/stream-sql engines/stream-redis
     engines/stream-nats engines/stream-kafka engines/stream-operating`,
   Transactions: 'transactions databases orms outbox engines/rabbitmq commit',
-  'Reach consensus': 'raft paxos registers zab primary-backup quorum sessions',
+  'Reach consensus': 'raft paxos registers zab primary-backup quorum tutorials/quorum-store sessions',
   'Send and store bytes': 'transport requests codec storage host',
   'Test your system': 'app-testing testing explorer linearizability conformance',
   Operate: 'production operations outgrowing inspect metrics stateful-set supervisor config errors',
