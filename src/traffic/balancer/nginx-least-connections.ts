@@ -1,7 +1,8 @@
 import type { Lease, NodesLike } from './balancer.js';
 import { CountedMember, Members } from './members.js';
 
-class SmoothMember extends CountedMember {
+/** A server with its state in the smooth weighted round robin. */
+export class SmoothMember extends CountedMember {
   /** Its current weight. */
   current = 0;
 }

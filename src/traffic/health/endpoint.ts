@@ -4,8 +4,14 @@ export interface Endpoint {
   readonly node: string;
   /** The server's share of requests relative to other servers, from 0. @defaultValue 1 */
   readonly weight?: number;
-  /** The server's priority level; lower levels are preferred, as in SRV records. @defaultValue none */
+  /**
+   * The server's priority level; lower levels are preferred, as in SRV records. `balancedFetch`, `reverseProxy` and
+   * `tcpProxy` use a level only while the lower ones have no available server. If you choose the balancer yourself,
+   * give the levels to `PriorityLevels`.
+   *
+   * @defaultValue none, which counts as 0
+   */
   readonly priority?: number;
-  /** The server's zone. @defaultValue none */
+  /** The server's zone. It affects balancing only if you give it to a layer such as `PreferLocal`. @defaultValue none */
   readonly zone?: string;
 }

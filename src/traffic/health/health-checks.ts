@@ -201,7 +201,9 @@ interface Checked extends ThresholdState {
  * Connect it to a balancer with a `HealthGate`. If thousands of clients check each server, the checks become a load
  * themselves; use `OutlierEjection` or heartbeats instead.
  *
- * O(1) per check, and one timer per server.
+ * O(1) per check, and 500 bytes and one timer per server.
+ *
+ * Checks do not keep the process alive, except those of `balancedFetch` while a server hangs: close that client.
  */
 export class HealthChecks implements HealthSource, AsyncDisposable {
   readonly #check: HealthCheck;

@@ -36,6 +36,7 @@ export class FetchAttempt {
   /** @param signal - of the caller; it is followed only while the attempt is in use, since it may live much longer */
   constructor(turn: Turn, signal: AbortSignal | undefined) {
     this.turn = turn;
+    turn.abort = (error) => this.controller.abort(error);
     this.#signal = signal;
     this.follow();
   }
@@ -99,7 +100,7 @@ export class AnswerWatch {
     this.#deadlines.add(attempt, deadline);
   }
 
-  /** Somebody reads all of the body, or it has ended. */
+  /** Somebody is reading the body, or it has ended. */
   forget(attempt: FetchAttempt): void {
     this.#unread.delete(attempt);
   }
@@ -187,6 +188,7 @@ function substituteFor(response: Answered, original: Response, answers: AnswerWa
       });
     },
     async pull(controller) {
+      answers.forget(attempt); // a reader is waiting, however long the server stays quiet
       let next = await reader.read();
       while (next.value?.byteLength === 0) next = await reader.read(); // a stream of bytes takes no empty pieces
       if (!next.done) {

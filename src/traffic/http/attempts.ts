@@ -38,10 +38,10 @@ export class Attempts {
 
   /** @param deadline - when the time of the request is up, by the clock of the pool */
   constructor(pool: ServerPool, request: Repeatable, deadline: number, first: Turn) {
-    const { balancer, budget, maxAttempts, clock } = pool;
+    const { balancer, budget, maxAttempts, defaults, clock } = pool;
     this.#pool = pool;
     this.#request = request;
-    this.#nodes = new AttemptNodes<HttpRequest>(balancer, request, { budget, maxAttempts, clock, deadline });
+    this.#nodes = new AttemptNodes<HttpRequest>(balancer, request, { budget, maxAttempts, defaults, clock, deadline });
     this.#nodes.note(first.server.url);
   }
 

@@ -18,7 +18,7 @@ import {
   namesOtherOrigin,
   UNSEEN_REDIRECT,
 } from './redirects.js';
-import { checkRequest, hasBrokenBody, readRequest, type BalancedRequest } from './request.js';
+import { checkRequest, hasBrokenBody, inputFor, keepBody, readRequest, type BalancedRequest } from './request.js';
 import { checkSticky, parseOrigin, SERVERS_KEYS, type HttpServer, type ServersOptions } from './server-options.js';
 import { pathChecks, ServerPool } from './server-pool.js';
 import type { ServerStatus, Turn } from './server.js';
@@ -44,6 +44,8 @@ export type StickyBy =
 export interface BalancedFetchOptions extends ServersOptions {
   /**
    * Sends requests with the same value of a header or cookie to the same server, as long as that server is up.
+   * Unless you pass a `balancer`, a new session is placed by a hash of the value, so all processes with the same servers
+   * agree. Each process then remembers the server until the session has been idle for 30 minutes.
    *
    * @defaultValue none
    */
@@ -66,8 +68,8 @@ export class BalancedFetch implements AsyncDisposable {
   readonly #origin: string | undefined;
   readonly #needsHeaders: boolean;
   readonly #answers: AnswerWatch;
-  /** Attempts that wait for an answer, each with its time limit in milliseconds. */
-  readonly #open = new Map<FetchAttempt, number>();
+  /** Attempts that wait for an answer, each with its own timeout and the time that its request had left. */
+  readonly #open = new Map<FetchAttempt, { request: BalancedRequest; ms: number; leftMs: number }>();
   readonly #deadlines: Deadlines<FetchAttempt>;
   /** Where the warning of an unseen redirect goes; undefined once it was given. */
   #warnTo: LogOptions | undefined;
@@ -92,8 +94,7 @@ export class BalancedFetch implements AsyncDisposable {
       clock,
       count: () => this.#open.size,
       isOpen: (attempt) => this.#open.has(attempt),
-      expire: (attempt) =>
-        attempt.controller.abort(new TimeoutError(attempt.turn.server.url, Math.round(this.#open.get(attempt)!))),
+      expire: (attempt) => this.#expire(attempt),
     });
   }
 
@@ -105,7 +106,7 @@ export class BalancedFetch implements AsyncDisposable {
    * for invalid arguments.
    */
   readonly fetch = async (input: string | URL | Request, init?: RequestInit): Promise<Response> => {
-    const request = readRequest(input, init, this.#origin, this.#needsHeaders);
+    const request = keepBody(readRequest(input, init, this.#origin, this.#needsHeaders));
     const { signal } = request;
     const pool = this.#pool;
     if (pool.firstList !== undefined) await unlessAborted(pool.firstList, signal);
@@ -118,7 +119,7 @@ export class BalancedFetch implements AsyncDisposable {
       const attempt: FetchAttempt = new FetchAttempt(turn, signal);
       try {
         const leftMs = attempts?.leftMs ?? pool.leftAtFirst(until);
-        const response = await this.#send(attempt, request, pool.attemptMs(request, leftMs));
+        const response = await this.#send(attempt, request, leftMs);
         if (response.redirected && !attempt.isRedirected) this.#warnOfRedirect(request);
         if (response.status < 400) return this.#answers.watch(response, attempt);
         const errorField = response.headers.get(ERROR_FIELD);
@@ -142,6 +143,15 @@ export class BalancedFetch implements AsyncDisposable {
     throw attempts!.error();
   };
 
+  #expire(attempt: FetchAttempt): void {
+    const { request, ms, leftMs } = this.#open.get(attempt)!;
+    if (ms < leftMs && request.keptBody?.isComplete === false) {
+      // The upload may be too large to send again, so this attempt gets all the remaining time.
+      this.#open.set(attempt, { request, ms: leftMs, leftMs });
+      this.#deadlines.add(attempt, this.#pool.clock.now() + leftMs - ms);
+    } else attempt.controller.abort(new TimeoutError(attempt.turn.server.url, Math.round(ms)));
+  }
+
   #warnOfRedirect(request: BalancedRequest): void {
     const to = this.#warnTo;
     if (to === undefined || !mustNoteRedirect(request)) return;
@@ -150,13 +160,14 @@ export class BalancedFetch implements AsyncDisposable {
   }
 
   /** One attempt. Rejects when there is no answer in time, also if `fetch` ignores its signal. */
-  async #send(attempt: FetchAttempt, request: BalancedRequest, ms: number): Promise<Response> {
-    const { original, url: path, init } = request;
+  async #send(attempt: FetchAttempt, request: BalancedRequest, leftMs: number): Promise<Response> {
+    const { url: path, init } = request;
     const { clock } = this.#pool;
     const { signal } = attempt.controller;
     const url = attempt.turn.server.url + path;
     const release = holdProcess(clock);
-    this.#open.set(attempt, ms);
+    const ms = this.#pool.attemptMs(request, leftMs);
+    this.#open.set(attempt, { request, ms, leftMs });
     this.#deadlines.add(attempt, clock.now() + ms);
     let answer: Promise<Response> | undefined;
     try {
@@ -164,7 +175,7 @@ export class BalancedFetch implements AsyncDisposable {
       answer =
         (this.#fetch === platformFetch || this.#fetch === globalThis.fetch) && mustNoteRedirect(request)
           ? fetchNotingRedirect(url, request, attempt)
-          : this.#fetch(original === undefined ? url : new Request(url, original), { ...init, signal });
+          : this.#fetch(inputFor(url, request), { ...init, signal });
       return await unlessAborted(answer, signal);
     } catch (error) {
       if (signal.aborted) answer?.then(discard, () => {}); // what comes too late
@@ -217,10 +228,13 @@ export class BalancedFetch implements AsyncDisposable {
    * Stops sending requests to a server, including those of sticky sessions. Resolves when the server has no requests in
    * flight and can be stopped. To let the server keep its sticky sessions, give it weight 0 instead.
    *
+   * After `options.timeoutMs` (by default, never), the remaining requests are aborted, and retried if that is safe. You
+   * can also drain a server that was removed from the list.
+   *
    * @throws InvalidOptionError when there is no such server
    */
-  async drain(server: string): Promise<void> {
-    await this.#pool.drain(server);
+  async drain(server: string, options?: { readonly timeoutMs?: number }): Promise<void> {
+    await this.#pool.drain(server, options);
   }
 
   /** Sends requests to a drained server again. @throws InvalidOptionError when there is no such server */
@@ -250,9 +264,22 @@ export class BalancedFetch implements AsyncDisposable {
  * failing servers, retries on another server when that is safe, and enforces timeouts. The HTTP guide has an example.
  *
  * Any request that reached no server is retried. GET, HEAD, OPTIONS, TRACE, PUT and DELETE are also retried after
- * reaching a server, including after status 502, 503 or 504. A request whose body is a stream is never retried.
+ * reaching a server, including after status 502, 503 or 504. A stream in `init.body` is never sent twice. The body of a
+ * `Request` is kept for retries, up to 1 MiB.
  *
  * A server counts as busy until you have read the response body. For a single request to one server, use plain `fetch`.
+ *
+ * - A server that timed out does not get the retry. Errors from an RPC server are retried according to their code.
+ * - Aborting a call does not count against the server, unless the reason is a `TimeoutError`. In Node.js, neither does
+ *   a body stream that fails, unless it is a generator.
+ * - An invalid call rejects with the `TypeError` of `fetch` and is not retried. In Node.js, that includes the headers
+ *   `Expect` and `Transfer-Encoding`.
+ * - `balancedFetch` cannot see the connections of `fetch`. It retries a POST to a machine that is gone when `fetch`
+ *   gives up connecting, after 10 s in Node.js. For a shorter `timeoutMs`, pass `undici`'s `fetch` with a shorter
+ *   `connectTimeout`.
+ * - Redirects are followed as in `fetch`, even to hosts outside your list. Before it retries a POST, `balancedFetch`
+ *   may check the server with `OPTIONS /`. With a custom `fetch`, pass `redirect: 'manual'`, or a server that dies
+ *   after its redirect can cause a second POST. The first such redirect gets a warning.
  *
  * @throws InvalidOptionError
  */

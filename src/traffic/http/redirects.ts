@@ -1,7 +1,7 @@
 import { causesOf } from '../../base/core/reason.js';
 import { discard, type FetchAttempt } from './answered.js';
 import { isRepeatable } from './attempts.js';
-import type { BalancedRequest } from './request.js';
+import { inputFor, type BalancedRequest } from './request.js';
 
 const REDIRECTS = [301, 302, 303, 307, 308];
 const BODY_FIELDS = ['content-encoding', 'content-language', 'content-length', 'content-location', 'content-type'];
@@ -39,7 +39,7 @@ export async function fetchNotingRedirect(
 ): Promise<Response> {
   const { init, original, method } = request;
   const send = (to: string, changes: RequestInit): Promise<Response> =>
-    fetch(original === undefined ? to : new Request(to, original), {
+    fetch(inputFor(to, request, changes.body !== null), {
       ...init,
       ...changes,
       signal: attempt.controller.signal,

@@ -3,6 +3,7 @@ import { checkOptions } from '../../base/core/options.js';
 import { causesOf } from '../../base/core/reason.js';
 import { checkSignal } from '../../base/waiting/index.js';
 import type { Repeatable } from './attempts.js';
+import { ReplayableBody } from './replayable-body.js';
 
 /** What `fetch` was called with, read for what each attempt needs. */
 export interface BalancedRequest extends Repeatable {
@@ -11,6 +12,8 @@ export interface BalancedRequest extends Repeatable {
   /** The request that was given in place of a path. */
   readonly original: Request | undefined;
   readonly init: RequestInit | undefined;
+  /** The body of `original`, if it is kept for retries. */
+  readonly keptBody?: ReplayableBody;
 }
 
 const NO_HEADERS = {};
@@ -43,6 +46,30 @@ export function readRequest(
     original,
     init,
   };
+}
+
+/** Makes a `Request` with a body repeatable. Such a body is always a stream, even if it was created from a string. */
+export function keepBody(request: BalancedRequest): BalancedRequest {
+  const { original, init, signal } = request;
+  if (!(original?.body instanceof ReadableStream) || original.bodyUsed || (init?.body ?? null) !== null) return request;
+  const keptBody = new ReplayableBody(original.body, signal);
+  return {
+    ...request,
+    keptBody,
+    get canRepeat() {
+      return keptBody.canReplay;
+    },
+  };
+}
+
+/** The first argument of `fetch` for one attempt. */
+export function inputFor(url: string, { original, keptBody }: BalancedRequest, hasBody = true): string | Request {
+  if (original === undefined) return url;
+  if (keptBody === undefined) return new Request(url, original);
+  const body = hasBody ? keptBody.open() : null;
+  // The fields of a Request are getters that differ by platform, so a spread cannot copy them.
+  const get = (from: Request, key: PropertyKey): unknown => (key === 'body' ? body : Reflect.get(from, key));
+  return new Request(url, new Proxy(original, { get }));
 }
 
 /** What does not begin with a slash could name another host, when it is put behind that of a server. */

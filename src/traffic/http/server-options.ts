@@ -24,11 +24,14 @@ export type HttpServer =
     }
   | Endpoint;
 
+/** A checked entry of a server list. */
+export type ListedServer = Required<Omit<Endpoint, 'zone'>>;
+
 /** Checks the name of a server, and returns its canonical form. @throws InvalidOptionError */
 export type ParseName = (option: string, server: unknown) => string;
 
 /**
- * The servers of a list, as URLs without a path, each with its weight.
+ * The servers of a list, as URLs without a path, each with its weight and priority.
  *
  * @param skip - when it is given, invalid entries are left out, and it gets their errors
  * @throws InvalidOptionError naming the entry
@@ -37,7 +40,7 @@ export function parseServers(
   list: Iterable<HttpServer>,
   parseName: ParseName,
   skip?: (error: unknown) => void,
-): [url: string, weight: number][] {
+): ListedServer[] {
   return Array.from(checkList('servers', list, 'addresses')).flatMap((server, i) => {
     try {
       return [parseServer(`servers[${i}]`, server, parseName)];
@@ -49,10 +52,11 @@ export function parseServers(
   });
 }
 
-function parseServer(option: string, server: HttpServer, parseName: ParseName): [url: string, weight: number] {
-  const { url, node, weight = 1 } = Object(server) as Partial<{ url: string; node: string; weight: number }>;
+function parseServer(option: string, server: HttpServer, parseName: ParseName): ListedServer {
+  const { url, node, weight = 1, priority } = Object(server) as Partial<Endpoint & { url: string }>;
   const origin = parseName(option, url ?? node ?? server);
-  return [origin, checkNumber(`weight of ${origin}`, weight, { min: 0, max: Number.MAX_VALUE, integer: false })];
+  checkNumber(`weight of ${origin}`, weight, { min: 0, max: Number.MAX_VALUE, integer: false });
+  return { node: origin, weight, priority: priority ?? 0 };
 }
 
 /**
@@ -110,19 +114,20 @@ export interface ServersOptions extends LogOptions {
    * `ConnectionLimits` in it, requests wait in its queue while all servers are full.
    *
    * @defaultValue `NginxLeastConnections`, which picks the server with the fewest requests in flight relative to its
-   * weight. Servers that tie take turns by weight
+   * weight. Servers that tie take turns by weight. Only the default follows the `priority` of endpoints
    */
   readonly balancer?: Balancer<HttpRequest> | Balancer;
   /**
    * The maximum number of attempts per request, including the first.
    *
-   * @defaultValue 3, so that a request can succeed while two servers are down
+   * @defaultValue 3. While an untried server remains, the default does not count attempts that reached no server
    */
   readonly maxAttempts?: number;
   /**
    * How many retries all requests together may make.
    *
-   * @defaultValue `new RetryBudget()`, which allows 1 retry for every 5 requests, plus 10 retries per second
+   * @defaultValue `new RetryBudget()`, which allows 1 retry for every 5 requests, plus 10 retries per second. While
+   * an untried server remains, the default does not count attempts that reached no server
    */
   readonly budget?: RetryBudget;
   /** @deprecated use `budget` */
@@ -141,6 +146,14 @@ export interface ServersOptions extends LogOptions {
    */
   readonly attemptTimeoutMs?: number;
   /**
+   * Drains a server when health checks mark it down or it leaves the list: its open requests and connections get this
+   * many milliseconds to finish, and are then aborted. They stay open if the server returns in time. An ejection or a
+   * change of priority does not start a drain.
+   *
+   * @defaultValue `Infinity`: they stay open
+   */
+  readonly autoDrainMs?: number;
+  /**
    * Called when health checks mark a server down. If `servers` is an async iterable, it is also called when that
    * iterable fails or yields an unusable list, and for each invalid entry that is skipped.
    *
@@ -157,7 +170,7 @@ export interface ServersOptions extends LogOptions {
 
 /** The keys of {@link ServersOptions}. */
 export const SERVERS_KEYS = `servers checks ejection balancer maxAttempts budget retryBudget timeoutMs attemptTimeoutMs
-  onError log signal random clock`;
+  autoDrainMs onError log signal random clock`;
 
 /**
  * By what requests stay with a server: the name of a header field or of a cookie.

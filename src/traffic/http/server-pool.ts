@@ -1,11 +1,13 @@
 import type { Cancel, Clock } from '../../base/core/clock.js';
 import { ClosedError, InvalidOptionError, isQuorateError } from '../../base/core/errors.js';
-import { checkNumber, checkOptions } from '../../base/core/options.js';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { reasonOf } from '../../base/core/reason.js';
-import type { Report } from '../../base/core/report.js';
+import { warner, type Report, type WarnOnce } from '../../base/core/report.js';
 import { checkClock, systemRandom } from '../../base/core/system.js';
-import { deferred, onAbort, waitAtMost, whileHeld } from '../../base/waiting/index.js';
+import { RendezvousHash } from '../../base/hashing/rendezvous.js';
+import { deferred, onAbort, waitAtMost } from '../../base/waiting/index.js';
 import type { Balancer, Lease } from '../balancer/balancer.js';
+import { ConsistentHashing } from '../balancer/consistent-hashing.js';
 import {
   followEndpoints,
   reasonForNone,
@@ -14,7 +16,7 @@ import {
   untilAborted,
 } from '../balancer/endpoints/follow-endpoints.js';
 import type { HttpRequest } from '../balancer/keys/http-request.js';
-import { budgetOf } from '../balancer/layers/attempts.js';
+import { budgetOf, defaultLimits, type DefaultLimits } from '../balancer/layers/attempts.js';
 import { HealthGate } from '../balancer/layers/health-gate.js';
 import { OutlierEjection } from '../balancer/layers/outlier-ejection.js';
 import { queues, type ServerQueue } from '../balancer/layers/server-queue.js';
@@ -30,6 +32,7 @@ import {
 } from '../health/health-checks.js';
 import type { RetryBudget } from '../resilience/retry-budget.js';
 import { isRepeatable, type Repeatable } from './attempts.js';
+import { ByPriority } from './by-priority.js';
 import { innermost, NoServerError } from './errors.js';
 import {
   parseOrigin,
@@ -37,6 +40,7 @@ import {
   rotate,
   type HttpChecks,
   type HttpServer,
+  type ListedServer,
   type ParseName,
   type ServersOptions,
 } from './server-options.js';
@@ -57,6 +61,8 @@ function defaultTimeoutMs<Context>({
   return Math.max(30_000, ...[attemptTimeoutMs, connectTimeoutMs, queueTimeoutMs].filter(Number.isSafeInteger));
 }
 
+export const ANY_TIME = { min: 0, max: Infinity, integer: false };
+
 type Picker<Context> = Pick<Balancer<Context>, 'pick'>;
 
 /** What a pool is made with besides the options. */
@@ -66,6 +72,8 @@ export interface PoolParts<Context> {
   readonly checks: HealthChecksOptions | IsHealthyOptions | undefined;
   /** @defaultValue `parseOrigin` */
   readonly parseName?: ParseName;
+  /** Creates the balancer of one priority level, unless the user passed a balancer. @defaultValue that for HTTP */
+  readonly strategy?: (clock: Clock) => Balancer<Context>;
   /** Returns the session key of a request; undefined without sticky sessions. */
   readonly stickyKey: ((request: Context) => string | undefined) | undefined;
 }
@@ -80,6 +88,7 @@ export class ServerPool<Context = HttpRequest> {
   readonly timeoutMs: number;
   readonly #attemptTimeoutMs: number;
   readonly budget: RetryBudget;
+  readonly defaults: DefaultLimits;
   /** With all its layers. */
   readonly balancer: Balancer<Context>;
   /** The queue of a `ConnectionLimits` among the layers. */
@@ -88,11 +97,14 @@ export class ServerPool<Context = HttpRequest> {
   readonly #parseName: ParseName;
   readonly #random: () => number;
   readonly #ejection: OutlierEjection<Context> | undefined;
+  readonly #hasDefaultEjection: boolean;
   readonly #checks: HealthChecks | undefined;
   readonly #gate: HealthGate<Context> | undefined;
   readonly #servers: Servers;
   readonly #closing = new AbortController();
   readonly #unwatch: Cancel | undefined;
+  readonly #warnOnce: WarnOnce;
+  #priorities = new Map<string, number>();
   #closed: Promise<void> | undefined;
   /** Requests await it. Resolves when a source has given its first list, or none for too long; then undefined. */
   firstList: Promise<void> | undefined;
@@ -100,19 +112,26 @@ export class ServerPool<Context = HttpRequest> {
   #sourceError: unknown;
 
   /** @throws InvalidOptionError */
-  constructor(options: PoolOptions<Context>, { name, checks, stickyKey, parseName = parseOrigin }: PoolParts<Context>) {
+  constructor(options: PoolOptions<Context>, parts: PoolParts<Context>) {
+    const { name, checks, stickyKey, parseName = parseOrigin, strategy = () => httpStrategy(stickyKey) } = parts;
     const { servers, ejection = { maxEjected: 0.5 }, signal, random = systemRandom } = options;
     const clock = (this.clock = checkClock(options.clock));
     this.maxAttempts = checkNumber('maxAttempts', options.maxAttempts ?? 3, { min: 1 });
     this.timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? defaultTimeoutMs(options), { min: 1 });
     this.#attemptTimeoutMs = checkNumber('attemptTimeoutMs', options.attemptTimeoutMs ?? this.timeoutMs, { min: 1 });
     const now = (): number => clock.now();
-    this.budget = budgetOf(this, clock, options.budget ?? options.retryBudget);
+    const autoDrainMs = checkNumber('autoDrainMs', options.autoDrainMs ?? Infinity, ANY_TIME);
+    const budget = options.budget ?? options.retryBudget;
+    this.budget = budgetOf(this, clock, budget);
+    this.defaults = defaultLimits({ maxAttempts: options.maxAttempts, budget });
+    this.#hasDefaultEjection = options.ejection === undefined;
+    this.#warnOnce = warner(options);
     this.#name = name;
     this.#parseName = parseName;
     // A hash may depend on the order of the servers, so its list is not rotated.
     this.#random = options.balancer?.weighting === 'placed' ? () => 0 : random;
-    let balancer = (options.balancer ?? new NginxLeastConnections()) as Balancer<Context>;
+    const priorityOf = (url: string): number => this.#priorities.get(url) ?? 0;
+    let balancer = (options.balancer ?? new ByPriority(() => strategy(clock), priorityOf)) as Balancer<Context>;
     if (ejection !== false) balancer = this.#ejection = new OutlierEjection(balancer, { now, ...ejection });
     if (checks !== undefined) {
       const { onError, log } = options;
@@ -122,7 +141,7 @@ export class ServerPool<Context = HttpRequest> {
     if (stickyKey !== undefined) balancer = new SessionTable(balancer, { key: stickyKey, now });
     this.balancer = balancer;
     this.queue = queues.get(balancer);
-    this.#servers = new Servers(balancer, this.#checks);
+    this.#servers = new Servers(balancer, this.#checks, clock, autoDrainMs);
     if (isSource(servers)) {
       const report = sourceReporter(options, servers);
       const onError = (error: unknown): void => report((this.#sourceError = error));
@@ -157,7 +176,7 @@ export class ServerPool<Context = HttpRequest> {
     // A generator that waits cannot be returned, so without the signal the source would run until its next list.
     for await (const list of untilAborted(source, this.#closing.signal)) {
       const errors: unknown[] = [];
-      let parsed: ReturnType<typeof parseServers> = [];
+      let parsed: ListedServer[] = [];
       try {
         parsed = parseServers(list, this.#parseName, skipsInvalid(source) ? (error) => errors.push(error) : undefined);
       } catch (error) {
@@ -165,9 +184,15 @@ export class ServerPool<Context = HttpRequest> {
       }
       for (const error of errors) onError(error);
       if (parsed.length === 0 && errors.length > 0) continue;
-      yield rotate(parsed, this.#random).map(([node, weight]) => ({ node, weight }));
+      yield this.#prepare(parsed).map(([node, weight]) => ({ node, weight }));
       this.#servers.arrange(parsed); // it is in its place when the next one is asked for
     }
+  }
+
+  /** Notes the priorities of a new list, and returns its servers in the order in which to add them. */
+  #prepare(list: readonly ListedServer[]): [url: string, weight: number][] {
+    this.#priorities = new Map(list.map(({ node, priority }) => [node, priority]));
+    return rotate(list, this.#random).map(({ node, weight }) => [node, weight]);
   }
 
   get isClosed(): boolean {
@@ -190,8 +215,17 @@ export class ServerPool<Context = HttpRequest> {
     try {
       return this.turnOf(picker.pick(request));
     } catch (error) {
-      throw isQuorateError(error, 'no-node') ? new NoServerError(this.#whyNone(), { cause: error }) : error;
+      if (!isQuorateError(error, 'no-node')) throw error;
+      if (this.#endAnEjection()) return this.pick(request, picker);
+      throw new NoServerError(this.#whyNone(), { cause: error });
     }
+  }
+
+  /** When all others are down or draining, an ejected server may be the only healthy one. Returns whether there is one. */
+  #endAnEjection(): boolean {
+    if (!this.#hasDefaultEjection) return false;
+    const ejected = this.#servers.all().find((server) => server.weight > 0 && this.#stateOf(server) === 'ejected');
+    return ejected !== undefined && this.#ejection!.endEjection(ejected.url);
   }
 
   /** As `pick`, but waits in the queue, at most for the time that the request has left. Only for a pool with a queue. */
@@ -209,7 +243,7 @@ export class ServerPool<Context = HttpRequest> {
   setServers(servers: Iterable<HttpServer>): void {
     if (this.#closed !== undefined) throw new ClosedError(this.#name);
     const list = parseServers(servers, this.#parseName);
-    replaceNodes(this.#servers, rotate(list, this.#random));
+    replaceNodes(this.#servers, this.#prepare(list));
     this.#servers.arrange(list);
   }
 
@@ -240,18 +274,15 @@ export class ServerPool<Context = HttpRequest> {
   }
 
   /** Gives a server no further requests. Resolves when it has none in flight. @throws InvalidOptionError */
-  async drain(url: string): Promise<void> {
-    const server = this.#servers.find(this.#parseName('server', url));
-    server.isDraining = true;
-    this.balancer.setAvailable(server.url, false);
-    await whileHeld(this.clock, server.whenIdle());
+  async drain(url: string, options?: { readonly timeoutMs?: number }): Promise<void> {
+    checkOptionKeys('drain', options, 'timeoutMs', this.#warnOnce);
+    const timeoutMs = checkNumber('timeoutMs', options?.timeoutMs ?? Infinity, ANY_TIME);
+    await this.#servers.drain(this.#parseName('server', url), timeoutMs);
   }
 
   /** Gives a server requests again. @throws InvalidOptionError */
   resume(url: string): void {
-    const server = this.#servers.find(this.#parseName('server', url));
-    server.isDraining = false;
-    this.balancer.setAvailable(server.url, true);
+    this.#servers.resume(this.#parseName('server', url));
   }
 
   /**
@@ -270,6 +301,13 @@ export class ServerPool<Context = HttpRequest> {
     await this.#checks?.close();
     await waitAtMost({ clock: this.clock, timeoutMs: this.timeoutMs }, this.#servers.whenIdle());
   }
+}
+
+/** Places new sessions by a hash, so that all processes agree. Unlike a ring, rendezvous hashing takes any weights. */
+function httpStrategy<Context>(key: PoolParts<Context>['stickyKey']): Balancer<Context> {
+  const fallback: Balancer<Context> = new NginxLeastConnections();
+  if (key === undefined) return fallback;
+  return new ConsistentHashing([], { key, fallback, hash: (nodes) => new RendezvousHash(nodes) });
 }
 
 /** Reads the option `checks` of HTTP servers. @throws InvalidOptionError */

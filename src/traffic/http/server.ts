@@ -1,7 +1,14 @@
-import { InvalidOptionError } from '../../base/core/errors.js';
-import { deferred, type Deferred } from '../../base/waiting/index.js';
+import type { Cancel, Clock } from '../../base/core/clock.js';
+import { InvalidOptionError, TimeoutError } from '../../base/core/errors.js';
+import { deferred, onDeadline, whileHeld, type Deferred } from '../../base/waiting/index.js';
 import type { Balancer, Lease, RequestResult } from '../balancer/balancer.js';
+import { ABORTED } from '../balancer/layers/attempts.js';
 import type { HealthChecks } from '../health/health-checks.js';
+import { OpenList, type Placed } from './node/open-list.js';
+import type { ListedServer } from './server-options.js';
+
+/** How many removed servers `drain` still accepts after their last request has ended. */
+const MAX_REMOVED = 1000;
 
 /** The state and counters of one server. */
 export interface ServerStatus {
@@ -22,6 +29,8 @@ export interface ServerStatus {
   readonly lastError: unknown;
 }
 
+type DrainCause = 'drain' | 'autoDrainMs';
+
 /** A server, and what its requests have come to. */
 export class Server {
   readonly url: string;
@@ -29,17 +38,44 @@ export class Server {
   readonly host: string;
   weight: number;
   isDraining = false;
-  inFlight = 0;
+  readonly turns = new OpenList<Turn>();
   requests = 0;
   failures = 0;
   lastError: unknown = null;
   /** Resolves when it has no request any more; there while somebody waits for that. */
   idle: Deferred | undefined;
+  /** The running timeouts of drains, each with what started it. */
+  readonly #drainTimers = new Map<Cancel, DrainCause>();
 
   constructor(url: string, weight: number) {
     this.url = url;
     this.host = url.replace(/^https?:\/\//, '');
     this.weight = weight;
+  }
+
+  get inFlight(): number {
+    return this.turns.size;
+  }
+
+  /** Aborts the requests that are still open after `ms`. */
+  abortAfter(clock: Clock, ms: number, cause: DrainCause): void {
+    if (ms === Infinity || this.inFlight === 0) return;
+    const cancel = onDeadline(clock, ms, () => {
+      const error = new TimeoutError(`draining ${this.url}`, ms);
+      for (const turn of this.turns.all()) {
+        turn.done(ABORTED);
+        turn.abort?.(error);
+      }
+    });
+    this.#drainTimers.set(cancel, cause);
+    void this.whenIdle().then(() => {
+      cancel();
+      this.#drainTimers.delete(cancel);
+    });
+  }
+
+  cancelAbort(cause: DrainCause): void {
+    for (const [cancel, startedBy] of this.#drainTimers) if (startedBy === cause) cancel();
   }
 
   /** Resolves when it has no open request. */
@@ -49,14 +85,17 @@ export class Server {
 }
 
 /** A server for one attempt of a request. */
-export class Turn {
+export class Turn implements Placed {
   readonly server: Server;
+  place = 0;
+  /** Breaks off the attempt when a drain times out. Set by the code that sends it. */
+  abort: ((error: Error) => void) | undefined;
   #lease: Lease | undefined;
 
   constructor(server: Server, lease: Lease) {
     this.server = server;
     this.#lease = lease;
-    server.inFlight++;
+    server.turns.add(this);
     server.requests++;
   }
 
@@ -66,7 +105,7 @@ export class Turn {
     if (lease === undefined) return;
     this.#lease = undefined;
     const { server } = this;
-    server.inFlight--;
+    server.turns.delete(this);
     if (result?.failed === true) server.failures++;
     lease.done(result);
     if (server.inFlight > 0) return;
@@ -82,10 +121,17 @@ export class Servers {
   readonly #leaving = new Set<Server>();
   readonly #balancer: Balancer<never>;
   readonly #checks: HealthChecks | undefined;
+  /** URLs of removed servers, oldest first. */
+  readonly #removed = new Set<string>();
+  readonly #clock: Clock;
+  readonly #autoDrainMs: number;
 
-  constructor(balancer: Balancer<never>, checks: HealthChecks | undefined) {
+  constructor(balancer: Balancer<never>, checks: HealthChecks | undefined, clock: Clock, autoDrainMs: number) {
     this.#balancer = balancer;
     this.#checks = checks;
+    this.#clock = clock;
+    this.#autoDrainMs = autoDrainMs;
+    checks?.subscribe((url) => this.#updateAutoDrain(url));
   }
 
   /** Their URLs, for `replaceNodes`. */
@@ -99,16 +145,51 @@ export class Servers {
     if (server === undefined) this.#servers.set(url, new Server(url, weight));
     else server.weight = weight;
     this.#checks?.add(url);
+    this.#removed.delete(url);
+    if (server === undefined) this.#updateAutoDrain(url);
   }
 
   remove(url: string): void {
     this.#balancer.remove(url); // first, since checks say of a node that leaves them that it is well
-    this.#checks?.remove(url);
     const server = this.#servers.get(url);
     if (server === undefined) return;
     this.#servers.delete(url);
     this.#leaving.add(server);
     void server.whenIdle().then(() => this.#leaving.delete(server));
+    this.#checks?.remove(url);
+    this.#removed.add(url);
+    if (this.#removed.size > MAX_REMOVED) this.#removed.delete(this.#removed.values().next().value!);
+    this.#updateAutoDrain(url);
+  }
+
+  #updateAutoDrain(url: string): void {
+    if (this.#autoDrainMs === Infinity) return;
+    const isUp = this.#servers.has(url) && this.#checks?.isHealthy(url) !== false;
+    for (const server of this.#named(url)) {
+      if (isUp) server.cancelAbort('autoDrainMs');
+      else server.abortAfter(this.#clock, this.#autoDrainMs, 'autoDrainMs');
+    }
+  }
+
+  /** @throws InvalidOptionError */
+  async drain(url: string, timeoutMs: number): Promise<void> {
+    const servers = this.#setDraining(url, true);
+    for (const server of servers) server.abortAfter(this.#clock, timeoutMs, 'drain');
+    await whileHeld(this.#clock, Promise.all(servers.map((server) => server.whenIdle())));
+  }
+
+  /** @throws InvalidOptionError */
+  resume(url: string): void {
+    for (const server of this.#setDraining(url, false)) server.cancelAbort('drain');
+  }
+
+  #setDraining(url: string, isDraining: boolean): Server[] {
+    const servers = this.#named(url);
+    if (servers.length === 0 && !this.#removed.has(url))
+      throw new InvalidOptionError('server', url, `one of ${this.nodes.join(', ')}`);
+    for (const server of servers) server.isDraining = isDraining;
+    this.#balancer.setAvailable(url, !isDraining);
+    return servers;
   }
 
   /** Resolves when no request is open, not even on a removed server. */
@@ -117,8 +198,8 @@ export class Servers {
   }
 
   /** Puts those that there are into the order of a list, whatever order they were added in. */
-  arrange(list: readonly (readonly [url: string, weight: number])[]): void {
-    for (const [url] of list) {
+  arrange(list: readonly ListedServer[]): void {
+    for (const { node: url } of list) {
       const server = this.#servers.get(url);
       if (server === undefined) continue;
       this.#servers.delete(url);
@@ -135,10 +216,8 @@ export class Servers {
     return [...this.#servers.values()];
   }
 
-  /** The server that a program names. @throws InvalidOptionError when there is none */
-  find(url: string): Server {
-    const server = this.#servers.get(url);
-    if (server !== undefined) return server;
-    throw new InvalidOptionError('server', url, `one of ${this.nodes.join(', ')}`);
+  /** There are several if a server left the list with open requests, and came back. */
+  #named(url: string): Server[] {
+    return [this.#servers.get(url), ...this.#leaving].filter((server): server is Server => server?.url === url);
   }
 }

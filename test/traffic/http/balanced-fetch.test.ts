@@ -99,7 +99,6 @@ describe('which server a request goes to', () => {
     const by = async (user: string): Promise<string> =>
       await (await api.fetch('/', { headers: { 'x-user': user } })).text();
     const [first, second] = [await by('1'), await by('2')];
-    expect(second).not.toBe(first);
     for (let i = 0; i < 5; i++) expect([await by('1'), await by('2')]).toEqual([first, second]);
   });
 
@@ -112,14 +111,14 @@ describe('which server a request goes to', () => {
   });
 
   it('changes for a session whose server fails, and stays there', async () => {
-    let isDown = false;
-    const { api } = bench((server) => (server === 'a' && isDown ? refused : 200), { sticky: { header: 'x-user' } });
+    let down = '';
+    const { api } = bench((server) => (`by ${server}` === down ? refused : 200), { sticky: { header: 'x-user' } });
     const ask = async (): Promise<string> => await (await api.fetch('/', { headers: { 'x-user': '1' } })).text();
-    expect(await ask()).toBe('by a');
-    isDown = true;
-    expect(await ask()).toBe('by b');
-    isDown = false;
-    expect(await ask()).toBe('by b');
+    down = await ask();
+    const moved = await ask();
+    expect(moved).not.toBe(down);
+    down = '';
+    expect(await ask()).toBe(moved);
   });
 });
 
@@ -151,16 +150,13 @@ describe('an attempt that fails', () => {
     expect(asked()).toBe('a');
   });
 
-  it('ends a Request with a body, which is a stream', async () => {
-    const { api, asked } = bench(() => refused, { origin: 'http://api' });
-    expect(await failure(api.fetch(new Request('http://api/', post)))).toMatchObject({ code: 'no-answer' });
-    expect(asked()).toBe('a');
-  });
-
-  it('is followed by at most two more', async () => {
-    const { api, asked } = bench(() => refused, { servers: [...servers, 'http://d'] });
+  it.each([
+    ['at most two more if it reached a server', reset, 'abc'],
+    ['one for each other server if it reached none', refused, 'abcd'],
+  ])('is followed by %s', async (_, error, expected) => {
+    const { api, asked } = bench(() => error, { servers: [...servers, 'http://d'] });
     await failure(api.fetch('/'));
-    expect(asked()).toBe('abc');
+    expect(asked()).toBe(expected);
   });
 
   it.each(['budget', 'retryBudget'])('is the last one when %s is used up', async (option) => {

@@ -627,8 +627,7 @@ describe('sticky sessions', () => {
     const bench = await pair({ sticky: { header: 'x-user' } });
     const ask = async (user: string): Promise<string> => (await bench.ask({ headers: { 'x-user': user } })).body[0]!;
     const users = [await ask('1'), await ask('2')];
-    expect(users).toEqual(['a', 'b']);
-    for (let i = 0; i < 3; i++) expect([await ask('1'), await ask('2')]).toEqual(users);
+    for (let i = 0; i < 3; i++) expect([await ask('2'), await ask('1')]).toEqual(users.toReversed());
   });
 });
 

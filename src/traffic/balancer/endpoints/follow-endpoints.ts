@@ -51,6 +51,10 @@ export interface FollowEndpointsOptions extends LogOptions {
  *
  * Resolves when the source ends. It runs in the background and does not keep the process alive. O(servers) per list.
  *
+ * To skip invalid entries in a custom source, use `Object.assign(source, { skipInvalid: true })`. If the balancer then
+ * rejects a server's weight, that server stays unchanged. A source reports its own failed queries. Only `onError` is
+ * told about an empty list from a registry.
+ *
  * @throws InvalidOptionError for an invalid option; the signal's reason if it aborts; any error that the source throws
  */
 export async function followEndpoints(

@@ -82,7 +82,8 @@ export function beginAttempts<Context>(
   const budget = budgetOf(balancer, clock, options.budget);
   const signal = checkSignal(options.signal);
   budget.deposit();
-  return new AttemptNodes(balancer as Balancer<Context>, context, { budget, maxAttempts, clock, signal });
+  const rules = { budget, maxAttempts, clock, signal, defaults: defaultLimits(options) };
+  return new AttemptNodes(balancer as Balancer<Context>, context, rules);
 }
 
 export const ANSWERED: RequestResult = { failed: false, aborted: false };
@@ -101,10 +102,24 @@ export function resultOf(error: unknown, signal: AbortSignal | undefined, hadAll
   return isOwnFault(error) ? ABORTED : FAILED;
 }
 
+/** Which limits the user has left unset. */
+export type DefaultLimits = Readonly<Record<'maxAttempts' | 'budget', boolean>>;
+
+export function defaultLimits({ maxAttempts, budget }: Partial<Record<keyof DefaultLimits, unknown>>): DefaultLimits {
+  return { maxAttempts: maxAttempts === undefined, budget: budget === undefined };
+}
+
 /** What limits the attempts of one request. */
 export interface AttemptRules {
   readonly budget: RetryBudget;
   readonly maxAttempts: number;
+  /**
+   * While an untried server remains, these limits ignore attempts that reached no server. Dead servers look idle, so
+   * they are picked first, and trying them adds no load.
+   *
+   * @defaultValue both limits count every attempt
+   */
+  readonly defaults?: DefaultLimits;
   readonly clock: Clock;
   readonly signal?: AbortSignal | undefined;
   /** When no further attempt may begin, by the clock. @defaultValue `Infinity` */
@@ -196,7 +211,7 @@ export class AttemptNodes<Context> {
     signal?.throwIfAborted();
     const isFree = wasNotTaken?.(error) === true;
     if (!(isFree ? this.leftMs > 0 : this.#mayTryAgain()) || !mayRepeat(error)) throw error;
-    if (!isFree) budget.withdraw();
+    if (!isFree && this.#mustPay()) budget.withdraw();
     onRetry?.(this.#lastNode, error, this.#begun);
     noteError(signal, error);
     for (;;) {
@@ -253,19 +268,31 @@ export class AttemptNodes<Context> {
 
   /** A server for a further attempt, if the rules allow one and `pick` finds it. Pays only then. */
   another(pick: () => Lease | undefined): Lease | undefined {
+    const mustPay = this.#mustPay();
     const lease = this.#mayTryAgain() ? pick() : undefined;
-    if (lease !== undefined) this.rules.budget.withdraw();
+    if (lease !== undefined && mustPay) this.rules.budget.withdraw();
     return lease;
   }
 
   /** Whether a further attempt may wait in a queue. If so, it is paid for. */
   payToWait(): boolean {
-    return queues.has(this.#balancer) && this.#mayTryAgain() && this.rules.budget.withdraw();
+    return queues.has(this.#balancer) && this.#mayTryAgain() && (!this.#mustPay() || this.rules.budget.withdraw());
   }
 
   #mayTryAgain(): boolean {
     const { maxAttempts, budget } = this.rules;
-    return this.#counted < maxAttempts && this.leftMs > 0 && budget.balance >= 1;
+    const counted = this.#counted - (this.#ignoresUnreachable('maxAttempts') ? this.unreachable.size : 0);
+    return counted < maxAttempts && this.leftMs > 0 && (budget.balance >= 1 || !this.#mustPay());
+  }
+
+  #mustPay(): boolean {
+    return !(this.unreachable.has(this.#lastNode) && this.#ignoresUnreachable('budget'));
+  }
+
+  #ignoresUnreachable(limit: keyof DefaultLimits): boolean {
+    if (this.unreachable.size === 0 || this.rules.defaults?.[limit] !== true) return false;
+    const within: Partial<Balancer<Context>>[] = [...withAllInside(this.#balancer)]; // `CookieSessions` has no `nodes`
+    return within.some(({ nodes }) => nodes?.some((node) => !this.#tried.has(node)));
   }
 
   /** A server that was not tried; one that was tried when there is no other. Waits where there is a queue. */

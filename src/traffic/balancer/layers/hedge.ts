@@ -33,7 +33,11 @@ export interface HedgeOptions {
    * so that one request in twenty is hedged.
    */
   readonly delayMs: number;
-  /** The maximum number of attempts, including the first. @defaultValue 2 */
+  /**
+   * The maximum number of attempts, including the first.
+   *
+   * @defaultValue 2, not counting failed connects while an untried server remains
+   */
   readonly maxAttempts?: number;
   /** A signal that cancels the request and aborts all its attempts. */
   readonly signal?: AbortSignal | undefined;
@@ -75,7 +79,7 @@ export async function hedged<Context, T>(
   checkOptionKeys('hedged', options, 'idempotent budget delayMs maxAttempts signal clock');
   const delayMs = checkNumber('delayMs', options.delayMs, { min: 0, integer: false });
   const nodes = beginAttempts(balancer, context, send, options, 2);
-  const maxAttempts = readFlag(options.idempotent ?? true) ? nodes.rules.maxAttempts : 1;
+  const maxAttempts = readFlag(options.idempotent ?? true) ? Infinity : 1; // `nodes` applies the option
   return new Hedge(nodes, { send, delayMs, maxAttempts, mayRepeat: (error) => !isSameEverywhere(error) }).run();
 }
 

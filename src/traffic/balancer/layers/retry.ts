@@ -20,7 +20,11 @@ export interface RetryOptions extends RepeatRules {
    * @defaultValue a `RetryBudget` with default options, shared by all requests through the same balancer
    */
   readonly budget?: RetryBudget;
-  /** The maximum number of attempts, including the first. @defaultValue 3 */
+  /**
+   * The maximum number of attempts, including the first.
+   *
+   * @defaultValue 3, not counting failed connects while an untried server remains
+   */
   readonly maxAttempts?: number;
   /**
    * Returns whether to retry after an error. Return false if other servers would give the same error.

@@ -260,6 +260,13 @@ function dnsReporter({ onError, ...options }: DnsEndpointsOptions): Report {
  *
  * Its timers do not keep the process alive. O(n log n) per answer.
  *
+ * - `type` is `A` (the default), `AAAA`, `both` or `SRV`. With `both`, a machine with two addresses counts as two
+ *   servers.
+ * - With SRV, TLS checks the certificate against `target`.
+ * - Lower SRV priority numbers are preferred. Weight 0 becomes 0.01, or 1 if
+ *   all weights are 0. `StaticRoundRobin` accepts only integer weights up to 256.
+ * - If only some SRV records are invalid, the rest are used.
+ *
  * @throws InvalidOptionError
  */
 export function dnsEndpoints(options: DnsEndpointsOptions): DnsEndpoints {

@@ -125,6 +125,7 @@ export abstract class Proxied implements Repeatable, CallListener, Placed {
   protected send(turn: Turn): void {
     const { agents, preserveHost, forwarded, pool } = this.host;
     this.turn = turn;
+    turn.abort = (error) => (this.isAnswered ? this.drop(error) : this.call?.fail(error));
     try {
       const head = requestHead(this.request, this.body, {
         client: this.host.clientOf(this.request),

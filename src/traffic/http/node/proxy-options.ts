@@ -25,7 +25,7 @@ export interface StickyCookie extends Pick<
 export interface ReverseProxyOptions extends Omit<ServersOptions, 'onError'> {
   /**
    * Keeps each client on one server while that server is up, using a cookie that the proxy sets or a header that
-   * clients send.
+   * clients send. A header works as in `balancedFetch`.
    *
    * @defaultValue none
    */

@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net';
 import { formatAddress, parseAddress } from '../../../base/core/address.js';
+import type { Clock } from '../../../base/core/clock.js';
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkBoolean, checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
 import { canonicalIp } from '../../../base/id/ip.js';
@@ -11,8 +12,8 @@ import type { Endpoint } from '../../health/endpoint.js';
 import type { HealthChecksOptions, IsHealthyOptions } from '../../health/health-checks.js';
 import { connectCheck, targetOf } from '../../health/node/checks.js';
 import type { ServersOptions } from '../../http/server-options.js';
-import { ServerPool } from '../../http/server-pool.js';
-import { RetryBudget } from '../../resilience/retry-budget.js';
+import { ANY_TIME, ServerPool } from '../../http/server-pool.js';
+import { DefaultTcpBalancer } from './default-balancer.js';
 import { plainIp } from './sockets.js';
 
 /** A server: an address such as `10.0.0.1:1883` or `[::1]:1883`, or an object with such an address and a weight. */
@@ -27,7 +28,10 @@ export type TcpServer =
   | Endpoint;
 
 /** Options of {@link tcpProxy}. */
-export interface TcpProxyOptions extends Pick<ServersOptions, 'ejection' | 'log' | 'signal' | 'random' | 'clock'> {
+export interface TcpProxyOptions extends Pick<
+  ServersOptions,
+  'ejection' | 'autoDrainMs' | 'log' | 'signal' | 'random' | 'clock'
+> {
   /**
    * The servers: a list, or an async iterable that yields the whole list on each change, such as `dnsEndpoints`.
    * Clients wait for the first list.
@@ -43,7 +47,8 @@ export interface TcpProxyOptions extends Pick<ServersOptions, 'ejection' | 'log'
   /**
    * Picks a server for each client's socket. Pass a balancer that has no servers yet.
    *
-   * @defaultValue `NginxLeastConnections`
+   * @defaultValue `NginxLeastConnections` within the lowest available `priority`. A server that closes new connections
+   * within a second, while others keep theirs, gets only its round robin share
    */
   readonly balancer?: Balancer<Socket> | Balancer;
   /**
@@ -59,7 +64,7 @@ export interface TcpProxyOptions extends Pick<ServersOptions, 'ejection' | 'log'
    * @defaultValue false: no header
    */
   readonly proxyProtocol?: 1 | 2 | false;
-  /** How many servers to try for one client. @defaultValue 3 */
+  /** How many servers to try for one client. @defaultValue all of them, within `timeoutMs` */
   readonly maxAttempts?: number;
   /**
    * How long a client waits for a server, in milliseconds, across all attempts.
@@ -91,9 +96,8 @@ export interface TcpProxyOptions extends Pick<ServersOptions, 'ejection' | 'log'
 }
 
 export const NAME = 'this TCP proxy';
-export const ANY_TIME = { min: 0, max: Infinity, integer: false };
 const SOME_TIME = { min: 1, max: Infinity, integer: false };
-const POOL_KEYS = 'servers ejection maxAttempts timeoutMs connectTimeoutMs onError log random clock';
+const POOL_KEYS = 'servers ejection autoDrainMs maxAttempts timeoutMs connectTimeoutMs onError log random clock';
 const KEYS = `${POOL_KEYS} signal checks balancer sticky proxyProtocol maxConnections idleTimeoutMs
   silenceTimeoutMs closeTimeoutMs` as const;
 
@@ -125,16 +129,15 @@ export function settingsOf(options: TcpProxyOptions): Settings {
 
 /** Starts the checks, and follows the source of servers. @throws InvalidOptionError */
 export function poolOf(options: TcpProxyOptions): ServerPool<Socket> {
-  // When a server dies, all its clients reconnect at once. A budget would turn them away, and spare no server any work.
-  const budget = new RetryBudget({ minPerSecond: Number.MAX_SAFE_INTEGER });
+  const strategy = options.sticky ? byClientAddress : (clock: Clock) => new DefaultTcpBalancer(clock);
   return new ServerPool<Socket>(
-    { ...pickOptions(options, POOL_KEYS), balancer: balancerOf(options), budget },
-    { name: NAME, checks: checksOf(options), stickyKey: undefined, parseName },
+    { ...pickOptions(options, POOL_KEYS), balancer: balancerOf(options) },
+    { name: NAME, checks: checksOf(options), stickyKey: undefined, parseName, strategy },
   );
 }
 
 /** The canonical `host:port` of a server. @throws InvalidOptionError */
-export function parseName(option: string, server: unknown): string {
+function parseName(option: string, server: unknown): string {
   const { host, port } = parseAddress(option, server);
   return formatAddress(canonicalIp(host) ?? host, port);
 }
@@ -143,6 +146,10 @@ function balancerOf({ sticky, balancer }: TcpProxyOptions): TcpProxyOptions['bal
   if (!checkBoolean('sticky', sticky ?? false))
     return balancer && checkEmpty('balancer', balancer, 'an empty balancer; list the servers in the option servers');
   if (balancer) throw new InvalidOptionError('balancer', balancer, 'left out with sticky, which picks by a hash');
+  return undefined;
+}
+
+function byClientAddress(): Balancer<Socket> {
   return new ConsistentHashing<Socket>([], { key: (client) => plainIp(client.remoteAddress) });
 }
 

@@ -15,12 +15,16 @@ export interface TcpProxy extends AsyncDisposable {
   (client: Socket): void;
   /** Returns the status of each server. Its `url` is `host:port`, and each connection counts as one request. */
   status(): ServerStatus[];
-  /** Replaces the list of servers. Open connections stay. @throws InvalidOptionError if an entry is invalid */
+  /**
+   * Replaces the list of servers. Open connections stay, unless you set `autoDrainMs`.
+   *
+   * @throws InvalidOptionError if an entry is invalid
+   */
   setServers(servers: Iterable<TcpServer>): void;
   /**
    * Gives a server no new connections, and resolves when it has none. Set `timeoutMs` if clients never disconnect.
    *
-   * @throws InvalidOptionError if the server is not in the list
+   * @throws InvalidOptionError if the server is neither in the list nor was recently removed from it
    */
   drain(server: string, options?: TcpDrainOptions): Promise<void>;
   /** Gives a drained server connections again, and cancels the time limit of `drain`. */
@@ -45,7 +49,7 @@ export function tcpProxy(options: TcpProxyOptions): TcpProxy {
     status: () => tunnels.pool.status(),
     setServers: (servers: Iterable<TcpServer>) => tunnels.pool.setServers(servers),
     drain: (server: string, limit?: TcpDrainOptions) => tunnels.drain(server, limit),
-    resume: (server: string) => tunnels.resume(server),
+    resume: (server: string) => tunnels.pool.resume(server),
     close: () => tunnels.close(),
     [Symbol.asyncDispose]: () => tunnels.close(),
   });

@@ -10,6 +10,7 @@ import { targetOf } from '../../health/node/checks.js';
 import { NoAnswerError, type FailedAttempt } from '../../http/errors.js';
 import type { ServerPool } from '../../http/server-pool.js';
 import type { Server, Turn } from '../../http/server.js';
+import { CLOSED_BY_SERVER } from './default-balancer.js';
 import type { Settings } from './options.js';
 import { headerFor, prepare, reset } from './sockets.js';
 
@@ -42,23 +43,20 @@ export class Tunnel {
   /** Cancels the connect timeout, or later the idle timeout. */
   #cancelTimer: Cancel | undefined;
   #leaveQueue: AbortController | undefined;
+  /** What the balancer learns when an open connection ends. */
+  #result = ANSWERED;
   #idleLimitMs = Infinity;
   #activeAt = 0;
 
   constructor(client: Socket, host: TunnelHost) {
-    const { balancer, budget, maxAttempts, clock, timeoutMs } = host.pool;
+    const { balancer, budget, maxAttempts, defaults, clock, timeoutMs } = host.pool;
     const deadline = clock.now() + timeoutMs;
     this.#host = host;
     this.#client = client;
-    this.#attempts = new AttemptNodes(balancer, client, { budget, maxAttempts, clock, deadline });
+    this.#attempts = new AttemptNodes(balancer, client, { budget, maxAttempts, defaults, clock, deadline });
     prepare(client);
     client.pause(); // early data waits in the socket's buffer
     client.on('close', () => this.#closed(client, this.#upstream));
-  }
-
-  /** The server that it is connected or connecting to. */
-  get server(): Server | undefined {
-    return this.#turn?.server;
   }
 
   /** Connects to the first server. */
@@ -81,7 +79,7 @@ export class Tunnel {
   /** Resets the sockets that are still open, and releases the server. */
   destroy(): void {
     if (this.#state === 'over') return;
-    const result = this.#state === 'open' ? ANSWERED : ABORTED;
+    const result = this.#state === 'open' ? this.#result : ABORTED;
     this.#state = 'over';
     this.#cancelTimer?.();
     this.#leaveQueue?.abort();
@@ -111,6 +109,7 @@ export class Tunnel {
     const { pool, settings } = this.#host;
     this.#turn = turn;
     const upstream = (this.#upstream = connectTo(turn.server));
+    turn.abort = (error) => (this.#state === 'open' ? this.destroy() : void upstream.destroy(error));
     const limitMs = Math.min(settings.connectTimeoutMs, Math.ceil(this.#attempts.leftMs));
     this.#cancelTimer = onDeadline(pool.clock, limitMs, () => {
       upstream.destroy(new TimeoutError('the connect', limitMs, { outcome: 'failed' }));
@@ -147,6 +146,9 @@ export class Tunnel {
     client.pipe(upstream).pipe(client);
     const halfClosed = (): void => this.#limitIdleTime(silenceTimeoutMs);
     client.on('end', halfClosed);
+    upstream.on('end', () => {
+      if (!client.readableEnded) this.#result = CLOSED_BY_SERVER;
+    });
     upstream.on('end', halfClosed).on('close', () => this.#closed(upstream, client));
     this.#limitIdleTime(idleTimeoutMs);
     if (client.readableEnded) halfClosed();
@@ -155,6 +157,7 @@ export class Tunnel {
   /** This does not count towards ejection, since any client can make a healthy server hang up. */
   #lost(server: Server, cause: Error): void {
     server.lastError = cause;
+    this.#result = CLOSED_BY_SERVER;
     const message = `the connection to ${server.url} broke: ${reasonOf(cause)}`;
     this.#fail(new QuorateError('connection-lost', message, { outcome: 'unknown', cause }));
   }
@@ -188,7 +191,7 @@ export class Tunnel {
       return;
     }
     const option = this.#idleLimitMs === settings.idleTimeoutMs ? 'idleTimeoutMs' : 'silenceTimeoutMs';
-    const message = `the connection to ${this.server!.url} carried no data for ${this.#idleLimitMs} ms (${option})`;
+    const message = `the connection to ${this.#turn!.server.url} carried no data for ${this.#idleLimitMs} ms (${option})`;
     this.#fail(new QuorateError('timeout', message, { outcome: 'unknown' }));
   }
 }

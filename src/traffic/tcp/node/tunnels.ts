@@ -1,30 +1,26 @@
 import type { Socket } from 'node:net';
 import type { Cancel } from '../../../base/core/clock.js';
 import { ClosedError, InvalidOptionError, OverloadedError } from '../../../base/core/errors.js';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { reporter, warner, type Report, type WarnOnce } from '../../../base/core/report.js';
-import { deferred, onAbort, onDeadline, waitAtMost, type Deferred } from '../../../base/waiting/index.js';
+import { checkOptions } from '../../../base/core/options.js';
+import { reporter, type Report } from '../../../base/core/report.js';
+import { deferred, onAbort, waitAtMost, type Deferred } from '../../../base/waiting/index.js';
 import type { ServerPool } from '../../http/server-pool.js';
-import { ANY_TIME, NAME, parseName, poolOf, settingsOf, type Settings, type TcpProxyOptions } from './options.js';
+import { NAME, poolOf, settingsOf, type Settings, type TcpProxyOptions } from './options.js';
 import { isGone, reset } from './sockets.js';
 import { Tunnel } from './tunnel.js';
 
 /** All connections of a TCP proxy: admits, drains and closes them. */
 export class Tunnels {
   readonly settings: Settings;
-  readonly #warnOnce: WarnOnce;
   readonly report: Report<[client: Socket]>;
   readonly pool: ServerPool<Socket>;
   readonly #open = new Set<Tunnel>();
-  /** The time limits of the drains in progress, each with its server. */
-  readonly #drainTimers = new Map<Cancel, string>();
   readonly #unwatch: Cancel | undefined;
   #allEnded: Deferred | undefined;
   #closed: Promise<void> | undefined;
 
   constructor(options: TcpProxyOptions) {
     this.settings = settingsOf(options);
-    this.#warnOnce = warner(options);
     this.report = reporter(options, 'the TCP proxy dropped a connection', (client: Socket) => ({
       client: client.remoteAddress,
     }));
@@ -60,25 +56,7 @@ export class Tunnels {
   }
 
   async drain(server: string, options: { readonly timeoutMs?: number } = {}): Promise<void> {
-    checkOptionKeys('drain', checkOptions('options', options, 'an object with timeoutMs'), 'timeoutMs', this.#warnOnce);
-    const timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? Infinity, ANY_TIME);
-    const name = parseName('server', server);
-    const tunnels = (): Tunnel[] => [...this.#open].filter((tunnel) => tunnel.server?.url === name);
-    const cancel = onDeadline(this.pool.clock, timeoutMs, () => tunnels().forEach((tunnel) => tunnel.destroy()));
-    this.#drainTimers.set(cancel, name);
-    try {
-      // If a server left the list and came back, the pool does not know its older connections.
-      await Promise.all([this.pool.drain(name), ...tunnels().map((tunnel) => tunnel.server!.whenIdle())]);
-    } finally {
-      cancel();
-      this.#drainTimers.delete(cancel);
-    }
-  }
-
-  resume(server: string): void {
-    const name = parseName('server', server);
-    this.pool.resume(name);
-    for (const [cancel, drained] of this.#drainTimers) if (drained === name) cancel();
+    await this.pool.drain(server, checkOptions('options', options, 'an object with timeoutMs'));
   }
 
   close(): Promise<void> {

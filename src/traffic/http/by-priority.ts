@@ -1,0 +1,26 @@
+import type { Balancer, Lease } from '../balancer/balancer.js';
+import { Grouped, type Group } from '../balancer/layers/grouped.js';
+
+/** Uses a priority level only while the lower ones have no server for the request, as SRV records require (RFC 2782). */
+export class ByPriority<Context> extends Grouped<number, Context> {
+  readonly #priorityOf: (node: string) => number;
+  #levels: Group<number, Context>[] | undefined;
+
+  constructor(make: () => Balancer<Context>, priorityOf: (node: string) => number) {
+    super(make);
+    this.#priorityOf = priorityOf;
+  }
+
+  pick(context: Context): Lease {
+    this.#levels ??= [...this.groups].sort((a, b) => a.key - b.key);
+    return this.firstOf(this.#levels, context);
+  }
+
+  protected keyOf(node: string): number {
+    return this.#priorityOf(node);
+  }
+
+  protected changed(): void {
+    this.#levels = undefined;
+  }
+}

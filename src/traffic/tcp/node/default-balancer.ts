@@ -1,0 +1,59 @@
+import type { Clock } from '../../../base/core/clock.js';
+import { heardLease, type Lease, type RequestResult } from '../../balancer/balancer.js';
+import type { Member } from '../../balancer/members.js';
+import { NginxLeastConnections, type SmoothMember } from '../../balancer/nginx-least-connections.js';
+import { replaceNodes } from '../../balancer/replace-nodes.js';
+import { SmoothWeightedRoundRobin } from '../../balancer/smooth-weighted-round-robin.js';
+
+/** The result of a connection that the server ended before the client did. To other balancers it is a success. */
+export const CLOSED_BY_SERVER: RequestResult = { failed: false, aborted: false };
+
+/** A server has hung up if it ends a connection within this time. */
+const HANG_UP_MS = 1000;
+
+/**
+ * Least connections, except that a server that hangs up while others hold their connections gets only its round robin
+ * share. Such a server, like a database that is shutting down, always has the fewest connections, and would get every
+ * new client. It is not ejected, since a wrong password makes a healthy server hang up too.
+ */
+export class DefaultTcpBalancer extends NginxLeastConnections {
+  readonly #clock: Clock;
+  readonly #roundRobin = new SmoothWeightedRoundRobin();
+  /** When a server last hung up, and when it was first picked after that. */
+  readonly #hangUps = new WeakMap<Member, { readonly at: number; pickedAt?: number }>();
+
+  constructor(clock: Clock) {
+    super();
+    this.#clock = clock;
+  }
+
+  override pick(): Lease {
+    const now = this.#clock.now();
+    let lease = super.pick();
+    if (this.#onlyLooksIdle(this.memberOf(lease.node)!, now)) {
+      lease.done();
+      lease = this.pickNode(this.#roundRobin.pick().node)!;
+    }
+    const member = this.memberOf(lease.node)!;
+    const hangUp = this.#hangUps.get(member);
+    if (hangUp !== undefined) hangUp.pickedAt ??= now;
+    return heardLease(lease, (result) => {
+      const at = this.#clock.now();
+      if (result === CLOSED_BY_SERVER && at - now < HANG_UP_MS) this.#hangUps.set(member, { at });
+    });
+  }
+
+  #onlyLooksIdle(member: Member, now: number): boolean {
+    const hangUp = this.#hangUps.get(member);
+    if (hangUp === undefined || now - (hangUp.pickedAt ?? now) >= HANG_UP_MS) return false;
+    const holdsConnections = (other: Member): boolean =>
+      other.inFlight > 0 && now - (this.#hangUps.get(other)?.at ?? -Infinity) >= HANG_UP_MS;
+    return this.active().some((other) => other !== member && holdsConnections(other));
+  }
+
+  /** @internal */
+  protected override changed(active: readonly SmoothMember[]): void {
+    super.changed(active);
+    replaceNodes(this.#roundRobin, new Map(active.map(({ node, weight }) => [node, weight])));
+  }
+}

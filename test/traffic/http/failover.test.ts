@@ -1,0 +1,210 @@
+import { once } from 'node:events';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { RoundRobin } from 'quorate/balancer';
+import { hedged, retrying } from 'quorate/balancer/layers';
+import { balancedFetch, type BalancedFetchOptions } from 'quorate/http';
+import { VirtualClock } from 'quorate/testing';
+import { SmallServer } from '../health/node/small-server.js';
+import { dial, listening, pass, proxying, received, refusing, tunnel } from '../tcp/loopback.js';
+import { fakeFetch, refused, type Reply } from './fake-fetch.js';
+import { ProxyBench, saying, until } from './proxy-bench.js';
+
+function client(options: Partial<BalancedFetchOptions>, reply: (server: string) => Reply = () => 200) {
+  const clock = new VirtualClock();
+  const { fetch, sent } = fakeFetch(reply);
+  const api = balancedFetch({ servers: ['a', 'b'], fetch, clock, random: () => 0, onError() {}, ...options });
+  onTestFinished(() => void api.close());
+  const ask = async (init?: RequestInit) => (await (await api.fetch('/', init)).text()).slice(3);
+  return { api, clock, sent, ask, askThrice: async () => (await Promise.all([ask(), ask(), ask()])).join('') };
+}
+
+describe('priorities', () => {
+  const levels = (...priorities: number[]) => priorities.map((priority, i) => ({ node: 'abc'[i]!, priority }));
+
+  it('of a source keep requests on the lowest level', async () => {
+    const servers = (async function* () {
+      yield levels(10, 2, 2);
+    })();
+    expect(await client({ servers }).askThrice()).toMatch(/^bc[bc]$/);
+  });
+
+  it('send a retry to the next level', async () => {
+    const { askThrice } = client({ servers: levels(0, 2, 1) }, (server) => (server === 'a' ? refused : 200));
+    expect(await askThrice()).toBe('ccc');
+  });
+
+  it('change with the list', async () => {
+    const { api, askThrice } = client({ servers: levels(0, 1) });
+    api.setServers(levels(1, 0));
+    expect(await askThrice()).toBe('bbb');
+  });
+
+  it('leave a custom balancer alone', async () => {
+    expect(await client({ servers: levels(0, 1, 2), balancer: new RoundRobin() }).askThrice()).toBe('abc');
+  });
+});
+
+it.each([0.01, 1, 65_535])('two clients agree on the servers of sessions, at weight %d', async (weight) => {
+  const place = (names: string[]) => {
+    const { ask } = client({ servers: names.map((url) => ({ url, weight })), sticky: { header: 'user' } });
+    return Promise.all(Array.from({ length: 30 }, (_, i) => ask({ headers: { user: `${i}` } })));
+  };
+  const places = await place(['a', 'b', 'c']);
+  expect(new Set(places).size).toBe(3);
+  expect(await place(['c', 'a', 'b'])).toEqual(places);
+});
+
+describe('unreachable servers', () => {
+  const servers = ['a', 'b', 'c', 'd', 'e'];
+  const reply = (server: string) => (server === 'e' ? 200 : refused);
+
+  it('use up no default limit', async () => {
+    const { ask } = client({ servers }, reply);
+    expect(new Set(await Promise.all(Array.from({ length: 300 }, () => ask())))).toEqual(new Set('e'));
+  });
+
+  it('use up an explicit maxAttempts', async () => {
+    const { ask, sent } = client({ servers, maxAttempts: 3 }, reply);
+    await expect(ask()).rejects.toMatchObject({ code: 'no-answer' });
+    expect(sent).toHaveLength(3);
+  });
+
+  it('use up no default limit of retrying and hedged', async () => {
+    const send = (node: string) => (node === 'e' ? node : Promise.reject(refused));
+    expect(await retrying(new RoundRobin(servers), send, { idempotent: true })).toBe('e');
+    expect(await hedged(new RoundRobin(servers), send, { idempotent: true, delayMs: 60_000 })).toBe('e');
+  });
+
+  it('use up no default limit of a TCP proxy', async () => {
+    const back = await listening();
+    back.server.on('connection', (socket) => socket.end('hello'));
+    const { port } = await proxying({ servers: [...(await Promise.all(servers.map(refusing))), back.address] });
+    expect(await received(dial(port))).toBe('hello');
+  });
+});
+
+it('an ejected server returns when the last other one is drained', async () => {
+  let down = 'a';
+  const { api, ask } = client({}, (server) => (server === down ? refused : 200));
+  while (api.status()[0]!.state !== 'ejected') await ask();
+  down = '';
+  await api.drain('b');
+  expect(await ask()).toBe('a');
+});
+
+it('a TCP server that hangs up gets only its share, and catches up once it has recovered', async () => {
+  const [good, bad] = [await listening(), await listening()];
+  let isClosing = true;
+  good.server.on('connection', (socket) => socket.write('hello'));
+  bad.server.on('connection', (socket) => (isClosing ? socket.end('bye') : socket.write('hello')));
+  const { port, open, clock } = await proxying({ servers: [good.address, bad.address] });
+  const connectMany = async (count: number) => {
+    for (let i = 0; i < count; i++) {
+      const socket = dial(port).on('end', () => socket.end());
+      await once(socket, 'data');
+      await until(() => !isClosing || open()[1] === 0);
+      clock.advance(2000);
+    }
+  };
+  await connectMany(20);
+  expect(open()).toEqual([10, 0]);
+  isClosing = false;
+  await connectMany(12);
+  expect(open()).toEqual([11, 11]);
+});
+
+describe('the body of a Request', () => {
+  const origin = 'http://api';
+  const upload = (body: ReadableStream) => new Request(origin, { method: 'PUT', body, duplex: 'half' } as RequestInit);
+
+  it.each([
+    [200, 'POST order'],
+    [303, 'GET '],
+    [307, 'POST order'],
+  ])('reaches a second server, which answers %d', async (status, expected) => {
+    const { node } = await SmallServer.http((request, response) => {
+      response.writeHead(request.url === '/' ? status : 200, { location: '/next' }).write(`${request.method} `);
+      request.pipe(response);
+    });
+    await using api = balancedFetch({ servers: [await refusing(), node], origin, random: () => 0 });
+    expect(await (await api.fetch(new Request(origin, { method: 'POST', body: 'order' }))).text()).toBe(expected);
+  });
+
+  it.each([
+    [16, 2],
+    [17, 1],
+  ])('of %d times 64 KiB is sent %d times', async (chunks, times) => {
+    const sizes: number[] = [];
+    const fetch = async (request: unknown) => {
+      sizes.push((await (request as Request).arrayBuffer()).byteLength);
+      return new Response(null, { status: 503 });
+    };
+    let left = chunks;
+    const body = new ReadableStream({ pull: (to) => (left-- > 0 ? to.enqueue(new Uint8Array(65_536)) : to.close()) });
+    await client({ origin, fetch }).api.fetch(upload(body));
+    expect(sizes).toEqual(Array(times).fill(chunks * 65_536));
+  });
+
+  it('is not interrupted by attemptTimeoutMs', async () => {
+    const { api, clock, sent } = client({ origin, attemptTimeoutMs: 100 }, () => 'never');
+    const failed = api.fetch(upload(new ReadableStream())).catch(() => clock.now());
+    await clock.run(40_000);
+    expect([sent.length, await failed]).toEqual([1, 30_000]);
+  });
+});
+
+describe('drain', () => {
+  it('waits for a quiet stream that is being read', async () => {
+    const { api, clock } = client({}, () => new Response(new ReadableStream()));
+    void (await api.fetch('/')).body!.getReader().read();
+    const drained = api.drain('a', { timeoutMs: 60_000 }).then(() => clock.now());
+    await clock.run(70_000);
+    expect(await drained).toBe(60_000);
+  });
+
+  it('closes a WebSocket after timeoutMs', async () => {
+    const server = await saying('HTTP/1.1 101 OK\r\nConnection: upgrade\r\nUpgrade: websocket\r\n\r\n');
+    const bench = await ProxyBench.start([server]);
+    const socket = bench.connect();
+    socket.write('GET / HTTP/1.1\r\nHost: a\r\nConnection: upgrade\r\nUpgrade: websocket\r\n\r\n');
+    await once(socket, 'data');
+    await Promise.all([bench.proxy.drain(server.node, { timeoutMs: 0 }), once(socket, 'close')]);
+    expect(bench.proxy.status()).toMatchObject([{ inFlight: 0, failures: 0 }]);
+  });
+
+  it('moves an unanswered GET of a proxy to another server after timeoutMs', async () => {
+    const hung = await listening();
+    const bench = await ProxyBench.start([hung.address, await SmallServer.http((_, response) => response.end('b'))]);
+    const answer = bench.ask();
+    await once(await hung.next(), 'data');
+    await bench.proxy.drain(hung.address, { timeoutMs: 0 });
+    expect((await answer).body).toBe('b');
+  });
+
+  it('accepts a removed server, with or without connections', async () => {
+    const { proxy, clock, back, client: socket } = await tunnel();
+    proxy.setServers([]);
+    await Promise.all([proxy.drain(back.address, { timeoutMs: 100 }), clock.run(100)]);
+    expect(await received(socket)).toBe('ECONNRESET');
+    await proxy.drain(back.address);
+  });
+});
+
+describe('autoDrainMs', () => {
+  it('moves a request off a server that is marked down', async () => {
+    const checks = { isHealthy: (url: string) => url !== 'http://a' };
+    const { ask, clock } = client({ checks, autoDrainMs: 0 }, (server) => (server === 'a' ? 'never' : 200));
+    expect((await Promise.all([ask(), clock.run(40_000)]))[0]).toBe('b');
+  });
+
+  it('starts again when a server returns and is removed again', async () => {
+    const { proxy, clock, back, client: socket, server } = await tunnel({ autoDrainMs: 100 });
+    for (const servers of [[], [back.address], []]) {
+      proxy.setServers(servers);
+      await clock.run(99);
+      await pass(server, socket);
+    }
+    await clock.run(1);
+    expect(await received(socket)).toBe('ECONNRESET');
+  });
+});
