@@ -5,7 +5,8 @@ import { parse } from 'yaml';
 /** The files of `docs/guide`, in the order of reading. */
 const SECTIONS = {
   'Start here': 'getting-started app choosing guarantees glossary core requirements replicated-kv how-it-is-tested',
-  'Spread load': 'balancer layers hashing health http tcp-proxy resilience tutorials/http-client rate-limits cache',
+  'Spread load':
+    'balancer layers hashing health http tcp-proxy tutorials/redis-failover resilience tutorials/http-client rate-limits cache',
   'Call services': 'rpc grpc protobuf connect frameworks',
   'Detect failures': 'detector membership id',
   'Replicate data': 'state state-releases state-testing session-tokens replicas merge shards clocks',
