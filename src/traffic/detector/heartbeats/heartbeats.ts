@@ -25,6 +25,7 @@ import type {
 import { HeartbeatMachine } from './machine.js';
 import { checkLoad, checkMetadata, parseMessage, type HeartbeatMessage } from './messages.js';
 import type { HeartbeatOptions } from './options.js';
+import { OwnRun } from './own-run.js';
 import type { HeartbeatPeer } from './peer.js';
 import { initialState, type HeartbeatCounters, type HeartbeatState } from './state.js';
 
@@ -64,7 +65,7 @@ export interface HeartbeatsEvents {
   trusted: [peer: PeerTrusted];
   /** A peer may be gone: no heartbeat came for too long, or its connection was lost. */
   suspected: [peer: PeerSuspected];
-  /** A peer restarted and lost its in-memory state. The new run is trusted. */
+  /** A peer restarted its process or its `Heartbeats`, and may have lost its state. The new run is trusted. */
   restarted: [peer: PeerRestarted];
   /** A peer said that it stops. It is not suspected. */
   stopped: [peer: PeerStopped];
@@ -97,7 +98,11 @@ export interface HeartbeatsStatus extends HeartbeatCounters {
  * the transport and a clock.
  *
  * Heartbeats are sent from the event loop, so peers notice when the loop is blocked. Do not use it for membership in a
- * large group: each watching pair costs one message per interval.
+ * large group: each watching pair costs one message per interval. A hidden browser tab runs timers late, and suspects
+ * a dead peer after five or six wake-ups.
+ *
+ * To resume after `stop` or `close`, create a new instance with the same gpid. Monitors report it as `restarted`, with a
+ * run whose start time is one microsecond later.
  */
 export class Heartbeats extends Emitter<HeartbeatsEvents> {
   readonly #clock: Clock;
@@ -135,7 +140,9 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
     this.#logger = logger;
     this.#log = logIn(options);
     this.#report = reporter(options, 'heartbeats have too many peers');
-    this.#machine = new HeartbeatMachine(options, initialState(options));
+    const run = new OwnRun(options.gpid, JSON.stringify([transport.id, channelName]), this.#clock);
+    const withRun = Object.create(options, { gpid: { value: run.gpid } }) as HeartbeatOptions; // keeps inherited options
+    this.#machine = new HeartbeatMachine(withRun, initialState(options));
     this.#progressEveryMs = (progressTimeoutMs ?? Infinity) / 8;
     this.#self = transport.id;
     this.#channel = transport.channel(channelName);
@@ -143,6 +150,7 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
       machine: this.#machine,
       clock: this.#clock,
       send: (to, message) => {
+        run.markUsed();
         if (!this.#channel.send(to, message)) this.#dropped++;
       },
       store: async () => {}, // it writes nothing

@@ -117,6 +117,21 @@ describe('heartbeats over a transport', () => {
     ]);
   });
 
+  it.each(['stop', 'close'] as const)('trust new Heartbeats with the same gpid at once after %s', async (end) => {
+    const { processes, a, b } = await pair();
+    let current = b;
+    for (const intervalMs of [1000, 200, 3000]) {
+      await processes.run(30_000);
+      await Promise.all([current.heartbeats[end](), processes.run(10)]);
+      await current.heartbeats.close();
+      await current.transport.close();
+      current = processes.start('b', 1, { intervalMs });
+      current.heartbeats.beatTo('a');
+      await processes.run(intervalMs + 10);
+      expect(a.heartbeats.peer('b')).toMatchObject({ condition: 'trusted', intervalMs, heartbeats: 1 });
+    }
+  });
+
   it('know a process that stops, and do not suspect it', async () => {
     const { processes, a, b } = await pair();
     const stopped = b.heartbeats.stop();

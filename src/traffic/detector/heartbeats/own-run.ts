@@ -1,0 +1,39 @@
+import { evictOldest } from '../../../base/collections/evict.js';
+import type { Clock } from '../../../base/core/clock.js';
+import { formatGpid, parseGpidFields, type Gpid } from '../../../base/id/gpid.js';
+
+const MAX_REMEMBERED = 10_000;
+
+/** How many runs each sender has used. Kept by clock, so that simulations do not affect each other. */
+const usedRuns = new WeakMap<Clock, Map<string, number>>();
+
+/**
+ * The run that one `Heartbeats` announces. Its sequence numbers start from 1, so monitors would drop them as duplicates
+ * if a predecessor had announced the same run. Each successor therefore adds a microsecond to the gpid's start time.
+ */
+export class OwnRun {
+  readonly gpid: Gpid;
+  readonly #used: Map<string, number>;
+  readonly #key: string;
+  readonly #predecessors: number;
+  #isUsed = false;
+
+  /** @param sender - the node and the channel, by which monitors tell senders apart */
+  constructor(gpid: Gpid | string, sender: string, clock: Clock) {
+    const text = formatGpid(gpid);
+    const fields = parseGpidFields(text);
+    this.#used = usedRuns.get(clock) ?? new Map<string, number>();
+    usedRuns.set(clock, this.#used);
+    this.#key = `${text} ${sender}`;
+    this.#predecessors = this.#used.get(this.#key) ?? 0;
+    this.gpid = { ...fields, startTimeUs: fields.startTimeUs + this.#predecessors };
+  }
+
+  /** Records that a monitor may have seen this run. */
+  markUsed(): void {
+    if (this.#isUsed) return;
+    this.#isUsed = true;
+    this.#used.set(this.#key, this.#predecessors + 1);
+    evictOldest(this.#used, MAX_REMEMBERED);
+  }
+}
