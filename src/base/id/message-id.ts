@@ -34,9 +34,9 @@ export interface MessageIds {
 /** Options of {@link messageIds}. */
 export interface MessageIdsOptions {
   /**
-   * The counter of the first id, at least 1.
+   * The counter of the first id, at least 1. A generator with this option has its own counter.
    *
-   * @defaultValue 1. That is safe because a restarted process has a new gpid
+   * @defaultValue 1, or the next unused number for a gpid from `localGpid`. A restarted process has a new gpid
    */
   readonly first?: number;
 }
@@ -56,26 +56,56 @@ export function noteSharedGpid(gpid: Gpid): void {
   sharedPrefix = `${formatGpid(gpid)}/`;
 }
 
+let local: Gpid | undefined;
+/** The counters of this process's own gpids. Other gpids get none, so that simulations are repeatable. */
+const localCounters = new Map<string, Counter>();
+
+interface Counter {
+  next: number;
+}
+
+/** Notes the pid and start time that all gpids of this process have. */
+export function noteLocalGpid(gpid: Gpid): void {
+  local = gpid;
+}
+
+function newCounter(prefix: string, first: number): Counter {
+  if (prefix + first === latestFirstId) warnOnce(SAME_IDS, 'invalid-option', () => SAME_IDS);
+  if (prefix === sharedPrefix && first === 1) warnOnce(SHARED_GPID, 'invalid-option', () => SHARED_GPID);
+  latestFirstId = prefix + first;
+  return { next: first };
+}
+
+function defaultCounter(prefix: string, { pid, startTimeUs }: Gpid): Counter {
+  const counter = localCounters.get(prefix) ?? newCounter(prefix, 1);
+  if (pid === local?.pid && startTimeUs === local.startTimeUs) localCounters.set(prefix, counter);
+  return counter;
+}
+
 /**
  * Creates a generator of globally unique ids. Each id is the gpid plus a counter:
- * `10.0.0.7:4100:1700000000000000:4242/1`. Create only one generator per gpid, or give each its own `nonce`: two
- * generators with the same gpid make the same ids. The ids are easy to guess, so do not use them as secrets. They do
+ * `10.0.0.7:4100:1700000000000000:4242/1`. All generators for a gpid from `localGpid` share one counter. For any other
+ * gpid, create only one generator: a second would repeat its ids.
+ *
+ * The ids are easy to guess, so do not use them as secrets. They do
  * not sort by time either; the counter orders only the ids of one sender.
  *
  * @throws InvalidOptionError when a field of the gpid or an option is wrong
  */
 export function messageIds(gpid: Gpid | string, options: MessageIdsOptions = {}): MessageIds {
   checkFewKeys('messageIds', options, 'first');
-  const prefix = `${formatGpid(gpid)}/`;
-  let next = checkNumber('first', checkOptions('options', options).first ?? 1, { min: 1 });
-  if (prefix + next === latestFirstId) warnOnce(SAME_IDS, 'invalid-option', () => SAME_IDS);
-  if (prefix === sharedPrefix && next === 1) warnOnce(SHARED_GPID, 'invalid-option', () => SHARED_GPID);
-  latestFirstId = prefix + next;
+  const text = formatGpid(gpid);
+  const prefix = `${text}/`;
+  const first = checkOptions('options', options).first ?? null;
+  const counter =
+    first === null
+      ? defaultCounter(prefix, parseGpid(text))
+      : newCounter(prefix, checkNumber('first', first, { min: 1 }));
   return {
     next() {
-      if (next > Number.MAX_SAFE_INTEGER)
+      if (counter.next > Number.MAX_SAFE_INTEGER)
         throw new QuorateError('exhausted', `${prefix} has no ids left; use a gpid with another nonce`);
-      return prefix + next++;
+      return prefix + counter.next++;
     },
   };
 }

@@ -6,7 +6,7 @@ import { InvalidOptionError } from '../core/errors.js';
 import { checkFewKeys, checkOptions } from '../core/options.js';
 import { isPromise } from '../core/returned.js';
 import { formatGpid, parseGpid, type Gpid } from './gpid.js';
-import { noteSharedGpid } from './message-id.js';
+import { noteLocalGpid, noteSharedGpid } from './message-id.js';
 
 /** Options of {@link localGpid}. */
 export interface LocalGpidOptions {
@@ -54,6 +54,7 @@ export function localGpid(options: Partial<LocalGpidOptions> = {}): Gpid {
   const gpid = parseGpid(formatGpid(chosen === false ? fields : { ...fields, nonce: chosen })); // checked, canonical
   if (gpid.ip === '0.0.0.0' || gpid.ip === '::')
     throw new InvalidOptionError('ip', ip, 'the address at which other machines reach this one');
+  noteLocalGpid(fields);
   if (!isMainThread && chosen === false) noteSharedGpid(gpid);
   return gpid;
 }

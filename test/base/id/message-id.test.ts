@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { InvalidOptionError, isQuorateError, MalformedError } from 'quorate/core';
 import { compareMessageIds, formatGpid, formatMessageId, messageIds, parseMessageId, type Gpid } from 'quorate/id';
+import { localGpid } from 'quorate/id/node';
 import { budget } from '../../budget.js';
 import { gpids, similarGpids } from './arbitraries.js';
 
@@ -16,6 +17,19 @@ describe('messageIds', () => {
     const ids = messageIds(run);
     const text = formatGpid(run);
     expect([ids.next(), ids.next(), ids.next()]).toEqual([`${text}/1`, `${text}/2`, `${text}/3`]);
+  });
+
+  it('shares one counter among the generators of a local gpid, in any form', () => {
+    const gpid = localGpid({ port: 1 });
+    const generators = [gpid, localGpid({ port: 1 }), formatGpid(gpid)].map((one) => messageIds(one));
+    const counted = [...generators, ...generators].map((ids) => parseMessageId(ids.next()).counter);
+    expect(counted).toEqual([1, 2, 3, 4, 5, 6]);
+  });
+
+  it('starts at an explicit first, even if the local gpid has a counter', () => {
+    const gpid = localGpid({ port: 2 });
+    messageIds(gpid).next();
+    expect(parseMessageId(messageIds(gpid, { first: 500 }).next()).counter).toBe(500);
   });
 
   it('never repeats an id, and parses back in the order in which they were made', () => {
