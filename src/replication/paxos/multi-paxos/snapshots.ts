@@ -33,7 +33,8 @@ export function storeSnapshot(node: Node): void {
 function firstNeeded(node: Node, index: number): number {
   const { log, peers } = node.state;
   const heard = peers.filter((peer) => isHeard(node, peer));
-  const needed = heard.map(({ acceptedIndex: last }) => (last + 1 < log.firstIndex ? log.snapshotIndex : last) + 1);
+  // A peer that is behind the log may be restoring any earlier snapshot, so it needs all entries that remain.
+  const needed = heard.map(({ acceptedIndex }) => acceptedIndex + 1);
   return firstToKeep(index, node.options, log.firstIndex, needed);
 }
 

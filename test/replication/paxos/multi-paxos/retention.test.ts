@@ -56,10 +56,11 @@ describe('the log that stays behind a snapshot', () => {
     expect(keptFrom(member)).toBe(91);
   });
 
-  it('has what follows the checkpoint that a member is getting', () => {
+  it('has what follows the checkpoint that a member is getting, even after a newer one', () => {
     const member = leader(20);
     member.does({ type: 'compacted', index: 75, firstIndex: 70 });
-    expect(keptFrom(member)).toBe(76);
+    member.does({ type: 'compacted', index: 85, firstIndex: 70 });
+    expect(keptFrom(member)).toBe(70);
   });
 
   it('has what a member needs that is a little behind the last snapshot', () => {
