@@ -132,11 +132,12 @@ function typeParameters(context, model) {
 
 /** @param {MarkdownThemeContext} context @param {Declaration[]} options */
 function optionTables(context, options) {
-  const required = options.filter(({ flags }) => !flags.isOptional);
-  const optional = options.filter(({ flags }) => flags.isOptional);
-  if (optional.length <= MAX_UNFOLDED) return table(context, 'Option', [...required, ...optional]);
+  // `members` is optional for a node that joins, but every new cluster needs it.
+  const main = options.filter(({ flags, name }) => !flags.isOptional || name === 'members');
+  const optional = options.filter((one) => !main.includes(one));
+  if (optional.length <= MAX_UNFOLDED) return table(context, 'Option', [...main, ...optional]);
   return paragraphs(
-    table(context, 'Required option', required),
+    table(context, main.some(({ flags }) => flags.isOptional) ? 'Main option' : 'Required option', main),
     `::: details ${optional.length} optional settings, with their defaults`,
     table(context, 'Option', optional),
     ':::',

@@ -42,8 +42,7 @@ export interface ReplicatedLog<Result = unknown> extends AsyncDisposable {
    * Resolves when this node takes part in a working cluster: it knows a leader, and a linearizable read succeeded here.
    * Retries until then. Optional for custom logs.
    *
-   * @throws NotReadyError with code `not-ready` when the wait times out or the node fails; the message gives the cause
-   * and the remedy
+   * @throws NotReadyError when the wait times out or the node fails; the message gives the cause and the remedy
    * @throws ClosedError when the node is closed
    */
   ready?(options?: ReadyOptions): Promise<void>;

@@ -234,6 +234,18 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
   }
 
   /**
+   * Resolves once this node's state machine reflects every command acknowledged before the call. Works on every member.
+   *
+   * @throws Safe to retry: `not-leader` (no leader is known, or it has changed), `overloaded` (`maxPendingReads` wait),
+   * `timeout`, `closed`, `node-failed`
+   * @throws The reason of the signal
+   */
+  async read(options?: CallOptions): Promise<void> {
+    checkCallOptions('read', options, 'signal', this.#options);
+    return this.#host.requireOpen().reads.read(options);
+  }
+
+  /**
    * Waits until this node is the leader and has applied all earlier entries, then starts a turn as the primary. A
    * primary may run non-deterministic commands ahead of the log and replicate their effects. During the turn, `propose`
    * is refused with `leadership-open`, and other calls of `lead` wait.
@@ -259,18 +271,6 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
     checkCallOptions('drained', options, 'signal', this.#options);
     this.#host.driver.requireOpen();
     await this.#held.hold(options);
-  }
-
-  /**
-   * Resolves once this node's state machine reflects every command acknowledged before the call. Works on every member.
-   *
-   * @throws Safe to retry: `not-leader` (no leader is known, or it has changed), `overloaded` (`maxPendingReads` wait),
-   * `timeout`, `closed`, `node-failed`
-   * @throws The reason of the signal
-   */
-  async read(options?: CallOptions): Promise<void> {
-    checkCallOptions('read', options, 'signal', this.#options);
-    return this.#host.requireOpen().reads.read(options);
   }
 
   /**
