@@ -17,8 +17,9 @@ const SECTIONS = {
   'Stream events': `stream event-sourcing engines/stream-embedded engines/stream-sql engines/stream-redis
     engines/stream-nats engines/stream-kafka engines/stream-operating`,
   Transactions: 'transactions databases orms outbox engines/rabbitmq commit',
-  'Reach consensus': 'raft paxos registers zab primary-backup quorum tutorials/quorum-store sessions',
-  'Send and store bytes': 'transport requests codec storage host',
+  'Reach consensus':
+    'raft tutorials/raft-store raft-operating paxos registers zab primary-backup quorum tutorials/quorum-store sessions',
+  'Send and store bytes': 'transport custom-transports transport-reference requests codec storage custom-storage host',
   'Test your system': 'app-testing testing explorer linearizability conformance',
   Operate: 'production operations outgrowing inspect metrics stateful-set supervisor config errors',
   Recover: `disasters/index disasters/lost-disk disasters/lost-majority disasters/restore disasters/full-disk

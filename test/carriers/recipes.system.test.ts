@@ -10,7 +10,7 @@ import { startRedis } from '../engines/redis.js';
 import { freePorts } from '../process/free-ports.js';
 import { blocksOf } from '../tooling/guide-program.js';
 
-const GUIDE = 'docs/guide/transport.md';
+const GUIDE = 'docs/guide/custom-transports.md';
 const SECRET = 'only-for-this-test';
 
 beforeAll(() => installPackages(new URL('./', import.meta.url)), 300_000);

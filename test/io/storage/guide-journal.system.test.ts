@@ -34,8 +34,8 @@ class Store {
 }
 
 async function importFromGuide(): Promise<{ KeyValueJournal: { open(store: Store): Promise<Journal> } }> {
-  const [, code] = /## A journal of your own[^]*?```ts\n([^]*?)```/.exec(
-    readFileSync('docs/guide/storage.md', 'utf8'),
+  const [, code] = /## Write a journal[^]*?```ts\n([^]*?)```/.exec(
+    readFileSync('docs/guide/custom-storage.md', 'utf8'),
   )!;
   const folder = mkdtempSync(join(tmpdir(), 'quorate-guide-'));
   try {
