@@ -4,11 +4,11 @@ import { parse } from 'yaml';
 
 /** The files of `docs/guide`, in the order of reading. */
 const SECTIONS = {
-  'Start here': 'getting-started app choosing guarantees glossary core requirements replicated-kv how-it-is-tested',
-  'Spread load':
-    'balancer layers hashing health http tcp-proxy tutorials/redis-failover resilience tutorials/http-client rate-limits cache',
+  Primitives: 'balancer hashing detector quorum raft paxos id transport custom-transports custom-storage',
+  Tutorials: 'tutorials/raft-store tutorials/quorum-store tutorials/redis-failover tutorials/http-client',
+  Basics: 'getting-started app choosing guarantees glossary core requirements replicated-kv how-it-is-tested',
+  'Route traffic': 'http tcp-proxy health resilience layers rate-limits cache',
   'Call services': 'rpc grpc protobuf connect frameworks',
-  'Detect failures': 'detector membership id',
   'Replicate data': 'state state-releases state-testing session-tokens replicas merge shards clocks',
   'Coordinate processes': `coordination locks registry tasks kubernetes etcd-api
     engines/etcd engines/sql engines/redis engines/consul engines/zookeeper engines/nats`,
@@ -17,11 +17,10 @@ const SECTIONS = {
   'Stream events': `stream event-sourcing engines/stream-embedded engines/stream-sql engines/stream-redis
     engines/stream-nats engines/stream-kafka engines/stream-operating`,
   Transactions: 'transactions databases orms outbox engines/rabbitmq commit',
-  'Reach consensus':
-    'raft tutorials/raft-store raft-operating paxos registers zab primary-backup quorum tutorials/quorum-store sessions',
-  'Send and store bytes': 'transport custom-transports transport-reference requests codec storage custom-storage host',
+  'More protocols': 'membership registers zab primary-backup sessions',
+  'Send and store bytes': 'transport-reference requests codec storage host',
   'Test your system': 'app-testing testing explorer linearizability conformance',
-  Operate: 'production operations outgrowing inspect metrics stateful-set supervisor config errors',
+  Operate: 'production operations raft-operating outgrowing inspect metrics stateful-set supervisor config errors',
   Recover: `disasters/index disasters/lost-disk disasters/lost-majority disasters/restore disasters/full-disk
     disasters/old-copy disasters/new-addresses disasters/other-cluster disasters/wrong-clock`,
 };

@@ -17,7 +17,7 @@ const CALLED = ['Classes', 'Functions', 'Variables'];
 export function sidebars(index: readonly ApiItem[]): DefaultTheme.SidebarMulti {
   const manual = sections.map(({ title, guides }, at) => ({
     text: title,
-    collapsed: at > 0,
+    collapsed: at > 1,
     items: guides.map(({ title: text, path }) => ({ text, link: `/${path}` })),
   }));
   const modules = index.map(({ title, children = [] }) => ({

@@ -41,6 +41,21 @@ export const siteChecks: Readonly<Record<string, Check>> = {
       await page.locator(`.results a[href^="${link}"]`).first().waitFor();
   },
 
+  async 'finds the standard terms by search'(page) {
+    await page.getByRole('button', { name: 'Search' }).click();
+    const guides = {
+      'virtual nodes': 'hashing',
+      'phi accrual': 'detector',
+      'split brain': 'raft',
+      'hinted handoff': 'quorum',
+      'half-open': 'resilience',
+    };
+    for (const [term, guide] of Object.entries(guides)) {
+      await page.getByRole('searchbox').fill(term);
+      await page.locator(`.results a[href^="/guide/${guide}.html"]`).first().waitFor();
+    }
+  },
+
   async 'finds each error code by search'(page) {
     await page.getByRole('button', { name: 'Search' }).click();
     for (const code of Object.keys(ERRORS)) {

@@ -31,7 +31,7 @@ export function refusalOf(thrown: unknown): Refusal {
 
 /** A field of an error; `undefined` if its getter throws, which must not end the member. */
 export function fieldOf(thrown: unknown, name: string): unknown {
-  return unlessThrown(() => Reflect.get(Object(thrown) as object, name));
+  return unlessThrown((): unknown => Reflect.get(Object(thrown) as object, name));
 }
 
 /** A function may throw one of its arguments, and that may have a field `toString`. */

@@ -13,7 +13,7 @@ import { intercept, withClock } from '../intercept.js';
 export const keys = [...'abcdefghijklmnopqrstuvwxyz'];
 export const conflict = expect.objectContaining({ code: 'relay-conflict' });
 export const mailed: string[] = [];
-export const billed: string[] = [];
+const billed: string[] = [];
 export const forgetSent = (): void => void (mailed.length = billed.length = 0);
 export const mail = ({ key }: Message): void => void mailed.push(key);
 export const bill = ({ key }: Message): void => void billed.push(key);
