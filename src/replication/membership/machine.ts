@@ -8,7 +8,7 @@ import { Exchange } from './exchange.js';
 import { GroupEvents } from './group-events.js';
 import { Group } from './group.js';
 import { Beliefs } from './member-updates.js';
-import { checkMetadata, withState, type Member, type MemberMetadata } from './member.js';
+import { checkMetadata, contradicts, withState, type Member, type MemberMetadata } from './member.js';
 import type { MembershipMessage, MemberUpdate, Sync } from './messages.js';
 import { resolveOptions, type MembershipMachineOptions } from './options.js';
 import { OwnRecord } from './own-record.js';
@@ -251,6 +251,9 @@ export class MembershipMachine implements Machine<
   #learn(update: MemberUpdate, from: NodeId, now: number): void {
     const { member } = update;
     const known = this.member(member.name);
+    // Digests do not cover metadata. Show the member its old record, so that it refutes it with a higher incarnation.
+    if (known?.name === from && contradicts(member, known))
+      this.#group.send(from, { type: 'gossip', updates: [{ member: known, accuser: null }], events: [] });
     if (known !== undefined) this.#beliefs.revise(update, known, from, now);
     else if (member.name === this.#group.self.name) this.#own.learn(member, from, now);
     else this.#beliefs.meet(update, now);

@@ -3,7 +3,7 @@ import { nextRandom } from '../../base/core/random.js';
 import type { MemberChange } from './commands.js';
 import type { Dissemination } from './dissemination.js';
 import type { Group } from './group.js';
-import { hasStart, isLiving, supersedes, withState, type Member } from './member.js';
+import { hasStart, isLiving, sameDetails, supersedes, withState, type Member } from './member.js';
 import type { MemberUpdate } from './messages.js';
 import { suspicionOf, suspicionTimes, type Suspicion } from './suspicion.js';
 
@@ -159,7 +159,7 @@ function changesOf(before: Member, now: Member): MemberChange['type'][] {
   const change = changeOfState(before, now);
   // News of a run that was suspected, or is now, may say more than that.
   const isSameRun = before.run === now.run && before.state !== 'left' && isLiving(now);
-  const isUpdated = isSameRun && !(before.address === now.address && sameMetadata(before, now));
+  const isUpdated = isSameRun && !sameDetails(before, now);
   if (change === null) return isUpdated ? ['updated'] : [];
   return isUpdated ? [change, 'updated'] : [change];
 }
@@ -171,10 +171,4 @@ function changeOfState(before: Member, now: Member): MemberChange['type'] | null
   if (before.run !== now.run) return 'restarted';
   if (now.state === 'suspect') return before.state === 'suspect' ? null : 'suspected';
   return before.state === 'alive' ? null : 'recovered';
-}
-
-function sameMetadata({ metadata: a }: Member, { metadata: b }: Member): boolean {
-  if (a === b) return true;
-  const names = Object.keys(a);
-  return names.length === Object.keys(b).length && names.every((name) => a[name] === b[name]);
 }

@@ -52,6 +52,22 @@ export function supersedes(said: Member, known: Member): boolean {
   return RANKS[said.state] > RANKS[known.state];
 }
 
+/** Whether two records of one incarnation differ, as when a member reopens in its process with other metadata. */
+export function contradicts(a: Member, b: Member): boolean {
+  return a.incarnation === b.incarnation && a.run === b.run && !sameDetails(a, b);
+}
+
+/** Whether two records have the same address and metadata. */
+export function sameDetails(a: Member, b: Member): boolean {
+  return a.address === b.address && sameMetadata(a, b);
+}
+
+function sameMetadata({ metadata: a }: Member, { metadata: b }: Member): boolean {
+  if (a === b) return true;
+  const names = Object.keys(a);
+  return names.length === Object.keys(b).length && names.every((name) => a[name] === b[name]);
+}
+
 /** The same record in another state. */
 export function withState({ name, run, address, incarnation, metadata }: Member, state: MemberState): Member {
   return Object.freeze({ name, run, address, state, incarnation, metadata });

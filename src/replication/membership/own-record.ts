@@ -2,7 +2,7 @@ import type { NodeId } from '../../base/core/node-id.js';
 import { formatGpid, parseGpidFields } from '../../base/id/gpid.js';
 import type { Dissemination } from './dissemination.js';
 import type { Group } from './group.js';
-import { isLiving, isNewerRun, MAX_INCARNATION, startOf, supersedes, type Member } from './member.js';
+import { contradicts, isLiving, isNewerRun, MAX_INCARNATION, startOf, supersedes, type Member } from './member.js';
 
 /** What {@link OwnRecord} needs of its machine. */
 export interface OwnRecordHost {
@@ -41,7 +41,7 @@ export class OwnRecord {
     const { self, standing } = this.#group;
     if (said.run === self.run) {
       if (standing !== 'member') return;
-      if (supersedes(said, self)) this.#refute(said, now);
+      if (supersedes(said, self) || contradicts(said, self)) this.#refute(said, now);
       else if (said.state !== 'alive') this.introduce(from); // it has not heard the answer to that
     } else if (!isNewerRun(said.run, self.run)) {
       if (standing === 'member') this.introduce(from);
