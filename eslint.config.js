@@ -112,6 +112,7 @@ export default defineConfig(
       'docs/{api,site}',
       'docs/.vitepress/{pages,.temp,cache,from-folder.js}',
       'coverage',
+      '**/*.d.mts',
       '.mutants',
       '**/node_modules',
       'test/orms',
