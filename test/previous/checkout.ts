@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { cpSync, existsSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
+import { cpSync, existsSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 
 /** Unpacks a commit into `folder`, with today's source and dependencies in place of its own. */
@@ -8,7 +8,13 @@ export function checkOut(commit: string, folder: string): void {
   execFileSync('git', ['archive', '--output', archive, commit]);
   execFileSync('tar', ['-xf', archive, '-C', folder]);
   for (const path of [archive, join(folder, 'src')]) rmSync(path, { recursive: true });
-  for (const path of ['src', 'package.json']) cpSync(path, join(folder, path), { recursive: true });
+  cpSync('src', join(folder, 'src'), { recursive: true });
+  const manifestOf = (root: string) =>
+    JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { scripts: object };
+  writeFileSync(
+    join(folder, 'package.json'),
+    JSON.stringify({ ...manifestOf('.'), scripts: manifestOf(folder).scripts }),
+  );
   symlinkSync(resolve('node_modules'), join(folder, 'node_modules'));
 }
 
