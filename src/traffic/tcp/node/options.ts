@@ -137,7 +137,7 @@ export function poolOf(options: TcpProxyOptions): ServerPool<Socket> {
 }
 
 /** The canonical `host:port` of a server. @throws InvalidOptionError */
-function parseName(option: string, server: unknown): string {
+export function parseName(option: string, server: unknown): string {
   const { host, port } = parseAddress(option, server);
   return formatAddress(canonicalIp(host) ?? host, port);
 }
