@@ -6,6 +6,8 @@ export interface Accepted {
   /** A corrected wrong result also needs a test of today that fails on the release. */
   readonly reason: 'accepts more' | 'warns less' | 'internal or wording' | 'corrected wrong result';
   readonly change: string;
+  /** Set if the tests can still pass by chance, as when a hash places servers with random ports. */
+  readonly mayPass?: true;
   /** The full names of the tests, by file below `test`. `(the file)` stands for a file that does not load. */
   readonly tests: Readonly<Record<string, readonly string[]>>;
 }

@@ -12,14 +12,18 @@ export function verdictOn(report: Report, testFolder: string, accepted: readonly
           .filter(({ status }) => status === 'failed')
           .map(({ fullName, failureMessages }) => ({ test: `${file} > ${fullName}`, message: failureMessages?.[0] })),
   );
-  const listed = accepted
-    .flatMap(({ tests }) => Object.entries(tests))
-    .filter(([file]) => results.has(file))
-    .flatMap(([file, names]) => names.map((name) => `${file} > ${name}`));
+  const namesIn = (entries: readonly Accepted[]) =>
+    entries
+      .flatMap(({ tests }) => Object.entries(tests))
+      .filter(([file]) => results.has(file))
+      .flatMap(([file, names]) => names.map((name) => `${file} > ${name}`));
+  const listed = namesIn(accepted);
   return {
     accepted: failures.filter(({ test }) => listed.includes(test)).length,
     broken: failures.filter(({ test }) => !listed.includes(test)),
     /** Listed tests that did not fail. Left in the list, they would hide a later break. */
-    stale: listed.filter((name) => !failures.some(({ test }) => test === name)),
+    stale: namesIn(accepted.filter(({ mayPass }) => !mayPass)).filter(
+      (name) => !failures.some(({ test }) => test === name),
+    ),
   };
 }
