@@ -14,7 +14,7 @@ const MAX_PLACES = 2 ** 22;
 /** Options of {@link rebalance}. */
 export interface RebalanceOptions {
   /**
-   * How many replicas each shard has.
+   * How many replicas each shard has. Pass it if a move may be unfinished, since that shard has one more.
    *
    * @defaultValue the highest number of replicas that any shard has now; 1 if there are none
    */

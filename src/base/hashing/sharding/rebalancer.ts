@@ -46,7 +46,7 @@ interface OpenMove {
  * publish the map that `finished` returns. It has no clock and sends nothing.
  *
  * After a crash, or if something else changed the map, create a new rebalancer from the last published map and
- * `planMoves` or `rebalance`.
+ * `planMoves`, or `rebalance` with the option `replicas`.
  *
  * @throws InvalidOptionError if a move cannot be applied to the map, or if the moves of one shard name the same node
  * twice
