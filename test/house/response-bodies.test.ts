@@ -10,6 +10,7 @@ import { VirtualClock } from 'quorate/testing';
 
 /** Like a stream: it listens to its signal, and holds no reference to it. */
 class Body {
+  readonly bodyUsed = false;
   abortedBy: unknown;
   constructor(signal: AbortSignal) {
     signal.addEventListener('abort', () => (this.abortedBy = signal.reason));

@@ -117,7 +117,8 @@ const MANY_POINTS = 1024;
  * If the nodes' shares of the keys must differ by less than a few percent, use `Maglev` or `RendezvousHash`. To agree
  * with memcached clients, use `KetamaRing`.
  *
- * A node has `pointsPerNode` virtual nodes for each unit of weight. If the total exceeds 8,388,608, weights become
+ * A node has `pointsPerNode` virtual nodes for each unit of weight. A weight too small for one virtual node counts as
+ * 0, in `getN` too. If the total exceeds 8,388,608, weights become
  * relative shares instead. Most keys move once when the total crosses that limit. Above the limit, if weights are
  * unequal, adding or removing a node also moves a few keys between other nodes, and a node below 1/300 of the average
  * weight may get no keys.

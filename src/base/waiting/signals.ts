@@ -67,15 +67,36 @@ export function linkAbort(controller: AbortController, signals: readonly (AbortS
 /** What an object keeps from being garbage collected: a result its signal, and a signal its controller and its source. */
 const retained = new WeakMap<object, object>();
 /* eslint-disable no-restricted-globals -- only links that nobody can observe any more are collected */
-const unlinker = /* @__PURE__ */ new FinalizationRegistry<WeakRef<Cancel>>((unlink) => unlink.deref()?.());
+let unlinker: FinalizationRegistry<WeakRef<Cancel>> | undefined;
+
+/** Whether a value is a `Response`, a stream or its reader. A socket is none: it outlives its call. */
+function isBody(value: unknown): boolean {
+  if (typeof value !== 'object' || value === null) return false;
+  return (
+    'bodyUsed' in value ||
+    'getReader' in value ||
+    'releaseLock' in value ||
+    (Symbol.asyncIterator in value && !('remoteAddress' in value))
+  );
+}
+
+/** Clients such as undici and axios return the body as a field. Getters are not called. */
+function holdsBody(result: object): boolean {
+  if (Array.isArray(result)) return result.some(isBody);
+  if (ArrayBuffer.isView(result)) return false;
+  return (
+    isBody(result) || Object.keys(result).some((key) => isBody(Object.getOwnPropertyDescriptor(result, key)?.value))
+  );
+}
 
 /**
  * Call this when a user's function has returned `result`, and its signal was derived from the caller's. The result may
  * still be in use, like the body of a `Response`, so the caller's signal must still abort it. The link is weak: it ends
- * when the result and the derived signal are collected. A primitive has nothing left to read, and gets no link.
+ * when the result and the derived signal are collected. Compatibility: any other result gets no link, since an abort
+ * could undo finished work.
  */
 export function keepLinked(result: unknown, controller: AbortController, signal: AbortSignal | undefined): void {
-  if (signal === undefined || typeof result !== 'object' || result === null) return;
+  if (signal === undefined || typeof result !== 'object' || result === null || !holdsBody(result)) return;
   if (signal.aborted) return controller.abort(signal.reason);
   if (!retained.has(result)) retained.set(result, controller.signal); // the innermost signal retains the outer ones
   retained.set(controller.signal, [controller, signal]);
@@ -84,6 +105,7 @@ export function keepLinked(result: unknown, controller: AbortController, signal:
     unlink(); // this reference also keeps `unlink` alive for as long as the signal
     target.deref()?.abort(signal.reason);
   });
+  unlinker ??= new FinalizationRegistry((collected) => collected.deref()?.());
   unlinker.register(controller, new WeakRef(unlink)); // weakly, since another listener may refer to the result
 }
 /* eslint-enable no-restricted-globals */

@@ -68,8 +68,8 @@ export class BalancedFetch implements AsyncDisposable {
   readonly #origin: string | undefined;
   readonly #needsHeaders: boolean;
   readonly #answers: AnswerWatch;
-  /** Attempts that wait for an answer, each with its own timeout and the time that its request had left. */
-  readonly #open = new Map<FetchAttempt, { request: BalancedRequest; ms: number; leftMs: number }>();
+  /** Attempts that wait for an answer, each with its timeout in milliseconds. */
+  readonly #open = new Map<FetchAttempt, number>();
   readonly #deadlines: Deadlines<FetchAttempt>;
   /** Where the warning of an unseen redirect goes; undefined once it was given. */
   #warnTo: LogOptions | undefined;
@@ -94,7 +94,8 @@ export class BalancedFetch implements AsyncDisposable {
       clock,
       count: () => this.#open.size,
       isOpen: (attempt) => this.#open.has(attempt),
-      expire: (attempt) => this.#expire(attempt),
+      expire: (attempt) =>
+        attempt.controller.abort(new TimeoutError(attempt.turn.server.url, Math.round(this.#open.get(attempt)!))),
     });
   }
 
@@ -106,7 +107,7 @@ export class BalancedFetch implements AsyncDisposable {
    * for invalid arguments.
    */
   readonly fetch = async (input: string | URL | Request, init?: RequestInit): Promise<Response> => {
-    const request = keepBody(readRequest(input, init, this.#origin, this.#needsHeaders));
+    const request = keepBody(readRequest(input, init, this.#origin, this.#needsHeaders), this.#seesOutcome);
     const { signal } = request;
     const pool = this.#pool;
     if (pool.firstList !== undefined) await unlessAborted(pool.firstList, signal);
@@ -143,14 +144,13 @@ export class BalancedFetch implements AsyncDisposable {
     throw attempts!.error();
   };
 
-  #expire(attempt: FetchAttempt): void {
-    const { request, ms, leftMs } = this.#open.get(attempt)!;
-    if (ms < leftMs && request.keptBody?.isComplete === false) {
-      // The upload may be too large to send again, so this attempt gets all the remaining time.
-      this.#open.set(attempt, { request, ms: leftMs, leftMs });
-      this.#deadlines.add(attempt, this.#pool.clock.now() + leftMs - ms);
-    } else attempt.controller.abort(new TimeoutError(attempt.turn.server.url, Math.round(ms)));
+  #notesRedirect(request: BalancedRequest): boolean {
+    return (this.#fetch === platformFetch || this.#fetch === globalThis.fetch) && mustNoteRedirect(request);
   }
+
+  /** False if a refused connection may belong to a hidden redirect, after the request has had its effect. */
+  readonly #seesOutcome = (request: BalancedRequest): boolean =>
+    isRepeatable(request) || !followsRedirects(request) || this.#notesRedirect(request);
 
   #warnOfRedirect(request: BalancedRequest): void {
     const to = this.#warnTo;
@@ -166,16 +166,17 @@ export class BalancedFetch implements AsyncDisposable {
     const { signal } = attempt.controller;
     const url = attempt.turn.server.url + path;
     const release = holdProcess(clock);
-    const ms = this.#pool.attemptMs(request, leftMs);
-    this.#open.set(attempt, { request, ms, leftMs });
+    // An upload may turn out too large to send again, so its attempt gets all the remaining time.
+    const ms = request.keptBody === undefined ? this.#pool.attemptMs(request, leftMs) : leftMs;
+    this.#open.set(attempt, ms);
     this.#deadlines.add(attempt, clock.now() + ms);
     let answer: Promise<Response> | undefined;
     try {
+      if (request.keptBody !== undefined) await unlessAborted(request.keptBody.prepare(), signal);
       // A user's own `fetch` may add credentials to each call, so it is never given the target of a redirect.
-      answer =
-        (this.#fetch === platformFetch || this.#fetch === globalThis.fetch) && mustNoteRedirect(request)
-          ? fetchNotingRedirect(url, request, attempt)
-          : this.#fetch(inputFor(url, request), { ...init, signal });
+      answer = this.#notesRedirect(request)
+        ? fetchNotingRedirect(url, request, attempt)
+        : this.#fetch(inputFor(url, request), { ...init, signal });
       return await unlessAborted(answer, signal);
     } catch (error) {
       if (signal.aborted) answer?.then(discard, () => {}); // what comes too late
@@ -233,6 +234,9 @@ export class BalancedFetch implements AsyncDisposable {
    *
    * @throws InvalidOptionError when there is no such server
    */
+  drain(server: string, options?: { readonly timeoutMs?: number }): Promise<void>;
+  /** Drains a server without a timeout. */
+  drain(server: string): Promise<void>;
   async drain(server: string, options?: { readonly timeoutMs?: number }): Promise<void> {
     await this.#pool.drain(server, options);
   }
@@ -265,7 +269,7 @@ export class BalancedFetch implements AsyncDisposable {
  *
  * Any request that reached no server is retried. GET, HEAD, OPTIONS, TRACE, PUT and DELETE are also retried after
  * reaching a server, including after status 502, 503 or 504. A stream in `init.body` is never sent twice. The body of a
- * `Request` is kept for retries, up to 1 MiB.
+ * `Request` is kept for retries: up to 64 MiB, or 1 MiB if it was created from a stream.
  *
  * A server counts as busy until you have read the response body. For a single request to one server, use plain `fetch`.
  *

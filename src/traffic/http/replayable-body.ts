@@ -1,5 +1,24 @@
-/** A body is no longer kept once a further chunk follows this many bytes. */
+import { unlessThrown } from '../../base/core/returned.js';
+
+/** A stream is no longer kept once a further chunk follows this many bytes. */
 const MAX_KEPT_BYTES = 1024 * 1024;
+/** The same for a string, form or blob, which may stand for a large file. */
+const MAX_LOADED_BYTES = 64 * MAX_KEPT_BYTES;
+
+/** The Fetch standard refuses this mode for a body that was created from a stream, and leaves that body unused. */
+function takeUnlessStreamed(request: Request): ReadableStream<Uint8Array> | undefined {
+  return unlessThrown(() => new Request(request, { method: 'POST', mode: 'no-cors' }).body!);
+}
+
+let detectsStreams: boolean | undefined;
+
+/** Takes the body of a request if it has a fixed length, and the platform can tell. */
+function takeFixedBody(request: Request): ReadableStream<Uint8Array> | undefined {
+  detectsStreams ??= !takeUnlessStreamed(
+    new Request(request.url, { method: 'POST', body: new ReadableStream(), duplex: 'half' } as RequestInit),
+  );
+  return detectsStreams ? takeUnlessStreamed(request) : undefined;
+}
 
 /** A position in the body. `read` is set once an attempt has asked for the chunk there; it gives nothing at the end. */
 interface Position {
@@ -11,30 +30,49 @@ interface Position {
  * upload of any size, and reading the body first would hold back a slow stream.
  */
 export class ReplayableBody {
-  readonly #reader: ReadableStreamDefaultReader<Uint8Array>;
+  readonly #request: Request;
   readonly #signal: AbortSignal | undefined;
   #start: Position | undefined = {};
+  #loaded: Blob | undefined;
   #bytes = 0;
-  #hasEnded = false;
+  #maxBytes = MAX_KEPT_BYTES;
+  #reader!: ReadableStreamDefaultReader<Uint8Array>;
+  #prepared: Promise<void> | undefined;
 
   /** @param signal - the caller's */
-  constructor(body: ReadableStream<Uint8Array>, signal: AbortSignal | undefined) {
-    this.#reader = body.getReader();
+  constructor(request: Request, signal: AbortSignal | undefined) {
+    this.#request = request;
     this.#signal = signal;
-    this.#reader.closed.catch(() => (this.#start = undefined));
   }
 
   get canReplay(): boolean {
     return this.#start !== undefined;
   }
 
-  /** Whether the whole body has been read and kept. */
-  get isComplete(): boolean {
-    return this.#hasEnded && this.canReplay;
+  /** Call it before `open`. Until then the request stays unused, so the caller can send it elsewhere. */
+  prepare(): Promise<void> {
+    return (this.#prepared ??= this.#prepare());
+  }
+
+  async #prepare(): Promise<void> {
+    const fixed = takeFixedBody(this.#request);
+    this.#reader = (fixed ?? this.#request.body!).getReader();
+    this.#reader.closed.catch(() => (this.#start = undefined));
+    if (fixed === undefined) return;
+    // Read ahead, so that it is sent with `Content-Length`. Some servers take a chunked body for an empty one.
+    this.#maxBytes = MAX_LOADED_BYTES;
+    const chunks: Uint8Array[] = [];
+    for (let position = this.#start ?? {}; this.#bytes < MAX_LOADED_BYTES;) {
+      const read = await (position.read = this.#read());
+      if (read === undefined) return void (this.#loaded = new Blob(chunks as Uint8Array<ArrayBuffer>[]));
+      chunks.push(read.chunk);
+      position = read.next;
+    }
   }
 
   /** Returns the body from its start. */
-  open(): ReadableStream<Uint8Array> {
+  open(): Blob | ReadableStream<Uint8Array> {
+    if (this.#loaded !== undefined) return this.#loaded;
     if (this.#start === undefined) throw new TypeError('the request body failed, or is too large to send again');
     let position = this.#start;
     return new ReadableStream<Uint8Array>(
@@ -55,9 +93,8 @@ export class ReplayableBody {
 
   async #read(): Promise<Awaited<Position['read']>> {
     const { done, value: chunk } = await this.#reader.read();
-    this.#hasEnded = done;
     if (done) return undefined;
-    if (this.#bytes >= MAX_KEPT_BYTES) this.#start = undefined;
+    if (this.#bytes >= this.#maxBytes) this.#start = undefined;
     this.#bytes += chunk.length;
     return { chunk, next: {} };
   }

@@ -48,16 +48,21 @@ export function readRequest(
   };
 }
 
-/** Makes a `Request` with a body repeatable. Such a body is always a stream, even if it was created from a string. */
-export function keepBody(request: BalancedRequest): BalancedRequest {
+/**
+ * Makes a `Request` with a body repeatable. Such a body is always a stream, even if it was created from a string.
+ *
+ * @param isSafe - whether a retry of this request can be told to be harmless
+ */
+export function keepBody(request: BalancedRequest, isSafe: (request: BalancedRequest) => boolean): BalancedRequest {
   const { original, init, signal } = request;
   if (!(original?.body instanceof ReadableStream) || original.bodyUsed || (init?.body ?? null) !== null) return request;
-  const keptBody = new ReplayableBody(original.body, signal);
+  const keptBody = new ReplayableBody(original, signal);
+  const mayReplay = isSafe({ ...request, canRepeat: true });
   return {
     ...request,
     keptBody,
     get canRepeat() {
-      return keptBody.canReplay;
+      return mayReplay && keptBody.canReplay;
     },
   };
 }

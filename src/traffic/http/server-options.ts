@@ -101,7 +101,7 @@ export interface ServersOptions extends LogOptions {
    *
    * @defaultValue none: only failed requests reveal a bad server
    */
-  readonly checks?: string | HttpChecks | IsHealthyOptions;
+  readonly checks?: string | HttpChecks | (IsHealthyOptions & { readonly path?: never });
   /**
    * When to take a server out for a while because it fails more than the others; `false` disables this.
    *

@@ -1,8 +1,12 @@
 import { once } from 'node:events';
+import { createServer } from 'node:http';
+import { connect as connectHttp2, createServer as createHttp2Server } from 'node:http2';
+import { connect, type AddressInfo, type Server } from 'node:net';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { RoundRobin } from 'quorate/balancer';
 import { hedged, retrying } from 'quorate/balancer/layers';
 import { balancedFetch, type BalancedFetchOptions } from 'quorate/http';
+import { reverseProxy } from 'quorate/http/node';
 import { VirtualClock } from 'quorate/testing';
 import { SmallServer } from '../health/node/small-server.js';
 import { dial, listening, pass, proxying, received, refusing, tunnel } from '../tcp/loopback.js';
@@ -206,5 +210,61 @@ describe('autoDrainMs', () => {
     }
     await clock.run(1);
     expect(await received(socket)).toBe('ECONNRESET');
+  });
+});
+
+describe('a POST Request', () => {
+  const origin = 'http://shop';
+  const order = () => new Request(origin, { method: 'POST', body: 'order' });
+
+  it('is not retried through a custom fetch, which may have followed a redirect', async () => {
+    const { api, sent } = client({ origin }, (server) => (server === 'a' ? refused : 200));
+    await expect(api.fetch(order())).rejects.toThrow();
+    expect(sent).toHaveLength(1);
+  });
+
+  it('stays unused if there is no server', async () => {
+    const request = order();
+    await expect(client({ origin, servers: [] }).api.fetch(request)).rejects.toMatchObject({ code: 'no-server' });
+    expect(await request.text()).toBe('order');
+  });
+});
+
+describe('framing', () => {
+  async function portOf(server: Server): Promise<number> {
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    onTestFinished(() => void server.close());
+    return (server.address() as AddressInfo).port;
+  }
+
+  it.each(['order', new Blob(['or', 'der'])])('keeps the Content-Length of a Request with %o', async (body) => {
+    const { node } = await SmallServer.http((request, response) => response.end(request.headers['content-length']));
+    await using api = balancedFetch({ servers: [node], origin: 'http://shop' });
+    expect(await (await api.fetch(new Request('http://shop', { method: 'POST', body }))).text()).toBe('5');
+  });
+
+  it('resets an HTTP/1.0 client whose response breaks off', async () => {
+    let cut = (): unknown => null;
+    const { node } = await SmallServer.http((_, response) => {
+      response.write('half');
+      cut = () => response.destroy();
+    });
+    await using proxy = reverseProxy({ servers: [node], onError() {} });
+    const socket = connect(await portOf(createServer(proxy)), '127.0.0.1');
+    socket.on('data', (data) => data.includes('half') && cut()).write('GET / HTTP/1.0\r\n\r\n');
+    await expect(once(socket, 'end')).rejects.toMatchObject({ code: 'ECONNRESET' });
+  });
+
+  it('passes a repeated single-value header to an HTTP/2 client', async () => {
+    const { node } = await SmallServer.http((_, response) =>
+      response.setHeader('x-content-type-options', ['nosniff', 'nosniff']).end(),
+    );
+    await using proxy = reverseProxy({ servers: [node] });
+    const session = connectHttp2(`http://127.0.0.1:${await portOf(createHttp2Server(proxy))}`);
+    onTestFinished(() => session.destroy());
+    expect((await once(session.request().resume(), 'response'))[0]).toMatchObject({
+      ':status': 200,
+      'x-content-type-options': 'nosniff',
+    });
   });
 });

@@ -111,6 +111,7 @@ function mergeFields(response: ServerResponse, own: string[], fields: Fields): v
     }
     // Not `appendHeader`, which would change a list that the program may share among its answers.
     const before = response.getHeader(key);
+    if (before === fields[i + 1] && http2StreamOf(response)) continue; // Node.js refuses many repeated fields in HTTP/2
     response.setHeader(name, before === undefined ? fields[i + 1]! : [before, fields[i + 1]!].flat().map(String));
   }
 }

@@ -1,6 +1,7 @@
 import type { ServerResponse } from 'node:http';
 import type { Http2ServerResponse, ServerHttp2Stream } from 'node:http2';
 import type { Socket } from 'node:net';
+import { unlessThrown } from '../../../base/core/returned.js';
 
 /** What the middleware `compression` makes of a response. It holds back what is written, and cannot remove a listener for `drain`. */
 export interface Flushable {
@@ -27,6 +28,8 @@ export function hasLeft(response: ServerResponse): boolean {
  * Node.js 20 spins for ever if that happens while it handles the reset of another that has unsent data.
  */
 export function cutShort(response: ServerResponse, cause?: unknown): void {
+  // In HTTP/1.0, closing is the normal end of a body. Only plain TCP can be reset: other sockets throw.
+  if (response.req.httpVersion === '1.0') unlessThrown(() => response.socket?.resetAndDestroy());
   if (http2StreamOf(response) === undefined) response.destroy();
   else setImmediate(() => response.destroy(new Error('the response was cut off', { cause })));
 }

@@ -27,6 +27,8 @@ export interface ReverseProxy extends AsyncDisposable {
    * can also drain a server that was removed from the list.
    */
   drain(server: string, options?: { readonly timeoutMs?: number }): Promise<void>;
+  /** Drains a server without a timeout. */
+  drain(server: string): Promise<void>;
   /** Sends requests to a drained server again, and cancels the timeout of `drain`. */
   resume(server: string): void;
   /**

@@ -43,7 +43,10 @@ export interface RetryOptions extends RepeatRules {
    */
   readonly maxBackoffMs?: number;
   // Compatibility: a method here and in `retrying`, so that options typed for one still fit the other.
-  /** Called before each backoff, with the error, the number of the failed attempt (from 1) and the time to wait. */
+  /**
+   * Called before each backoff, with the error, the number of the failed attempt (from 1) and the time to wait. It is
+   * not awaited, and must not throw: refresh tokens in the task, and stop retries with `isRetryable`.
+   */
   onRetry?(this: void, error: unknown, attempt: number, delayMs: number): void;
   /** Returns a random number in [0, 1). @defaultValue `Math.random` */
   readonly random?: () => number;

@@ -1,0 +1,18 @@
+import { Socket } from 'node:net';
+import { Readable } from 'node:stream';
+import { expect, it } from 'vitest';
+import { TimeLimit } from 'quorate/resilience';
+
+it.each([
+  ['a row', { id: 7 }, false],
+  ['a socket', new Socket(), false],
+  ['a stream', new ReadableStream(), true],
+  ['an object with a body', { body: Readable.from([]) }, true],
+  ['a list of responses', [new Response('')], true],
+])("the caller's signal after a task has returned %s", async (_, result, aborts) => {
+  const caller = new AbortController();
+  let own: AbortSignal | undefined;
+  await new TimeLimit({ timeoutMs: 60_000 }).run((signal) => ((own = signal), result), { signal: caller.signal });
+  caller.abort();
+  expect(own!.aborted).toBe(aborts);
+});
