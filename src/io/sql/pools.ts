@@ -20,7 +20,7 @@ const known = new WeakMap<object, KnownPool>();
 /** Records which pool a database was made of. */
 export function ofPool(pool: object, database: Database, facts: KnownPool | undefined): Database {
   // Not enumerable, so that logging a database does not print the pool's password.
-  Object.defineProperty(database, 'poolOrigin', { value: { pool, database } });
+  Object.defineProperty(database, 'poolOrigin', { value: { pool, database }, configurable: true });
   if (facts !== undefined && !known.has(pool)) known.set(pool, facts);
   return database;
 }

@@ -117,7 +117,7 @@ export abstract class Detector implements FailureDetector {
 
 /** The usual case, which needs no further check. */
 function isInOrder(time: number, last: number): boolean {
-  return typeof time === 'number' && time >= last;
+  return typeof time === 'number' && time >= last && time < Infinity;
 }
 
 /** @throws InvalidOptionError unless `now` is a time on the same clock as `from` */

@@ -21,6 +21,7 @@ import {
 import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
 import { openTcpTransport } from '../../../../src/entries/transport/tcp.js';
 import { fakeFetch } from '../../../traffic/http/fake-fetch.js';
+import { catchWarnings } from '../../../warnings.js';
 import { Owners } from '../owners.js';
 
 const names = defineService('names', { who: method({ output: type<string>() }) });
@@ -86,6 +87,7 @@ describe.each([
   it.each([BAD, 'http://a/b', 'x'.repeat(129), 'constructor'])(
     'rpcClient over TCP goes around the bad address number %#',
     async (bad) => {
+      catchWarnings();
       const { clock, registry, register } = scene();
       const probe = createServer().listen(0, '127.0.0.1');
       await once(probe, 'listening');

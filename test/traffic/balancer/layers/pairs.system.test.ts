@@ -16,6 +16,7 @@ import {
   SlowStart,
   TwoLevels,
 } from 'quorate/balancer/layers';
+import { wasNotSent } from 'quorate/core';
 import { balancedFetch } from 'quorate/http';
 import { LeakyQueue, RequestScheduler } from 'quorate/resilience';
 import { VirtualClock } from 'quorate/testing';
@@ -72,7 +73,7 @@ const CALLERS: Record<
 > = {
   retrying(balancer, send) {
     filled(balancer);
-    return () => retrying(balancer, send);
+    return () => retrying(balancer, send, { wasNotDone: wasNotSent });
   },
   hedged(balancer, send) {
     filled(balancer);
@@ -80,7 +81,7 @@ const CALLERS: Record<
   },
   CookieSessions(balancer, send) {
     const sessions = new CookieSessions(filled(balancer), { name: 's', idOf: (node) => node.slice(-1) });
-    return () => retrying(sessions, { headers: { cookie: 's=1' } }, send);
+    return () => retrying(sessions, { headers: { cookie: 's=1' } }, send, { wasNotDone: wasNotSent });
   },
   balancedFetch(balancer, send) {
     const fetch = (url: unknown): Promise<Response> => send(String(url).slice(0, -1));
