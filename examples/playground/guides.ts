@@ -11,8 +11,8 @@ export interface Guide {
 /** The places of the guides to which the page leads. */
 export const guides = {
   raft: { title: 'Raft', page: 'raft', section: 'raft-a-replicated-log' },
-  start: { title: 'Raft', page: 'raft', section: 'start-a-cluster' },
-  outcomes: { title: 'Raft', page: 'raft', section: 'proposals-and-their-three-outcomes' },
+  start: { title: 'Raft', page: 'raft', section: 'run-a-server' },
+  outcomes: { title: 'Raft', page: 'raft', section: 'propose-commands' },
   members: { title: 'Raft', page: 'raft', section: 'changing-the-members' },
   guarantees: { title: 'Raft', page: 'raft', section: 'what-is-guaranteed' },
   majority: { title: 'The majority is lost', page: 'disasters/lost-majority', section: 'the-majority-is-lost' },

@@ -65,3 +65,9 @@ describe.each(Object.entries(calls))('a body returned through %s', (_, call) => 
     await expect.poll(() => collectGarbage().then(() => getEventListeners(signal, 'abort'))).toEqual([]);
   });
 });
+
+it('stopRest frees the connection of a request that returned no body', async () => {
+  const signals: AbortSignal[] = [];
+  await gather(async (_, signal) => signals.push(signal), system, { stopRest: true, clock });
+  expect(signals.map(({ aborted }) => aborted)).toEqual([true, true, true]);
+});

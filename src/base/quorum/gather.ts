@@ -9,6 +9,7 @@ import {
   checkSignal,
   deferred,
   holdProcess,
+  holdsBody,
   keepLinked,
   onAbort,
   onDeadline,
@@ -74,7 +75,8 @@ export interface GatherOptions<Answer> extends QuorumOptions {
    */
   readonly mayAsk?: (member: NodeId) => boolean;
   /**
-   * Whether to abort pending requests after the decision. Use it for reads. Answers that have arrived stay readable.
+   * Whether to abort pending requests after the decision. Use it for reads. An accepted `Response` or stream stays
+   * open, so read or cancel it.
    *
    * @defaultValue `false`, because an aborted write leaves a replica out of date
    */
@@ -152,7 +154,9 @@ class Gathering<Answer> {
   readonly #yes = new Map<NodeId, Answer>();
   readonly #no = new Map<NodeId, unknown>();
   readonly #unknown = new Map<NodeId, unknown>();
-  readonly #pending = new Map<NodeId, AbortController>();
+  readonly #pending = new Set<NodeId>();
+  /** Of all requests, except those whose accepted answer has a body to read. */
+  readonly #abortable = new Set<AbortController>();
   /** The state of each member, in the order of `system.members`. */
   readonly #states: number[];
   readonly #settled = deferred<Gathered<Answer>>();
@@ -211,10 +215,12 @@ class Gathering<Answer> {
     states[place] = this.#mayAsk(member) ? PENDING : NOT_YES;
     if (states[place] !== PENDING) return false;
     const controller = new AbortController();
-    this.#pending.set(member, controller);
+    this.#pending.add(member);
+    this.#abortable.add(controller);
     const take = (result: Map<NodeId, unknown>, answer: unknown): void => {
       if (!this.#pending.delete(member)) return; // too late
       result.set(member, answer);
+      if (result === this.#yes && holdsBody(answer)) this.#abortable.delete(controller);
       keepLinked(answer, controller, this.#options.signal);
       states[place] = result === this.#yes ? YES : NOT_YES;
       this.#advance();
@@ -256,7 +262,7 @@ class Gathering<Answer> {
       this.#isDecided = true;
       if (canReach(YES)) this.#caller.resolve(this.#gathered());
       else this.#caller.reject(this.#notReached());
-      if (this.#options.stopRest) for (const controller of this.#pending.values()) controller.abort();
+      if (this.#options.stopRest) for (const controller of this.#abortable) controller.abort();
     }
     if (this.#isDecided) this.#releaseProcess();
     if (this.#pending.size > 0) return;
@@ -269,12 +275,11 @@ class Gathering<Answer> {
   /** @param toError - makes the caller's error, after pending members are marked as unknown */
   #giveUp(reason: unknown, toError = (): unknown => reason): void {
     this.#isDecided = true;
-    const pending = new Map(this.#pending);
-    for (const member of pending.keys()) this.#unknown.set(member, reason);
+    for (const member of this.#pending) this.#unknown.set(member, reason);
     this.#pending.clear();
     this.#advance();
     this.#caller.reject(toError());
-    for (const controller of pending.values()) controller.abort(reason);
+    for (const controller of this.#abortable) controller.abort(reason);
   }
 
   #gathered(): Gathered<Answer> {
@@ -282,7 +287,7 @@ class Gathering<Answer> {
       yes: new Map(this.#yes),
       no: new Map(this.#no),
       unknown: new Map(this.#unknown),
-      pending: [...this.#pending.keys()],
+      pending: [...this.#pending],
       settled: this.#settled.promise,
     };
   }

@@ -59,7 +59,7 @@ export async function sloppyQuorum<Answer>(
       (member, abort) => request(member, abort, member === home ? null : home),
       or(home, ...fallbacks),
       {
-        ...pickOptions(options, `${QUORUM_KEYS} accepts stopRest`),
+        ...pickOptions(options, `${QUORUM_KEYS} accepts`),
         signal,
         first: [home],
         mayAsk: (member) => !taken.has(member) && !!taken.add(member),

@@ -13,7 +13,7 @@ export { deferred, unlessAborted, waitAtMost, watchLimit, withLimit } from './li
 export type { Deferred, Limit } from './limit.js';
 export { pause, pauseInBackground, WakeablePause } from './pause.js';
 export { forBackground, holdProcess, isOfBackground, whileHeld } from './process-hold.js';
-export { checkSignal, keepLinked, linkAbort, noteError, onAbort, withAnySignal } from './signals.js';
+export { checkSignal, holdsBody, keepLinked, linkAbort, noteError, onAbort, withAnySignal } from './signals.js';
 export { expectWork, withLeaps } from './simulated.js';
 export { after, onDeadline, soon } from './timers.js';
 export { WaitingCalls } from './waiting-calls.js';

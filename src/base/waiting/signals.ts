@@ -81,7 +81,8 @@ function isBody(value: unknown): boolean {
 }
 
 /** Clients such as undici and axios return the body as a field. Getters are not called. */
-function holdsBody(result: object): boolean {
+export function holdsBody(result: unknown): result is object {
+  if (typeof result !== 'object' || result === null) return false;
   if (Array.isArray(result)) return result.some(isBody);
   if (ArrayBuffer.isView(result)) return false;
   return (
@@ -96,7 +97,7 @@ function holdsBody(result: object): boolean {
  * could undo finished work.
  */
 export function keepLinked(result: unknown, controller: AbortController, signal: AbortSignal | undefined): void {
-  if (signal === undefined || typeof result !== 'object' || result === null || !holdsBody(result)) return;
+  if (signal === undefined || !holdsBody(result)) return;
   if (signal.aborted) return controller.abort(signal.reason);
   if (!retained.has(result)) retained.set(result, controller.signal); // the innermost signal retains the outer ones
   retained.set(controller.signal, [controller, signal]);

@@ -97,7 +97,8 @@ export class OutlierDetector {
   readonly #intervalMs: number;
   readonly #baseEjectionMs: number;
   readonly #maxEjectionMs: number;
-  readonly #maxEjected: number;
+  /** @internal */
+  maxEjected: number;
   readonly #consecutiveFailures: number;
   readonly #rules: (readonly [EjectionReason, OutlierRule])[] = [];
   readonly #options: OutlierDetectorOptions;
@@ -121,7 +122,7 @@ export class OutlierDetector {
     this.#intervalMs = checkNumber('intervalMs', intervalMs, { min: 1 });
     this.#baseEjectionMs = checkNumber('baseEjectionMs', baseEjectionMs, { min: 1 });
     this.#maxEjectionMs = Math.max(baseEjectionMs, checkNumber('maxEjectionMs', maxEjectionMs, { min: 1 }));
-    this.#maxEjected = checkNumber('maxEjected', maxEjected, { min: 0, max: 1, integer: false });
+    this.maxEjected = checkNumber('maxEjected', maxEjected, { min: 0, max: 1, integer: false });
     this.#consecutiveFailures =
       consecutiveFailures === false ? Infinity : checkNumber('consecutiveFailures', consecutiveFailures, { min: 1 });
     if (successRate !== false) this.#rules.push(['success-rate', successRateRule(successRate)]);
@@ -262,7 +263,7 @@ export class OutlierDetector {
 
   #eject(tracked: Tracked, reason: EjectionReason, now: number): void {
     const { size } = this.#ejected;
-    const full = size / this.#nodes.size >= this.#maxEjected || size + 1 >= this.#nodes.size;
+    const full = size / this.#nodes.size >= this.maxEjected || size + 1 >= this.#nodes.size;
     if (full || this.#ejected.has(tracked)) return;
     if (tracked.multiplier * this.#baseEjectionMs < this.#maxEjectionMs) tracked.multiplier++;
     const forMs = Math.min(tracked.multiplier * this.#baseEjectionMs, this.#maxEjectionMs);

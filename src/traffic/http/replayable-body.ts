@@ -64,7 +64,11 @@ export class ReplayableBody {
     const chunks: Uint8Array[] = [];
     for (let position = this.#start ?? {}; this.#bytes < MAX_LOADED_BYTES;) {
       const read = await (position.read = this.#read());
-      if (read === undefined) return void (this.#loaded = new Blob(chunks as Uint8Array<ArrayBuffer>[]));
+      if (read === undefined) {
+        this.#loaded = new Blob(chunks as Uint8Array<ArrayBuffer>[]);
+        this.#start = {}; // frees the chunks
+        return;
+      }
       chunks.push(read.chunk);
       position = read.next;
     }

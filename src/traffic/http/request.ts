@@ -44,8 +44,33 @@ export function readRequest(
     signal: checkSignal(init?.signal ?? original?.signal),
     headers: needsHeaders ? new Headers(init?.headers ?? original?.headers) : NO_HEADERS,
     original,
-    init,
+    init: init && copyOf(init),
   };
+}
+
+/** `fetch` reads its arguments at the call, so callers may reuse them while an attempt is still to come. */
+function copyOf(init: RequestInit): RequestInit {
+  const { headers, body, ...copy } = init;
+  return {
+    ...copy,
+    ...(headers && { headers: copyOfHeaders(headers) }),
+    ...(body !== undefined && { body: copyOfBody(body) }),
+  };
+}
+
+function copyOfHeaders(headers: NonNullable<RequestInit['headers']>): typeof headers {
+  if (Array.isArray(headers)) return headers.map((pair) => [...pair]);
+  return Symbol.iterator in headers ? new Headers(headers) : { ...headers };
+}
+
+function copyOfBody(body: Required<RequestInit>['body']): typeof body {
+  if (body instanceof URLSearchParams) return new URLSearchParams(body);
+  if (body instanceof Uint8Array) return Uint8Array.prototype.slice.call(body); // the `slice` of a Buffer does not copy
+  if (body instanceof ArrayBuffer || ArrayBuffer.isView(body)) return structuredClone(body);
+  if (!(body instanceof FormData)) return body;
+  const copy = new FormData();
+  body.forEach((value, name) => copy.append(name, value));
+  return copy;
 }
 
 /**

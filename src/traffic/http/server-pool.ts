@@ -61,6 +61,8 @@ function defaultTimeoutMs<Context>({
   return Math.max(30_000, ...[attemptTimeoutMs, connectTimeoutMs, queueTimeoutMs].filter(Number.isSafeInteger));
 }
 
+const MAX_EJECTED = 0.5;
+
 export const ANY_TIME = { min: 0, max: Infinity, integer: false };
 
 type Picker<Context> = Pick<Balancer<Context>, 'pick'>;
@@ -104,6 +106,7 @@ export class ServerPool<Context = HttpRequest> {
   readonly #closing = new AbortController();
   readonly #unwatch: Cancel | undefined;
   readonly #warnOnce: WarnOnce;
+  readonly #usesPriorities: boolean;
   #priorities = new Map<string, number>();
   #closed: Promise<void> | undefined;
   /** Requests await it. Resolves when a source has given its first list, or none for too long; then undefined. */
@@ -114,7 +117,7 @@ export class ServerPool<Context = HttpRequest> {
   /** @throws InvalidOptionError */
   constructor(options: PoolOptions<Context>, parts: PoolParts<Context>) {
     const { name, checks, stickyKey, parseName = parseOrigin, strategy = () => httpStrategy(stickyKey) } = parts;
-    const { servers, ejection = { maxEjected: 0.5 }, signal, random = systemRandom } = options;
+    const { servers, ejection = { maxEjected: MAX_EJECTED }, signal, random = systemRandom } = options;
     const clock = (this.clock = checkClock(options.clock));
     this.maxAttempts = checkNumber('maxAttempts', options.maxAttempts ?? 3, { min: 1 });
     this.timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? defaultTimeoutMs(options), { min: 1 });
@@ -125,6 +128,7 @@ export class ServerPool<Context = HttpRequest> {
     this.budget = budgetOf(this, clock, budget);
     this.defaults = defaultLimits({ maxAttempts: options.maxAttempts, budget });
     this.#hasDefaultEjection = options.ejection === undefined;
+    this.#usesPriorities = options.balancer === undefined;
     this.#warnOnce = warner(options);
     this.#name = name;
     this.#parseName = parseName;
@@ -192,6 +196,9 @@ export class ServerPool<Context = HttpRequest> {
   /** Notes the priorities of a new list, and returns its servers in the order in which to add them. */
   #prepare(list: readonly ListedServer[]): [url: string, weight: number][] {
     this.#priorities = new Map(list.map(({ node, priority }) => [node, priority]));
+    // A standby gets requests only once all servers before it are out, however many they are.
+    const hasStandby = this.#usesPriorities && new Set(this.#priorities.values()).size > 1;
+    if (this.#hasDefaultEjection) this.#ejection!.outlierDetector.maxEjected = hasStandby ? 1 : MAX_EJECTED;
     return rotate(list, this.#random).map(({ node, weight }) => [node, weight]);
   }
 

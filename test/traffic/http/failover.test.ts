@@ -23,7 +23,7 @@ function client(options: Partial<BalancedFetchOptions>, reply: (server: string) 
 }
 
 describe('priorities', () => {
-  const levels = (...priorities: number[]) => priorities.map((priority, i) => ({ node: 'abc'[i]!, priority }));
+  const levels = (...priorities: number[]) => priorities.map((priority, i) => ({ node: 'abcde'[i]!, priority }));
 
   it('of a source keep requests on the lowest level', async () => {
     const servers = (async function* () {
@@ -35,6 +35,12 @@ describe('priorities', () => {
   it('send a retry to the next level', async () => {
     const { askThrice } = client({ servers: levels(0, 2, 1) }, (server) => (server === 'a' ? refused : 200));
     expect(await askThrice()).toBe('ccc');
+  });
+
+  it('reach the standby even if most servers must be ejected', async () => {
+    const { ask } = client({ servers: levels(0, 0, 0, 0, 1) }, (server) => (server === 'e' ? 200 : 500));
+    for (let i = 0; i < 20; i++) await ask();
+    expect(await ask()).toBe('e');
   });
 
   it('change with the list', async () => {
@@ -74,9 +80,15 @@ describe('unreachable servers', () => {
   });
 
   it('use up no default limit of retrying and hedged', async () => {
-    const send = (node: string) => (node === 'e' ? node : Promise.reject(refused));
+    const unknown = (hostname: string) => Object.assign(new Error('no'), { code: 'ENOTFOUND', hostname });
+    const send = (node: string) => (node === 'e' ? node : Promise.reject(unknown(node)));
     expect(await retrying(new RoundRobin(servers), send, { idempotent: true })).toBe('e');
     expect(await hedged(new RoundRobin(servers), send, { idempotent: true, delayMs: 60_000 })).toBe('e');
+  });
+
+  it('use up the limits of retrying if the error may be about another host', async () => {
+    const send = (node: string) => (node === 'e' ? node : Promise.reject(refused));
+    await expect(retrying(new RoundRobin(servers), send, { idempotent: true })).rejects.toBe(refused);
   });
 
   it('use up no default limit of a TCP proxy', async () => {
@@ -212,6 +224,22 @@ describe('autoDrainMs', () => {
     expect(await received(socket)).toBe('ECONNRESET');
   });
 });
+
+it.each([new URLSearchParams(), new FormData(), Buffer.alloc(3)])(
+  'a retry ignores later changes to the arguments (%#)',
+  async (body) => {
+    const headers = { user: '' };
+    const fill = (user: string) =>
+      Buffer.isBuffer(body) ? body.write((headers.user = user)) : body.set('u', (headers.user = user));
+    const fetch = async (url: unknown, init?: RequestInit) =>
+      url === 'http://a/' ? Promise.reject(refused) : new Response(init!.body, { headers: init!.headers! });
+    fill('ann');
+    const call = client({ fetch }).api.fetch('/', { method: 'PUT', headers, body });
+    fill('bob');
+    const response = await call;
+    expect([response.headers.get('user'), await response.text()]).toEqual(['ann', expect.stringContaining('ann')]);
+  },
+);
 
 describe('a POST Request', () => {
   const origin = 'http://shop';

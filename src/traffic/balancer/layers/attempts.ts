@@ -1,5 +1,5 @@
 import type { Clock } from '../../../base/core/clock.js';
-import { wasNotSent } from '../../../base/core/error-meaning.js';
+import { wasNotSent, wasNotSentTo } from '../../../base/core/error-meaning.js';
 import { InvalidOptionError, isQuorateError } from '../../../base/core/errors.js';
 import { checkFunction, checkNumber } from '../../../base/core/options.js';
 import { checkClock } from '../../../base/core/system.js';
@@ -164,6 +164,8 @@ export class AttemptNodes<Context> {
   readonly #tried = new Set<string>();
   #lastNode = '';
   #begun = 0;
+  /** Whether a failed connect may have followed a redirect, so that the attempt did put load on its server. */
+  #mayBeOtherHost = false;
   /** Those attempts that count towards `maxAttempts`. */
   #counted = 0;
   #pauses = 0;
@@ -261,7 +263,10 @@ export class AttemptNodes<Context> {
   failed(lease: Lease, error: unknown, isFirst = this.#begun === 1): void {
     const { signal, isAnswer, wasNotTaken } = this.rules;
     if (wasNotTaken?.(error) === true) this.#counted--;
-    if (wasNotSent(error)) this.unreachable.add(lease.node);
+    if (wasNotSent(error)) {
+      this.unreachable.add(lease.node);
+      this.#mayBeOtherHost ||= !wasNotSentTo(error, lease.node);
+    }
     const result = resultOf(error, signal, isFirst);
     lease.done(result === FAILED && signal?.aborted !== true && isAnswer?.(error) === true ? ANSWERED : result);
   }
@@ -290,7 +295,7 @@ export class AttemptNodes<Context> {
   }
 
   #ignoresUnreachable(limit: keyof DefaultLimits): boolean {
-    if (this.unreachable.size === 0 || this.rules.defaults?.[limit] !== true) return false;
+    if (this.unreachable.size === 0 || this.#mayBeOtherHost || this.rules.defaults?.[limit] !== true) return false;
     const within: Partial<Balancer<Context>>[] = [...withAllInside(this.#balancer)]; // `CookieSessions` has no `nodes`
     return within.some(({ nodes }) => nodes?.some((node) => !this.#tried.has(node)));
   }

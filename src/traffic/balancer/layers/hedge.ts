@@ -36,7 +36,7 @@ export interface HedgeOptions {
   /**
    * The maximum number of attempts, including the first.
    *
-   * @defaultValue 2, not counting failed connects while an untried server remains
+   * @defaultValue 2, not counting failed connects that name the picked server, while an untried server remains
    */
   readonly maxAttempts?: number;
   /** A signal that cancels the request and aborts all its attempts. */

@@ -23,7 +23,8 @@ export class OutlierEjection<Context = void> extends Layer<Context> {
 
   /** @internal */
   override readonly judgesHealth = true;
-  readonly #detector: OutlierDetector;
+  /** @internal */
+  readonly outlierDetector: OutlierDetector;
 
   /**
    * @param inner - an empty balancer
@@ -32,7 +33,7 @@ export class OutlierEjection<Context = void> extends Layer<Context> {
   constructor(inner: Balancer<Context>, options: OutlierDetectorOptions = {}) {
     super(inner);
     refuseInside(OutlierEjection, inner, OutlierEjection, 'both would count the same failures; use one of them');
-    this.#detector = new OutlierDetector({
+    this.outlierDetector = new OutlierDetector({
       ...options,
       onEjection: (node, ...why) => {
         this.tell(node);
@@ -49,7 +50,7 @@ export class OutlierEjection<Context = void> extends Layer<Context> {
 
   /** Whether a server is ejected, as of the last request. */
   isEjected(node: string): boolean {
-    return this.#detector.isEjected(node);
+    return this.outlierDetector.isEjected(node);
   }
 
   /**
@@ -57,7 +58,7 @@ export class OutlierEjection<Context = void> extends Layer<Context> {
    * which grows with each ejection. Returns whether the server was ejected. O(ejected servers).
    */
   endEjection(node: string): boolean {
-    return this.#detector.endEjection(node);
+    return this.outlierDetector.endEjection(node);
   }
 
   /**
@@ -72,28 +73,28 @@ export class OutlierEjection<Context = void> extends Layer<Context> {
 
   /** What is known about each server, as of the last request. O(servers). */
   status(): OutlierStatus[] {
-    return this.#detector.status();
+    return this.outlierDetector.status();
   }
 
   /** @internal */
   override update(): void {
-    this.#detector.update();
+    this.outlierDetector.update();
   }
 
   protected override added(node: string): void {
-    this.#detector.add(node);
+    this.outlierDetector.add(node);
   }
 
   protected override removed(node: string): void {
-    this.#detector.remove(node);
+    this.outlierDetector.remove(node);
   }
 
   protected override allows(node: string): boolean {
-    return !this.#detector.isEjected(node);
+    return !this.outlierDetector.isEjected(node);
   }
 
   protected override given(lease: Lease): Lease {
-    const ended = this.#detector.begin(lease.node);
+    const ended = this.outlierDetector.begin(lease.node);
     return heardLease(lease, (result) => {
       if (result?.aborted !== true) ended(result?.failed === true);
     });

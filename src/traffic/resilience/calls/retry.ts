@@ -138,7 +138,7 @@ export class Retry implements Policy {
   }
 
   /** Returns how many retries were made and refused so far, and the remaining budget. */
-  status(): Required<RetryStatus> {
+  status(): RetryStatus {
     return { retries: this.#retries, refused: this.#refused, budget: this.#budget.balance };
   }
 

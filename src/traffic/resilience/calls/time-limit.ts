@@ -66,7 +66,11 @@ export class TimeLimit implements Policy {
    * @throws the signal's reason if the signal aborts
    * @throws any error that the task throws
    */
-  async run<T>(task: (signal: AbortSignal) => T | Promise<T>, options?: CallOptions): Promise<T> {
+  async run<T>(
+    // Compatibility: `& object` lets a subclass override this with a `Task`.
+    task: ((signal: AbortSignal) => T | Promise<T>) & object,
+    options?: CallOptions,
+  ): Promise<T> {
     const signal = signalOf(options);
     const controller = new AbortController();
     const last = keepLastError(controller.signal, signal);

@@ -292,7 +292,7 @@ export function promises(way: Way): void {
 
   it('does not answer a repeated stream with an empty one', async () => {
     const { client, seen } = await scene(way, () => [1, 2], { middleware: [idempotencyKeys()] });
-    const options: CallOptions = { metadata: { 'idempotency-key': 'k' } };
+    const options: CallOptions = { key: 'k', metadata: { 'idempotency-key': 'k' } };
     expect(await read(client.list(1, options))).toEqual([1, 2]);
     expect(await failure(read(client.list(1, options)))).toMatchObject({ code: 'result-not-kept', ...UNKNOWN });
     expect(seen.runs).toBe(1);
@@ -302,7 +302,7 @@ export function promises(way: Way): void {
     const inner = await scene(way, throws('sold-out'));
     const handle = code === 'internal' ? bug : () => pay(inner.client);
     const { client, seen } = await scene(way, handle, { middleware: [idempotencyKeys()] });
-    const call = (): Promise<unknown> => failure(client.pay(1, { metadata: { 'idempotency-key': 'k' } }));
+    const call = (): Promise<unknown> => failure(client.pay(1, { key: 'k', metadata: { 'idempotency-key': 'k' } }));
     expect([await call(), await call()]).toMatchObject(Array(2).fill({ code, ...UNKNOWN }));
     expect(seen.runs).toBe(1);
   });
