@@ -1,7 +1,8 @@
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';
 import type { ClientRequest, RequestListener } from 'node:http';
 import type { Socket } from 'node:net';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { ReverseProxyOptions } from 'quorate/http/node';
 import { VirtualClock } from 'quorate/testing';
 import { freePort, SmallServer } from '../health/node/small-server.js';
@@ -246,4 +247,19 @@ it('an answer of several chunks is whole where read() gives one at a time: Node.
     },
   });
   expect((await bench.ask()).body).toBe('ab');
+});
+
+it('pools a connection once if the request finishes after its response, as it can with TLS', async () => {
+  const sent: ClientRequest[] = [];
+  const note = (message: unknown) => void sent.push((message as { request: ClientRequest }).request);
+  subscribe('http.client.response.finish', note);
+  onTestFinished(() => void unsubscribe('http.client.response.finish', note));
+  const bench = await ProxyBench.start([await SmallServer.http(mirror)]);
+  await bench.ask({ method: 'POST' }, 'body');
+  const toServer = sent[0]!;
+  const pooledAgain = vi.fn();
+  toServer.socket!.on('free', pooledAgain);
+  toServer.emit('finish');
+  await new Promise(setImmediate);
+  expect(pooledAgain).not.toHaveBeenCalled();
 });

@@ -149,6 +149,8 @@ export class Call {
     const listener = this.#listener;
     this.#listener = undefined;
     if (!this.outgoing.writableFinished) this.outgoing.destroy(); // the server would wait for the rest of the request
+    // Node.js has pooled the connection by now, and would pool it a second time if `finish` came late.
+    this.outgoing.shouldKeepAlive = false;
     listener?.onEnd(last, this.#answer!.rawTrailers);
   }
 
