@@ -85,7 +85,8 @@ export interface ReverseProxyOptions extends Omit<ServersOptions, 'onError'> {
    */
   readonly maxHeaderBytes?: number;
   /**
-   * The TLS options for servers with `https://` URLs, such as `ca` or `servername`.
+   * The TLS options for servers with `https://` URLs, such as `ca` or `servername`. A server given as `host:port` is
+   * reached over plain HTTP.
    *
    * @defaultValue none: the default certificate authorities of Node.js are trusted
    */
