@@ -15,6 +15,20 @@ export interface Accepted {
 /** A failure that fits none of the reasons is a break: fix the source. */
 export const ACCEPTED: readonly Accepted[] = [
   {
+    reason: 'warns less',
+    change: "A replica's normal statuses cause no warning.",
+    tests: {
+      'base/quorum/answers.test.ts': [
+        'a write with status 304 succeeds with a warning',
+        'a write with status 404 succeeds with a warning',
+        'a write with status 409 succeeds with a warning',
+        'a write with status 410 succeeds with a warning',
+        'a write with status 412 succeeds with a warning',
+      ],
+      'house/mistakes.test.ts': ['quorum: gather status 404', 'quorum: sloppyQuorum status 404'],
+    },
+  },
+  {
     reason: 'corrected wrong result',
     change: 'retrying charged twice if send made two requests: see traffic/http/never-sent.test.ts.',
     tests: {
@@ -85,6 +99,10 @@ export const ACCEPTED: readonly Accepted[] = [
     reason: 'internal or wording',
     change: "A warning has other words, or goes to the owner's log.",
     tests: {
+      'base/core/report.test.ts': [
+        'reporter warns of the onError "ignore", and reports to the log',
+        'reporter warns of the onError true, and reports to the log',
+      ],
       'house/mistakes.test.ts': ['layers: Signer.verify is async, and that is reported'],
       'services/stream/bytes.test.ts': [
         'on Kafka JSON writes null as a tombstone, and warns of a key that stands for bytes',
@@ -97,12 +115,7 @@ export const ACCEPTED: readonly Accepted[] = [
     reason: 'internal or wording',
     change: 'The test imports or mocks an internal function that has changed.',
     tests: {
-      'base/core/returned.test.ts': [
-        'the flag "0" is false, with 0 warnings',
-        'the flag "false" is false, with 0 warnings',
-        'the flag "no" is true, with 1 warnings',
-        'the flag null is false, with 0 warnings',
-      ],
+      'base/core/returned.test.ts': ['(the file)'],
       'base/quorum/answers.test.ts': [
         'a good response or plain data passes silently (0)',
         'a good response or plain data passes silently (1)',
@@ -133,6 +146,70 @@ export const ACCEPTED: readonly Accepted[] = [
         'limits on Redis with {} send a script that reads marks: true',
       ],
       'traffic/rpc/grpc/connections.test.ts': ['(the file)'],
+    },
+  },
+  {
+    reason: 'corrected wrong result',
+    change: 'A graceful handover repeated finished records: see services/stream/groups.test.ts.',
+    tests: {
+      'services/stream/groups.test.ts': ['owners after 1001 unfinished records, repeats 1 that passed them'],
+    },
+  },
+  {
+    reason: 'corrected wrong result',
+    change: 'A denied write counted as stored: see house/mistakes/quorum.ts.',
+    tests: {
+      'house/mistakes.test.ts': ['quorum: gather status 403', 'quorum: sloppyQuorum status 403'],
+    },
+  },
+  {
+    reason: 'corrected wrong result',
+    change: 'Processes disagreed on a sticky session: see traffic/http/failover.test.ts.',
+    mayPass: true,
+    tests: {
+      'traffic/http/balanced-fetch.test.ts': [
+        'which server a request goes to changes for a session whose server fails, and stays there',
+        'which server a request goes to stays the same for a header',
+      ],
+      'traffic/http/reverse-proxy.test.ts': ['sticky sessions are kept by a field of the client'],
+    },
+  },
+  {
+    reason: 'corrected wrong result',
+    change: 'Calls failed beside a healthy server: see traffic/http/failover.test.ts.',
+    tests: {
+      'traffic/http/balanced-fetch.test.ts': ['an attempt that fails is followed by at most two more'],
+    },
+  },
+  {
+    reason: 'corrected wrong result',
+    change: 'A slow Multi-Paxos follower restored snapshots forever.',
+    tests: {
+      'replication/paxos/multi-paxos/retention.test.ts': [
+        'the log that stays behind a snapshot has what follows the checkpoint that a member is getting',
+      ],
+    },
+  },
+  {
+    reason: 'accepts more',
+    change: "wrap takes more orders, and no option is refused because of another's default.",
+    tests: {
+      'replication/membership/edges.test.ts': ['a machine refuses {"probeTimeoutMs":1000}'],
+      'traffic/health/dns-endpoints.test.ts': ['options of dnsEndpoints refuse a maximum below the minimum'],
+      'traffic/resilience/wrap.test.ts': [
+        'wrap refuses a breaker outside of a retry, and names the right order',
+        'wrap takes any two in the order of the guide, and refuses them the other way round',
+      ],
+    },
+  },
+  {
+    reason: 'internal or wording',
+    change: 'The test injects a callback that the option log has replaced.',
+    tests: {
+      'services/coordination/postgres/tables.test.ts': [
+        'a server with skips_disk causes a warning',
+        'a server with skips_standby causes a warning',
+      ],
     },
   },
   {
