@@ -37,8 +37,8 @@ export class Attempts {
   #mayHaveHappened = false;
 
   /** @param deadline - when the time of the request is up, by the clock of the pool */
-  constructor(pool: ServerPool, request: Repeatable, deadline: number, first: Turn) {
-    const { balancer, budget, maxAttempts, defaults, clock } = pool;
+  constructor(pool: ServerPool, request: Repeatable, deadline: number, first: Turn, balancer = pool.balancer) {
+    const { budget, maxAttempts, defaults, clock } = pool;
     this.#pool = pool;
     this.#request = request;
     this.#nodes = new AttemptNodes<HttpRequest>(balancer, request, { budget, maxAttempts, defaults, clock, deadline });

@@ -19,6 +19,7 @@ import type { HttpRequest } from '../balancer/keys/http-request.js';
 import { budgetOf, defaultLimits, type DefaultLimits } from '../balancer/layers/attempts.js';
 import { HealthGate } from '../balancer/layers/health-gate.js';
 import { OutlierEjection } from '../balancer/layers/outlier-ejection.js';
+import { mayPanic } from '../balancer/layers/priority-levels.js';
 import { queues, type ServerQueue } from '../balancer/layers/server-queue.js';
 import { SessionTable } from '../balancer/layers/sessions/session-table.js';
 import { NginxLeastConnections } from '../balancer/nginx-least-connections.js';
@@ -33,6 +34,7 @@ import {
 import type { RetryBudget } from '../resilience/retry-budget.js';
 import { isRepeatable, type Repeatable } from './attempts.js';
 import { ByPriority } from './by-priority.js';
+import { DrainGuard } from './drain-guard.js';
 import { innermost, NoServerError } from './errors.js';
 import {
   parseOrigin,
@@ -142,6 +144,8 @@ export class ServerPool<Context = HttpRequest> {
       this.#checks = new HealthChecks({ clock, random, onError, log, ...checks });
       balancer = this.#gate = new HealthGate(balancer, { source: this.#checks });
     }
+    // Compatibility: without other layers, a balancer may come with servers, which a layer would refuse.
+    if (mayPanic(balancer) && balancer.nodes.length === 0) balancer = new DrainGuard(balancer);
     if (stickyKey !== undefined) balancer = new SessionTable(balancer, { key: stickyKey, now });
     this.balancer = balancer;
     this.queue = queues.get(balancer);

@@ -4,7 +4,7 @@ import { connect as connectHttp2, createServer as createHttp2Server } from 'node
 import { connect, type AddressInfo, type Server } from 'node:net';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { RoundRobin } from 'quorate/balancer';
-import { hedged, retrying } from 'quorate/balancer/layers';
+import { hedged, PriorityLevels, retrying } from 'quorate/balancer/layers';
 import { balancedFetch, type BalancedFetchOptions } from 'quorate/http';
 import { reverseProxy } from 'quorate/http/node';
 import { VirtualClock } from 'quorate/testing';
@@ -294,5 +294,58 @@ describe('framing', () => {
       ':status': 200,
       'x-content-type-options': 'nosniff',
     });
+  });
+});
+
+describe('a balancer in panic mode', () => {
+  const inLevels = (priorityOf: (url: string) => number) => ({
+    servers: ['a', 'b', 'c'],
+    balancer: new PriorityLevels({ make: () => new RoundRobin(), priorityOf, random: () => 0 }),
+  });
+
+  it('gives drained servers no request until they resume', async () => {
+    const { api, askThrice } = client(inLevels(() => 0));
+    await Promise.all([api.drain('a'), api.drain('b')]);
+    expect(await askThrice()).toBe('ccc');
+    api.resume('a');
+    expect(await askThrice()).toContain('a');
+  });
+
+  it('passes over a level whose servers are all drained', async () => {
+    const { api, askThrice } = client({ ...inLevels((url) => (url === 'http://a' ? 0 : 1)), servers: [...'abcd'] });
+    await Promise.all([api.drain('a'), api.drain('b'), api.drain('c')]);
+    expect(await askThrice()).toBe('ddd');
+  });
+
+  it('moves the sessions of a drained server', async () => {
+    const { api, ask } = client({ ...inLevels(() => 0), sticky: { header: 'x-user' } });
+    expect(await ask({ headers: { 'x-user': 'ada' } })).toBe('a');
+    await Promise.all([api.drain('a'), api.drain('b')]);
+    expect(await ask({ headers: { 'x-user': 'ada' } })).toBe('c');
+  });
+});
+
+describe("a sticky cookie with whenUnavailable: 'refuse'", () => {
+  async function start() {
+    const a = await SmallServer.http(({ url, socket }, response) => {
+      if (url === '/crash') socket.destroy();
+      else response.writeHead(url === '/busy' ? 503 : 200).end('a');
+    });
+    const b = await SmallServer.http((_, response) => response.end('b'));
+    return await ProxyBench.start([a, b], { sticky: { cookie: 'SRV', whenUnavailable: 'refuse' } });
+  }
+
+  it.each([
+    ['/crash', 502],
+    ['/busy', 503],
+  ])('keeps the retry of %s from moving a session', async (path, status) => {
+    const bench = await start();
+    const cookie = (await bench.ask()).headers['set-cookie']![0]!.split(';')[0]!;
+    expect((await bench.ask({ path, headers: { cookie } })).status).toBe(status);
+    expect(bench.proxy.status()[1]!.requests).toBe(0);
+  });
+
+  it('lets a request without a session try another server', async () => {
+    expect((await (await start()).ask({ path: '/crash' })).body).toBe('b');
   });
 });

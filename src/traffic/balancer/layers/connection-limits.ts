@@ -6,7 +6,7 @@ import type { WaitOptions } from '../../resilience/policy.js';
 import { heardLease, type Balancer, type Lease } from '../balancer.js';
 import { Layer, refuseInside, withAllInside } from './layer.js';
 import { pickExcept } from './pick-except.js';
-import { PriorityLevels } from './priority-levels.js';
+import { mayPanic } from './priority-levels.js';
 import { queues, ServerQueue } from './server-queue.js';
 import { SlowStart } from './slow-start.js';
 
@@ -42,7 +42,6 @@ export class ConnectionLimits<Context = void> extends Layer<Context> implements 
   }
 
   readonly #maxPerNode: number;
-  /** Whether an inner `PriorityLevels` may panic, and then pick unavailable servers. */
   readonly #mayPanic: boolean;
   /** If there is one inside, it blocks the full servers. It would take `setAvailable` for a recovery. */
   readonly #slowStart: SlowStart<Context> | undefined;
@@ -60,9 +59,9 @@ export class ConnectionLimits<Context = void> extends Layer<Context> implements 
     const clock = checkClock(options.clock);
     refuseInside(ConnectionLimits, inner, ConnectionLimits, 'only the lower limit would apply; remove one of them');
     this.#slowStart = slowStartIn(inner);
-    const within = [...withAllInside(inner)];
-    this.#mayPanic = within.some((inside) => inside instanceof PriorityLevels);
-    for (const inside of within) if (inside instanceof Layer) inside.onTold = () => this.#queue.serveSoon();
+    this.#mayPanic = mayPanic(inner);
+    for (const inside of withAllInside(inner))
+      if (inside instanceof Layer) inside.onTold = () => this.#queue.serveSoon();
     this.#maxPerNode = checkNumber('maxPerNode', maxPerNode, { min: 1 });
     checkNumber('maxQueued', maxQueued, { min: 0 });
     checkNumber('queueTimeoutMs', queueTimeoutMs, { min: 0 });

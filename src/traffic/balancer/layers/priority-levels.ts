@@ -3,7 +3,7 @@ import { systemRandom } from '../../../base/core/system.js';
 import type { Lease } from '../balancer.js';
 import { checkFunction, draw } from '../checks.js';
 import { Grouped, isLease, type Group, type GroupedOptions } from './grouped.js';
-import { refuseInside } from './layer.js';
+import { refuseInside, withAllInside } from './layer.js';
 import { checkOverprovisioning, divideLoad, type LoadDivision, type PriorityLoadsOptions } from './priority-loads.js';
 
 /** Options of {@link PriorityLevels}. */
@@ -120,4 +120,9 @@ export class PriorityLevels<Context = void> extends Grouped<number, Context> {
     }
     return undefined;
   }
+}
+
+/** Whether a balancer contains a `PriorityLevels`, which may panic and then pick unavailable servers. */
+export function mayPanic<Context>(balancer: Balancer<Context>): boolean {
+  return [...withAllInside(balancer)].some((inside) => inside instanceof PriorityLevels);
 }

@@ -145,7 +145,7 @@ export abstract class Proxied implements Repeatable, CallListener, Placed {
   }
 
   protected get attempts(): Attempts {
-    return (this.#attempts ??= new Attempts(this.host.pool, this, this.#until, this.turn!));
+    return (this.#attempts ??= new Attempts(this.host.pool, this, this.#until, this.turn!, this.host.retryBalancer));
   }
 
   onProgress(): void {

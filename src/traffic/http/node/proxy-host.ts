@@ -20,6 +20,7 @@ import { Deadlines, deferred, onAbort, waitAtMost } from '../../../base/waiting/
 import { trustedProxies } from '../../balancer/keys/client-address.js';
 import { headerKey, type HttpRequest } from '../../balancer/keys/http-request.js';
 import { ABORTED } from '../../balancer/layers/attempts.js';
+import type { Balancer } from '../../balancer/balancer.js';
 import { CookieSessions } from '../../balancer/layers/sessions/cookie-sessions.js';
 import { hmacSigner } from '../../balancer/node.js';
 import type { HealthCheck } from '../../health/health-checks.js';
@@ -45,6 +46,8 @@ const COOKIE_KEYS = 'maxIdleMs maxLifeMs path domain secure sameSite whenUnavail
 export class ProxyHost {
   readonly pool: ServerPool;
   readonly sessions: CookieSessions<HttpRequest> | undefined;
+  /** Picks the servers of retries if sessions must not move. */
+  readonly retryBalancer: Balancer<HttpRequest> | undefined;
   readonly agents: Agents;
   readonly deadlines: Deadlines<Proxied>;
   readonly silenceTimeoutMs: number;
@@ -89,7 +92,11 @@ export class ProxyHost {
     const { clock } = this.pool;
     try {
       this.agents = new Agents(agentSettings(options, this.pool));
-      this.sessions = sticky !== undefined && 'cookie' in sticky ? sessionsOf(this.pool, sticky) : undefined;
+      if (sticky !== undefined && 'cookie' in sticky) {
+        this.sessions = sessionsOf(this.pool, sticky);
+        // A retry needs only `pick` and the balancers inside.
+        if (sticky.whenUnavailable === 'refuse') this.retryBalancer = this.sessions as unknown as Balancer<HttpRequest>;
+      }
     } catch (error) {
       void this.pool.close(); // its checks and its source have begun
       throw error;
