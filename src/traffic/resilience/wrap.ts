@@ -104,7 +104,7 @@ export class WrappedPolicy<Signal extends AbortSignal | undefined = AbortSignal 
  * @throws PolicyOrderError if the order would keep a policy from working, such as a fallback inside a circuit breaker
  * @throws InvalidOptionError if an argument is not a policy
  */
-export function wrap<Policies extends readonly Policy[]>(
+export function wrap<Policies extends readonly Policy[] = readonly Policy[]>(
   ...policies: Policies
 ): WrappedPolicy<
   true extends {
