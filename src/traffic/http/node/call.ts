@@ -150,7 +150,7 @@ export class Call {
     this.#listener = undefined;
     if (!this.outgoing.writableFinished) this.outgoing.destroy(); // the server would wait for the rest of the request
     // Node.js has pooled the connection by now, and would pool it a second time if `finish` came late.
-    this.outgoing.shouldKeepAlive = false;
+    this.outgoing.removeAllListeners('finish');
     listener?.onEnd(last, this.#answer!.rawTrailers);
   }
 
