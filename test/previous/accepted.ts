@@ -32,6 +32,10 @@ export const ACCEPTED: readonly Accepted[] = [
     reason: 'corrected wrong result',
     change: 'retrying charged twice if send made two requests: see traffic/http/never-sent.test.ts.',
     tests: {
+      'traffic/balancer/layers/pairs.system.test.ts': [
+        'every allowed pair of layers, through CookieSessions, waits for another server after a refused connection',
+        'every allowed pair of layers, through retrying, waits for another server after a refused connection',
+      ],
       'traffic/balancer/layers/retry.test.ts': [
         'retrying repeats a refused request only for fetch, since other clients may have used up a piped body',
       ],
