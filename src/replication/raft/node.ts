@@ -35,10 +35,8 @@ const Base = LeaderLogNode as unknown as new (
 ) => InstanceType<typeof Emitter<RaftNodeEvents>>;
 
 /**
- * One server of a Raft cluster: runs a {@link RaftMachine} on a transport, a journal and a clock, and drives a state
- * machine. Made by {@link RaftNode.open}. Make proposals on the leader. Other members refuse them with a
- * {@link NotLeaderError} that names the leader, or forward them if `forwardProposals` is set. Reads work on every
- * member that knows of a leader.
+ * One server of a Raft cluster. Propose commands on the leader: other members refuse them with a {@link NotLeaderError}
+ * that names the leader, unless `forwardProposals` is set. Reads work on every member that knows of a leader.
  */
 export class RaftNode<Result = unknown> extends Base {
   /**
