@@ -1,6 +1,6 @@
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { systemRandom } from '../../../base/core/system.js';
-import type { Lease } from '../balancer.js';
+import type { Balancer, Lease } from '../balancer.js';
 import { checkFunction, draw } from '../checks.js';
 import { Grouped, isLease, type Group, type GroupedOptions } from './grouped.js';
 import { refuseInside, withAllInside } from './layer.js';
