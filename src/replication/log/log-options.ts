@@ -16,9 +16,8 @@ export interface LogNodeOptions<Result = unknown, Machine = StateMachine<Result>
   /** The state machine that committed commands are applied to. `open` takes an {@link AnyStateMachine}. */
   readonly stateMachine: Machine;
   /**
-   * Bootstraps a new cluster: the initial members, by id, with their addresses (`null` when the transport knows
-   * them already). Give each initial member the same list. Used only while the journal is empty. After that the log
-   * defines the members, and you can leave the option as it is.
+   * The initial members' ids and addresses (`null` if the transport knows them). Give each the same list. Used only
+   * while the journal is empty.
    * @defaultValue none: a node with an empty journal then waits until a leader adds it
    */
   readonly members?: Readonly<Record<NodeId, string | null>>;
