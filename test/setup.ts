@@ -29,7 +29,8 @@ beforeEach(({ task }) => {
   };
   process.on('warning', note);
   const ofChildren = teaches ? catchWarningsOfChildren() : () => [];
-  return () => {
+  return async () => {
+    await new Promise((resolve) => process.nextTick(resolve)); // Node.js emits warnings in the next tick
     process.off('warning', note);
     expect([...warnings, ...ofChildren()], 'a test that expects a warning calls catchWarnings').toEqual([]);
   };

@@ -2,6 +2,7 @@ import { expect, it } from 'vitest';
 import { ConsistentHashing } from 'quorate/balancer';
 import * as hashing from 'quorate/hashing';
 import { ShardMap } from 'quorate/hashing/sharding';
+import { catchWarnings } from '../../warnings.js';
 
 const nodes = ['a', 'b', 'c'];
 const { HashRing, Maglev, RendezvousHash, JumpHash, AnchorHash, MementoHash, MultiProbe } = hashing;
@@ -9,6 +10,7 @@ const { HashRing, Maglev, RendezvousHash, JumpHash, AnchorHash, MementoHash, Mul
 it.each([HashRing, Maglev, RendezvousHash, JumpHash, AnchorHash, MementoHash, MultiProbe])(
   '%o says what hash must return, and does not place all keys on one node',
   (Algorithm) => {
+    catchWarnings();
     for (const wrong of [undefined, 'x', Promise.resolve(1)]) {
       const place = (): unknown => new Algorithm(nodes, { capacity: 9, hash: () => wrong as never }).get('key');
       expect(place).toThrow(/^the result of hash is .*; it must be a whole number from 0 to 2\^32 - 1/);

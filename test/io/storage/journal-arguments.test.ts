@@ -9,6 +9,7 @@ import {
   openJournalBackup,
 } from '../../../src/entries/storage/file.js';
 import { MemoryJournal } from '../../../src/entries/storage/memory.js';
+import { catchWarnings } from '../../warnings.js';
 import { ForgetfulFileLayer } from './forgetful-file-layer.js';
 import { entry, replayed, source } from './records.js';
 import { journalOptions } from './temporary-place.js';
@@ -82,6 +83,7 @@ describe.each(journals)('%s', (_, open) => {
 });
 
 it('functions that take the path of a journal name what is wrong with it', async () => {
+  catchWarnings();
   const [none, seven] = [undefined, 7] as unknown as [string, string];
   await expect(inspectFileJournal(none)).rejects.toMatchObject({ code: 'invalid-option', option: 'directory' });
   await expect(openJournalBackup(seven)).rejects.toMatchObject({ code: 'invalid-option', option: 'directory' });

@@ -7,6 +7,7 @@ import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import { ZabNode } from '../../../src/entries/zab.js';
 import { requireOwn } from '../../../src/io/driver/group.js';
+import { catchWarnings } from '../../warnings.js';
 import { line, Notebook, startLogCluster } from './log-cluster.js';
 
 const members = { a: null, b: null, c: null };
@@ -38,6 +39,7 @@ describe.each(Object.entries(nodes))('a journal of %s', (_, open) => {
 });
 
 it('a journal of registers is refused to another member, once it has proposed something', async () => {
+  catchWarnings();
   const journal = new MemoryJournal();
   const open = (id: NodeId) => RegisterNode.open({ ...at(id, journal), members: { [id]: null }, changes });
   const node = await open('a');

@@ -8,6 +8,7 @@ import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import { ZabNode } from '../../../src/entries/zab.js';
+import { catchWarnings } from '../../warnings.js';
 import { line, Notebook, startLogCluster, type LogCluster, type MemberOptions } from './log-cluster.js';
 
 type Options = LogNodeOptions<string> & { readonly electionTimeoutMs?: number; readonly leaseReads?: boolean };
@@ -121,6 +122,7 @@ describe.each(protocols)('%s: the only voter', (_, open) => {
     [false, 'leader'],
     [true, 'follower'],
   ])('restarts after the leader removed itself: with leaseReads %s it is a %s at first', async (leaseReads, role) => {
+    catchWarnings();
     const cluster = await start({ ids: ['a', 'b'], leaseReads });
     const leader = await cluster.leader();
     const other = cluster.others(leader.id)[0]!;

@@ -3,6 +3,7 @@ import type { QuorateError } from '../../../src/entries/core.js';
 import { NotLeaderError } from '../../../src/entries/host.js';
 import { defineState, map, openClient } from '../../../src/entries/state.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
+import { catchWarnings } from '../../warnings.js';
 import { CALLS, ids, StateCluster } from './cluster.js';
 import { store } from './replica-setup.js';
 
@@ -238,6 +239,7 @@ describe('an upgrade of the program, one member at a time', () => {
   });
 
   it('forgets what a member has that was removed', async () => {
+    catchWarnings();
     const cluster = await StateCluster.start(store as unknown as typeof newer, CALLS);
     await cluster.clock.run(3000);
     const gone = ids.find((id) => id !== cluster.leader!.node.status().id)!;

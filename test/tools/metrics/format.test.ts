@@ -9,6 +9,7 @@ import {
   type Metric,
   type MetricValue,
 } from '../../../src/entries/metrics.js';
+import { catchWarnings } from '../../warnings.js';
 
 const OPEN = 'application/openmetrics-text; version=1.0.0; charset=utf-8';
 const TEXT = 'text/plain; version=0.0.4; charset=utf-8';
@@ -59,6 +60,7 @@ describe('a value', () => {
   });
 
   it.each([null, undefined, 'text' as unknown as number])('%s leaves its metric out', (value) => {
+    catchWarnings();
     expect(bodyOf([gauge('x', 'X.', () => value)])).toBe('');
   });
 });

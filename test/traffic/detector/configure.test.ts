@@ -14,6 +14,7 @@ import {
   type NfdSRequirements,
 } from '../../../src/entries/detector.js';
 import { budget } from '../../budget.js';
+import { catchWarnings } from '../../warnings.js';
 import { refusal, requirements } from './configure-fixtures.js';
 
 const day = 86_400_000;
@@ -34,6 +35,7 @@ describe('configureNfdS', () => {
   });
 
   it('gives what fits into a detector, and what that is worth', () => {
+    catchWarnings();
     const needed = { ...wanted, detectionTimeMs: 30_000, delay: exponentialDelay(20) };
     const { quality, ...options } = configureNfdS(needed);
     const detector = new ChenNfdS({ firstSentAt: 0, ...options });

@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../src/entries/core.js';
 import { empiricalDelay, exponentialDelay, qualityOfNfdE, qualityOfNfdS } from '../../../src/entries/detector.js';
 import { budget } from '../../budget.js';
+import { catchWarnings } from '../../warnings.js';
 import {
   alike,
   discrete,
@@ -205,6 +206,7 @@ describe('guarantees for any distribution', () => {
   });
 
   it('refuse what is not known', () => {
+    catchWarnings();
     const any = { intervalMs: 100, marginMs: 100, loss: 0.1, delay: { varianceMs2: NaN } };
     expect(() => qualityOfNfdE(any)).toThrow(
       'delay.varianceMs2 is NaN; it must be a number from 0; LinkStatistics needs two heartbeats',

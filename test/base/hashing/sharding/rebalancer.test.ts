@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { planMoves, rebalance, Rebalancer, ShardMap, type MoveStep } from 'quorate/hashing/sharding';
 import { budget } from '../../../budget.js';
+import { catchWarnings } from '../../../warnings.js';
 
 const names = (count: number): string[] => Array.from({ length: count }, (_, i) => `node-${i}`);
 const onNodes = (replicas: readonly (readonly string[])[]): ShardMap =>
@@ -80,6 +81,7 @@ describe('a rebalancer', () => {
   });
 
   it('goes on after a crash from the last map', () => {
+    catchWarnings();
     fc.assert(
       fc.property(scenario, fc.nat(30), ({ before, ...limits }, steps) => {
         const start = onNodes(before);

@@ -22,6 +22,7 @@ import {
 import { InvalidOptionError, isQuorateError } from 'quorate/core';
 import { allOf, HealthChecks } from 'quorate/health';
 import { VirtualClock } from 'quorate/testing';
+import { catchWarnings } from '../../../warnings.js';
 import { sequence } from '../active-nodes.js';
 import { events, pickable, play } from '../balancer-suite.js';
 
@@ -306,6 +307,7 @@ describe('HealthGate and OutlierEjection', () => {
   });
 
   it('pick a node again that restarts before anybody notices that it is down', async () => {
+    catchWarnings();
     const clock = new VirtualClock();
     const results = [true, true, false]; // and then true
     const check = (): unknown => (results.shift() === false ? Promise.reject(new Error('refused')) : null);
