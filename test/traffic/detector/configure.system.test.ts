@@ -10,6 +10,7 @@ import {
   type NfdSRequirements,
 } from '../../../src/entries/detector.js';
 import { budget } from '../../budget.js';
+import { catchWarnings } from '../../warnings.js';
 import { alike, exponential, smooth, uniform, type Delay } from './naive-quality.js';
 import { refusal, requirements } from './configure-fixtures.js';
 
@@ -43,6 +44,7 @@ describe('configureNfdS', () => {
     }], // prettier-ignore
   ];
   it.each(distributions)('meets what is wanted with the longest interval: %s delays', (_, of) => {
+    catchWarnings();
     const property = fc.property(requirements, fc.double({ min: 1, max: 200, noNaN: true }), (any, scaleMs) => {
       const delay = of(scaleMs);
       const needed = { ...any, delay };
@@ -102,6 +104,7 @@ describe('configureNfdS', () => {
 
 describe('configureNfdE', () => {
   it('meets what is wanted with the longest interval', () => {
+    catchWarnings();
     const property = fc.property(requirements, fc.double({ min: 0, max: 200, noNaN: true }), (any, deviationMs) => {
       const { detectionTimeMs: detectionBeyondDelayMs, loss } = any;
       const needed = { ...any, detectionBeyondDelayMs, delay: { varianceMs2: deviationMs ** 2 } };

@@ -75,6 +75,7 @@ describe.each([
   });
 
   it('reverseProxy leaves out a malformed address', async () => {
+    catchWarnings();
     const { clock, registry, register } = scene();
     await register(BAD);
     await register('a:80');
@@ -87,7 +88,6 @@ describe.each([
   it.each([BAD, 'http://a/b', 'x'.repeat(129), 'constructor'])(
     'rpcClient over TCP goes around the bad address number %#',
     async (bad) => {
-      catchWarnings();
       const { clock, registry, register } = scene();
       const probe = createServer().listen(0, '127.0.0.1');
       await once(probe, 'listening');
@@ -118,12 +118,14 @@ describe.each([
   });
 
   it('balancedFetch names the malformed address when there is no other', async () => {
+    catchWarnings();
     const { time, register, http } = scene();
     await register(BAD);
     await expect(time.settled(http().fetch('/'))).rejects.toThrow(/there are no servers.*127.0.0.1:undefined/);
   });
 
   it('rpcClient says why it could use no server of the list', async () => {
+    catchWarnings();
     const { time, register, rpc } = scene();
     await register('a:80', 0.5);
     expect(await time.rejection(rpc({ balancer: new StaticRoundRobin() }).who())).toMatchObject({
@@ -139,6 +141,7 @@ describe.each([
   });
 
   it('are told to use endpoints when they were given watch', async () => {
+    catchWarnings();
     const { time, registry, register, http, rpc } = scene();
     await register('a:80');
     const watch = () => ({ servers: registry.watch('api') as never });
