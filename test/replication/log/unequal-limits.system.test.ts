@@ -5,6 +5,7 @@ import { MultiPaxosNode } from '../../../src/entries/paxos.js';
 import { RaftNode } from '../../../src/entries/raft.js';
 import { ZabNode } from '../../../src/entries/zab.js';
 import { openOnStore } from '../../services/primary-backup/node-store.js';
+import { catchWarnings } from '../../warnings.js';
 import { line, startLogCluster, write, type LogCluster } from './log-cluster.js';
 
 /** What each protocol calls the size of its messages. */
@@ -39,6 +40,7 @@ describe.each<[string, (options: Options) => Promise<Node>]>([
   ['MultiPaxosNode', (options) => MultiPaxosNode.open(options)],
 ])('members of %s that take smaller messages than the leader', (_, open) => {
   it('have a command refused that is too large for them, and not what follows', async () => {
+    catchWarnings();
     const cluster = await startLogCluster(open, {});
     const leader = await cluster.leader();
     await restartSmall(cluster, ...cluster.others(leader.id));

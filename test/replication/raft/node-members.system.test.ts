@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { parseAddress, type NodeId, type Transport } from '../../../src/entries/core.js';
+import { catchWarnings } from '../../warnings.js';
 import { line, listen, many, startCluster, write } from './node-cluster.js';
 
 const member = (id: string, address: string | null = null) => ({ id, address });
@@ -106,6 +107,7 @@ describe('a change of members', () => {
   });
 
   it('survives a restart, whatever `members` says', async () => {
+    catchWarnings();
     const cluster = await startCluster();
     const leader = await cluster.leader();
     const gone = cluster.others(leader.id)[0]!;

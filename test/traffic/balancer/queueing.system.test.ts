@@ -10,6 +10,7 @@ import {
   type Balancer,
 } from 'quorate/balancer';
 import { budget } from '../../budget.js';
+import { catchWarnings } from '../../warnings.js';
 import { simulate, type Means, type Queueing, type Waits } from './queueing.js';
 
 const strategies: Readonly<Record<string, (nodes: readonly string[], means: Means) => Balancer>> = {
@@ -42,6 +43,7 @@ const seeds = budget([1], [1, 2, 3]);
 
 describe('ten servers, of which one is three times as slow and busy by its turn nine tenths of the time, and one client', () => {
   it.each(seeds)('seed %d: all that look wait less than two thirds of what round robin does', (seed) => {
+    catchWarnings();
     const { 'round robin': turns, ...others } = waitsOf({
       serviceMs: withOneSlow(3),
       clients: 1,

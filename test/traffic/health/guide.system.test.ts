@@ -22,7 +22,7 @@ async function known(options: object, change: 'refuses' | 'hangs' | 'is back'): 
       if (state === 'refuses') throw new Error('refused');
       if (state === 'hangs') await new Promise(() => {});
     };
-    const checks = new HealthChecks({ ...options, check, clock, jitter: 0, firstCheckWithinMs: 0 });
+    const checks = new HealthChecks({ ...options, check, clock, jitter: 0, firstCheckWithinMs: 0, onError() {} });
     checks.add('a');
     await clock.run(20 * intervalMs);
     for (const before = begun; begun === before;) await clock.run(1);

@@ -88,6 +88,7 @@ describe.each([
   it.each([BAD, 'http://a/b', 'x'.repeat(129), 'constructor'])(
     'rpcClient over TCP goes around the bad address number %#',
     async (bad) => {
+      catchWarnings();
       const { clock, registry, register } = scene();
       const probe = createServer().listen(0, '127.0.0.1');
       await once(probe, 'listening');

@@ -16,6 +16,7 @@ import {
   parseMessage,
 } from '../../../../src/entries/detector/heartbeats.js';
 import { budget } from '../../../budget.js';
+import { catchWarnings } from '../../../warnings.js';
 import { nearMessage, runOf } from './any-message.js';
 import { MachineRun } from './machine-run.js';
 
@@ -118,6 +119,7 @@ describe.each(Object.keys(detectors) as (keyof typeof detectors)[])(
     });
 
     it('loses a minute at most by a number that could be', () => {
+      catchWarnings();
       const run = watching();
       run.runWith(['b'], 30_000);
       run.beat('b', { sequence: 85 });
