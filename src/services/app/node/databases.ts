@@ -1,20 +1,17 @@
-import { existsSync } from 'node:fs';
-import nodeModule from 'node:module'; // many bundles declare `createRequire` in a banner
-import { dirname, sep } from 'node:path';
 import type * as Mysql from 'mysql2/promise';
 import type Pg from 'pg';
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { isNotInstalled, notLoaded } from '../../../base/core/optional-package.js';
 import { pickOptions } from '../../../base/core/options.js';
-import { reasonOf } from '../../../base/core/reason.js';
 import { checkServerOptions, type ServerOptions } from '../../../io/client/settings.js';
 import { checkEngineTls } from '../../../io/client/tls.js';
 import { borrowed, type Connections } from '../../../io/sql/access.js';
-import { mysqlDatabase, postgresDatabase, sqliteDatabase, type SqliteHandle } from '../../../io/sql/drivers.js';
+import { mysqlDatabase, postgresDatabase } from '../../../io/sql/drivers.js';
 import { shareOf } from '../../../io/sql/pools.js';
 import { loadPostgres, PostgresClient } from '../../../io/sql/postgres-client.js';
 import { readPostgresUrl } from '../../../io/sql/postgres-url.js';
 import { ownConnections } from '../../engine-client/postgres.js';
+import { sqliteDrivers } from './sqlite.js';
 import { shownScheme, type UrlSource } from './url.js';
 
 /** A database with a pool of its own. */
@@ -31,16 +28,13 @@ export interface PoolSettings extends ServerOptions {
 }
 
 /** Loads a driver, an optional peer, and opens a database by it. */
-type Open = (address: string, settings: PoolSettings) => Promise<OpenedDatabase>;
+export type Open = (address: string, settings: PoolSettings) => Promise<OpenedDatabase>;
 
 /** How to open a database, by the names of the drivers; the first that is installed is used. */
-type Drivers = Readonly<Record<string, Open>>;
+export type Drivers = Readonly<Record<string, Open>>;
 
 /** How long a server has to accept a connection. */
 const CONNECT_MS = 10_000;
-
-/** SQLite blocks the event loop while it waits for a lock. So an app waits briefly, and retries the transaction. */
-const SHARED_SQLITE = 'PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; PRAGMA busy_timeout = 20';
 
 async function load<Module>(name: string, path = name): Promise<Module> {
   try {
@@ -91,47 +85,6 @@ const mysqlDrivers: Drivers = {
   },
 };
 
-type SqliteClass = new (path: string) => SqliteHandle & { exec(text: string): unknown; close(): unknown };
-
-function sqliteDriver(name: string, className = 'default'): Open {
-  return async (address, settings) => {
-    const { source, creates } = settings;
-    const Sqlite = (await load<Record<string, SqliteClass>>(name))[className]!;
-    const path = address.slice('sqlite:'.length);
-    if (!creates && !existsSync(path)) throw source.error(`${source.name} names a file that does not exist: ${path}`);
-    if (!existsSync(dirname(path))) throw source.error(`${source.name} names ${path}; create its directory first`);
-    let handle: InstanceType<SqliteClass> | undefined;
-    const close = async (): Promise<void> => void handle?.close();
-    try {
-      handle = new Sqlite(path);
-      handle.exec('PRAGMA busy_timeout = 5000');
-      handle.prepare('SELECT name FROM sqlite_master').all(); // the first statement that reads the file
-      const database = sqliteDatabase(handle, pickOptions(settings, 'clock'));
-      if (creates) await database.retryConflicts(async () => handle?.exec(SHARED_SQLITE));
-      return { ...borrowed(database), close };
-    } catch (error) {
-      await close();
-      throw source.error(`${source.name} names ${path}, which SQLite cannot read: ${reasonOf(error)}`);
-    }
-  };
-}
-
-const sqliteDrivers: Drivers = {
-  'node:sqlite': sqliteDriver('node:sqlite', 'DatabaseSync'),
-  'better-sqlite3': sqliteDriver('better-sqlite3'),
-  libsql: sqliteDriver('libsql'),
-};
-
-/**
- * Compatibility: prefers the drivers that the program has loaded. Each brings its own copy of SQLite, and two copies in one process
- * do not see each other's locks: on one file, they lose writes.
- */
-function loadedFirst(candidates: Drivers): Drivers {
-  const files = Object.keys(nodeModule.createRequire(process.execPath).cache);
-  const isLoaded = (name: string): boolean => files.some((file) => file.includes(`node_modules${sep}${name}${sep}`));
-  return { ...Object.fromEntries(Object.entries(candidates).filter(([name]) => isLoaded(name))), ...candidates };
-}
-
 /** The drivers by the first part of an address. */
 export const drivers: Readonly<Record<string, Drivers>> = {
   'postgres:': postgresDrivers,
@@ -139,7 +92,7 @@ export const drivers: Readonly<Record<string, Drivers>> = {
   'mysql:': mysqlDrivers,
   'mariadb:': mysqlDrivers,
   get 'sqlite:'() {
-    return loadedFirst(sqliteDrivers);
+    return sqliteDrivers();
   },
 };
 
