@@ -11,6 +11,7 @@ export { FinalError } from '../base/waiting/verdict.js';
 export { TransactionAbortedError } from '../services/transaction/coordinator/errors.js';
 export { inDatabase, type DatabaseWork } from '../services/transaction/coordinator/in-database.js';
 export { TransactionOperator } from '../services/transaction/coordinator/operator.js';
+export type { SagaWorker } from '../services/transaction/coordinator/workers.js';
 export type { CoordinatorOptions } from '../services/transaction/coordinator/options.js';
 export { saga } from '../services/transaction/coordinator/saga.js';
 export type {

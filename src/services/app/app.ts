@@ -17,9 +17,15 @@ import type { TransactionStore } from '../transaction/store/store.js';
 
 /** The options of an app that do not depend on its engine. All parts report to `onError` and `log`. */
 export interface AppSettings extends ReportOptions {
-  /** The sagas that this process runs. Not on Redis. @defaultValue none */
+  /**
+   * Sagas to run from the moment the app opens. Not on Redis. Prefer `app.sagas.work`, since these may resume before the
+   * program has set up what they use. One that trips over an uninitialized variable is retried and reported, for the
+   * first five minutes.
+   *
+   * @defaultValue none
+   */
   readonly sagas?: readonly AnySaga[] | undefined;
-  /** Further options of the coordinator of `sagas`, such as `maxRunning`. @defaultValue those of `openCoordinator` */
+  /** Options of `app.sagas`, such as `maxRunning`. @defaultValue those of `openCoordinator` */
   readonly coordinator?: Omit<CoordinatorOptions, 'store' | 'transactions'>;
   /** The clock for pauses and time limits. @defaultValue `systemClock` */
   readonly clock?: Clock;
@@ -41,7 +47,7 @@ export interface App<State extends AnyState = AnyState> extends AsyncDisposable 
   /** Streams and their groups. A record gets 150 attempts by default, which take over an hour. */
   readonly streams: Streams;
   /**
-   * The coordinator of the option `sagas`. Without that option it runs none, but can send events and await results.
+   * Starts sagas, sends them events and awaits their results. Call `app.sagas.work([...])` to run them in this process.
    *
    * @throws QuorateError with code `not-supported` on Redis
    */

@@ -37,7 +37,11 @@ export function createApp<State extends AnyState>(engine: AppEngine<State>, sett
     if (engine.transactions === undefined) throw noSagas();
     if (closing !== undefined) throw new ClosedError('the app');
     const options = { ...pickOptions(settings, COMMON_KEYS), ...settings.coordinator };
-    return openCoordinator({ ...options, store: engine.transactions, transactions: settings.sagas ?? [] });
+    return openCoordinator({
+      ...options,
+      store: engine.transactions,
+      ...(settings.sagas && { transactions: settings.sagas }),
+    });
   };
   engine.jobs.setDefaultAttempts(JOB_ATTEMPTS);
   engine.streams.setDefaultAttempts(RECORD_ATTEMPTS);

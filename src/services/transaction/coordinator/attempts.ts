@@ -4,6 +4,7 @@ import { fullReasonOf } from '../../../io/sql/errors.js';
 import type { Query } from '../../../io/sql/query.js';
 import { firstCalls, type JointWork } from '../branch.js';
 import { BEGIN } from '../records.js';
+import { isUninitialized } from './compat.js';
 import { checkResponse, effectOfError, isFinal } from './errors.js';
 import type { Begun } from './history.js';
 import { ClaimLost, NotCommitted, type Ledger } from './ledger.js';
@@ -84,6 +85,7 @@ export class Attempts {
         // A refusal answers the lost attempt too, as far as can be told. That is not enough for a pivot.
         step.effect = greaterEffect(isRefusal && before === 'unanswered' ? 'possible' : before, effect);
         step.problem = `${step.label} fails: ${fullReasonOf(error)}`;
+        if (this.#settings.isStarting === true && isUninitialized(error, maxAttempts > 1)) return this.postpone(error);
         if (++step.attempts >= maxAttempts || isRefusal) return host.failed(step, error);
         await ledger.begin(); // it is to go on after a crash
         const askedMs = askedMsOf(error);
@@ -94,6 +96,14 @@ export class Attempts {
         await this.#backOff(pauseMs);
       }
     }
+  }
+
+  /** Compatibility: retries the transaction later, without using up an attempt of a step. See `compat.ts`. */
+  postpone(cause: unknown): void {
+    const { id, attempts } = this.#ledger;
+    const message = `transaction ${id} resumed during startup, failed, and will be retried: ${fullReasonOf(cause)}; pass its saga to work() once the program is ready, instead of listing it in an option`;
+    this.#settings.report.early(id, message, new QuorateError('not-ready', message, { cause }));
+    this.#host.pause(Math.min(attempts + 1, this.#definition.options.attentionAfter - 1), message);
   }
 
   #begin(step: ExecutedStep, begun: Begun): void {

@@ -3,7 +3,6 @@ import { checkOptionKeys } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { backOffMs, checkSignal, holdProcess, waitAtMost, WakeablePause } from '../../../base/waiting/index.js';
 import { addWork, afterOtherWork, drainBackground } from '../../../base/waiting/work.js';
-import { overdueNamesByCount } from '../store/fallbacks.js';
 import {
   isLocal,
   type LocalStore,
@@ -12,14 +11,24 @@ import {
   type TransactionRecord,
 } from '../store/store.js';
 import { Beginning } from './beginning.js';
+import { mayBeStarting, noteStarted } from './compat.js';
+import { needsAttention } from './errors.js';
+import { Housekeeping } from './housekeeping.js';
 import { TransactionOperator } from './operator.js';
-import { checkCoordinatorOptions, type CoordinatorOptions, type CoordinatorSettings } from './options.js';
-import { sendEvent, unknownTransaction } from './requests.js';
+import {
+  checkCoordinatorOptions,
+  checkSagas,
+  isSaga,
+  type CoordinatorOptions,
+  type CoordinatorSettings,
+} from './options.js';
+import { enqueue, sendEvent, unknownTransaction } from './requests.js';
 import { encodeEvent, encodeResult } from './results.js';
 import { Run, type RunEnd } from './run.js';
 import type { AnySaga, Saga } from './saga.js';
 import { checkStepName } from './step.js';
 import { Waiters } from './waiters.js';
+import { Registrations, type Registration, type SagaWorker } from './workers.js';
 
 /** The current status of a {@link Coordinator}. */
 export interface CoordinatorStatus {
@@ -45,14 +54,8 @@ type Begun = Pick<NewTransaction, 'id' | 'name' | 'input'>;
 /** How many transactions are claimed at once, or looked at for those who wait. */
 const BATCH_SIZE = 200;
 
-/** How often the coordinator deletes old transactions, and looks for those that no process runs. */
-const HOUSEKEEPING_MS = 60_000;
-
-/** How many old transactions are deleted at once. */
-const CLEANED_AT_ONCE = 1000;
-
 /**
- * Opens a coordinator, which runs transactions and resumes those left by a process that died.
+ * Opens a coordinator, which starts transactions and awaits their results. Call `work` to run them in this process.
  *
  * @throws InvalidOptionError
  */
@@ -65,9 +68,10 @@ export class Coordinator implements AsyncDisposable {
   /** Lists, retries, aborts and settles the transactions of the store. */
   readonly operator: TransactionOperator;
   readonly #options: CoordinatorSettings;
-  readonly #definitions: ReadonlyMap<string, AnySaga>;
+  readonly #sagas = new Registrations();
+  readonly #housekeeping: Housekeeping;
   readonly #owner: string;
-  readonly #runs = new Map<string, { readonly run: Run; readonly ended: Promise<void> }>();
+  readonly #runs = new Map<string, { readonly run: Run; readonly saga: Registration; readonly ended: Promise<void> }>();
   /** Transactions of which it is not known yet whether they are in the store. */
   readonly #beginnings = new Map<string, Promise<void>>();
   /** Places of transactions that are being created or claimed. */
@@ -82,10 +86,8 @@ export class Coordinator implements AsyncDisposable {
   /** The earliest time at which a transaction that was given back here is due. Later ones are found by polls. */
   #firstDueAt = Infinity;
   #renewedAt = 0;
-  #tidiedAt = -Infinity;
   /** Whether more transactions may be due than there was room for. */
   #hasMore = false;
-  #missing: readonly string[] = [];
   #storeProblem: string | null = null;
 
   /** @throws InvalidOptionError */
@@ -93,7 +95,8 @@ export class Coordinator implements AsyncDisposable {
     this.#options = checkCoordinatorOptions(options);
     const { store, transactions, maxWaiting, clock, random } = this.#options;
     this.operator = new TransactionOperator(store, (id) => this.#runs.get(id)?.run.untilWritten());
-    this.#definitions = new Map(transactions.map((definition) => [definition.name, definition]));
+    this.#sagas.add(transactions.map((definition) => ({ definition, listedAt: clock.now() })));
+    this.#housekeeping = new Housekeeping(this.#options, this.#sagas);
     this.#owner = Array.from({ length: 4 }, () => Math.floor(random() * 2 ** 32).toString(36)).join('-');
     this.#waiters = new Waiters(maxWaiting);
     this.#pause = new WakeablePause(clock);
@@ -103,20 +106,48 @@ export class Coordinator implements AsyncDisposable {
   }
 
   /**
-   * Runs a transaction, and waits for its end. A call with the same id gets the same result, and does nothing twice.
+   * Runs these sagas in this process: new transactions from any process, and unfinished ones. Call it once everything
+   * that their steps use is set up. Sagas are matched by name. If several open workers have the same name, as after a
+   * module reload, the newest definition runs.
+   *
+   * @throws ClosedError; InvalidOptionError
+   */
+  work(sagas: readonly AnySaga[]): SagaWorker {
+    this.#requireOpen();
+    const added = checkSagas('sagas', sagas).map((definition) => ({ definition }));
+    this.#sagas.add(added);
+    this.#lookAt(this.#options.clock.now());
+    let closing: Promise<void> | undefined;
+    const close = (): Promise<void> => (closing ??= this.#stopWorking(added));
+    return { close, [Symbol.asyncDispose]: close };
+  }
+
+  #stopWorking(sagas: readonly Registration[]): Promise<void> {
+    this.#sagas.remove(sagas);
+    const runs = [...this.#runs.values()].filter(({ saga }) => sagas.includes(saga));
+    const finish = async (): Promise<void> => void (await Promise.all(runs.map(({ ended }) => ended)));
+    const close = (): Promise<void> => {
+      for (const { run } of runs) run.stop();
+      return finish();
+    };
+    return drainBackground(this.#options.clock, undefined, { finish, close });
+  }
+
+  /**
+   * Starts a transaction, and waits for its end. A call with the same id gets the same result, and does nothing twice.
    * The input must be plain data that JSON can represent. Omit it if the saga's function takes no input.
    *
    * @param id - the transaction's id, such as an order number; at most 128 characters
    * @returns what the saga's function returned
    * @throws TransactionAbortedError if the transaction was aborted and undone
    * @throws QuorateError with code `needs-attention` and outcome `unknown`, if the transaction cannot finish without an
-   * operator
+   * operator. If another process runs it, the call keeps waiting instead, so pass a `signal`.
    * @throws the same errors as {@link start}
    */
   run<Result>(definition: Saga<undefined, Result>, id: string): Promise<Result>;
   run<Input, Result>(definition: Saga<Input, Result>, id: string, input: Input, options?: WaitOptions): Promise<Result>;
   async run(definition: AnySaga, id: string, input?: unknown, options?: WaitOptions): Promise<unknown> {
-    return this.#wait('run', options, (signal) => this.#run(definition, this.#check(definition, id, input), signal));
+    return this.#wait('run', options, (signal) => this.#run(this.#check(definition, id, input), signal));
   }
 
   /** Keeps the process alive and follows the signal, also while the store is asked. */
@@ -130,14 +161,15 @@ export class Coordinator implements AsyncDisposable {
     return waitAtMost({ clock: this.#options.clock, signal }, wait(signal));
   }
 
-  async #run(definition: AnySaga, begun: Begun, signal?: AbortSignal): Promise<unknown> {
+  async #run(begun: Begun, signal?: AbortSignal): Promise<unknown> {
     const { id } = begun;
     while (this.#beginnings.has(id)) await this.#beginnings.get(id);
     const { store } = this.#options;
-    if (isLocal(store) && this.#room > 0 && !this.#runs.has(id))
-      return this.#runJointly(definition, begun, store, signal);
+    const saga = this.#sagas.byName.get(begun.name);
+    if (saga !== undefined && isLocal(store) && this.#room > 0 && !this.#runs.has(id))
+      return this.#runJointly(saga, begun, store, signal);
     let result: Promise<unknown> | undefined;
-    await this.#begin(definition, begun, () => {
+    await this.#begin(begun, () => {
       result = this.#waiters.wait(id, signal);
     });
     return result;
@@ -145,6 +177,7 @@ export class Coordinator implements AsyncDisposable {
 
   /**
    * Starts a transaction. Once the promise resolves, the transaction is stored and continues even if this process ends.
+   * It runs here if this process works on a saga of that name. Otherwise a worker picks it up within `pollMs`.
    *
    * @throws QuorateError with code `id-reused` if a transaction with this id has a different name or input
    * @throws ClosedError; InvalidOptionError; what the store throws
@@ -154,18 +187,14 @@ export class Coordinator implements AsyncDisposable {
   async start(definition: AnySaga, id: string, input?: unknown): Promise<void> {
     const begun = this.#check(definition, id, input);
     while (this.#beginnings.has(id)) await this.#beginnings.get(id);
-    await this.#begin(definition, begun, () => {});
+    await this.#begin(begun, () => {});
   }
 
   #check(definition: AnySaga, id: string, input: unknown): Begun {
-    const { name } = definition;
     this.#requireOpen();
-    if (this.#definitions.get(name) !== definition)
-      throw new InvalidOptionError(
-        'the transaction',
-        name,
-        'listed in the option `transactions` of the coordinator, or `sagas` of the app',
-      );
+    if (!isSaga(definition)) throw new InvalidOptionError('the transaction', definition, 'created by saga()');
+    const { name } = definition;
+    noteStarted(this.#sagas.byName.get(name), definition, this.#options.clock.now());
     return { id, name, input: encodeResult('the input', input, this.#options) };
   }
 
@@ -174,26 +203,30 @@ export class Coordinator implements AsyncDisposable {
   }
 
   /** @param onStored - called before the transaction can end */
-  async #begin(definition: AnySaga, begun: Begun, onStored: () => void): Promise<void> {
+  async #begin(begun: Begun, onStored: () => void): Promise<void> {
     this.#requireOpen();
     const { store, leaseMs } = this.#options;
-    const hasRoom = this.#room > 0;
+    const saga = this.#sagas.byName.get(begun.name);
+    const hasRoom = saga !== undefined && this.#room > 0;
     const transaction = { ...begun, owner: hasRoom ? this.#owner : null, dueInMs: hasRoom ? leaseMs : 0 };
-    const creation = this.#reserve(Number(hasRoom), () => store.create(transaction));
+    const creation =
+      saga === undefined
+        ? enqueue(this.#options, { ...begun, owner: this.#owner })
+        : this.#reserve(Number(hasRoom), () => store.create(transaction));
     this.#keepOthersWaiting(begun.id, creation);
     const existing = await creation;
     requireSame(existing, begun);
     onStored();
     if (existing !== null) this.#waiters.settle(existing);
-    else if (hasRoom) this.#launch(definition, historyOf(transaction));
-    else {
+    else if (hasRoom) this.#launch(saga, historyOf(transaction));
+    else if (this.#sagas.byName.has(begun.name)) {
       this.#hasMore = true;
       this.#lookIfThereIsRoom(); // others may have ended meanwhile
     }
   }
 
   /** Runs a transaction that gets into the store with its first step: that saves a write. */
-  #runJointly(definition: AnySaga, begun: Begun, store: LocalStore, signal?: AbortSignal): Promise<unknown> {
+  #runJointly(saga: Registration, begun: Begun, store: LocalStore, signal?: AbortSignal): Promise<unknown> {
     this.#requireOpen();
     const { id } = begun;
     const transaction = { ...begun, owner: this.#owner, dueInMs: this.#options.leaseMs };
@@ -204,7 +237,7 @@ export class Coordinator implements AsyncDisposable {
     });
     this.#keepOthersWaiting(id, stored);
     const result = this.#waiters.wait(id, signal, stored);
-    this.#launch(definition, historyOf(transaction), beginning);
+    this.#launch(saga, historyOf(transaction), beginning);
     return result;
   }
 
@@ -262,7 +295,7 @@ export class Coordinator implements AsyncDisposable {
   /** Returns the coordinator's current status. */
   status(): CoordinatorStatus {
     const [running, waiting] = [this.#runs.size, this.#waiters.size];
-    return { running, waiting, missing: this.#missing, storeProblem: this.#storeProblem };
+    return { running, waiting, missing: this.#housekeeping.missing, storeProblem: this.#storeProblem };
   }
 
   /**
@@ -340,10 +373,11 @@ export class Coordinator implements AsyncDisposable {
     await this.#renew();
     if (this.#isClosing || (this.#isDraining && this.#waiters.size === 0)) return;
     const limit = Math.min(this.#room, BATCH_SIZE);
-    const names = [...this.#definitions.keys()];
+    const { byName } = this.#sagas;
+    const names = [...byName.keys()];
     const claim = () => store.claim({ owner: this.#owner, names, leaseMs, limit });
     const claimed = limit < 1 ? [] : await this.#reserve(limit, claim);
-    for (const history of claimed) this.#launch(this.#definitions.get(history.name)!, history);
+    for (const history of claimed) this.#launch(byName.get(history.name)!, history);
     this.#hasMore = claimed.length > 0 || limit < 1;
     if (this.#hasMore && this.#room > 0) this.#nextLookAt = now;
     for (const id of this.#waiters.next(BATCH_SIZE)) {
@@ -352,24 +386,7 @@ export class Coordinator implements AsyncDisposable {
       if (found !== null) this.#waiters.settle(found);
       await this.#renew(); // a busy store may take longer for all of them than a claim holds
     }
-    if (now - this.#tidiedAt >= HOUSEKEEPING_MS) await this.#tidy(now);
-  }
-
-  async #tidy(now: number): Promise<void> {
-    const { store, keepMs, leaseMs, report } = this.#options;
-    this.#tidiedAt = now;
-    if ((await store.clean(keepMs, CLEANED_AT_ONCE)) === CLEANED_AT_ONCE) {
-      this.#tidiedAt = -Infinity; // there are more: the next look goes on
-      return;
-    }
-    const overdue = await (store.overdueNames?.(leaseMs) ?? overdueNamesByCount(store, leaseMs));
-    const missing = overdue.filter((name) => !this.#definitions.has(name));
-    const added = missing.filter((name) => !this.#missing.includes(name));
-    this.#missing = missing;
-    for (const name of added) {
-      const message = `transactions "${name}" wait, and no process runs them; start a coordinator with that saga in its option transactions`;
-      report.missing(null, message, needsAttention(message));
-    }
+    await this.#housekeeping.runIfDue(now);
   }
 
   /** How many more may run here. */
@@ -387,20 +404,22 @@ export class Coordinator implements AsyncDisposable {
     }
   }
 
-  #launch(definition: AnySaga, history: TransactionHistory, beginning: Beginning | null = null): void {
+  #launch(saga: Registration, history: TransactionHistory, beginning: Beginning | null = null): void {
     const { id } = history;
-    const run = new Run(definition, history, this.#options, beginning);
+    const { definition } = saga;
+    const isStarting = mayBeStarting(saga, history.ageMs, this.#options.clock.now());
+    const run = new Run(definition, history, isStarting ? { ...this.#options, isStarting } : this.#options, beginning);
     // This process may have claimed what it still runs, after its lease ran out. The earlier run ends first.
     const earlier = this.#runs.get(id);
     earlier?.run.stop();
-    if (this.#isClosing) run.stop();
+    if (this.#isClosing || !this.#sagas.has(saga)) run.stop();
     const running = earlier?.ended.then(() => run.run()) ?? run.run();
     const ended = running.then((end) => {
       if (this.#runs.get(id)?.run === run) this.#runs.delete(id);
       if (end.type === 'lost' && (beginning?.isOurs ?? true)) void this.#reportLost(history);
       this.#ended(id, end);
     });
-    this.#runs.set(id, { run, ended });
+    this.#runs.set(id, { run, saga, ended });
   }
 
   /** Reports that another claim has taken the place of this one, unless an operator caused that. */
@@ -445,10 +464,6 @@ export class Coordinator implements AsyncDisposable {
     this.#nextLookAt = at;
     this.#pause.wake();
   }
-}
-
-function needsAttention(message: string): QuorateError {
-  return new QuorateError('needs-attention', message, { outcome: 'unknown' });
 }
 
 /** A transaction as it is right after it was stored. */

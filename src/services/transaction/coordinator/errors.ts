@@ -25,6 +25,10 @@ export class TransactionAbortedError extends QuorateError {
   }
 }
 
+export function needsAttention(message: string): QuorateError {
+  return new QuorateError('needs-attention', message, { outcome: 'unknown' });
+}
+
 /** Refusals that pass when a rolling release has reached all members. */
 const DURING_RELEASE: readonly string[] = [
   'unknown-function',

@@ -6,6 +6,7 @@ import { fullReasonOf } from '../../../io/sql/errors.js';
 import { kindOf } from '../branch.js';
 import { MARK } from '../records.js';
 import { Attempts } from './attempts.js';
+import { isUninitialized } from './compat.js';
 import { noteStep, restoredError, storedError } from './errors.js';
 import type { Begun, Outcome, Trace } from './history.js';
 import { ClaimLost, NotCommitted, type Ledger } from './ledger.js';
@@ -229,7 +230,13 @@ export class Execution {
   }
 
   #threw(error: unknown): void {
-    if (!this.#isRewinding && this.#requireSameWay()) this.interrupt({ type: 'threw', error });
+    if (this.#isRewinding) return;
+    const mayBeEarly = this.#settings.isStarting === true && storedError(error).step === undefined;
+    // An earlier run got further if there are unseen steps, so then the kind of error does not matter.
+    if (mayBeEarly && (isUninitialized(error) || (this.#unseen.size > 0 && this.#doubt === undefined))) {
+      this.#attempts.postpone(error);
+      this.#check();
+    } else if (this.#requireSameWay()) this.interrupt({ type: 'threw', error });
   }
 
   /** Stores the last failure now, since the transaction aborts after all. */

@@ -11,8 +11,12 @@ import type { AnySaga } from './saga.js';
 export interface CoordinatorOptions extends ReportOptions {
   /** Where transactions are kept. Coordinators that share a store take over the transactions of one that died. */
   readonly store: TransactionStore;
-  /** The sagas that this process can run. It leaves other transactions to other coordinators. */
-  readonly transactions: readonly AnySaga[];
+  /**
+   * Sagas to run from the moment the coordinator opens. Prefer `work`, which lets the program finish starting first.
+   *
+   * @defaultValue none
+   */
+  readonly transactions?: readonly AnySaga[];
   /** How many transactions run at once; the others wait in the store. @defaultValue 1000 */
   readonly maxRunning?: number;
   /** The most calls that may wait for the end of a transaction at once. @defaultValue 10,000 */
@@ -50,7 +54,13 @@ type ReportProblem = (id: string | null, message: string, error: unknown) => voi
 
 /** {@link CoordinatorOptions}, checked and complete. */
 export interface CoordinatorSettings extends Required<Omit<CoordinatorOptions, 'onProblem' | keyof ReportOptions>> {
-  readonly report: Readonly<Record<'store' | 'write' | 'attention' | 'missing' | 'lost' | 'changed', ReportProblem>>;
+  readonly report: Readonly<
+    Record<'store' | 'write' | 'attention' | 'missing' | 'lost' | 'changed' | 'early', ReportProblem>
+  >;
+  /** Whether the option `transactions` was given. */
+  readonly hasList: boolean;
+  /** Set for a run that begins while the program may still be starting. See `compat.ts`. */
+  readonly isStarting?: boolean;
   /** Gets warnings of data that JSON drops. */
   readonly log: LogOptions['log'];
 }
@@ -64,19 +74,14 @@ const KEYS = 'store transactions maxRunning maxWaiting leaseMs pollMs keepMs onP
  */
 export function checkCoordinatorOptions(options: CoordinatorOptions): CoordinatorSettings {
   const given = checkOptionKeys('openCoordinator', checkOptions('options', options), KEYS);
-  const { store, transactions, random = systemRandom, clock, ...numbers } = given;
+  const { store, transactions = [], random = systemRandom, clock, ...numbers } = given;
   const { maxRunning = 1000, maxWaiting = 10_000, leaseMs = 10_000, pollMs = 1000, keepMs = 7 * 86_400_000 } = numbers;
-  const definitions = checkList('transactions', transactions, 'transactions');
-  const isSaga = (definition: unknown): boolean => typeof (Object(definition) as Partial<AnySaga>).run === 'function';
-  if (!definitions.every(isSaga))
-    throw new InvalidOptionError('transactions', transactions, 'a list of sagas, each created by saga()');
-  const names = definitions.map(({ name }) => name);
-  const twice = names.find((name, at) => names.indexOf(name) !== at);
-  if (twice !== undefined) throw new InvalidOptionError('transactions', twice, 'a list without duplicate names');
+  const definitions = checkSagas('transactions', transactions);
   checkNumber('leaseMs', leaseMs, { min: 100 });
   return {
     store: checkStore(store),
     transactions: definitions,
+    hasList: given.transactions !== undefined,
     maxRunning: checkNumber('maxRunning', maxRunning, { min: 1 }),
     maxWaiting: checkNumber('maxWaiting', maxWaiting, { min: 1 }),
     leaseMs,
@@ -90,10 +95,26 @@ export function checkCoordinatorOptions(options: CoordinatorOptions): Coordinato
       attention: problemReporter(options, 'a transaction is stuck'),
       missing: problemReporter(options, 'a saga is missing'),
       lost: problemReporter(options, 'the claim of a transaction was lost'),
+      early: problemReporter(options, 'a saga failed during startup'),
       changed: problemReporter(options, 'a step was removed from a saga'),
     },
     log: options.log,
   };
+}
+
+export function isSaga(definition: unknown): boolean {
+  return typeof (Object(definition) as Partial<AnySaga>).run === 'function';
+}
+
+/** @throws InvalidOptionError */
+export function checkSagas(option: string, sagas: readonly AnySaga[]): readonly AnySaga[] {
+  const definitions = checkList(option, sagas, option);
+  if (!definitions.every(isSaga))
+    throw new InvalidOptionError(option, sagas, 'a list of sagas, each created by saga()');
+  const names = definitions.map(({ name }) => name);
+  const twice = names.find((name, at) => names.indexOf(name) !== at);
+  if (twice !== undefined) throw new InvalidOptionError(option, twice, 'a list without duplicate names');
+  return definitions;
 }
 
 function problemReporter(options: CoordinatorOptions, event: string): ReportProblem {

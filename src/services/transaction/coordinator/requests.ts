@@ -5,9 +5,34 @@
  * owner does the same in the opposite order (`Ledger.giveBack`), so at least one of the two sees the other.
  */
 import { QuorateError } from '../../../base/core/errors.js';
-import { EVENT, RETRY } from '../records.js';
-import { hasEnded, type TransactionChange, type TransactionHistory, type TransactionStore } from '../store/store.js';
-import { eventIn, History, type StoredEvent } from './history.js';
+import { EVENT, PAUSE, RETRY } from '../records.js';
+import {
+  hasEnded,
+  type NewTransaction,
+  type TransactionRecord,
+  type TransactionChange,
+  type TransactionHistory,
+  type TransactionStore,
+} from '../store/store.js';
+import { eventIn, History, type Pause, type StoredEvent } from './history.js';
+import type { CoordinatorSettings } from './options.js';
+
+/**
+ * Stores a transaction for another process to run, with a record that no step has begun. Without that record a worker
+ * must assume a crash, and could not abort after a refused pivot.
+ *
+ * @returns the transaction that already has this id, if there is one
+ */
+export async function enqueue(
+  { store, leaseMs }: CoordinatorSettings,
+  transaction: Omit<NewTransaction, 'dueInMs'>,
+): Promise<TransactionRecord | null> {
+  const existing = await store.create({ ...transaction, dueInMs: leaseMs });
+  if (existing !== null) return existing;
+  const steps = [{ name: `${PAUSE}1`, value: JSON.stringify({ attempts: 0, steps: [] } satisfies Pause) }];
+  await store.update(transaction.id, 1, { steps, dueInMs: 0 }).catch(() => {}); // then it starts when the lease ends
+  return null;
+}
 
 /**
  * Makes a change that depends on the transaction, again when it has changed meanwhile.

@@ -120,15 +120,9 @@ it('rejects calls that wait for the store when it closes', async () => {
   await expect(coordinator.result('t1')).rejects.toMatchObject({ code: 'closed', outcome: 'failed' });
 });
 
-it('refuses a saga that it was not given, an unknown id, and a step that is none', async () => {
+it('refuses an unknown id, and a step that is none', async () => {
   const kind = saga('test', (step: Step) => step('pay', {} as never));
   await using coordinator = scene.open([kind]);
-  await expect(
-    coordinator.run(
-      saga('test', () => 1),
-      't1',
-    ),
-  ).rejects.toMatchObject({ code: 'invalid-option' });
   await expect(coordinator.result('t1')).rejects.toMatchObject({ code: 'unknown-transaction' });
   await expect(coordinator.run(kind, 't1')).rejects.toMatchObject({ cause: { code: 'invalid-option' } });
 });

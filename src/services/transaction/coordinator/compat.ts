@@ -1,0 +1,48 @@
+/*
+ * Compatibility: sagas in the options `sagas` and `transactions` resume at once, perhaps before the program has set up
+ * what they use. While it may be starting, errors that point to this are retried. A real bug still aborts its saga,
+ * only later. `Coordinator.work` needs none of this, so add no cases.
+ */
+import { isQuorateError } from '../../../base/core/errors.js';
+import { causesOf } from '../../../base/core/reason.js';
+import type { AnySaga } from './saga.js';
+import type { Registration } from './workers.js';
+
+/** How long a program may take to start. */
+const STARTING_MS = 300_000;
+
+/** Stores round the age of a transaction. */
+const ROUNDING_MS = 5;
+
+/** Notes a call of `start` or `run`. A reloaded module cannot list its saga again, so its definition takes over here. */
+export function noteStarted(registration: Registration | undefined, definition: AnySaga, now: number): void {
+  if (registration?.listedAt === undefined) return;
+  registration.startedAt ??= now;
+  registration.definition = definition;
+}
+
+/** Whether a transaction of this age may run too early. Once the program starts a saga itself, it is ready for new ones. */
+export function mayBeStarting(
+  { listedAt = -Infinity, startedAt = Infinity }: Registration,
+  ageMs: number,
+  now: number,
+): boolean {
+  return now - listedAt < STARTING_MS && ageMs > now - startedAt + ROUNDING_MS;
+}
+
+/**
+ * Whether code has used a variable that has no value yet. Other `TypeError`s, such as those of `fetch`, do not count.
+ *
+ * @param isRepeatable - `false` for a step with one attempt, whose `TypeError` may come from reading its response
+ */
+export function isUninitialized(error: unknown, isRepeatable = true): boolean {
+  return causesOf(error).some((cause) => {
+    if (cause instanceof ReferenceError) return /initiali[sz]/.test(cause.message);
+    const isBadValue = cause instanceof TypeError || isQuorateError(cause, 'invalid-option');
+    return (
+      isRepeatable &&
+      isBadValue &&
+      /\b(undefined|null|is not (a function|a constructor|iterable))\b/.test(cause.message)
+    );
+  });
+}

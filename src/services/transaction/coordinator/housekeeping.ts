@@ -1,0 +1,46 @@
+import { overdueNamesByCount } from '../store/fallbacks.js';
+import { needsAttention } from './errors.js';
+import type { CoordinatorSettings } from './options.js';
+import type { Registrations } from './workers.js';
+
+const EVERY_MS = 60_000;
+
+/** How many old transactions are deleted at once. */
+const CLEANED_AT_ONCE = 1000;
+
+/** Deletes old transactions, and reports those that no process runs. */
+export class Housekeeping {
+  /** See `CoordinatorStatus.missing`. */
+  missing: readonly string[] = [];
+  readonly #settings: CoordinatorSettings;
+  readonly #sagas: Registrations;
+  readonly #openedAt: number;
+  #ranAt = -Infinity;
+
+  constructor(settings: CoordinatorSettings, sagas: Registrations) {
+    this.#settings = settings;
+    this.#sagas = sagas;
+    this.#openedAt = settings.clock.now();
+  }
+
+  async runIfDue(now: number): Promise<void> {
+    if (now - this.#ranAt < EVERY_MS) return;
+    const { store, keepMs, leaseMs, report, hasList } = this.#settings;
+    this.#ranAt = now;
+    // A process that only starts sagas may not know the workers' keepMs.
+    const cleans = hasList || this.#sagas.byName.size > 0;
+    if (cleans && (await store.clean(keepMs, CLEANED_AT_ONCE)) === CLEANED_AT_ONCE) {
+      this.#ranAt = -Infinity; // there are more: the next poll continues
+      return;
+    }
+    if (!hasList && now - this.#openedAt < EVERY_MS) return; // more calls of `work` may follow
+    const overdue = await (store.overdueNames?.(leaseMs) ?? overdueNamesByCount(store, leaseMs));
+    const missing = overdue.filter((name) => !this.#sagas.byName.has(name));
+    const added = missing.filter((name) => !this.missing.includes(name));
+    this.missing = missing;
+    for (const name of added) {
+      const message = `transactions "${name}" wait, and no process runs them; start a coordinator, and pass that saga to its work()`;
+      report.missing(null, message, needsAttention(message));
+    }
+  }
+}

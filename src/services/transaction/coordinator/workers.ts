@@ -1,0 +1,43 @@
+import type { AnySaga } from './saga.js';
+
+/** Runs sagas in this process until it is closed. Returned by `Coordinator.work`. */
+export interface SagaWorker extends AsyncDisposable {
+  /**
+   * Takes no more transactions, and waits up to 8 s for running ones to end or reach a wait. The rest are interrupted
+   * and left to other workers; nothing is compensated. Closing twice is harmless.
+   */
+  close(): Promise<void>;
+}
+
+/** A saga that this process works on. */
+export interface Registration {
+  definition: AnySaga;
+  /** When an option listed the saga, if one did. See `compat.ts`. */
+  readonly listedAt?: number;
+  /** When this process first started a transaction of a listed saga. */
+  startedAt?: number;
+}
+
+/** The sagas that a coordinator works on. Of several with one name, the newest counts. */
+export class Registrations {
+  #all: readonly Registration[] = [];
+  /** Replaced at each change, so a request to the store can keep the map that it began with. */
+  byName: ReadonlyMap<string, Registration> = new Map();
+
+  add(added: readonly Registration[]): void {
+    this.#set([...this.#all, ...added]);
+  }
+
+  remove(removed: readonly Registration[]): void {
+    this.#set(this.#all.filter((one) => !removed.includes(one)));
+  }
+
+  has(registration: Registration): boolean {
+    return this.#all.includes(registration);
+  }
+
+  #set(all: readonly Registration[]): void {
+    this.#all = all;
+    this.byName = new Map(all.map((one) => [one.definition.name, one]));
+  }
+}

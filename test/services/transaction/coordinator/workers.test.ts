@@ -1,0 +1,96 @@
+import { describe, expect, it } from 'vitest';
+import { FinalError, openCoordinator, saga, type SagaStep } from '../../../../src/entries/transaction.js';
+import { Scene } from './scene.js';
+
+const returning = (value: string) => saga('order', (step) => step('ship', () => value));
+const fail = (error: Error): never => {
+  throw error;
+};
+
+describe('a coordinator that does not work on a saga', () => {
+  it('gets the result from a worker that starts later', async () => {
+    const scene = new Scene();
+    const result = scene.open([]).run(returning('web'), 'o1');
+    await scene.clock.run(3000);
+    scene.open([]).work([returning('worker')]);
+    expect(await scene.settle(result, 2000)).toBe('worker');
+  });
+
+  it('sees it abort after a refused pivot', async () => {
+    const scene = new Scene();
+    const order = saga('order', (step) => step('charge', () => fail(new FinalError('refused')), { pivot: true }));
+    scene.open([]).work([order]);
+    await expect(scene.settle(scene.open([]).run(order, 'o1'), 5000)).rejects.toThrow('was aborted');
+  });
+
+  it('deletes no finished transaction', async () => {
+    const scene = new Scene();
+    await scene.settle(scene.open([returning('')]).run(returning(''), 'o1'));
+    openCoordinator({ store: scene.store, clock: scene.clock, keepMs: 0 });
+    await scene.clock.run(1000);
+    expect(await scene.store.get('o1')).not.toBeNull();
+  });
+});
+
+describe('a saga worker', () => {
+  it('replaces an older one of the same name, which may close later', async () => {
+    const scene = new Scene();
+    const sagas = scene.open([]);
+    const old = sagas.work([returning('old')]);
+    sagas.work([returning('new')]);
+    expect(await scene.settle(sagas.run(returning('old'), 'o1'))).toBe('new');
+    await old.close();
+    expect(await scene.settle(sagas.run(returning('old'), 'o2'))).toBe('new');
+  });
+
+  it.each([
+    [3000, 'first'],
+    [60_000, 'next'],
+  ])('that closes during a step of %i ms leaves the result to the %s worker', async (ms, expected) => {
+    const scene = new Scene();
+    const sagas = scene.open([]);
+    const slow = saga('order', (step) =>
+      step('ship', () => new Promise((end) => scene.clock.after(ms, () => end('first')))),
+    );
+    const worker = sagas.work([slow]);
+    await sagas.start(slow, 'o1');
+    await scene.settle(worker.close(), 9500);
+    scene.open([]).work([returning('next')]);
+    expect(await scene.settle(sagas.result('o1'))).toBe(expected);
+  });
+});
+
+describe('a saga that is listed in an option', () => {
+  type Rest = (step: SagaStep, bank: { pay(): string }) => unknown;
+
+  /** Resumes a saga in a program that has its bank after 20 s. */
+  async function resume(rest: Rest, limitMs?: number): Promise<unknown> {
+    const scene = new Scene();
+    let bank: Parameters<Rest>[1];
+    const order = saga('order', (step) => step.sleep('wait', 2000).then(() => rest(step, bank)));
+    await scene.open([]).start(order, 'o1');
+    scene.clock.after(20_000, () => (bank = { pay: () => 'paid' }));
+    return scene.settle(scene.open([order]).result('o1'), limitMs);
+  }
+
+  it.each<[string, Rest]>([
+    ['function', (_, bank) => bank.pay()],
+    ['step', (step, bank) => step('pay', () => bank.pay(), { maxAttempts: 2 })],
+  ])('waits for a variable that its %s needs', async (_, rest) => {
+    expect(await resume(rest)).toBe('paid');
+  });
+
+  it('aborts without delay when fetch has used up its attempts', async () => {
+    const rest: Rest = (step) => step('pay', () => fail(new TypeError('fetch failed')), { maxAttempts: 2 });
+    await expect(resume(rest, 4000)).rejects.toThrow('was aborted');
+  });
+
+  it('aborts in the end if the error stays', async () => {
+    await expect(resume(() => fail(new TypeError('pay is not a function')))).rejects.toThrow('was aborted');
+  });
+
+  it('is replaced by a reloaded definition', async () => {
+    const scene = new Scene();
+    expect(await scene.settle(scene.open([returning('old')]).run(returning('new'), 'o1'))).toBe('new');
+  });
+});
