@@ -4,6 +4,7 @@ import type { AnyState } from '../../../replication/state/define.js';
 import { stopping } from '../../engine-client/node/stopping.js';
 import type { App, AppEngine } from '../app.js';
 import { createApp, noSagas } from '../create-app.js';
+import { waitForServer } from './late-server.js';
 import { APP_KEYS, type AppOptions } from './options.js';
 import { readAppUrl, type AppPlace, type ServerPlace } from './place.js';
 import '../embedded/add-job-type.js';
@@ -27,7 +28,8 @@ export async function openApp<State extends AnyState = AnyState>(
   checkProtectedKeys('openApp', checkOptions('options', options), APP_KEYS);
   const { sagas = [] } = options;
   if (!Array.isArray(sagas)) throw new InvalidOptionError('sagas', sagas, 'an array of sagas, such as [checkout]');
-  const engine = await openEngine(place, options);
+  const open = (): Promise<AppEngine> => openEngine(place, options);
+  const engine = await ('url' in place ? waitForServer(options, open) : open());
   try {
     const state = options.state && engine.state;
     return stopping(createApp({ ...engine, state } as unknown as AppEngine<State>, options), options);
