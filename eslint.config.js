@@ -34,7 +34,7 @@ const packages = {
   'src/base/quorum/analysis/load-yalps.ts': ['yalps'],
   'src/io/client/https.ts': ['node:.*'], // types only
   'src/io/driver/emitter.ts': ['eventemitter3'],
-  'src/io/sql/postgres-client.ts': ['postgres'],
+  'src/io/sql/{postgres-client,postgres3-pool}.ts': ['postgres'],
   'src/io/transport/stream/*.ts': ['p-retry'],
   'src/io/transport/websocket/node/*.ts': ['ws', 'node:.*'],
   'src/io/redis/*.ts': ['ioredis', 'node:.*'],
@@ -43,7 +43,7 @@ const packages = {
   'src/services/coordination/zookeeper/*.ts': ['node-zookeeper-client', 'node:.*'],
   'src/services/jobs/schedules/timing.ts': ['croner'],
   'src/services/stream/nats/*.ts': ['@nats-io/[a-z-]+'], // types only
-  'src/services/app/node/databases.ts': ['mysql2/promise', 'pg', 'postgres', 'node:.*'], // types only
+  'src/services/app/node/{databases,pg-pool}.ts': ['mysql2/promise', 'pg', 'node:.*'],
 };
 
 /** The edges: the only files that name the platform's clock, randomness and network. */
@@ -51,6 +51,7 @@ const platformFiles = [
   ...nodeFiles,
   'src/io/{transport,storage}/**/*.ts',
   'src/io/requests/traced.ts',
+  'src/io/sql/url-tls.ts',
   'src/tools/inspect/**/*.ts',
   'src/base/{core/{system,report},waiting/process-hold}.ts',
   'src/services/coordination/requests/{,tls-}fetch.ts',

@@ -17,6 +17,7 @@ export default {
         'test/browser/page.ts',
         'test/tooling/first-calls.ts',
         'test/loader/*.js',
+        'test/services/app/hosted-program.ts',
         'test/released/{run-examples,lib/server-keeper}.ts',
         'test/replication/state/stateful-set/pod-program.ts',
         'test/services/jobs/redis/one-job.ts',
@@ -26,7 +27,7 @@ export default {
       ],
       project: ['src/**/*.ts', 'test/**/*.ts', 'examples/**/*.ts', 'scripts/**/*.{ts,js,mjs,cjs}', '*.{ts,js}'],
       // Tests and scripts load or run them by name.
-      ignoreDependencies: ['yjs', '@automerge/automerge', 'typescript-least', 'vitepress'],
+      ignoreDependencies: ['yjs', '@automerge/automerge', 'postgres3', 'typescript-least', 'vitepress'],
     },
     bench: {
       entry: ['suites/*.ts', '{jobs,stream}/member.ts', 'proxy/{program.js,fetching.ts}'],

@@ -51,6 +51,12 @@ export interface PostgresPool {
 
 const ignore = (): void => {};
 
+/** `mysql2` only half-closes a discarded connection, and `pg` may wait for its statements. A silent one would stay open. */
+function destroySocket(client: object): void {
+  const { connection } = client as { readonly connection?: { readonly stream?: { destroy?(): unknown } } };
+  connection?.stream?.destroy?.();
+}
+
 /**
  * Creates a `Database` for PostgreSQL from a pool of `pg` or of the package `postgres`.
  *
@@ -98,6 +104,7 @@ function pgConnector(pool: PgPool): Connect {
       release(isBroken) {
         client.off?.('error', ignore);
         client.release(isBroken);
+        if (isBroken) destroySocket(client);
       },
     };
   };
@@ -146,7 +153,12 @@ function mysqlConnector(pool: MysqlPool, warnOnce: WarnOnce): Connect {
     return {
       driver: connection,
       query: (text, values) => connection.query(withPlainEnd(text), escape(values)),
-      release: (isBroken) => (isBroken ? connection.destroy() : connection.release()),
+      release(isBroken) {
+        if (!isBroken) return connection.release();
+        const closing = connection.destroy();
+        destroySocket(connection);
+        return closing;
+      },
     };
   };
 }

@@ -1,9 +1,12 @@
 import { warnOnce as warnProcessOnce } from '../../base/core/report.js';
 import { rowsOf, type DriverQuery } from './query.js';
 
+/** Whether a client is from version 3 of the package `postgres`. */
+export const isPostgres3 = (sql: object): boolean => 'file' in sql && !('identifier' in sql);
+
 /** Warns of version 3 of the package `postgres`, which throws where nobody can catch it. Returns whether it is that version. */
 export function warnOfOldPostgres(sql: object): boolean {
-  if (!('file' in sql) || 'identifier' in sql) return false;
+  if (!isPostgres3(sql)) return false;
   const message = 'this version of the package postgres can end the process when the server closes a connection';
   warnProcessOnce(message, 'old-driver', () => `${message}; use postgres 4.3 or later, or pg`);
   return true;

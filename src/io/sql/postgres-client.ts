@@ -6,9 +6,13 @@ import { backOffMs, onAbort } from '../../base/waiting/index.js';
 import type { ServerSettings } from '../client/settings.js';
 import type { SqlConnection } from './database.js';
 import { listenerOf, type Listen } from './listen.js';
+import { isPostgres3 } from './old-drivers.js';
 import { closeConnectionOf } from './pools.js';
 import { isReadOnly, isUnconfirmedNotice, unconfirmedError } from './postgres-errors.js';
+import { isForeignParameter, splitHosts } from './postgres-url.js';
+import { Postgres3Pool } from './postgres3-pool.js';
 import type { Row } from './query.js';
+import { parametersOf, readUrlTls, withoutParameters, type SecuredUrl } from './url-tls.js';
 
 /** The package `postgres`. */
 export type Postgres = typeof postgres;
@@ -20,8 +24,8 @@ const RECONNECTS = { backoffMs: 50, maxBackoffMs: 1000 };
 const TEXT = 25;
 const BYTEA = 17;
 
-/** What comes before the hosts of a url, the hosts, and the rest. */
-const URL_PARTS = /^([a-z]+:\/\/(?:[^/?]*@)?)([^/?]*)(.*)$/s;
+/** URL parameters that version 3 would send to the server. */
+const SINCE_VERSION_4 = /^(channel_binding|query_timeout|host|port|user|password|dbname)$/;
 
 /** How a {@link PostgresClient} connects. */
 export interface PostgresClientOptions extends ServerSettings {
@@ -46,6 +50,9 @@ export class PostgresClient {
   readonly #postgres: Postgres;
   readonly #options: PostgresClientOptions;
   readonly #max: number;
+  readonly #target: SecuredUrl;
+  /** Replaces `reserve()` in version 3 of the package. */
+  readonly #pool3: Postgres3Pool | undefined;
   #sql: postgres.Sql;
   #replacements = 0;
   /** How often the server has said that it answers a commit which no standby has confirmed. */
@@ -56,6 +63,12 @@ export class PostgresClient {
     this.#postgres = postgres;
     this.#options = options;
     this.#max = max;
+    this.#target = readUrlTls(options.url, options.tls);
+    // Only a client shows the version. This one is never used, so it never connects.
+    if (isPostgres3(postgres({ max: 1 })))
+      this.#pool3 = new Postgres3Pool(max, (onclose) =>
+        this.#connect({ max: 1, max_lifetime: null, idle_timeout: 0, onclose }),
+      );
     this.#sql = this.#connect();
   }
 
@@ -78,10 +91,12 @@ export class PostgresClient {
 
   /** Takes a connection for several statements. */
   async reserve(): Promise<SqlConnection> {
+    if (this.#pool3 !== undefined) return this.#reserveFrom(this.#pool3);
     const sql = this.#sql;
     const connection = await sql.reserve();
     let last: PromiseLike<readonly Row[]> | undefined;
     return {
+      driver: connection,
       query: (text, values) => {
         last = connection.unsafe(text, typed(sql, values));
         return this.#answerTo(sql, last);
@@ -98,7 +113,20 @@ export class PostgresClient {
 
   async close(): Promise<void> {
     this.#isOpen = false;
-    await this.#sql.end({ timeout: 0 }).catch(this.#options.report);
+    await Promise.all([this.#sql.end({ timeout: 0 }), this.#pool3?.close()]).catch(this.#options.report);
+  }
+
+  async #reserveFrom(pool: Postgres3Pool): Promise<SqlConnection> {
+    const client = await pool.take();
+    const { sql } = client;
+    return {
+      driver: sql,
+      query: async (text, values) => {
+        if (client.isLost) throw new Error('Connection closed');
+        return this.#answerTo(sql, sql.unsafe(text, typed(sql, values)));
+      },
+      release: (isBroken) => pool.release(client, isBroken),
+    };
   }
 
   async #answerTo(sql: postgres.Sql, query: PromiseLike<readonly Row[]>): Promise<readonly Row[]> {
@@ -114,12 +142,15 @@ export class PostgresClient {
     }
   }
 
-  #connect(): postgres.Sql {
-    const { url, tls, callTimeoutMs, random } = this.#options;
-    const [, before, list, after] = URL_PARTS.exec(url)!;
-    const hosts = list!.split(',');
+  #connect(overrides: object = {}): postgres.Sql {
+    const { callTimeoutMs, random } = this.#options;
+    const { url, ssl } = this.#target;
+    const isOld = this.#pool3 !== undefined;
+    const isRemoved = (name: string): boolean => isForeignParameter(name) || (isOld && SINCE_VERSION_4.test(name));
+    const { before, hosts, after } = splitHosts(withoutParameters(url, isRemoved));
     hosts.push(...hosts.splice(0, this.#replacements % hosts.length)); // a silent host must not be the first each time
-    return this.#postgres(`${before}${hosts.join()}${after}`, {
+    const list = hosts.join() || (isOld && parametersOf(url).has('host') ? 'localhost' : '');
+    return this.#postgres(`${before}${list}${after}`, {
       max: this.#max,
       onclose: () => void (this.isConnected = false),
       onnotice: (notice) => void (isUnconfirmedNotice(notice) && this.#unconfirmed++),
@@ -128,7 +159,9 @@ export class PostgresClient {
       prepare: false, // transaction poolers may not know prepared statements
       fetch_types: false,
       ...(hosts.length > 1 && { target_session_attrs: 'primary' }),
-      ...(tls !== null && { ssl: { ...tls, rejectUnauthorized: true } }),
+      ...(ssl !== undefined && { ssl }),
+      ...(isOld && optionsOfVersion3(this.#target)),
+      ...overrides,
     });
   }
 
@@ -141,6 +174,22 @@ export class PostgresClient {
     void old.end({ timeout: this.#options.callTimeoutMs / 1000 }).catch(this.#options.report);
     this.onReplaced();
   }
+}
+
+/** What version 4 reads from the URL by itself. */
+function optionsOfVersion3({ url, ssl }: SecuredUrl): object {
+  const { host, port, user, password, dbname } = Object.fromEntries(parametersOf(url));
+  const { hosts } = splitHosts(url);
+  // Version 3 would check the certificate of an IP address against the name localhost.
+  const name = host ?? hosts[0]!.replace(/:\d+$/, '');
+  return {
+    host,
+    port,
+    user,
+    password,
+    database: dbname,
+    ...(typeof ssl === 'object' && hosts.length === 1 && { ssl: { ...ssl, host: name } }),
+  };
 }
 
 /** The server infers the types of other values, such as numbers. */

@@ -13,3 +13,25 @@ export function readPostgresUrl(given: string): { readonly url: string; readonly
   if (!/^[\w-]+$/.test(schema)) throw new InvalidOptionError('schema in the url', schema, 'letters, digits, _ and -');
   return { url: kept === '' ? address! : `${address}?${kept}`, schema: schema === 'public' ? undefined : schema };
 }
+
+/** The hosts of a URL with their ports, and the text around them. */
+export function splitHosts(url: string): { before: string; hosts: string[]; after: string } {
+  const [, before = '', list = '', after = url] = /^([a-z]+:\/\/(?:[^/?]*@)?)([^/?]*)(.*)$/s.exec(url) ?? [];
+  return { before, hosts: list.split(','), after };
+}
+
+/** Client-side parameters of libpq and `pg` that the package `postgres` does not know. */
+const OF_OTHER_CLIENTS =
+  /^(keepalives_\w+|fallback_application_name|load_balance_hosts|ssl(sni|compression)|ssl_m(in|ax)_protocol_version)$/;
+
+/** The parameters without `_` or `.` that mean something. Any other single word is a provider's tag, such as `supa`. */
+const KNOWN_WORDS = [
+  /^(options|database|replication|role|timezone|(date|interval)style|jit|geqo|seed|xml\w+)$/i, // to the server
+  /^(host|port|user|password|dbname|max|min|debug|infer|scheduler)$/, // to the driver
+  /ssl|tls|schema|^prefix$/i, // the server refuses these, which is safer than ignoring them
+];
+
+/** Whether `pg` ignores a parameter that the package `postgres` would send to the server, which would refuse it. */
+export function isForeignParameter(name: string): boolean {
+  return OF_OTHER_CLIENTS.test(name) || (/^[a-z]+$/i.test(name) && !KNOWN_WORDS.some((words) => words.test(name)));
+}

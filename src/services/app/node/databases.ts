@@ -1,8 +1,10 @@
 import type * as Mysql from 'mysql2/promise';
 import type Pg from 'pg';
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
-import { isNotInstalled, notLoaded } from '../../../base/core/optional-package.js';
+import { exportsOf, isNotInstalled, notLoaded } from '../../../base/core/optional-package.js';
 import { pickOptions } from '../../../base/core/options.js';
+import { reasonOf } from '../../../base/core/reason.js';
+import { waitAtMost } from '../../../base/waiting/index.js';
 import { checkServerOptions, type ServerOptions } from '../../../io/client/settings.js';
 import { checkEngineTls } from '../../../io/client/tls.js';
 import { borrowed, type Connections } from '../../../io/sql/access.js';
@@ -10,7 +12,9 @@ import { mysqlDatabase, postgresDatabase } from '../../../io/sql/drivers.js';
 import { shareOf } from '../../../io/sql/pools.js';
 import { loadPostgres, PostgresClient } from '../../../io/sql/postgres-client.js';
 import { readPostgresUrl } from '../../../io/sql/postgres-url.js';
+import { parametersOf, readUrlTls } from '../../../io/sql/url-tls.js';
 import { ownConnections } from '../../engine-client/postgres.js';
+import { createPgPool } from './pg-pool.js';
 import { sqliteDrivers } from './sqlite.js';
 import { shownScheme, type UrlSource } from './url.js';
 
@@ -36,50 +40,65 @@ export type Drivers = Readonly<Record<string, Open>>;
 /** How long a server has to accept a connection. */
 const CONNECT_MS = 10_000;
 
-async function load<Module>(name: string, path = name): Promise<Module> {
+async function loadPg(): Promise<typeof Pg> {
   try {
-    return (await import(path)) as Module;
+    return (await import('pg')).default;
   } catch (cause) {
-    throw notLoaded(name, 'this database', cause);
+    throw notLoaded('pg', 'this database', cause);
   }
 }
 
-/** Turns Prisma's `?schema=` into a search path. */
-function withSearchPath(address: string): string {
-  const { url, schema } = readPostgresUrl(address);
-  if (schema === undefined) return url;
-  return `${url}${url.includes('?') ? '&' : '?'}options=${encodeURIComponent(`-c search_path="${schema}",public`)}`;
+async function loadMysql(): Promise<typeof Mysql> {
+  try {
+    return exportsOf(await import('mysql2/promise'));
+  } catch (cause) {
+    throw notLoaded('mysql2', 'this database', cause);
+  }
+}
+
+/** Turns Prisma's `?schema=` into a search path, unless a pooler refuses that. Our own statements name the schema. */
+function withSearchPath(open: Open): Open {
+  return async (address, settings) => {
+    const { url, schema } = readPostgresUrl(address);
+    if (schema === undefined) return open(url, settings);
+    const options = `${parametersOf(url).get('options') ?? ''} -c search_path="${schema}",public`.trim();
+    const opened = await open(`${url}${url.includes('?') ? '&' : '?'}options=${encodeURIComponent(options)}`, settings);
+    const { database } = opened;
+    // Any other error comes again with the first statement.
+    const refusal = database.borrow(async () => '').catch(reasonOf);
+    const reason = await waitAtMost({ clock: database.clock, timeoutMs: CONNECT_MS }, refusal);
+    if (!/unsupported startup parameter|command-line options/i.test(reason ?? '')) return { ...opened, schema };
+    await opened.close();
+    return { ...(await open(url, settings)), schema };
+  };
 }
 
 const postgresDrivers: Drivers = {
-  async postgres(address, settings) {
+  postgres: withSearchPath(async (url, settings) => {
     const postgres = await loadPostgres('this database');
-    const options = { ...checkServerOptions({ callTimeoutMs: CONNECT_MS, ...settings }), url: withSearchPath(address) };
+    const options = { ...checkServerOptions({ callTimeoutMs: CONNECT_MS, ...settings }), url };
     const open = (size: number): PostgresClient => new PostgresClient(postgres, options, size);
     return ownConnections(open, settings.maxConnections, options.clock, shareOf(settings.maxConnections));
-  },
-  async pg(address, settings) {
-    const { default: pg } = await load<{ default: typeof Pg }>('pg');
-    const ssl = checkEngineTls(settings.tls);
-    const pool = new pg.Pool({
-      connectionString: withSearchPath(address),
-      max: settings.maxConnections,
-      connectionTimeoutMillis: CONNECT_MS,
-      ...(ssl && { ssl }),
-    });
+  }),
+  pg: withSearchPath(async (url, settings) => {
+    const config = { max: settings.maxConnections, connectionTimeoutMillis: CONNECT_MS };
+    const pool = createPgPool(await loadPg(), readUrlTls(url, checkEngineTls(settings.tls)), config);
     return { ...borrowed(postgresDatabase(pool, pickOptions(settings, 'clock'))), close: () => pool.end() };
-  },
+  }),
 };
 
 const mysqlDrivers: Drivers = {
   async mysql2(address, settings) {
-    const { createPool } = await load<typeof Mysql>('mysql2', 'mysql2/promise');
+    const { createPool } = await loadMysql();
     const tls = checkEngineTls(settings.tls);
+    // The driver's own forms: options as JSON, or the name of its one profile.
+    const isForDriver = tls === null && /^\s*(\{|"?Amazon RDS)/.test(parametersOf(address).get('ssl') ?? '');
+    const { url, ssl } = isForDriver ? { url: address, ssl: undefined } : readUrlTls(address, tls);
     const pool = createPool({
-      uri: address,
+      uri: url,
       connectionLimit: settings.maxConnections,
       connectTimeout: CONNECT_MS,
-      ...(tls && { ssl: { ...tls, verifyIdentity: true } }),
+      ...(typeof ssl === 'object' && { ssl }),
     });
     return { ...borrowed(mysqlDatabase(pool, pickOptions(settings, 'clock'))), close: () => pool.end() };
   },

@@ -1,0 +1,134 @@
+import { createRequire } from 'node:module';
+import { build } from 'esbuild';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { isInstalled } from '../../engines/installed.js';
+import { startMariadb } from '../../engines/mariadb.js';
+import { administer, postgresUrl, startPgbouncer, startPostgres, type PostgresServer } from '../../engines/postgres.js';
+import { writeTlsFiles } from '../../engines/tls-files.js';
+import { freePorts } from '../../process/free-ports.js';
+import type * as Program from './hosted-program.js';
+
+let files: Awaited<ReturnType<typeof writeTlsFiles>>;
+let program: typeof Program;
+beforeAll(async () => void (files = await writeTlsFiles()));
+afterAll(() => files[Symbol.asyncDispose]());
+
+/** Loads a bundle with only one driver, from a folder without node_modules. */
+async function bundleWith(driver: string): Promise<void> {
+  const outfile = await files.write(`${driver}.cjs`, '');
+  const external = ['postgres', 'pg', 'mysql2', 'ioredis', 'libsql'].filter((name) => !driver.startsWith(name));
+  const alias = driver === 'postgres3' ? { postgres: driver } : {};
+  const entryPoints = ['test/services/app/hosted-program.ts'];
+  await build({ entryPoints, bundle: true, platform: 'node', outfile, external, alias, logLevel: 'error' });
+  program = createRequire(import.meta.url)(outfile) as typeof Program;
+}
+
+async function firstRow(url: string, text = 'SELECT ssl FROM pg_stat_ssl WHERE pid = pg_backend_pid()') {
+  const { database, close } = await program.openDatabase(url);
+  return (await database.connection((query) => query(text)).finally(close))[0];
+}
+
+describe.runIf(isInstalled('postgres') && isInstalled('pgbouncer'))('hosted PostgreSQL', () => {
+  let server: PostgresServer, standby: PostgresServer, pooler: PostgresServer;
+  const urlWith = (query: string, at = server) => `${postgresUrl(at.port)}?${query.replace('CA', files.paths.ca)}`;
+  beforeAll(async () => {
+    const { cert, key } = files.tls;
+    server = await startPostgres(false, { settings: ['ssl = on'], files: { 'server.crt': cert, 'server.key': key } });
+    standby = await startPostgres(false, { standbyOf: server.port });
+    pooler = await startPgbouncer(server.port);
+  });
+  afterAll(() => Promise.all([pooler.stop(), standby.stop(), server.stop()]));
+
+  describe.each(['postgres', 'postgres3', 'pg'])('with %s', (driver) => {
+    beforeAll(() => bundleWith(driver));
+
+    it.each([
+      'sslmode=require&supa=base-pooler.x&keepalives_idle=5',
+      'sslmode=require&uselibpqcompat=true&channel_binding=prefer',
+      'sslmode=no-verify',
+      'sslmode=prefer',
+      'sslmode=require&ca-file=CA',
+      'sslmode=verify-full&sslrootcert=CA',
+    ])('encrypts with %s', async (query) => {
+      expect(await firstRow(urlWith(query))).toEqual({ ssl: true });
+    });
+
+    it.each(['sslmode=verify-full', 'sslmode=verify-ca', 'ssl=true', 'sslmode=disable&tls=true'])(
+      'refuses an unknown certificate at once with %s',
+      (query) => expect(program.openApp(urlWith(query), { timeoutMs: 600_000 })).rejects.toThrow('certificate'),
+    );
+
+    it('connects without TLS only if the URL allows it', async () => {
+      await firstRow(urlWith('sslmode=prefer', pooler));
+      await expect(firstRow(urlWith('sslmode=require', pooler))).rejects.toThrow(/SSL|TLS/);
+    });
+
+    it('finds the primary among several hosts', async () => {
+      const url = postgresUrl([...(await freePorts(1)), standby.port, server.port]);
+      expect(await firstRow(url, 'SELECT inet_server_port() AS port')).toEqual({ port: server.port });
+    });
+
+    it('takes the host from a parameter', async () => {
+      await firstRow(`postgres://postgres@/postgres?host=127.0.0.1&port=${server.port}`);
+    });
+
+    it('connects through a pooler that refuses a search path', async () => {
+      await firstRow(urlWith('schema=shop&pgbouncer=true', pooler));
+    });
+
+    it('fails a transaction whose connection closed, and then reconnects', async () => {
+      const { database, close } = await program.openDatabase(postgresUrl(server.port));
+      onTestFinished(close);
+      const interrupted = database.transaction(async (query) => {
+        const [row] = await query('SELECT pg_backend_pid() AS pid');
+        await administer(server.port, `SELECT pg_terminate_backend(${Number(row!['pid'])}, 5000)`);
+        await query('SELECT 1');
+      });
+      await expect(interrupted).rejects.toMatchObject({ code: 'database-unavailable' });
+      await database.transaction((query) => query('SELECT 1'));
+    });
+
+    it('waits for a server that starts late', async () => {
+      const [port] = (await freePorts(1)) as [number];
+      const [app, late] = await Promise.all([program.openApp(postgresUrl(port)), startPostgres(false, { port })]);
+      await app.close().finally(() => late.stop());
+    });
+
+    it('gives up on servers that stay down', async () => {
+      const opening = program.openApp(postgresUrl(await freePorts(2)), { timeoutMs: 300 });
+      await expect(opening).rejects.toThrow(/ECONNREFUSED|300 ms/);
+    });
+  });
+});
+
+describe.runIf(isInstalled('mariadb'))('hosted MySQL', () => {
+  const REQUIRING = [
+    'ssl-mode=REQUIRED',
+    'sslaccept=accept_invalid_certs',
+    'useSSL=true',
+    'ssl={"rejectUnauthorized":false}',
+  ];
+  const VERIFYING = ['sslaccept=strict', 'sslMode=VERIFY_IDENTITY', 'ssl=true'];
+  beforeAll(() => bundleWith('mysql2'));
+
+  async function start(...args: string[]): Promise<string> {
+    const server = await startMariadb(false, args);
+    onTestFinished(() => server.stop());
+    return `mysql://root@127.0.0.1:${server.port}/test`;
+  }
+
+  it('never connects in the clear if the URL requires TLS', async () => {
+    const url = await start('--skip-ssl');
+    for (const query of [...REQUIRING, ...VERIFYING])
+      await expect(program.openApp(`${url}?${query}`), query).rejects.toThrow('not support secure');
+    await firstRow(`${url}?ssl-mode=PREFERRED`, 'SELECT 1');
+  });
+
+  it('verifies the certificate only if the URL asks for it', async () => {
+    const url = await start(`--ssl-cert=${files.paths.cert}`, `--ssl-key=${files.paths.key}`);
+    const version = (query: string) => firstRow(`${url}?${query}`, "SHOW STATUS LIKE 'Ssl_version'");
+    for (const query of [...REQUIRING, `ssl-mode=VERIFY_CA&ssl-ca=${files.paths.ca}`])
+      expect((await version(query))!['Value'], query).toMatch('TLS');
+    for (const query of VERIFYING) await expect(version(query), query).rejects.toThrow('certificate');
+  });
+});
