@@ -13,6 +13,7 @@ export const LONG_SCRIPTS = [
   'test:released',
   'test:browser',
   'test:site',
+  'test:versions',
   'matrix',
   'mutants',
 ] as const;
@@ -52,6 +53,7 @@ export function longSteps(seed: number, folder?: string): LongStep[] {
     ...ofFolder('released', { script: 'test:released', args: [], env: { TEST_BUDGET: 'thorough' } }),
     ...ofFolder('browser', { script: 'test:browser', args: [] }),
     ...ofFolder('tooling', { script: 'test:site', args: [] }),
+    ...ofFolder('services/app', { script: 'test:versions', args: [] }),
     ...ofFolder('tooling', { script: 'matrix', args: [] }),
     { script: 'mutants', args: folder === undefined ? [] : ['--folder', folder] },
   ];

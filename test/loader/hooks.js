@@ -16,6 +16,9 @@ export function initialize(data) {
 /** @type {Map<string, import('node:module').ResolveFnOutput>} most files and packages are imported by many others */
 const resolved = new Map();
 
+/** Set by `npm run test:versions`: the URLs of the modules that replace packages, by the imported name. */
+const replaced = new URLSearchParams(process.env['TEST_PACKAGES']);
+
 /** @type {import('node:module').ResolveHook} */
 export async function resolve(specifier, context, next) {
   const { parentURL = '' } = context;
@@ -27,7 +30,8 @@ export async function resolve(specifier, context, next) {
   const isOwn = ownFolders.some((folder) => parentURL.startsWith(folder)) && !parentURL.includes('/test/orms/');
   if (url === undefined && !isOwn) return next(specifier, context);
   const key = url ?? specifier;
-  const result = resolved.get(key) ?? (await next(url === undefined ? specifier : typed(url), context));
+  const result =
+    resolved.get(key) ?? (await next(url === undefined ? (replaced.get(specifier) ?? specifier) : typed(url), context));
   resolved.set(key, result);
   return { ...result, shortCircuit: true };
 }

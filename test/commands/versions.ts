@@ -1,0 +1,96 @@
+/** Runs tests with other versions of servers, drivers and Node.js, which it installs in a temporary folder. */
+import { execFileSync } from 'node:child_process';
+import { chmodSync, mkdtempSync, rmSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { tmpdir } from 'node:os';
+import { delimiter, join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { Argument, Command } from 'commander';
+import { testFiles } from '../suites.js';
+
+interface Version {
+  /** Installs it, and returns the environment variables that select it. */
+  readonly install: (folder: string) => NodeJS.ProcessEnv;
+  /** Filters for vitest. */
+  readonly tests: readonly string[];
+  readonly env?: NodeJS.ProcessEnv;
+}
+
+const run = (program: string, args: readonly string[], env = {}): unknown =>
+  execFileSync(program, args, { stdio: 'inherit', env: { ...process.env, ...env } });
+
+const firstInPath = (folder: string) => ({ PATH: `${folder}${delimiter}${process.env['PATH']}` });
+const replacing = (name: string, url: string) => ({ TEST_PACKAGES: new URLSearchParams({ [name]: url }).toString() });
+
+const server = (spec: string) => (folder: string) => {
+  run('micromamba', ['create', '-qy', '-p', join(folder, 'env'), '--override-channels', '-c', 'conda-forge', spec]);
+  return firstInPath(join(folder, 'env/bin'));
+};
+
+const driver =
+  (spec: string, name: string, replaced = name) =>
+  (folder: string) => {
+    run('npm', ['install', '--prefix', folder, '--no-audit', '--no-fund', spec]);
+    return replacing(replaced, pathToFileURL(createRequire(join(folder, 'index.js')).resolve(name)).href);
+  };
+
+const node = (spec: string) => () => {
+  const args = ['-y', '-p', spec, 'node', '-p', 'path.dirname(process.execPath)'];
+  return firstInPath(execFileSync('npx', args, { encoding: 'utf8' }).trim());
+};
+
+const APP = 'test/services/app/servers.';
+const SQLITE_APP = testFiles('test/services/app').filter((file) => /sqlite|app\/open\.test/.test(file));
+const conformance = (engine: string) =>
+  ['jobs', 'stream', 'coordination'].map((part) => `${part}/${engine}/conformance.`);
+const SQL = [...conformance('sql'), 'io/sql/on-servers.', 'transaction/on-servers.'];
+const REDIS = [...conformance('redis'), 'redis/redis.system.', APP];
+
+/** `pg` 7 is missing because it cannot connect on Node.js 20. Valkey's package has a `redis-server`. */
+const VERSIONS: Readonly<Record<string, Version>> = {
+  'postgres-3': { install: () => replacing('postgres', import.meta.resolve('postgres3')), tests: [APP] },
+  'node-24': { install: node('node@24.24.0'), tests: SQLITE_APP },
+  'postgresql-18': { install: server('postgresql=18'), tests: [...SQL, APP], env: { TEST_DATABASES: 'postgres' } },
+  'mysql-9': { install: server('mysql-server=9'), tests: SQL, env: { TEST_DATABASES: 'mysql' } },
+  'redis-8': { install: server('redis-server=8'), tests: REDIS },
+  'valkey-9': { install: server('valkey-server=9'), tests: REDIS },
+  'mysql2-2': { install: driver('mysql2@2.3.3', 'mysql2/promise'), tests: SQL, env: { TEST_DATABASES: 'mariadb' } },
+  'ioredis-5': { install: driver('ioredis@5.11.1', 'ioredis'), tests: REDIS },
+  'libsql-0.4': { install: driver('libsql@0.4.7', 'libsql'), tests: ['on-sqlite.test', 'app/open.test'] },
+  // It has the API of libsql, which the tests import.
+  'better-sqlite3': {
+    install: driver('better-sqlite3@12.11.1', 'better-sqlite3', 'libsql'),
+    tests: ['on-sqlite.test', 'app/open.test'],
+  },
+};
+
+function passes(name: string, only?: readonly string[]): boolean {
+  console.log(`== ${name}`);
+  const { install, tests, env } = VERSIONS[name]!;
+  const folder = mkdtempSync(join(tmpdir(), 'quorate-version-'));
+  chmodSync(folder, 0o755); // under root, PostgreSQL runs as another user
+  try {
+    run('node', ['node_modules/vitest/vitest.mjs', 'run', ...(only ?? tests)], {
+      TEST_SUITE: 'all',
+      ...env,
+      ...install(folder),
+    });
+    return true;
+  } catch (error) {
+    console.error((error as Error).message);
+    return false;
+  } finally {
+    rmSync(folder, { recursive: true, force: true });
+  }
+}
+
+const names = Object.keys(VERSIONS);
+const program = new Command('npm run test:versions --')
+  .addArgument(new Argument('[versions...]', 'what to test with; all by default').choices(names))
+  .option('--tests <files...>', 'run these tests instead of the usual ones')
+  .exitOverride((error) => process.exit(error.exitCode === 0 ? 0 : 2))
+  .parse();
+const { tests } = program.opts<{ tests?: string[] }>();
+const failed = (program.args.length > 0 ? program.args : names).filter((name) => !passes(name, tests));
+for (const name of failed) console.log(`Failed: ${name}`);
+process.exitCode = failed.length === 0 ? 0 : 1;
