@@ -20,7 +20,8 @@ const SECTIONS = {
   'More protocols': 'membership registers zab primary-backup sessions',
   'Send and store bytes': 'transport-reference requests codec storage host',
   'Test your system': 'app-testing testing explorer linearizability conformance',
-  Operate: 'production operations raft-operating outgrowing inspect metrics stateful-set supervisor config errors',
+  Operate:
+    'production hosted-databases operations raft-operating outgrowing inspect metrics stateful-set supervisor config errors',
   Recover: `disasters/index disasters/lost-disk disasters/lost-majority disasters/restore disasters/full-disk
     disasters/old-copy disasters/new-addresses disasters/other-cluster disasters/wrong-clock`,
 };

@@ -51,7 +51,11 @@ const VERSIONS: Readonly<Record<string, Version>> = {
   'postgres-3': { install: () => replacing('postgres', import.meta.resolve('postgres3')), tests: [APP] },
   'node-24': { install: node('node@24.24.0'), tests: SQLITE_APP },
   'postgresql-18': { install: server('postgresql=18'), tests: [...SQL, APP], env: { TEST_DATABASES: 'postgres' } },
-  'mysql-9': { install: server('mysql-server=9'), tests: SQL, env: { TEST_DATABASES: 'mysql' } },
+  'mysql-9': {
+    install: server('mysql-server=9'),
+    tests: SQL,
+    env: { TEST_DATABASES: 'mysql', TEST_BUDGET: 'thorough' },
+  },
   'redis-8': { install: server('redis-server=8'), tests: REDIS },
   'valkey-9': { install: server('valkey-server=9'), tests: REDIS },
   'mysql2-2': { install: driver('mysql2@2.3.3', 'mysql2/promise'), tests: SQL, env: { TEST_DATABASES: 'mariadb' } },
