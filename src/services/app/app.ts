@@ -69,7 +69,10 @@ export interface App<State extends AnyState = AnyState> extends AsyncDisposable 
    * @throws QuorateError with code `not-ready`, whose message gives the cause
    */
   readonly ready: Replica['ready'];
-  /** Drains all workers, consumers and sagas together, and then closes the engine. Closing twice is harmless. */
+  /**
+   * Drains all workers, consumers, sagas and functions in a lock's `run`, and then closes the engine. Closing twice is
+   * harmless.
+   */
   readonly close: () => Promise<void>;
 }
 

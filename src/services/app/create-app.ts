@@ -4,9 +4,11 @@ import { checkOptions, pickOptions } from '../../base/core/options.js';
 import type { AnyState } from '../../replication/state/define.js';
 import { isValidName, VALID_NAME } from '../../traffic/resilience/fleet/limit-store.js';
 import type { SharedRateLimiter } from '../../traffic/resilience/fleet/shared-rate-limiter.js';
+import { supervisors } from '../coordination/recipes/grant.js';
+import { Holders } from '../coordination/recipes/holders.js';
 import { openCoordinator, type Coordinator } from '../transaction/coordinator/coordinator.js';
 import { COMMON_KEYS, type App, type AppEngine, type AppSettings } from './app.js';
-import { drainApp } from './drain.js';
+import { closeSagas, drainApp } from './drain.js';
 import { untilAnswer } from './ready.js';
 
 /** With the default pauses, these outlast an outage of an hour. */
@@ -20,6 +22,8 @@ const MAX_LIMITERS = 1000;
 export interface AppParts {
   readonly engine: AppEngine;
   coordinator?: Coordinator;
+  /** Set when the user's code has drained, and no more parts may open. */
+  isDrained?: boolean;
   /** By name and rule. */
   readonly limiters: Map<string, { readonly name: string; readonly limiter: SharedRateLimiter }>;
 }
@@ -32,10 +36,12 @@ export const partsOf = (app: object): AppParts | undefined => opened.get(app);
 /** Makes an app of the parts of an engine, and starts its sagas. @throws InvalidOptionError */
 export function createApp<State extends AnyState>(engine: AppEngine<State>, settings: AppSettings): App<State> {
   const parts: AppParts = { engine: engine as unknown as AppEngine, limiters: new Map() };
+  const holders = new Holders();
+  supervisors.set(engine.store, holders);
   let closing: Promise<void> | undefined;
   const startSagas = (): Coordinator => {
     if (engine.transactions === undefined) throw noSagas();
-    if (closing !== undefined) throw new ClosedError('the app');
+    if (parts.isDrained === true) throw new ClosedError('the app');
     const options = { ...pickOptions(settings, COMMON_KEYS), ...settings.coordinator };
     return openCoordinator({
       ...options,
@@ -54,7 +60,10 @@ export function createApp<State extends AnyState>(engine: AppEngine<State>, sett
     },
     rateLimiter: (name, rule) => limiterOf(parts, settings, name, rule),
     ready: (options) => engine.member?.ready(options) ?? untilAnswer(engine.store, settings, options),
-    close: () => (closing ??= close(parts)),
+    close: () => {
+      holders.exemptCaller();
+      return (closing ??= close(parts, holders));
+    },
     [Symbol.asyncDispose]: () => app.close(),
   };
   opened.set(app, parts);
@@ -84,7 +93,11 @@ function limiterOf(
   return limiter;
 }
 
-async function close({ engine, coordinator }: AppParts): Promise<void> {
-  await drainApp({ ...engine, sagas: coordinator });
+async function close(parts: AppParts, holders: Holders): Promise<void> {
+  const { engine, coordinator } = parts;
+  await drainApp({ ...engine, sagas: coordinator, holders });
+  parts.isDrained = true;
+  // A draining handler may have been the first to use `app.sagas`.
+  if (parts.coordinator !== coordinator) await closeSagas(engine.store.clock, parts.coordinator);
   await engine.close();
 }

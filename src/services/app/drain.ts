@@ -1,6 +1,9 @@
+import type { Clock } from '../../base/core/clock.js';
 import { waitAtMost } from '../../base/waiting/limit.js';
-import { afterOtherWork, CLOSE_MS, drainTogether, workOf } from '../../base/waiting/work.js';
+import { afterOtherWork, CLOSE_MS, DRAIN_MS, drainTogether, workOf } from '../../base/waiting/work.js';
+import type { Holders } from '../coordination/recipes/holders.js';
 import type { CoordinationStore } from '../coordination/store.js';
+import { flushDeadlines } from '../engine-client/link.js';
 import type { Jobs } from '../jobs/jobs.js';
 import type { Streams } from '../stream/streams.js';
 import type { Coordinator } from '../transaction/coordinator/coordinator.js';
@@ -11,15 +14,24 @@ interface Working {
   readonly jobs: Jobs;
   readonly streams: Streams;
   readonly sagas?: Coordinator | undefined;
+  readonly holders?: Holders;
 }
 
 /** The first phase of closing an app: all its work drains together, and its coordinator closes. Engines stay usable. */
-export function drainApp({ store, jobs, streams, sagas }: Working): Promise<void> {
+export function drainApp({ store, jobs, streams, sagas, holders }: Working): Promise<void> {
+  const { clock } = store;
+  const deadline = clock.now() + DRAIN_MS;
+  for (const { engine } of [jobs, streams]) flushDeadlines.set(engine, deadline);
   const owners = [store, jobs.engine, streams.engine, sagas];
   const drain = async (): Promise<void> => {
     await drainTogether(workOf(owners));
-    // If the engine is away, only closing it ends the coordinator's last request.
-    if (sagas !== undefined) await waitAtMost({ clock: store.clock, timeoutMs: CLOSE_MS }, sagas.close());
+    await holders?.drain(clock, deadline); // last, since handlers and steps take locks
+    await closeSagas(clock, sagas);
   };
   return afterOtherWork(null, drain, workOf(owners));
+}
+
+/** If the engine is unavailable, only closing it ends the coordinator's last request, so this waits briefly. */
+export async function closeSagas(clock: Clock, sagas: Coordinator | undefined): Promise<void> {
+  if (sagas !== undefined) await waitAtMost({ clock, timeoutMs: CLOSE_MS }, sagas.close());
 }

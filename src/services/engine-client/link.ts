@@ -12,7 +12,7 @@ import {
   withAnySignal,
   withLimit,
 } from '../../base/waiting/index.js';
-import { afterOtherWork } from '../../base/waiting/work.js';
+import { afterOtherWork, CLOSE_MS } from '../../base/waiting/work.js';
 import { AdaptiveTimeout } from '../../io/client/adaptive-timeout.js';
 import { UnconfirmedError } from '../../io/client/errors.js';
 
@@ -60,6 +60,9 @@ export interface Part {
   close(): Promise<void>;
 }
 
+/** For the engines of a closing app: the time after which pending writes are awaited only while the engine answers. */
+export const flushDeadlines = /* @__PURE__ */ new WeakMap<object, number>();
+
 /** An engine, with the state that its users in one process share: retries, time limits, ids and closing. */
 export class Link<Engine extends LinkedEngine> {
   readonly engine: Engine;
@@ -78,6 +81,8 @@ export class Link<Engine extends LinkedEngine> {
   readonly #idPrefix: string;
   readonly #backgroundTimeout: AdaptiveTimeout;
   #ids = 0;
+  /** Kept only while the link closes. */
+  #answeredAt = -Infinity;
   #closing: Promise<void> | undefined;
 
   /**
@@ -144,7 +149,9 @@ export class Link<Engine extends LinkedEngine> {
   ): Promise<Result> {
     if (timeoutMs === undefined) return this.#backgroundTimeout.measure((ms) => this.attempt(signal, request, ms));
     const { clock, engine } = this;
-    return withLimit({ clock, signal, what: engine.name, timeoutMs, letsProcessEnd: true }, request);
+    const answer = withLimit({ clock, signal, what: engine.name, timeoutMs, letsProcessEnd: true }, request);
+    if (this.isClosing) answer.then(() => (this.#answeredAt = clock.now())).catch(() => {});
+    return answer;
   }
 
   /**
@@ -194,7 +201,13 @@ export class Link<Engine extends LinkedEngine> {
   }
 
   async #closeEngine(flush: () => Promise<void>): Promise<void> {
-    await waitAtMost({ clock: this.clock, timeoutMs: this.timeoutMs }, flush());
+    const { clock } = this;
+    const latest = clock.now() + this.timeoutMs;
+    const deadline = Math.max(flushDeadlines.get(this.engine) ?? Infinity, clock.now() + CLOSE_MS);
+    const leftMs = (): number => Math.min(latest, Math.max(deadline, this.#answeredAt + ATTEMPT_MS)) - clock.now();
+    const flushed = flush().then(() => true);
+    for (let timeoutMs = leftMs(); timeoutMs > 0; timeoutMs = leftMs())
+      if (await waitAtMost({ clock, timeoutMs }, flushed)) break;
     this.#closed.abort(new ClosedError(this.#owner, { outcome: 'unknown' }));
     await this.engine.close();
   }

@@ -36,7 +36,7 @@ export interface Grant extends Guard, AsyncDisposable {
   readonly validUntil: number;
   /**
    * A signal that aborts if the lock is lost before it is released. When it aborts, stop the work that needs the lock.
-   * For an `Election` it also aborts when the leader resigns.
+   * For an `Election` it also aborts when the leader resigns, and inside `run` when the app closes.
    */
   readonly signal: AbortSignal;
   /**
@@ -65,6 +65,14 @@ export interface Owner {
 
 /** The event of a lock that is in danger or lost, or cannot be released. */
 export const LOCK_FAILED = 'a lock of the store failed';
+
+/** Calls the functions that run under the locks of a store. */
+export interface Supervisor {
+  run<Result>(place: Place, action: () => Result | Promise<Result>): Promise<Result>;
+}
+
+/** Only the store of an app has one. */
+export const supervisors = /* @__PURE__ */ new WeakMap<CoordinationStore, Supervisor>();
 
 /** A place in a queue, or a lock: a key of its own that goes with a session. */
 export class Place implements Grant {
@@ -113,6 +121,11 @@ export class Place implements Grant {
     if (this.#release !== null) throw new ClosedError(`the lock ${this.key}`);
     this.#owner.session.requireValid();
     this.#lost?.signal.throwIfAborted();
+  }
+
+  /** Aborts the signal, if it is in use, but keeps the lock. */
+  interrupt(reason: Error): void {
+    this.#lost?.abort(reason);
   }
 
   #deleted(): void {
@@ -170,6 +183,17 @@ export async function leave({ store, session, report }: Owner, key: string, toke
   // Without the signal, with which it would not share a request with others.
   const leaving = retryCall(store, signal, () => unlessAborted(store.delete(key, options), signal), mayRetry);
   await whileHeld(store.clock, leaving).catch(() => {}); // the key belongs to another process, or ends with its session
+}
+
+/** As {@link runUnder}, for a lock of a store. */
+export function runInStore<Result>(
+  store: CoordinationStore,
+  grant: Grant,
+  action: (grant: Grant) => Result | Promise<Result>,
+): Promise<Result> {
+  const supervisor = supervisors.get(store);
+  if (supervisor === undefined || !(grant instanceof Place)) return runUnder(store.clock, grant, action);
+  return runUnder(store.clock, grant, () => supervisor.run(grant, () => checkHandler('action', action)(grant)));
 }
 
 /** Does something under a lock, and gives it back. Keeps the process alive: the action may wait only for the loss. */

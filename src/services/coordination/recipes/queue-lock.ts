@@ -2,7 +2,7 @@ import type { CallOptions } from '../../../io/requests/call-options.js';
 import type { Entry } from '../entry.js';
 import type { CoordinationStore } from '../store.js';
 import { retryCall, signalOf, withLockOptions, type LockOptions } from '../waits.js';
-import { runUnder, type Grant } from './grant.js';
+import { runInStore, type Grant } from './grant.js';
 import { findPlace } from './queue-place.js';
 import type { PlaceKind, Queue, Turn } from './queue.js';
 
@@ -71,7 +71,7 @@ export class QueueLock {
    * signal. Work that `action` does not await, such as a returned list of promises, continues without the lock.
    */
   async run<Result>(action: (grant: Grant) => Result | Promise<Result>, options?: LockOptions): Promise<Result> {
-    return runUnder(this.store.clock, await this.lock(options), action);
+    return runInStore(this.store, await this.lock(options), action);
   }
 
   async #untilFirst(turn: Turn): Promise<Grant> {

@@ -4,7 +4,7 @@ import { checkName } from '../checks.js';
 import { SessionLostError } from '../errors.js';
 import type { CoordinationStore } from '../store.js';
 import { retryCall, signalOf, withLockOptions, type LockOptions } from '../waits.js';
-import { runUnder, type Grant } from './grant.js';
+import { runInStore, type Grant } from './grant.js';
 import { QueueLock } from './queue-lock.js';
 import { checkOwnerOptions, Queue, type OwnerOptions, type Turn } from './queue.js';
 
@@ -71,7 +71,7 @@ export class Semaphore {
 
   /** Waits for a permit, runs `action`, and releases the permit. */
   async run<Result>(action: (permit: Grant) => Result | Promise<Result>, options?: LockOptions): Promise<Result> {
-    return runUnder(this.#store.clock, await this.acquire(options), action);
+    return runInStore(this.#store, await this.acquire(options), action);
   }
 
   async #untilFree(turn: Turn): Promise<Grant> {

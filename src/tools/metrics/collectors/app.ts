@@ -2,7 +2,7 @@ import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
 import { workOf, type Measured } from '../../../base/waiting/work.js';
 import type { App } from '../../../services/app/app.js';
-import { partsOf } from '../../../services/app/create-app.js';
+import { partsOf, type AppParts } from '../../../services/app/create-app.js';
 import type { StoreMember } from '../../../services/coordination/embedded/replica.js';
 import type { Metric, MetricRow } from '../metric.js';
 import { collector, type Collector } from '../metrics.js';
@@ -24,20 +24,33 @@ export function appMetrics(app: Pick<App, 'store' | 'jobs' | 'streams'>, options
   if (parts === undefined) throw new InvalidOptionError('app', app, 'the result of await openApp()');
   checkOptionKeys('appMetrics', checkOptions('options', options), COUNTING_KEYS);
   const counting = pickOptions(options, COUNTING_KEYS);
-  const { engine, coordinator, limiters } = parts;
+  const { engine, limiters } = parts;
   const { member, store, jobs, streams } = engine;
   const runningOn = (owner: object) => () => workOf([owner]).flatMap(({ measured }) => measured ?? []);
   const limits = (): Measured[] =>
     Array.from(limiters.values(), ({ name, limiter }) => ({ part: limiter, labels: [name] }));
   return combined([
     ...(member ? [raftMetrics(member), sessionMetrics(member), storeMetrics(store as StoreMember)] : []),
-    ...(coordinator ? [transactionMetrics(coordinator)] : []),
+    ...(engine.transactions ? [sagaMetrics(parts)] : []),
     jobMetrics(jobs, counting),
     streamMetrics(streams, counting),
     ofEach(workerMetrics, ['queue'], runningOn(jobs.engine)),
     ofEach(consumerMetrics, ['stream', 'group'], runningOn(streams.engine)),
     ofEach(limitMetrics, ['limit'], limits),
   ] as Collector[]);
+}
+
+/** Has no values until the app first uses `sagas`. */
+function sagaMetrics(parts: AppParts): Collector {
+  let opened = parts.coordinator && transactionMetrics(parts.coordinator);
+  const { metrics } = transactionMetrics(undefined as never) as Collector; // only `read` uses the coordinator
+  return collector<unknown>(
+    () => (opened ??= parts.coordinator && transactionMetrics(parts.coordinator))?.read(),
+    metrics.map((metric): Metric => ({
+      ...metric,
+      read: (status) => (status === undefined ? [] : metric.read(status)),
+    })),
+  );
 }
 
 function combined(collectors: readonly Collector[]): Collector {

@@ -1,0 +1,71 @@
+import { expect, it, vi } from 'vitest';
+import { openApp } from 'quorate/app';
+import { Mutex, Semaphore } from 'quorate/coordination';
+import { pause } from 'quorate/core';
+import { VirtualClock } from 'quorate/testing';
+import { saga } from 'quorate/transaction';
+
+async function open() {
+  const clock = new VirtualClock();
+  const app = await openApp('memory:', { clock });
+  /** Lets work begin, and returns how long `close` takes, in whole seconds. */
+  const secondsToClose = async (): Promise<number> => {
+    await clock.run(100);
+    const closed = app.close().then(() => Math.round(clock.now() / 1000));
+    await clock.run(40_000);
+    return closed;
+  };
+  return { app, clock, mutex: new Mutex(app.store, 'books'), secondsToClose };
+}
+
+it('lets a function under a lock finish, and take further locks', async () => {
+  const { app, clock, mutex, secondsToClose } = await open();
+  const result = new Semaphore(app.store, 'exports', 2).run(async (permit) => {
+    await pause(clock, 3000);
+    return mutex.run(() => permit.requireHeld());
+  });
+  expect(await secondsToClose()).toBe(3);
+  await result;
+});
+
+it('ends a loop that holds a lock until its signal aborts, after its cleanup', async () => {
+  const { clock, mutex, secondsToClose } = await open();
+  const lead = async (): Promise<never> => {
+    for (;;) await mutex.run(({ signal }) => pause(clock, 1e6, signal).then(() => pause(clock, 2000)));
+  };
+  const error = lead().catch((error: unknown) => error);
+  expect(await secondsToClose()).toBe(2);
+  expect(await error).toMatchObject({ code: 'closed' });
+});
+
+it('gives up on a function that keeps its lock', async () => {
+  const { clock, mutex, secondsToClose } = await open();
+  void mutex.run(() => pause(clock, 1e6));
+  expect(await secondsToClose()).toBe(9);
+});
+
+it.each([0, 2])('does not wait for a function under a lock that calls close after %i s', async (seconds) => {
+  const { app, clock, mutex, secondsToClose } = await open();
+  void mutex.run(() => pause(clock, seconds * 1000).then(app.close));
+  expect(await secondsToClose()).toBe(seconds);
+});
+
+it('stops waiting for a write that the engine does not answer', async () => {
+  const { app, secondsToClose } = await open();
+  vi.spyOn(app.jobs.engine, 'add').mockReturnValue(new Promise(() => {}));
+  const error = app.jobs
+    .queue('mails')
+    .add(1)
+    .catch((error: unknown) => error);
+  expect(await secondsToClose()).toBe(8);
+  expect(await error).toMatchObject({ code: 'closed', outcome: 'unknown' });
+});
+
+it('lets a draining handler start the first saga of its process', async () => {
+  const { app, clock, secondsToClose } = await open();
+  const order = saga('order', () => {});
+  const worker = app.jobs.queue('orders').work(() => pause(clock, 1000).then(() => app.sagas.start(order, 'o1')));
+  void app.jobs.queue('orders').add(1);
+  await secondsToClose();
+  expect(worker.status().done).toBe(1);
+});
