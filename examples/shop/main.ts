@@ -9,13 +9,13 @@ import { fetchListener, GracefulServer } from 'quorate/http/node';
 import { openInspection } from 'quorate/inspect/node';
 import { rpcServer } from 'quorate/rpc';
 import { httpHandler } from 'quorate/rpc/http';
-import { createShop, shopState } from './shop.js';
+import { shopState, startShop } from './shop.js';
 
 const { QUORATE_URL: url = 'memory:', ID: id, DATA: directory = `./data-${id}`, PORT = 8080, JOIN } = process.env;
-const { sagas, start } = createShop({ charge: async () => true, mail: async (order) => console.log('mailed', order) });
 const state = /^(memory|quorate):/.test(url) ? shopState : undefined;
-const app = await openApp(url, { id, directory, join: JOIN === '1', state, sagas, stopOnSignals: true });
-const web = createServer(fetchListener(httpHandler(rpcServer({ services: [await start(app)] }))));
+const app = await openApp(url, { id, directory, join: JOIN === '1', state, stopOnSignals: true });
+const shop = await startShop(app, { charge: async () => true, mail: async (order) => console.log('mailed', order) });
+const web = createServer(fetchListener(httpHandler(rpcServer({ services: [shop] }))));
 web.listen(Number(PORT), '127.0.0.1', () => console.log(`the shop is at http://127.0.0.1:${PORT}`));
 new GracefulServer(web, { stopOnSignals: true });
 if (process.env['INSPECT']) await openInspection(app, { port: Number(process.env['INSPECT']) });

@@ -52,10 +52,9 @@ interface Sale {
 /** A database keeps no state. The shop then keeps no stock, and sells without a limit. */
 type ShopApp = Omit<App<typeof shopState>, 'state'> & { readonly state: App<typeof shopState>['state'] | undefined };
 
-/** Returns the sagas for `openApp`, and a function that starts the shop on that app. Call it once in each process. */
-export function createShop(outside: Outside) {
-  let app: ShopApp;
-  const sales = () => app.streams.stream<Sale>('sales', { partitions: 4 });
+/** Starts the shop's workers on an app, and returns its service. Call it once in each process. */
+export async function startShop(app: ShopApp, outside: Outside) {
+  const sales = app.streams.stream<Sale>('sales', { partitions: 4 });
 
   const checkout = saga('checkout', async (step, { order, user }: Sale) => {
     const charge = async ({ key }: { key: string }) => {
@@ -63,37 +62,33 @@ export function createShop(outside: Outside) {
     };
     await step('reserve', () => app.state?.reserve(order), { undo: () => app.state?.release(order) });
     await step('charge', charge, { pivot: true });
-    await step('publish', () => sales().append({ id: order, key: user, data: { order, user } }));
+    await step('publish', () => sales.append({ id: order, key: user, data: { order, user } }));
   });
+  app.sagas.work([checkout]);
 
-  async function start(opened: ShopApp) {
-    app = opened;
-    const mails = app.jobs.queue<Sale>('mails');
-    sales().consume('mail', ({ data }) => mails.add(data, { id: data.order, key: data.user }));
-    mails.work(({ input }) => outside.mail(input.order), { concurrency: 4 });
+  const mails = app.jobs.queue<Sale>('mails');
+  sales.consume('mail', ({ data }) => mails.add(data, { id: data.order, key: data.user }));
+  mails.work(({ input }) => outside.mail(input.order), { concurrency: 4 });
 
-    const books = new Mutex(app.store, 'books');
-    const reports = app.jobs.queue('reports');
-    reports.work(({ id, signal }) => books.run(async () => void (await app.store.put('last-report', id)), { signal }));
-    await reports.schedule('books', { everyMs: outside.reportEveryMs ?? 3_600_000 });
+  const books = new Mutex(app.store, 'books');
+  const reports = app.jobs.queue('reports');
+  reports.work(({ id, signal }) => books.run(async () => void (await app.store.put('last-report', id)), { signal }));
+  await reports.schedule('books', { everyMs: outside.reportEveryMs ?? 3_600_000 });
 
-    const numbers = new IdBlocks(app.store, 'orders');
-    const limiter = app.rateLimiter('orders', { limit: 600, windowMs: 60_000 });
-    return implement(api, {
-      restock: (count) => stockOf(app).restock(count),
-      summary: () => stockOf(app).summary(),
-      async order({ user }) {
-        if (!(await limiter.allow(user))) throw new RequestError('rate-limited', 'too many orders');
-        const order = `order-${await numbers.next()}`;
-        await app.sagas.run(checkout, order, { order, user }).catch((error: unknown) => {
-          throw isQuorateError(error, 'transaction-aborted') ? new RequestError('refused', error.message) : error;
-        });
-        return order;
-      },
-    });
-  }
-
-  return { sagas: [checkout], start };
+  const numbers = new IdBlocks(app.store, 'orders');
+  const limiter = app.rateLimiter('orders', { limit: 600, windowMs: 60_000 });
+  return implement(api, {
+    restock: (count) => stockOf(app).restock(count),
+    summary: () => stockOf(app).summary(),
+    async order({ user }) {
+      if (!(await limiter.allow(user))) throw new RequestError('rate-limited', 'too many orders');
+      const order = `order-${await numbers.next()}`;
+      await app.sagas.run(checkout, order, { order, user }).catch((error: unknown) => {
+        throw isQuorateError(error, 'transaction-aborted') ? new RequestError('refused', error.message) : error;
+      });
+      return order;
+    },
+  });
 }
 
 function stockOf({ state }: ShopApp) {

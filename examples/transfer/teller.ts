@@ -34,7 +34,8 @@ export async function openTeller(
   const store = new TransactionTable(sqliteDatabase(new Sqlite(join(directory, 'teller.db'))));
   await store.createTables();
   const leaseMs = 1000; // after a crash, transfers go on soon
-  const coordinator = openCoordinator({ store, transactions: [transfer], leaseMs });
+  const coordinator = openCoordinator({ store, leaseMs });
+  coordinator.work([transfer]);
   return implement(teller, {
     async transfer(order) {
       try {

@@ -39,7 +39,8 @@ export async function openAgency(
   const store = new TransactionTable(sqliteDatabase(new Sqlite(join(directory, 'agency.db'))));
   await store.createTables();
   const leaseMs = 1000; // after a crash, trips go on soon
-  const coordinator = openCoordinator({ store, transactions: [trip], leaseMs });
+  const coordinator = openCoordinator({ store, leaseMs });
+  coordinator.work([trip]);
   return implement(agency, {
     async book(order) {
       try {

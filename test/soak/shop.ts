@@ -1,6 +1,6 @@
 import { appendFileSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { createShop, shopState } from '../../examples/shop/shop.js';
+import { shopState, startShop } from '../../examples/shop/shop.js';
 import { pause } from '../../src/base/waiting/index.js';
 import { systemClock } from '../../src/entries/core.js';
 import { createApp } from '../../src/services/app/create-app.js';
@@ -38,7 +38,8 @@ export async function openShop(bench: Bench): Promise<Workload> {
   const { folder, diary, random, unique } = bench;
   const charges = sharedRows<Books['charges'][number]>(join(folder, 'charges'));
   const mails = sharedRows<string>(join(folder, 'mails'));
-  const shop = createShop({
+  const app = createApp(await openEngine(bench), { ...QUIET, coordinator: { leaseMs: TTL_MS } });
+  const shop = await startShop(app, {
     async charge(key, user, order) {
       if (user.startsWith('broke')) return false;
       charges.add({ key, order });
@@ -48,8 +49,7 @@ export async function openShop(bench: Bench): Promise<Workload> {
     mail: async (order) => mails.add(order),
     reportEveryMs: 2000,
   });
-  const app = createApp(await openEngine(bench), { ...QUIET, sagas: shop.sagas, coordinator: { leaseMs: TTL_MS } });
-  const handlers = (await shop.start(app)).handlers as { order(input: { user: string }): Promise<string> };
+  const handlers = shop.handlers as { order(input: { user: string }): Promise<string> };
   const restock = () => diary.record({ op: 'count', key: 'deliveries' }, () => app.state.restock(DELIVERY));
   const order = async (): Promise<void> => {
     const user = `${random() < 0.1 ? 'broke' : 'user'}-${unique()}`;

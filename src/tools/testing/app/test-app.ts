@@ -36,8 +36,8 @@ export interface TestAppOptions<State extends AnyState = AnyState, Result = unkn
   /** How often idle workers and consumers look for work, in milliseconds. @defaultValue that of `openApp` */
   readonly pollMs?: number;
   /**
-   * Makes the program at each start of a process. Use it instead of `main` if sagas call the app: each process then has
-   * sagas of its own.
+   * Makes the program at each start of a process. It gives each process its own option `sagas`. A program that calls
+   * `app.sagas.work` needs only `main`.
    *
    * @defaultValue `main`, with the option `sagas`
    */

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
+import type { App } from 'quorate/app';
 import { openTestApp, type TestHost } from 'quorate/app/testing';
 import { rpcClient, rpcServer } from 'quorate/rpc';
-import { api, createShop, shopState } from '../../../../examples/shop/shop.js';
+import { api, shopState, startShop } from '../../../../examples/shop/shop.js';
 
 const STOCK = 1000;
 
@@ -25,8 +26,8 @@ export async function runShop({ seed, ms, keyOf = (key) => key }: ShopRun): Prom
   const charges = new Map<string, string>();
   const mailed = new Set<string>();
   const confirmed: string[] = [];
-  const program = ({ transport }: TestHost) => {
-    const { sagas, start } = createShop({
+  const main = async (app: App<typeof shopState>, { transport }: TestHost) => {
+    const service = await startShop(app, {
       async charge(key, user, order) {
         if (user !== 'broke') charges.set(keyOf(key), order);
         await sleep(Math.random() * 300);
@@ -35,11 +36,9 @@ export async function runShop({ seed, ms, keyOf = (key) => key }: ShopRun): Prom
       mail: (order) => sleep(Math.random() * 300).then(() => void mailed.add(order)),
       reportEveryMs: 10_000,
     });
-    const serve = async (app: Parameters<typeof start>[0]) =>
-      rpcServer({ services: [await start(app)], onError() {} }).listen(transport);
-    return { sagas, start: serve };
+    return rpcServer({ services: [service], onError() {} }).listen(transport);
   };
-  await using world = await openTestApp({ seed, state: shopState, program, snapshotEveryEntries: 200, onError() {} });
+  await using world = await openTestApp({ seed, state: shopState, snapshotEveryEntries: 200, onError() {} }, main);
   const app = world.client();
   const shop = rpcClient({ transport: app.transport, servers: world.ids }).service(api);
   await shop.restock(STOCK);
