@@ -63,6 +63,18 @@ export interface NewJob extends JobFields {
    * it distinguishes this job from a later one with the same id.
    */
   readonly children: { readonly group: string; readonly jobs: readonly NewJob[] } | null;
+  /**
+   * For `quorate jobs move`, on an engine with `takesHistory`: the job's past on another engine. It is added in that
+   * state, and a running job with an expired lease. With `holdsKey` it counts as a started job of its key.
+   *
+   * @internal
+   */
+  readonly history?: Pick<
+    StoredJob,
+    'state' | 'attempts' | 'token' | 'finishedAt' | 'progress' | 'checkpoint' | 'outcome'
+  > & {
+    readonly holdsKey: boolean;
+  };
 }
 
 /** A job for {@link JobEngine.upsert}. It has a key and no children. */
@@ -243,6 +255,8 @@ export interface JobEngine {
   /** The engine's name, such as `postgres`. */
   readonly name: string;
   readonly caps: JobCapabilities;
+  /** Whether `add` stores a job's `history`. Either all jobs of a call have one, or none. @internal */
+  readonly takesHistory?: boolean;
   /**
    * Adds jobs in order, and returns for each whether it is new. A job is dropped if the queue already has its id, in
    * any state. An engine with a size limit removes done jobs of any queue, oldest first, before it refuses a job.

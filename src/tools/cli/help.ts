@@ -43,7 +43,7 @@ const KEYS = `  quorate kv get KEY | put KEY VALUE | delete KEY | list [PREFIX] 
       that begins with a dash and is not a number.
   quorate kv copy --to URL [--unsafe]
       Copies the keys that no session holds, such as id counters and settings, to another app. Stop all writers first.
-      Exits with 1 if a key is left. --unsafe accepts a target whose fencing tokens are lower.
+      Exits with 1 if a key differs, or only the target has it. --unsafe accepts a target whose fencing tokens are lower.
 `;
 
 const LOCKS = `  quorate lock NAME -- COMMAND ...
@@ -148,7 +148,7 @@ const JOBS = `  quorate jobs [queues [QUEUE]]
   quorate jobs unschedule QUEUE NAME
       Deletes a schedule. A process that defines it again brings it back.
   quorate jobs move [QUEUE] --to URL [--unsafe]
-      Moves schedules and jobs that never started to another app, and makes its tokens higher than the old ones. Exits with 1,
+      Moves schedules, waiting jobs and dead jobs to another app, and makes its tokens higher than the old ones. Exits with 1,
       and names the jobs, if any is left. It can be repeated. --unsafe accepts members as the target, whose tokens stay lower.
 
   --create                    accepts a queue that the engine does not list: one that is new, or empty

@@ -40,6 +40,46 @@ async function drawNumbers({ store, jobs, streams }: App): Promise<bigint[]> {
   ];
 }
 
+/** Moves jobs that have failed, died or lost their worker to an app that has jobs of its own, and runs them there. */
+export async function expectOpenWorkMoves(fromUrl: string, toUrl: string): Promise<void> {
+  await using from = await openAt(fromUrl);
+  await using to = await openAt(toUrl);
+  const [old, fresh] = [from.jobs.queue('hooks'), to.jobs.queue('hooks', { maxJobs: 10 })];
+  const claim = async ({ jobs }: App, id: string) =>
+    (await jobs.engine.claim('hooks', { id, isRepeat: false, maxJobs: 9, ttlMs: 60_000, limits: {} })).jobs;
+  const keys = { z: 'ann', a: 'ann', b: 'bob', c: 'cy', dead: 'dan', free: undefined, lost: 'eve', e: 'eve' };
+  await old.addMany(Object.entries(keys).map(([id, key]) => ({ id, key, input: id })));
+  await fresh.add('own', { id: 'own', key: 'bob' });
+  const texts = { progress: '1', checkpoint: `"${'é'.repeat(600)}"`, outcome: '{"error":{"message":"503"}}' };
+  for (const { id } of await claim(from, 'old')) {
+    const type = ({ dead: 'dead', lost: 'renew' } as const)[id] ?? 'retry';
+    const times = { delayMs: id === 'c' ? 3_600_000 : 0, ttlMs: 1 };
+    await from.jobs.engine.settle('hooks', [{ id, claim: 'old', type, ...times, ...texts }]);
+  }
+  const [dead, delayed] = [await old.get('dead'), await old.get('c')];
+
+  expect(await runAt(fromUrl, `jobs move hooks --to ${toUrl}`)).toMatchObject({ code: 0, error: '' });
+  expect(await old.counts()).toMatchObject({ waiting: 0, dead: 0 });
+  expect(await fresh.counts()).toMatchObject({ waiting: 7, running: 1, dead: 1 });
+  const time = expect.any(Number) as number;
+  expect((await fresh.list('dead')).jobs).toEqual([{ ...dead, addedAt: time, runAt: time }]);
+  await fresh.add('newer', { key: 'cy', ifWaiting: 'replace' }); // must not replace a job that has started
+  expect(await fresh.get('c')).toEqual({ ...delayed, addedAt: time });
+  await fresh.add('fits', { delayMs: 3_600_000 }); // a dead job does not count towards maxJobs
+
+  const first = [...(await claim(to, 'new'))].sort((a, b) => a.id.localeCompare(b.id));
+  const resumed = { attempts: 2, ...texts };
+  expect(first).toMatchObject([
+    { id: 'free', token: 2, ...resumed },
+    { id: 'lost', wasLost: true, ...resumed },
+    { id: 'own' },
+    { id: 'z', ...resumed },
+  ]);
+  for (const { id } of first) await to.jobs.engine.settle('hooks', [{ id, claim: 'new', type: 'done' }]);
+  await to.jobs.engine.retry('hooks', ['dead']);
+  expect((await claim(to, 'next')).map(({ id }) => id).sort()).toEqual(['a', 'b', 'dead', 'e']);
+}
+
 /** Uses the app at one URL, moves it to another, and checks what arrives. */
 export async function expectMove(fromUrl: string, toUrl: string): Promise<void> {
   await using to = await openAt(toUrl); // first, so that a store in PostgreSQL has an early revision

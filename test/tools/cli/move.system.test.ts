@@ -2,10 +2,11 @@ import { readdir } from 'node:fs/promises';
 import { expect, it, onTestFinished } from 'vitest';
 import { budget } from '../../budget.js';
 import { isInstalled } from '../../engines/installed.js';
+import { administer, postgresUrl, startPostgres } from '../../engines/postgres.js';
 import { startRedis } from '../../engines/redis.js';
 import { temporaryDirectory } from '../../io/storage/temporary-place.js';
 import { dialectsHere, startDatabase } from '../../services/transaction/databases.js';
-import { expectMove, memberUrl, runAt } from './app-cases.js';
+import { expectMove, expectOpenWorkMoves, memberUrl, runAt } from './app-cases.js';
 
 const dialects = budget(
   dialectsHere.filter((name) => name === 'postgres'),
@@ -20,9 +21,21 @@ it.runIf(isInstalled('redis')).each(dialects)('moves an app from %s to Redis, an
   const redis = `redis://127.0.0.1:${server.port}`;
   await expectMove(host.address, redis);
   await expectMove(`${redis}?prefix=second:`, `${host.address}?prefix=second`);
+  await expectOpenWorkMoves(host.address, redis);
+  await expectOpenWorkMoves(`${redis}?prefix=second:`, `${host.address}?prefix=second`);
   expect(await runAt(host.address, 'transactions')).toMatchObject({ code: 0, error: '' });
   expect((await runAt(redis, 'transactions')).error).toContain('Redis cannot keep sagas');
 });
+
+it.runIf(isInstalled('postgres'))('moves open work between two schemas of one database', async () => {
+  const server = await startPostgres();
+  onTestFinished(() => server.stop());
+  await administer(server.port, 'CREATE SCHEMA other');
+  await expectOpenWorkMoves(`${postgresUrl(server.port)}?schema=public`, `${postgresUrl(server.port)}?schema=other`);
+});
+
+it('moves open work from a member to SQLite', async () =>
+  expectOpenWorkMoves(await memberUrl(), `sqlite:${await temporaryDirectory()}/shop.db`));
 
 it('moves an app from a member to SQLite, where a misspelt URL creates nothing', async () => {
   const folder = await temporaryDirectory();

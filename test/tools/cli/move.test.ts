@@ -61,13 +61,21 @@ describe('jobs move', () => {
     await fresh.addMany([{ id: 'g', input: 'other' }, ...jobsOf('h', 'other')]);
     const { left, counts } = await move();
     expect(brief(left)).toEqual([
-      'a,c has started',
+      'a is running or has lost its worker',
       'g,h the new engine has another job with this id',
       'f has a parent or children',
-      'b,e has the key of a job that stays',
       'd is dead',
+      'b,e has the key of a job that stays',
     ]);
-    expect([counts['moved'], await waiting(old)]).toEqual([1, 'cghbef']);
+    expect([counts['moved'], await waiting(old)]).toEqual([2, 'ghbef']);
+  });
+
+  it('leaves a job whose checkpoint the new engine would lose', async () => {
+    const { from, old, move, claim } = engines();
+    await old.addMany(jobsOf('a'));
+    await claim('first');
+    await from.engine.settle('mail', [{ id: 'a', claim: 'first', type: 'retry', delayMs: 0, checkpoint: '1' }]);
+    expect(brief((await move()).left)).toEqual(['a has a checkpoint']);
   });
 
   it('lets no worker start a copied job, and names a job that comes late', async () => {
@@ -126,6 +134,14 @@ describe('kv copy', () => {
       ['n the new store keeps its own value'],
       ['ids/a the new store had a lower counter'],
     ]);
+  });
+
+  it('fails for a key that was deleted since an earlier copy', async () => {
+    const from = await storeWith({ a: '1', b: '1', c: '1' });
+    const to = await storeWith({ 'ids/own': '5', lock: '' }, { sessionKeys: async () => ['lock'] });
+    await copyKeys(from, to, true);
+    await from.delete('b');
+    expect(brief((await copyKeys(from, to, true)).left)).toEqual(['b only the new store has it']);
   });
 
   it.each<Record<string, string>>([{}, { 'ids/a': '5' }])(

@@ -46,6 +46,7 @@ const MAX_REMOVED = 256;
 /** Queues in Redis: see `layout.ts`. */
 export class RedisJobEngine implements Seam.JobEngine {
   readonly name = 'Redis';
+  readonly takesHistory = true;
   readonly caps = { wakes: true, transactions: false, exactMaxJobs: true, keyTokens: true };
   readonly #keys: readonly string[];
   readonly #client: ScriptClient;
@@ -62,7 +63,21 @@ export class RedisJobEngine implements Seam.JobEngine {
   }
 
   add(jobs: readonly Seam.NewJob[], options?: CallOptions): Promise<readonly boolean[]> {
-    return this.#flags(options, withJobs(['add'], jobs));
+    if (jobs[0]?.history === undefined) return this.#flags(options, withJobs(['add'], jobs));
+    const args = jobs.flatMap((job) => {
+      const { state, attempts, token, finishedAt, holdsKey, progress, checkpoint, outcome } = job.history!;
+      return [
+        ...withJobs([state], [job]),
+        attempts,
+        token,
+        finishedAt,
+        Number(holdsKey),
+        progress,
+        checkpoint,
+        outcome,
+      ];
+    });
+    return this.#flags(options, ['add_moved', ...args]);
   }
 
   upsert(_queue: string, jobs: readonly Seam.UpsertedJob[], options?: CallOptions): Promise<readonly string[]> {

@@ -89,6 +89,26 @@ function operations.add()
   return answers
 end
 
+function operations.add_moved()
+  begin_writing(true)
+  return each(function()
+    local state, job = text(), take_job()
+    local attempts, token, finished_at, holds_key = number(), number(), tonumber(text() or ''), number()
+    local texts = { input = job.input, meta = job.meta, progress = text(), checkpoint = text(), outcome = text() }
+    if get(RECORDS, job.field) then return false end
+    for _, name in ipairs(TEXT_NAMES) do set_text(job, name, texts[name]) end
+    if state == 'dead' then job.state, job.order = state, next_order() else enter(job) end
+    job.attempts, job.token, job.finished_at, job.has_started = attempts, token, finished_at, holds_key == 1 or nil
+    if job.has_started then
+      release(job)
+      add_started(job, 1)
+    end
+    if state == 'running' then job.state, job.claim, job.lease_until = state, 'moved', now end
+    save_job(job)
+    return true
+  end)
+end
+
 -- The id of the last unstarted job of a key, unless that job belongs to a tree.
 local function replaceable_of(queue, key)
   local last = range_before(STATES, line_prefix(queue, key), 1)[1]

@@ -5,7 +5,8 @@ import type { Parent } from './rows.js';
 import type { Session } from './session.js';
 import type { Columns } from '../../../io/sql/session.js';
 import { numberOrNull, raw, textOf } from '../../../io/sql/template.js';
-import { BEHIND, placeOf, within } from './tables.js';
+import { BEHIND, DEAD, LATER, placeOf, RUNNING, STARTED, within } from './tables.js';
+import { movedToken } from './tokens.js';
 
 /** A job to insert. */
 interface Addition {
@@ -98,7 +99,7 @@ export const dueAtOf = (job: NewJob, now: number): number => Math.max(now + job.
 function rowOf({ job, path, parent }: Addition, now: number): Columns {
   const { queue, key, priority, input, meta, children } = job;
   const runAt = children === null ? dueAtOf(job, now) : null;
-  return Object.assign(entering(queue, { key, priority, runAt }, now), {
+  const row = Object.assign(entering(queue, { key, priority, runAt }, now), {
     queue,
     path,
     job_key: key,
@@ -110,6 +111,15 @@ function rowOf({ job, path, parent }: Addition, now: number): Columns {
     family: children?.group ?? null,
     parent: parent && JSON.stringify(parent),
   });
+  if (job.history === undefined) return row;
+  const { state, attempts, token, finishedAt, holdsKey, progress, checkpoint, outcome } = job.history;
+  return {
+    ...row,
+    ...{ attempts, token: movedToken(token), finished_at: finishedAt, progress, checkpoint, outcome, standing: LATER },
+    ...(holdsKey && { ...placeOf({ priority, runAt }, now, now), standing: STARTED }),
+    ...(state === 'running' && { stage: RUNNING, tier: 0, moment: now }),
+    ...(finishedAt !== null && { stage: DEAD, tier: 0, moment: 1000 * finishedAt, line: null }),
+  };
 }
 
 /** Inserts jobs with their notes and sizes, and gives the paths of those that were not there. */
@@ -128,7 +138,7 @@ async function insert(session: Session, additions: readonly Addition[], now: num
   await session.insert('notes', [...notes.values()].reverse());
   await resize(
     session,
-    inserted.map(({ queue }) => queue as string),
+    inserted.filter(({ stage }) => stage !== DEAD).map(({ queue }) => queue as string),
     1,
   );
   return new Set(inserted.map(({ path }) => path as string));

@@ -11,7 +11,9 @@ import { movementOf, READY, RUNNING, within } from './tables.js';
 
 const ADDED = `queue text, path text, job_key text, line text, stage smallint, tier integer, moment bigint, priority smallint,
   added_at bigint, run_at bigint, input text, meta text, children integer, family text, parent text`;
-const ADDED_NAMES = raw(ADDED.replace(/(\w+) \w+/g, '$1'));
+const MOVED = `${ADDED}, standing smallint, attempts integer, token integer, finished_at bigint, progress text, checkpoint text, outcome text`;
+const columnsOf = (typed: string) => ({ typed: raw(typed), names: raw(typed.replace(/(\w+) \w+/g, '$1')) });
+const COLUMNS = { added: columnsOf(ADDED), moved: columnsOf(MOVED) };
 
 /** Less than `deadlock_timeout`: an add that waits for an id in a user's transaction gives way before that could be ended for it. */
 const GIVE_WAY = raw("WHERE (SELECT set_config('lock_timeout', '500', true)) IS NOT NULL");
@@ -22,15 +24,16 @@ export function insertInPostgres(
   rows: readonly Columns[],
   isForeign: boolean,
 ): Promise<readonly Row[]> {
+  const { typed, names } = 'attempts' in rows[0]! ? COLUMNS.moved : COLUMNS.added;
   return session.run`WITH added AS (
-      INSERT INTO ${session.table('jobs')} (${ADDED_NAMES})
-      SELECT * FROM json_to_recordset(${JSON.stringify(rows)}::text::json) AS given (${raw(ADDED)}) ${isForeign ? raw('') : GIVE_WAY}
-      ON CONFLICT (path) DO NOTHING RETURNING queue, path, line, priority),
+      INSERT INTO ${session.table('jobs')} (${names})
+      SELECT * FROM json_to_recordset(${JSON.stringify(rows)}::text::json) AS given (${typed}) ${isForeign ? raw('') : GIVE_WAY}
+      ON CONFLICT (path) DO NOTHING RETURNING queue, path, line, priority, finished_at),
     noted AS (
       INSERT INTO ${session.table('notes')} (queue, line, moment)
       SELECT queue, line, -max(priority) FROM added WHERE line IS NOT NULL GROUP BY queue, line),
     sized AS (
-      INSERT INTO ${session.table('sizes')} (queue, amount) SELECT queue, count(*) FROM added GROUP BY queue
+      INSERT INTO ${session.table('sizes')} (queue, amount) SELECT queue, count(*) FROM added WHERE finished_at IS NULL GROUP BY queue
       RETURNING pg_notify(${channelOf(session.prefix)}::text, 'ready ' || queue))
     SELECT path FROM added`;
 }

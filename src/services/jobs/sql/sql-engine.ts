@@ -36,6 +36,7 @@ type Work<Result> = (session: Session) => Promise<Result>;
 /** Queues in the tables of a {@link Database}. */
 export class SqlEngine implements Seam.JobEngine {
   readonly name: string;
+  readonly takesHistory = true;
   readonly caps: Seam.JobCapabilities;
   readonly access: Access<Session>;
   readonly #connections: Connections;

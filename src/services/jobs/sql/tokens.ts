@@ -14,6 +14,9 @@ const OFFSET = 1000;
 /** The column `token` has 32 bits. A larger token reaches its worker, but is not stored. */
 const MAX_STORED = 2_000_000_000;
 
+/** The column `token` for a job from another engine. A count that would not fit starts again. */
+export const movedToken = (token: number): number => (token < MAX_STORED / 2 ? token : 1);
+
 /** Inserts a note for each of the jobs that has a key. Gives rising numbers for them, by the `seq` of the job. */
 export async function drawNumbers(
   session: Session,

@@ -1,13 +1,14 @@
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { reasonOf } from '../../../base/core/reason.js';
+import { systemLabel } from '../../../base/core/system.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import {
   MAX_BATCH,
   type JobEngine,
   type JobFields,
   type JobPage,
-  type JobState,
   type NewJob,
+  type Settlement,
   type StoredJob,
 } from '../../../services/jobs/engine.js';
 import { ifSupported } from '../../../services/jobs/health.js';
@@ -18,14 +19,20 @@ import { changeOf } from '../../../services/jobs/schedules/stored.js';
 import { Remarks, sameEngine, tokensGoBack, type MoveReport } from './report.js';
 
 const DRAIN = 'let a worker of the old engine finish it, and move again';
-const STARTED = `has started; ${DRAIN}`;
+const RUNNING = 'is running; stop its worker, and move again. After a crash, wait until its lease has expired';
+const LOST = `is running or has lost its worker; ${DRAIN}`;
+const STARTED = `has a checkpoint, which the new engine cannot import; ${DRAIN}`;
 const RELATED = `has a parent or children; ${DRAIN}`;
 const TAKEN = `the new engine has another job with this id; ${DRAIN}`;
+const KEY_IN_USE = 'has lost its worker, and its key has jobs on the new engine; move again once those have finished';
 const SAME_KEY = 'has the key of a job that stays; move again once that job has finished';
 const DEAD = 'is dead; retry it or remove it on the old engine';
 const LATE = 'changed during the move; stop all producers, and move again';
 const PAUSED = 'was paused, and is paused on the new engine too; start it there with jobs resume';
 const DEFINED = 'the new engine has this schedule already, and keeps its own';
+
+/** In this order, so that the jobs of a key keep theirs. */
+const STATES = ['running', 'waiting', 'dead'] as const;
 
 /** Makes one call to an engine, with retries. */
 type Call = <Result>(request: (engine: JobEngine, options: CallOptions) => Promise<Result>) => Promise<Result>;
@@ -36,8 +43,8 @@ function callsTo(engine: JobEngine): Call {
 }
 
 /**
- * Moves schedules and the jobs that never started, and yields a report for each queue. It adds before it removes, so a
- * move that was interrupted can be repeated.
+ * Moves schedules and the unfinished or dead jobs that no worker holds, and yields a report for each queue.
+ * It adds before it removes, so a move that was interrupted can be repeated.
  *
  * @param options - `unsafe` accepts a target that cannot raise its tokens; `signal` stops the move between two pages
  */
@@ -54,7 +61,7 @@ export async function* moveJobs(
   // No token is ahead of its engine's clock in microseconds: only a restore or a move makes tokens jump, and to that clock.
   const { now } = await source((engine, options) => engine.schedules('any', 'any', options));
   await target(async (engine, options) => engine.raiseTokens?.(1000 * now, options));
-  for (const queue of queues) yield await new QueueMove(source, target, queue, signal).run();
+  for (const queue of queues) yield await new QueueMove(source, target, to.takesHistory === true, queue, signal).run();
 }
 
 /** Two URLs can name one engine. A move would then take each job for its own copy, and remove it. */
@@ -75,6 +82,7 @@ function newJobOf({ queue, id, key, priority, input, meta }: JobFields, runAt: n
 class QueueMove {
   readonly #source: Call;
   readonly #target: Call;
+  readonly #takesHistory: boolean;
   readonly #queue: string;
   readonly #signal: AbortSignal;
   readonly #left = new Remarks();
@@ -84,9 +92,10 @@ class QueueMove {
   readonly #stayingKeys = new Set<string | null>();
   #mayHaveDuplicates = false;
 
-  constructor(source: Call, target: Call, queue: string, signal: AbortSignal) {
+  constructor(source: Call, target: Call, takesHistory: boolean, queue: string, signal: AbortSignal) {
     this.#source = source;
     this.#target = target;
+    this.#takesHistory = takesHistory;
     this.#queue = queue;
     this.#signal = signal;
   }
@@ -96,10 +105,13 @@ class QueueMove {
     const queue = this.#queue;
     const { isPaused } = await this.#source((engine, options) => engine.counts(queue, options));
     if (isPaused) this.#notes.add(PAUSED, queue);
+    const expired = isPaused || !this.#takesHistory ? null : await this.#claimExpired();
     await (isPaused ? this.#target : this.#source)((engine, options) => engine.setPaused(queue, true, options));
     try {
+      for (const batch of expired ?? []) await this.#source((engine, options) => engine.settle(queue, batch, options));
       const schedules = await this.#moveSchedules();
-      const moved = await this.#moveWaiting(await this.#findMovable());
+      const movable = await this.#findMovable(expired && new Set(expired.flat().map(({ id }) => id)));
+      const moved = await this.#moveAll(movable);
       await this.#noteRest();
       const summary = `${queue}: moved ${moved} jobs and ${schedules} schedules`;
       return { counts: { queue, moved, schedules }, summary, left: this.#left, notes: this.#notes };
@@ -112,39 +124,71 @@ class QueueMove {
     if (this.#signal.aborted) throw new QuorateError('cancelled', 'the move was stopped; run it again to finish it');
   }
 
-  async *#pages(state: JobState): AsyncGenerator<readonly StoredJob[], void> {
-    let after: string | null = null;
-    do {
-      this.#throwIfStopped();
-      const page: JobPage<StoredJob> = await this.#source((engine, options) =>
-        engine.list(this.#queue, { state, after, limit: MAX_BATCH }, options),
-      );
-      if (page.jobs.length > 0) yield page.jobs;
-      after = page.next;
-    } while (after !== null);
+  /** Only a claim tells which leases have expired. Returns the settlements that undo each claim. */
+  async #claimExpired(): Promise<Settlement[][]> {
+    const batches: Settlement[][] = [];
+    for (;;) {
+      const stalls = await this.#source((engine, options) => ifSupported(engine.stalls?.(this.#queue, options)));
+      if (!stalls || (stalls.firstLeaseEndsAt ?? Infinity) > stalls.now) return batches;
+      // While a job is running, this limit keeps waiting jobs from starting.
+      const claim = {
+        id: systemLabel(),
+        isRepeat: false,
+        maxJobs: MAX_BATCH,
+        ttlMs: 60_000,
+        limits: { concurrency: 1 },
+      };
+      const { jobs } = await this.#source((engine, options) => engine.claim(this.#queue, claim, options));
+      if (jobs.length === 0) return batches;
+      const undo = { claim: claim.id, isUncounted: true, ttlMs: 1, delayMs: 0 };
+      batches.push(jobs.map(({ id, wasLost }) => ({ ...undo, id, type: wasLost ? 'renew' : 'retry' })));
+    }
   }
 
-  /** Notes the jobs that must stay, and returns the ids of the others. */
-  async #findMovable(): Promise<ReadonlySet<string>> {
+  async *#pages(): AsyncGenerator<readonly StoredJob[], void> {
+    for (const state of STATES) {
+      let after: string | null = null;
+      do {
+        this.#throwIfStopped();
+        const page: JobPage<StoredJob> = await this.#source((engine, options) =>
+          engine.list(this.#queue, { state, after, limit: MAX_BATCH }, options),
+        );
+        if (page.jobs.length > 0) yield page.jobs;
+        after = page.next;
+      } while (after !== null);
+    }
+  }
+
+  /** Notes the jobs that must stay, and returns the ids of the others. @param expired - `null` if unknown */
+  async #findMovable(expired: ReadonlySet<string> | null): Promise<ReadonlySet<string>> {
     const movable = new Set<string>();
-    for await (const jobs of this.#pages('running')) for (const job of jobs) this.#keep(job, STARTED);
-    for await (const jobs of this.#pages('waiting')) {
+    for await (const jobs of this.#pages()) {
       const ids = jobs.map(({ id }) => id);
       const statesThere = await this.#target((engine, options) => engine.states(this.#queue, ids, options));
       for (const [at, job] of jobs.entries()) {
-        if (job.token > 0) this.#keep(job, STARTED);
-        else if (job.children > 0 || job.isChild) this.#keep(job, RELATED);
-        else if (statesThere[at] !== null && (await this.#isIdTaken(job))) this.#keep(job, TAKEN);
-        else movable.add(job.id);
+        const reason = await this.#reasonToStay(job, statesThere[at] !== null, expired);
+        if (reason === null) movable.add(job.id);
+        else this.#keep(job, reason);
       }
     }
     return movable;
   }
 
-  #keep({ id, key }: StoredJob, reason: string): void {
+  async #reasonToStay(job: StoredJob, isThere: boolean, expired: ReadonlySet<string> | null): Promise<string | null> {
+    const { id, key, state } = job;
+    const isRelated = job.children > 0 || job.isChild === true;
+    if (state === 'running' && !expired?.has(id)) return expired === null ? LOST : RUNNING;
+    if (state === 'dead' && (isRelated || !this.#takesHistory)) return DEAD;
+    if (isRelated) return RELATED;
+    if (job.checkpoint !== null && !this.#takesHistory) return STARTED;
+    if (isThere) return (await this.#isIdTaken(job)) ? TAKEN : null;
+    return state === 'running' && key !== null && !(await this.#isFree(key)) ? KEY_IN_USE : null;
+  }
+
+  #keep({ id, key, state }: StoredJob, reason: string): void {
     this.#left.add(reason, id);
     this.#stayingIds.add(id);
-    if (key !== null) this.#stayingKeys.add(key);
+    if (key !== null && state !== 'dead') this.#stayingKeys.add(key);
   }
 
   /** An equal job is the copy that an earlier move made. */
@@ -153,9 +197,9 @@ class QueueMove {
     return there !== null && (there.input !== input || there.key !== key);
   }
 
-  async #moveWaiting(movable: ReadonlySet<string>): Promise<number> {
+  async #moveAll(movable: ReadonlySet<string>): Promise<number> {
     let moved = 0;
-    for await (const page of this.#pages('waiting')) {
+    for await (const page of this.#pages()) {
       const jobs = page.filter(({ id, key }) => movable.has(id) && !this.#stayingKeys.has(key));
       if (jobs.length === 0) continue;
       await this.#transfer(jobs);
@@ -164,8 +208,29 @@ class QueueMove {
     return moved;
   }
 
+  /** A started job keeps its hold on its key, unless other jobs of that key are ahead of it on the new engine. */
+  async #copiesOf(jobs: readonly StoredJob[]): Promise<NewJob[]> {
+    if (!this.#takesHistory) return jobs.map((job) => newJobOf(job, job.runAt!));
+    const copies: NewJob[] = [];
+    const keys = new Set<string | null>();
+    for (const job of jobs) {
+      const { key, state, token } = job;
+      const mayLead = state === 'waiting' && token > 0 && !keys.has(key);
+      const holdsKey = key !== null && (state === 'running' || (mayLead && (await this.#isFree(key))));
+      keys.add(key);
+      copies.push({ ...newJobOf(job, job.runAt!), history: { ...job, holdsKey } });
+    }
+    return copies;
+  }
+
+  async #isFree(key: string): Promise<boolean> {
+    const page = { key, after: null, limit: 1 };
+    const { jobs, started } = await this.#target((engine, options) => engine.listKey!(this.#queue, page, options));
+    return jobs.length + started === 0;
+  }
+
   async #transfer(jobs: readonly StoredJob[]): Promise<void> {
-    const copies = jobs.map((job) => newJobOf(job, job.runAt!));
+    const copies = await this.#copiesOf(jobs);
     const ids = jobs.map(({ id }) => id);
     try {
       await this.#target((engine, options) => engine.add(copies, options));
@@ -181,10 +246,9 @@ class QueueMove {
   }
 
   async #noteRest(): Promise<void> {
-    for await (const jobs of this.#pages('waiting'))
+    for await (const jobs of this.#pages())
       for (const { id, key } of jobs)
         if (!this.#stayingIds.has(id)) this.#left.add(this.#stayingKeys.has(key) ? SAME_KEY : LATE, id);
-    for await (const jobs of this.#pages('dead')) for (const { id } of jobs) this.#left.add(DEAD, id);
   }
 
   /** Takes the first page until it is empty, so a schedule that advances meanwhile comes again. */

@@ -9,12 +9,14 @@ import { Remarks, sameEngine, tokensGoBack, type MoveReport } from './report.js'
 const OWNED = 'held by a session, so not copied; stop the owner before you use the new store';
 const CHANGED = 'changed during the copy; stop all writers, and copy again';
 const DIFFERS = 'the new store keeps its own value; to replace that, delete the key there and copy again';
+const EXTRA = 'only the new store has it; if it was deleted since an earlier copy, delete it there too';
 const RAISED = 'the new store had a lower counter; if it has issued ids already, check them for duplicates';
 const SKIPPED = 'the counter jumps over the ids that a restore may have lost';
 
 /**
  * Copies the keys that belong to no session, in the order in which they were written. It never overwrites a value,
- * except to raise a counter of `IdBlocks`, so a repeat is harmless.
+ * except to raise a counter of `IdBlocks`, so a repeat is harmless. Nor does it delete: a key that only the target has
+ * may be a stale copy or the target's own, so the operator must decide.
  *
  * @param unsafe - accepts a target whose tokens are lower
  */
@@ -28,6 +30,8 @@ export async function copyKeys(from: Store, to: Store, unsafe: boolean): Promise
   // A key that was written after the first listing may have a session that `owned` does not show.
   const lasting = entries.filter((entry) => earlier.get(entry.key) === entry.revision);
   const existing = new Map((await to.list('')).entries.map((entry) => [entry.key, entry]));
+  const known = new Set([...entries.map(({ key }) => key), ...((await engineOf(to)?.sessionKeys?.()) ?? [])]);
+  for (const [key, entry] of existing) if (!known.has(key) && counterIn(entry) === null) left.add(EXTRA, key);
   let copied = 0;
   for (const entry of lasting.sort((a, b) => Number(a.revision - b.revision))) {
     const there = existing.get(entry.key);
