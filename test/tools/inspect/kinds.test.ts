@@ -85,6 +85,13 @@ it('shows who has a lock and who waits, and who offers a service', async () => {
   });
 });
 
+it('shows the names of locks without percent-encoding', async () => {
+  await using store = memoryStore();
+  await store.put('locks/100%/1', '');
+  const status = await new Mutex(store, 'für ann').run(async () => coordinationPart(store).status());
+  expect(status).toMatchObject({ locks: [{ name: 'locks/100%' }, { name: 'locks/für ann' }] });
+});
+
 it('takes the oldest entry of each lock and election for its owner, whatever its key is', async () => {
   await using store = memoryStore();
   for (const key of ['locks/a/2', 'locks/a/3', 'locks/a/1', 'locks/b/4', 'elections/c/5'])

@@ -79,6 +79,15 @@ describe.runIf(isInstalled('chromium'))('the page', () => {
     expect([(await mail.counts()).waiting, mistakes]).toEqual([1, []]);
   });
 
+  it('has one headline, for the worst problem', async () => {
+    const scene = new Queues();
+    await scene.kill('mail', [1], new Error('no'));
+    const parts = { idle: new Queues().jobs, jobs: scene.jobs, sagas: (await waitingSagas()).coordinator };
+    const page = await visit(`${(await open(parts, { token: TOKEN })).url}#token=${TOKEN}`);
+    expect(await page.textContent('#verdict p')).toMatch(/^[^.]*attention/);
+    expect(await page.locator('h1').allTextContents()).toEqual(['The queue mail has dead jobs.']);
+  });
+
   it('shows what sagas wait for, and settles a stuck one', async () => {
     const { coordinator } = await waitingSagas();
     const page = await visit(`${(await open({ sagas: coordinator }, { token: TOKEN })).url}#token=${TOKEN}`);

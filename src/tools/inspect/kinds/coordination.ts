@@ -37,11 +37,16 @@ function queuesIn(entries: readonly Entry[]): LockView[] {
   const queues = grouped(entries, (entry) => entry.key.slice(0, entry.key.lastIndexOf('/')));
   return Array.from(queues, ([name, places]) => {
     const first = places.reduce((a, b) => (a.revision < b.revision ? a : b));
-    return { name, owner: first.text, waiting: places.length - 1 };
+    return { name: decoded(name), owner: first.text, waiting: places.length - 1 };
   });
 }
 
+/** Recipes percent-encode names in their keys. A key that was written by hand may not be encoded. */
+function decoded(name: string): string {
+  return unlessThrown(() => decodeURIComponent(name)) ?? name;
+}
+
 function instanceOf({ key, text }: Entry): object {
-  const service = key.split('/')[1];
+  const service = decoded(key.split('/')[1]!);
   return unlessThrown(() => ({ service, ...(JSON.parse(text) as object) })) ?? { service, text };
 }

@@ -60,11 +60,9 @@ function render() {
   show(byId('where'), 'As seen by ', element('b', {}, member));
   show(byId('fresh'), time(at));
   const verdicts = verdictsOf(last);
-  const worst = levels.findLast((level) => verdicts.some((one) => one.level === level)) ?? 'well';
-  announce(
-    worst,
-    verdicts.map(({ verdict }) => verdict),
-  );
+  const [worst, ...rest] = verdicts.sort((a, b) => levels.indexOf(b.level) - levels.indexOf(a.level));
+  const more = rest.filter(({ level }) => level !== 'well' || worst?.level === 'well').map(({ verdict }) => verdict);
+  announce(worst?.level ?? 'well', worst?.verdict ?? 'This process answers.', more.join(' '));
   show(byId('content'), clusters.map(clusterOf), eventList(), others(status, clusters));
 }
 
@@ -85,15 +83,14 @@ function verdictsOf({ clusters, status }) {
  * The one place that screen readers tell of by themselves.
  *
  * @param {string} level
- * @param {readonly string[]} verdicts
+ * @param {string} headline
  * @param {string} [more]
  */
-function announce(level, verdicts, more) {
+function announce(level, headline, more) {
   document.body.dataset['level'] = level;
-  const texts = verdicts.length > 0 ? verdicts : ['This process answers.'];
-  document.title = `${{ warning: '! ', down: '!! ' }[level] ?? ''}${texts[0]}`;
-  const headings = texts.map((text) => element('h1', {}, text.replace(/-(?=\S)/g, '-\u2060'))); // an id stays on one line
-  show(byId('verdict'), headings, more && element('p', {}, more));
+  document.title = `${{ warning: '! ', down: '!! ' }[level] ?? ''}${headline}`;
+  const heading = element('h1', {}, headline.replace(/-(?=\S)/g, '-\u2060')); // an id stays on one line
+  show(byId('verdict'), heading, more && element('p', {}, more));
 }
 
 /** @param {ClusterView} cluster */
@@ -167,7 +164,7 @@ function others({ parts }, clusters) {
 /** The server does not answer: what is shown is old. */
 function renderAbsence() {
   const more = last === null ? '' : `What you see is from ${time(last.at)}. See the page of another member.`;
-  announce('away', [`${last?.status.member ?? 'This server'} does not answer.`], more);
+  announce('away', `${last?.status.member ?? 'This server'} does not answer.`, more);
 }
 
 function askForToken() {
@@ -184,7 +181,7 @@ function askForToken() {
     byId('content').replaceChildren();
     start();
   });
-  announce('away', ['This page needs a token.']);
+  announce('away', 'This page needs a token.');
   byId('content').replaceChildren(form);
   input.focus();
 }
