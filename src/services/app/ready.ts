@@ -39,6 +39,8 @@ export async function untilAnswer(
   } catch (error) {
     if (given?.aborted === true || !isQuorateError(error, 'timeout')) throw error;
     const found = `the app is not ready after ${timeoutMs} ms: ${reasonOf(cause ?? error)}`;
-    throw new QuorateError('not-ready', `${found}; check that the servers of its URL are running`, { cause });
+    const asClient = '. This process is only a client, because the option id is undefined; set it to start a member';
+    const remedy = `check that the servers of its URL are running${store.engine === 'quorate' ? asClient : ''}`;
+    throw new QuorateError('not-ready', `${found}; ${remedy}`, { cause });
   }
 }

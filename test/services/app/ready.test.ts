@@ -1,0 +1,9 @@
+import { expect, it } from 'vitest';
+import { openApp } from '../../../src/entries/app.js';
+import { freePorts } from '../../process/free-ports.js';
+
+it('an app without an id that finds no member says that it is only a client', async () => {
+  const [port] = await freePorts(1);
+  await using app = await openApp(`quorate://a=127.0.0.1:${port}`, { id: undefined, log: () => {} });
+  await expect(app.ready({ timeoutMs: 1 })).rejects.toThrow('the option id is undefined');
+});
