@@ -112,7 +112,10 @@ export class TimeoutError extends QuorateError {
 
   constructor(what: string, timeoutMs: number, options: QuorateErrorOptions = {}) {
     const last = isError(options.cause) ? `; the last error was: ${options.cause.message}` : '';
-    super('timeout', `${what} had no answer within ${timeoutMs} ms${last}`, { outcome: 'unknown', ...options });
+    super('timeout', `${what} had no answer within ${Math.ceil(timeoutMs)} ms${last}`, {
+      outcome: 'unknown',
+      ...options,
+    });
   }
 }
 

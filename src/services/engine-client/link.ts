@@ -2,7 +2,7 @@ import type { Clock } from '../../base/core/clock.js';
 import { isTemporary, meaningOf, withUnknownOutcome } from '../../base/core/error-meaning.js';
 import { ClosedError, isQuorateError } from '../../base/core/errors.js';
 import { checkFunction, checkNumber, pickOptions } from '../../base/core/options.js';
-import { onErrorIn, warner, type ReportOptions, type WarnOnce } from '../../base/core/report.js';
+import { onErrorIn, reporter, warner, type Report, type ReportOptions, type WarnOnce } from '../../base/core/report.js';
 import { checkClock, systemLabel, systemRandom } from '../../base/core/system.js';
 import {
   checkSignal,
@@ -14,7 +14,7 @@ import {
 } from '../../base/waiting/index.js';
 import { afterOtherWork, CLOSE_MS } from '../../base/waiting/work.js';
 import { AdaptiveTimeout } from '../../io/client/adaptive-timeout.js';
-import { UnconfirmedError } from '../../io/client/errors.js';
+import { UnconfirmedError, whenLasting } from '../../io/client/errors.js';
 
 /** What a {@link Link} needs of an engine. */
 interface LinkedEngine {
@@ -55,6 +55,8 @@ export const ATTEMPT_MS = 10_000;
 /** The longest limit of a background request, whatever `timeoutMs` is. */
 const MAX_ATTEMPT_MS = 320_000;
 
+const OUTAGE_CODES = ['unavailable', 'database-unavailable', 'timeout'] as const;
+
 /** A component that must be closed before the engine closes. */
 export interface Part {
   close(): Promise<void>;
@@ -80,6 +82,7 @@ export class Link<Engine extends LinkedEngine> {
   readonly #closed = new AbortController();
   readonly #idPrefix: string;
   readonly #backgroundTimeout: AdaptiveTimeout;
+  readonly #outageReports = new WeakMap<object, Report>();
   #ids = 0;
   /** Kept only while the link closes. */
   #answeredAt = -Infinity;
@@ -113,6 +116,24 @@ export class Link<Engine extends LinkedEngine> {
   reportingOf(own: ReportOptions): ReportOptions & { readonly clock: Clock } {
     const inherited = own.log === undefined ? this.reporting : own;
     return { clock: this.clock, log: inherited.log, onError: onErrorIn(own) ?? inherited.onError };
+  }
+
+  /**
+   * Makes a part's reporter for background calls to the engine. An outage fails the calls of all parts, so each log
+   * hears of it once a minute. `onError` gets every failure.
+   *
+   * @internal
+   */
+  reporter({ onError, log }: ReportOptions, event: string): Report {
+    const { clock, engine } = this;
+    const report = reporter({ onError, log, clock }, event);
+    if (onError) return report;
+    const key = Object(log ?? this) as object;
+    const reportOutage =
+      this.#outageReports.get(key) ??
+      whenLasting(clock, reporter({ log, clock }, `${this.#owner} cannot reach ${engine.name}; retrying`), 0);
+    this.#outageReports.set(key, reportOutage);
+    return (error) => (OUTAGE_CODES.some((code) => isQuorateError(error, code)) ? reportOutage : report)(error);
   }
 
   /** Returns an id that is unique across processes. */

@@ -1,5 +1,5 @@
 import { QuorateError } from '../../base/core/errors.js';
-import { reporter, type Report, type ReportOptions } from '../../base/core/report.js';
+import type { Report, ReportOptions } from '../../base/core/report.js';
 import { pauseInBackground, WakeablePause } from '../../base/waiting/index.js';
 import { MAX_BATCH } from './engine.js';
 import type { Link } from './link.js';
@@ -53,7 +53,7 @@ export class Sweeper {
   constructor(link: Link, rules: QueueRules, reporting: ReportOptions, signal: AbortSignal) {
     this.#link = link;
     this.#rules = rules;
-    this.#report = reporter(reporting, `the cleanup of the queue ${rules.name} needs attention`);
+    this.#report = link.reporter(reporting, `the cleanup of the queue ${rules.name} needs attention`);
     this.#signal = signal;
     this.#idle = new WakeablePause(link.clock);
     void this.#sweepForever();

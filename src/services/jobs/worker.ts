@@ -135,7 +135,7 @@ export class Worker implements AsyncDisposable {
     this.#concurrency = checkNumber('concurrency', concurrency, { min: 1, max: 10_000 });
     this.#ttlMs = checkNumber('ttlMs', ttlMs, { min: 100, max: 86_400_000 });
     this.#drainMs = checkNumber('drainMs', drainMs, { min: 0, max: Infinity, integer: false });
-    this.#reportEngine = reporter(reporting, `a worker of the queue ${queue} has trouble with ${engine.name}`);
+    this.#reportEngine = link.reporter(reporting, `a worker of the queue ${queue} has trouble with ${engine.name}`);
     this.#reportJob = reporter<[FailedJob]>(reporting, 'a job failed', (job) => ({ ...job }));
     const { timeoutMs } = rules;
     this.#runner = new Runner({

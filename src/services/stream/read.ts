@@ -1,5 +1,5 @@
 import { checkBoolean, checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import { reporter, type LogOptions } from '../../base/core/report.js';
+import type { LogOptions } from '../../base/core/report.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
 import type { DriverQuery } from '../../io/sql/query.js';
 import { Cursor, type PartitionPage } from './cursor.js';
@@ -71,8 +71,7 @@ export async function* readBatches(
 }
 
 async function* following(log: Log, opened: Opened, from: Offsets, signal: AbortSignal): AsyncGenerator<PartitionPage> {
-  const { clock, reporting } = log.link;
-  const report = reporter({ ...reporting, clock }, `a reader of the stream ${log.name} has trouble; retrying`);
+  const report = log.link.reporter(log.link.reporting, `a reader of the stream ${log.name} has trouble; retrying`);
   const cursor = new Cursor(log, opened, from, report);
   try {
     for (;;) yield await cursor.next(signal);

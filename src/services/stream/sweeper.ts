@@ -1,5 +1,4 @@
 import { isQuorateError } from '../../base/core/errors.js';
-import { reporter } from '../../base/core/report.js';
 import { linkAbort, pauseInBackground, retryForever, WakeablePause } from '../../base/waiting/index.js';
 import { BACK_OFF } from '../engine-client/link.js';
 import type { StreamInfo } from './engine.js';
@@ -52,7 +51,7 @@ export class Sweeper {
     const { link, name } = this.#log;
     const { clock, random, engine } = link;
     const { signal } = this.#over;
-    const report = reporter({ ...link.reporting, clock }, `old records of the stream ${name} cannot be removed`);
+    const report = link.reporter(link.reporting, `old records of the stream ${name} cannot be removed`);
     const failed = (error: unknown): void => (isQuorateError(error, 'stream-deleted') ? this.stop() : report(error));
     const sweep = (): Promise<boolean> => link.attempt(signal, (signal) => engine.sweep(this.#info, { signal }));
     while (!signal.aborted) {

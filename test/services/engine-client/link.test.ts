@@ -33,6 +33,19 @@ it('each attempt without an answer is aborted, and the call ends at its own limi
   expect(request.mock.calls.map(([signal]) => signal.aborted)).toEqual([true, true, true, true]);
 });
 
+it('logs an outage once a minute for all parts, but hides no other failure, and nothing from onError', async () => {
+  const { clock, link } = open();
+  const [log, onError] = [vi.fn(), vi.fn()];
+  const reports = [{ log }, { log }, { log, onError }].map((options) => link.reporter(options, 'a part failed'));
+  for (const code of ['unavailable', 'timeout', 'database-unavailable', 'unauthorized'] as const) {
+    for (const report of reports) report(new QuorateError(code, code));
+    await clock.run(30_000);
+  }
+  const outage = 'Jobs cannot reach the engine; retrying';
+  expect(log.mock.calls.map((call) => String(call[1]))).toEqual([outage, outage, 'a part failed', 'a part failed']);
+  expect(onError).toHaveBeenCalledTimes(4);
+});
+
 it('closes all parts, then flushes, then closes the engine, once', async () => {
   const { clock, engine, link } = open();
   const steps: string[] = [];

@@ -2,7 +2,7 @@ import { evictOldest } from '../../../base/collections/evict.js';
 import { isTemporary } from '../../../base/core/error-meaning.js';
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { reasonOf } from '../../../base/core/reason.js';
-import { reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
+import type { Report, ReportOptions } from '../../../base/core/report.js';
 import { backOffMs, expectWork, pauseInBackground, WakeablePause } from '../../../base/waiting/index.js';
 import { BACK_OFF } from '../../engine-client/link.js';
 import { MAX_BATCH, type StoredSchedule } from '../engine.js';
@@ -41,7 +41,7 @@ export class ScheduleDispatcher {
   constructor(link: Link, rules: QueueRules, reporting: ReportOptions, signal: AbortSignal) {
     this.#link = link;
     this.#rules = rules;
-    this.#report = reporter(reporting, `a schedule of the queue ${rules.name} needs attention`);
+    this.#report = link.reporter(reporting, `a schedule of the queue ${rules.name} needs attention`);
     this.#signal = signal;
   }
 

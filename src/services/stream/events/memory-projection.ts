@@ -83,7 +83,7 @@ export class MemoryProjection<State> implements AsyncDisposable {
     const { log } = parts.appender;
     const reporting = log.link.reportingOf(options);
     this.#warnOnce = warner(reporting);
-    const report = reporter(reporting, `a projection of the stream ${log.name} has trouble`);
+    const trouble = `a projection of the stream ${log.name} has trouble`;
     this.#log = log;
     this.#opened = opened;
     this.#schema = parts.schema;
@@ -91,7 +91,7 @@ export class MemoryProjection<State> implements AsyncDisposable {
     this.#offsets = new Map(start);
     this.#state = checkSync('initial', options.initial());
     const disown = log.link.own(this);
-    this.#following = this.#follow(report).finally(disown);
+    this.#following = this.#follow(reporter(reporting, trouble), log.link.reporter(reporting, trouble)).finally(disown);
   }
 
   /**
@@ -134,9 +134,9 @@ export class MemoryProjection<State> implements AsyncDisposable {
     return this.close();
   }
 
-  async #follow(report: Report): Promise<void> {
+  async #follow(report: Report, reportEngine: Report): Promise<void> {
     const { signal } = this.#stopped;
-    const cursor = new Cursor(this.#log, this.#opened, this.#offsets, report);
+    const cursor = new Cursor(this.#log, this.#opened, this.#offsets, reportEngine);
     try {
       for (;;) await this.#apply(await cursor.next(signal));
     } catch (error) {

@@ -56,6 +56,7 @@ export class Consumer implements AsyncDisposable {
   readonly #parts: StreamParts;
   readonly #handling: Handling;
   readonly #report: Report;
+  readonly #reportEngine: Report;
   /** `undefined` without a database. */
   readonly #restores: RestoreWatch | undefined;
   readonly #runs = new Set<PartitionRun>();
@@ -84,7 +85,10 @@ export class Consumer implements AsyncDisposable {
     const report = reporter<[FailedRecord]>(reporting, 'a record failed', (record) => ({ ...record }));
     this.group = new Group(parts, group);
     this.#parts = parts;
-    this.#report = reporter(reporting, `a consumer of the stream ${stream} in the group ${group} has trouble`);
+    const trouble = `a consumer of the stream ${stream} in the group ${group} has trouble`;
+    this.#report = reporter(reporting, trouble);
+    // With positions in the user's table, an outage may be that of another database.
+    this.#reportEngine = rules.table ? this.#report : link.reporter(reporting, trouble);
     const [{ schema }, dead] = [parts, parts.deadOf(group)];
     const { timeoutMs } = rules;
     const tooLong = (_: string, cause: unknown): Error =>
@@ -204,7 +208,7 @@ export class Consumer implements AsyncDisposable {
     };
     const failed = (error: unknown): void => {
       this.#problems.set(-1, reasonOf(error));
-      this.#report(error);
+      this.#reportEngine(error);
     };
     await retryForever({ ...BACK_OFF, clock: link.clock, random: link.random, signal }, serve, failed).catch(
       (error: unknown) => signal.aborted || (failed(error), void this.close()), // the engine was closed
@@ -241,7 +245,7 @@ export class Consumer implements AsyncDisposable {
       });
     const { id, ttlMs } = rules;
     const drainMs = rules.drainMs + GRACE_MS; // aborted handlers keep their partition while they clean up
-    const member = { id, ttlMs, drainMs, starts: source.starts, report: this.#report, run };
+    const member = { id, ttlMs, drainMs, starts: source.starts, report: this.#reportEngine, run };
     const membership = await link.engine.groups.join(source.opened.info, group, member, { signal: given });
     const unlink = linkAbort(over, [given]);
     try {
@@ -255,7 +259,7 @@ export class Consumer implements AsyncDisposable {
   async #work(assignment: Assignment, source: Source): Promise<void> {
     const { table } = this.#handling.parts.rules;
     const { partition, releasing } = assignment;
-    const run = new PartitionRun(assignment, source, this.#handling, this.#report);
+    const run = new PartitionRun(assignment, source, this.#handling, this.#report, this.#reportEngine);
     if (source.until === Infinity) this.#runs.add(run);
     this.#problems.delete(partition);
     try {

@@ -50,6 +50,7 @@ export class PartitionRun {
   /** When `offset` last moved, or records came for a run that had none. */
   progressAt: number;
   readonly #report: Report;
+  readonly #reportEngine: Report;
   readonly #releasing = new AbortController();
   readonly #over = new AbortController();
   /** Aborts when handlers have only their grace period left. */
@@ -62,7 +63,7 @@ export class PartitionRun {
   #closesGaps = true;
   #cursor: Cursor | undefined;
 
-  constructor(assignment: Assignment, source: Source, handling: Handling, report: Report) {
+  constructor(assignment: Assignment, source: Source, handling: Handling, report: Report, reportEngine: Report) {
     const { clock, engine } = source.log.link;
     const lastBefore = engine.caps.reusesOffsets === true ? (offset: number) => this.lastBefore(offset) : undefined;
     this.assignment = assignment;
@@ -71,6 +72,7 @@ export class PartitionRun {
     this.handover = new Handover(assignment, handling.parts.rules.table !== undefined, lastBefore);
     this.crashes = new Crashes(source.log.link, this.handover.note, () => this.#saveNote());
     this.#report = report;
+    this.#reportEngine = reportEngine;
     this.#moved = new WakeablePause(clock);
     this.progressAt = clock.now();
   }
@@ -254,7 +256,7 @@ export class PartitionRun {
 
   #follow(from: number): Promise<RecordPage> {
     const { log, opened, trail } = this.source;
-    this.#cursor ??= new Cursor(log, opened, new Map([[this.assignment.partition, from]]), this.#report, trail);
+    this.#cursor ??= new Cursor(log, opened, new Map([[this.assignment.partition, from]]), this.#reportEngine, trail);
     return this.#cursor.next(this.releasing, (signal, read) => this.handling.intake.inTurn(signal, read));
   }
 
