@@ -236,6 +236,8 @@ export interface JobCapabilities {
   readonly exactMaxJobs: boolean;
   /** Whether tokens grow along a key, even after all earlier jobs of the key were removed. @defaultValue false */
   readonly keyTokens?: boolean;
+  /** Whether `add` stores a job's `history`. Either all jobs of a call have one, or none. @internal */
+  readonly takesHistory?: boolean;
 }
 
 /**
@@ -255,8 +257,6 @@ export interface JobEngine {
   /** The engine's name, such as `postgres`. */
   readonly name: string;
   readonly caps: JobCapabilities;
-  /** Whether `add` stores a job's `history`. Either all jobs of a call have one, or none. @internal */
-  readonly takesHistory?: boolean;
   /**
    * Adds jobs in order, and returns for each whether it is new. A job is dropped if the queue already has its id, in
    * any state. An engine with a size limit removes done jobs of any queue, oldest first, before it refuses a job.

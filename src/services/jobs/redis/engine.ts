@@ -46,8 +46,7 @@ const MAX_REMOVED = 256;
 /** Queues in Redis: see `layout.ts`. */
 export class RedisJobEngine implements Seam.JobEngine {
   readonly name = 'Redis';
-  readonly takesHistory = true;
-  readonly caps = { wakes: true, transactions: false, exactMaxJobs: true, keyTokens: true };
+  readonly caps = { wakes: true, transactions: false, exactMaxJobs: true, keyTokens: true, takesHistory: true };
   readonly #keys: readonly string[];
   readonly #client: ScriptClient;
 

@@ -36,7 +36,6 @@ type Work<Result> = (session: Session) => Promise<Result>;
 /** Queues in the tables of a {@link Database}. */
 export class SqlEngine implements Seam.JobEngine {
   readonly name: string;
-  readonly takesHistory = true;
   readonly caps: Seam.JobCapabilities;
   readonly access: Access<Session>;
   readonly #connections: Connections;
@@ -58,6 +57,7 @@ export class SqlEngine implements Seam.JobEngine {
       transactions: true,
       exactMaxJobs: dialect === 'sqlite',
       keyTokens: true,
+      takesHistory: true,
     };
     this.access = new Access(connections, {
       what: 'jobs',

@@ -63,7 +63,7 @@ export class PartitionRun {
   #closesGaps = true;
   #cursor: Cursor | undefined;
 
-  constructor(assignment: Assignment, source: Source, handling: Handling, report: Report, reportEngine: Report) {
+  constructor(assignment: Assignment, source: Source, handling: Handling, report: Report, reportEngine = report) {
     const { clock, engine } = source.log.link;
     const lastBefore = engine.caps.reusesOffsets === true ? (offset: number) => this.lastBefore(offset) : undefined;
     this.assignment = assignment;

@@ -61,7 +61,8 @@ export async function* moveJobs(
   // No token is ahead of its engine's clock in microseconds: only a restore or a move makes tokens jump, and to that clock.
   const { now } = await source((engine, options) => engine.schedules('any', 'any', options));
   await target(async (engine, options) => engine.raiseTokens?.(1000 * now, options));
-  for (const queue of queues) yield await new QueueMove(source, target, to.takesHistory === true, queue, signal).run();
+  for (const queue of queues)
+    yield await new QueueMove(source, target, to.caps.takesHistory === true, queue, signal).run();
 }
 
 /** Two URLs can name one engine. A move would then take each job for its own copy, and remove it. */
