@@ -16,6 +16,11 @@ export interface Accepted {
 export const ACCEPTED: readonly Accepted[] = [
   {
     reason: 'accepts more',
+    change: 'jobs move takes a job that waits for a retry.',
+    tests: { 'tools/cli/move.test.ts': ['jobs move names what must stay, and keeps the jobs of a key together'] },
+  },
+  {
+    reason: 'accepts more',
     change: 'Sagas are matched by name, and a process can start one that it does not work on.',
     tests: {
       'services/transaction/coordinator/execution.test.ts': [
